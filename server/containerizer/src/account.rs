@@ -1,7 +1,7 @@
 //! Looks up OS users, in `/etc/passwd` and in directory services such as LDAP.
 //!
-//! This program does not load the C library's NSS modules, so it cannot query a directory service itself. Names that
-//! are not in the file are looked up by running `getent` and `id`, with a timeout and an output size limit.
+//! This program does not load the C library's NSS modules, so it cannot query a directory service itself. If a name is
+//! not in `/etc/passwd`, the program runs `getent` and `id`, subject to a timeout and an output size limit.
 
 use std::io;
 use std::process::Stdio;
@@ -24,7 +24,8 @@ pub struct Account {
     pub user: u32,
     /// The id of the primary group.
     pub group: u32,
-    /// All groups, the primary one first. Only the primary group is listed for users found in `/etc/passwd`.
+    /// All of the user's groups, starting with the primary group. For a user found in `/etc/passwd`, this contains only
+    /// the primary group.
     pub groups: Vec<u32>,
 }
 

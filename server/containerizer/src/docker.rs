@@ -1,8 +1,8 @@
 //! Drives a Docker engine through its API on a Unix socket.
 //!
-//! Every call opens its own connection, so the engine may appear, disappear or restart at any time. Short calls
-//! have a time-out. `wait` and the copying of output last as long as the container runs, and a pull goes on as long
-//! as it makes progress.
+//! Every call opens its own connection, so the engine may appear, disappear or restart at any time. Short calls have a
+//! time-out. Calls that wait for a container or copy its output last as long as the container runs. A pull continues as
+//! long as it makes progress.
 
 mod create;
 mod credentials;
@@ -93,7 +93,8 @@ pub struct Docker {
     api: Arc<Mutex<Option<ApiVersion>>>,
     /// Containers that this process has created but not started.
     created: Arc<Mutex<BTreeMap<String, CreatedContainer>>>,
-    /// Attached output streams of newly started containers, kept here until copying to the sandbox begins.
+    /// Output streams that are attached to newly started containers. Each is kept here until the agent begins copying
+    /// it to the sandbox.
     live: Arc<Mutex<BTreeMap<String, Live>>>,
 }
 
@@ -176,7 +177,8 @@ impl Docker {
         }
     }
 
-    /// Builds the error for an unreachable engine, and clears the cached engine details in case it is being replaced.
+    /// Builds the error for an unreachable engine. Also clears the cached engine details, in case the engine is being
+    /// replaced.
     fn unreachable(&self, operation: &str, reason: String) -> Error {
         self.forget_engine();
         Error::Unreachable { endpoint: self.endpoint(), operation: operation.to_owned(), reason }

@@ -1,6 +1,6 @@
 //! Combines several engines, routing each call by the container's name.
 //!
-//! An engine that is not enabled on this agent lists no containers, and creating a container in it fails.
+//! If an engine is not enabled on this agent, it lists no containers and fails to create any.
 
 use std::path::Path;
 use std::sync::Arc;

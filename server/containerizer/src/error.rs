@@ -1,6 +1,7 @@
 //! Errors of container engines.
 //!
-//! Frameworks receive these messages as the task's status message, so they name the operation and quote the engine.
+//! Frameworks receive these messages as the task's status message, so each message names the operation and quotes the
+//! engine.
 
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
 //! The fetcher: downloads or copies a task's files into its sandbox before the task starts.
 //!
-//! *Invariant:* nothing is written outside the sandbox and the cache folder, and the files of one task, including
-//! unpacked ones, never take up more than [`FetcherConfig::limit`] bytes. If a server sends an endless response or
-//! stalls, the fetch fails with a clear message. The files of a failed fetch stay in the sandbox for troubleshooting,
-//! until the sandbox is removed. Every fetch starts with a sandbox that contains only `stdout` and `stderr`.
+//! *Invariant:* nothing is written outside the sandbox and the cache folder. The files of one task, including unpacked
+//! files, never take up more than [`FetcherConfig::limit`] bytes. If a server stalls or sends an endless response, the
+//! fetch fails with a clear message. The files of a failed fetch stay in the sandbox for troubleshooting, until the
+//! sandbox is removed. Every fetch starts with a sandbox that contains only `stdout` and `stderr`.
 //!
 //! `ftp` and the schemes that Mesos passes to `hadoop` are rejected with a message that names the scheme.
 //!
@@ -44,7 +44,7 @@ pub struct Owner {
 /// Folders, limits and time-outs of the fetcher.
 #[derive(Debug, Clone)]
 pub struct FetcherConfig {
-    /// Folder of the cache, used by this agent alone and emptied when it starts.
+    /// The cache folder. It belongs to this agent alone, and is emptied when the agent starts.
     pub cache_dir: PathBuf,
     /// Maximum size of the cache in bytes.
     pub cache_size: u64,
@@ -67,7 +67,7 @@ pub enum FetchError {
         /// What is wrong with it.
         why: String,
     },
-    /// The server could not be reached or answered with an error.
+    /// The server could not be reached, or it answered with an error.
     #[error("Failed to fetch `{uri}`: {why}")]
     Server {
         /// The URI, without its password.
@@ -137,8 +137,8 @@ impl Fetcher {
 
     /// Fetches `items` into `sandbox` in order, and makes `owner` the owner of what was written.
     ///
-    /// Everything in the sandbox except the output files is treated as left over from an earlier attempt and removed
-    /// first, so call this only before the task starts.
+    /// Call this only before the task starts, because it first clears the sandbox: everything except the output files
+    /// is treated as a leftover of an earlier attempt.
     ///
     /// # Errors
     /// The error of the first item that fails. Dropping the future cancels the fetch.

@@ -48,11 +48,11 @@ pub struct EngineInfo {
 /// A request to pull an image.
 #[derive(Clone, Copy)]
 pub struct Pull<'a> {
-    /// Reference of the image, as the framework wrote it.
+    /// The image reference, as the framework wrote it.
     pub image: &'a str,
     /// Whether to pull the image even if it is present.
     pub force: bool,
-    /// The platform to pull the image for, such as `linux/arm64`; the engine's own if absent.
+    /// The platform to pull the image for, such as `linux/arm64`. Defaults to the engine's own platform.
     pub platform: Option<&'a str>,
     /// The task's sandbox, which may contain credentials.
     pub sandbox: &'a Path,
@@ -121,7 +121,7 @@ pub trait Containerizer: std::fmt::Debug + Send + Sync + 'static {
     /// Removes an ended container and its anonymous volumes; succeeds if the container is unknown.
     fn remove<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), Error>>;
 
-    /// Lists the containers whose `label` has this `value`, including ended ones.
+    /// Lists the containers whose `label` has this `value`, including containers that have ended.
     fn containers<'a>(
         &'a self,
         label: &'a str,

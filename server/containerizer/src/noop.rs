@@ -1,6 +1,6 @@
 //! An engine that starts nothing. Benchmarks and simulations use it to measure the platform without containers.
 //!
-//! It reports every image as present and every started container as running until it is stopped. All state is in
+//! It reports that every image is present, and that a started container is running until it is stopped. All state is in
 //! memory.
 
 use std::collections::BTreeMap;

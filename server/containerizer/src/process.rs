@@ -1,5 +1,5 @@
-//! Runs command tasks (tasks without an image) as plain process trees, each under an `ekiden-executor` that outlives
-//! the agent.
+//! Runs command tasks (tasks without an image) as plain process trees. Each tree runs under an `ekiden-executor`, which
+//! outlives the agent.
 //!
 //! Each command's state is stored in a folder of its own (see the crate `executor`). Every call reads that folder;
 //! nothing is cached in memory. The executor starts the command at most once and stops it on request. This module
@@ -41,13 +41,13 @@ const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long processes may take to end after they were killed.
 const KILL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Polling interval where the system offers no notification.
+/// Polling interval for events that the system cannot notify us of.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How many times we try to remove a folder or cgroup that is still in use.
 const MAX_REMOVE_ATTEMPTS: u32 = 50;
 
-/// The open-file limit from before this process raised it. Commands run with this original limit.
+/// This process's original open-file limit, saved before the limit was raised. Commands run with the original limit.
 static OPEN_FILES: OnceLock<Rlimit> = OnceLock::new();
 
 /// Where the commands' state and the executor binary are stored.
@@ -55,7 +55,7 @@ static OPEN_FILES: OnceLock<Rlimit> = OnceLock::new();
 pub struct ProcessConfig {
     /// Folder for the commands' state and the executor binary; used by this agent alone and created if missing.
     pub folder: PathBuf,
-    /// Name of the cgroup, below `ekiden`, that contains the commands of this agent and nothing else.
+    /// Name of the cgroup below `ekiden` that is dedicated to this agent's commands.
     pub cgroup: String,
 }
 
@@ -71,8 +71,8 @@ struct Inner {
 }
 
 impl Process {
-    /// Unpacks the executor, finds the usable cgroups, and raises this process's open-file limit, since watching each
-    /// command takes a file descriptor.
+    /// Unpacks the executor, finds the usable cgroups, and raises this process's open-file limit. The higher limit is
+    /// needed because each watched command takes a file descriptor.
     ///
     /// # Errors
     /// When the folder cannot be written.
@@ -83,7 +83,7 @@ impl Process {
         let program =
             program::unpack(&programs).map_err(Error::io("unpack the executor to", &programs))?;
         let original = OPEN_FILES.get_or_init(|| getrlimit(Resource::Nofile));
-        // If this fails the old limit stays, which matters only with very many commands.
+        // If this fails, the old limit stays. That matters only when there are very many commands.
         let _ = setrlimit(Resource::Nofile, Rlimit { current: original.maximum, ..*original });
         let cgroups = Cgroups::find(&config.cgroup);
         Ok(Self(Arc::new(Inner { tasks, program, cgroups })))
@@ -108,7 +108,7 @@ impl Process {
         Ok(found.iter().filter(|found| found.state == FoundState::Running).count())
     }
 
-    /// The process and cgroups from which to read a command's usage; `None` unless it is running. May block.
+    /// The process and cgroups from which to read a command's usage; `None` unless the command is running. May block.
     pub(crate) fn locate(&self, name: &str) -> Option<Location> {
         let State::Running(root) = self.0.folder(name).state().ok()? else { return None };
         Some(Location { root, cgroups: self.0.cgroups.of(name), has_own_network: false })
@@ -331,7 +331,8 @@ impl Inner {
     }
 }
 
-/// Resolves the user and group ids of a user from a directory service such as LDAP, which the executor cannot query.
+/// Resolves the uid and gids of a user who is defined in a directory service such as LDAP. The executor cannot query
+/// such a service itself.
 async fn directory_account(user: Option<&str>) -> Result<Option<(u32, u32, Vec<u32>)>, Error> {
     let Some(user) = user else { return Ok(None) };
     let local = Path::new("/etc/passwd");

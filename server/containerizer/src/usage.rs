@@ -1,8 +1,9 @@
 //! Measures the CPU time, memory and network traffic of running containers.
 //!
-//! All numbers come from the kernel: from a container's cgroups or, if they lack a counter, from its processes. The
-//! Docker engine is queried only once per container, to get the pid of its main process, so measurements continue even
-//! if the engine hangs. A number that cannot be read is omitted rather than reported as zero.
+//! All numbers come from the kernel. They are read from a container's cgroups or, if the cgroups lack a counter, from
+//! the container's processes. The Docker engine is queried only once per container, to get the pid of the container's
+//! main process. Measurements therefore continue even if the engine hangs. A number that cannot be read is omitted
+//! rather than reported as zero.
 
 mod cgroups;
 mod procfs;
@@ -80,8 +81,8 @@ impl Meter {
         Self { docker, process, located: BTreeMap::new() }
     }
 
-    /// Measures the containers with these names, leaving out those that have ended or cannot be located in time.
-    /// `now` provides the timestamps.
+    /// Measures the named containers, leaving out those that have ended or cannot be located in time. `now` provides
+    /// the timestamps.
     pub async fn measure(
         &mut self,
         names: BTreeSet<String>,
@@ -147,7 +148,7 @@ fn locate_container(
     .boxed()
 }
 
-/// The number after `key` in a text with one key and one number per line.
+/// Returns the number that follows `key`. Each line of `text` holds one key and one number.
 fn field(text: &str, key: &str) -> Option<u64> {
     text.lines().find_map(|line| {
         let mut words = line.split_ascii_whitespace();

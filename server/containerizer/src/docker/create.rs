@@ -51,7 +51,8 @@ pub(super) async fn body(
     })
 }
 
-/// Finds the first option in use that API `version` does not support. Returns its name and the version it requires.
+/// Finds the first option that is in use but is not supported by API `version`. Returns the option's name and the
+/// version that it requires.
 ///
 /// Source: moby/moby: api/docs/CHANGELOG.md.
 fn too_new(options: &EngineOptions, version: ApiVersion) -> Option<(&'static str, ApiVersion)> {
@@ -121,7 +122,7 @@ fn container(
     }
 }
 
-/// The engine's health check; `None` leaves the image's own unchanged.
+/// The engine's health check; `None` leaves the image's health check unchanged.
 fn health_config(options: &EngineOptions) -> Option<HealthConfig> {
     let health = &options.health;
     if *health == HealthCheck::default() {
@@ -167,8 +168,8 @@ fn networking_config(spec: &ContainerSpec) -> Option<NetworkingConfig> {
     Some(NetworkingConfig { endpoints_config: Some(endpoints) })
 }
 
-/// The cgroup `name` under Ekiden's parent cgroup, in the cgroup driver's notation; `None` if the engine has no
-/// cgroups.
+/// Names the cgroup `name` under Ekiden's parent cgroup, using the cgroup driver's notation. Returns `None` if the
+/// engine has no cgroups.
 fn cgroup_parent(name: &str, driver: Option<SystemInfoCgroupDriverEnum>) -> Option<String> {
     match driver? {
         SystemInfoCgroupDriverEnum::CGROUPFS => Some(format!("/ekiden/{name}")),

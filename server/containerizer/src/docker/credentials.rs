@@ -1,9 +1,12 @@
 //! Finds the credentials for a registry in Docker's configuration files.
 //!
-//! The first source with an entry for the image's registry wins. The order is: `.docker/config.json` and `.dockercfg`
-//! in the task's sandbox (fetched through the task's URIs, as in Mesos), `--docker_config`, and the agent user's
-//! `.docker/config.json`. Credential helpers (`credsStore`, `credHelpers`) are run only if the agent's own
-//! configuration names them. Otherwise a task could choose a program that runs as the agent.
+//! The first source that has an entry for the image's registry wins. The sources are, in order:
+//! 1. `.docker/config.json` and `.dockercfg` in the task's sandbox (fetched through the task's URIs, as in Mesos)
+//! 2. `--docker_config`
+//! 3. the agent user's `.docker/config.json`
+//!
+//! Credential helpers (`credsStore`, `credHelpers`) are run only if the agent's own configuration names them. Without
+//! this rule, a task could choose a program to run as the agent.
 
 mod program;
 
@@ -162,8 +165,8 @@ fn read_own_config(path: &Path) -> std::io::Result<Option<Vec<u8>>> {
 }
 
 impl Config {
-    /// Builds a registry's `X-Registry-Auth` header. Credential helpers that failed or were skipped are added to
-    /// `notes`.
+    /// Builds a registry's `X-Registry-Auth` header. Adds an entry to `notes` for each credential helper that failed or
+    /// was skipped.
     async fn find(
         &self,
         registry: &str,

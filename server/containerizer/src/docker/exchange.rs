@@ -91,7 +91,7 @@ impl Docker {
         self.collect(operation, limit, request(version, method, path, body)).await
     }
 
-    /// The error for a refused request, with the engine's message.
+    /// Builds the error for a refused request. The error includes the engine's message.
     pub(super) fn refused(&self, operation: &str, status: StatusCode, body: &[u8]) -> Error {
         let (status, message) = (status.as_u16(), error_message(body));
         self.handle_version_error(status, &message);

@@ -4,8 +4,8 @@
 //! command's host pid, then kill that process, its session and its descendants. This requires the agent to run as root.
 //!
 //! *Invariant:* only processes in the container's own cgroup are killed, even if pids have been reused. Within the
-//! container, the wrong process could still be killed if it is given the command's pid between the engine's response
-//! and the signal. That is unlikely, because pids are reused only after tens of thousands of new processes.
+//! container, the wrong process could still be killed if the command's pid is reused between the engine's response and
+//! the signal. That is unlikely, because pids are reused only after tens of thousands of new processes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,7 +28,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the engine may take to answer one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Kills a command when dropped, unless the command is known to have ended.
+/// A guard that kills its command when the guard is dropped, unless the command is known to have ended.
 pub(super) struct ExecGuard<'a> {
     docker: &'a Docker,
     container: &'a str,
@@ -82,7 +82,7 @@ impl Docker {
                             let killed = tokio::task::spawn_blocking(move || kill(pid, &container));
                             let _ = killed.await;
                         }
-                        // The command has not been started yet, but may be at any moment.
+                        // The command has not started yet, but could start at any moment.
                         _ if abandoned_at.elapsed() < START_TIMEOUT => {}
                         _ => return,
                     }
@@ -96,7 +96,7 @@ impl Docker {
     }
 }
 
-/// Kills a process of a container and everything it has started. Blocks.
+/// Kills a process in a container, and everything that this process has started. This is a blocking call.
 fn kill(root: u32, container: &str) {
     for pid in process_tree(root, &processes()) {
         let Some(target) = i32::try_from(pid).ok().and_then(Pid::from_raw) else { continue };
@@ -115,7 +115,7 @@ fn kill(root: u32, container: &str) {
     }
 }
 
-/// All processes of this machine with their parent and session.
+/// All processes on this machine, each mapped to its parent and its session.
 fn processes() -> BTreeMap<u32, (u32, u32)> {
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
@@ -166,7 +166,7 @@ mod tests {
         let processes = BTreeMap::from([
             (1, (0, 1)),
             (50, (1, 50)),
-            // The command, its child, and a grandchild with its own session.
+            // The command, its child, and a grandchild that has its own session.
             (70, (50, 70)),
             (71, (70, 70)),
             (60, (71, 60)),

@@ -34,7 +34,7 @@ pub enum Removal {
 }
 
 impl Docker {
-    /// The folder on the engine's machine in which it keeps its images.
+    /// The folder in which the engine keeps its images, on the engine's own machine.
     ///
     /// # Errors
     /// When the engine does not answer, or does not report the folder.
@@ -89,8 +89,8 @@ impl Docker {
     }
 }
 
-/// The folder in which images are stored: the engine's data root, or containerd's root if the containerd image store is
-/// used, as in new installations of Docker 29.
+/// The folder in which images are stored. This is the engine's data root, unless the engine uses the containerd image
+/// store, as new installations of Docker 29 do. In that case it is containerd's root.
 ///
 /// Source: moby/moby: daemon/containerd/service.go (`LayerStoreStatus`), daemon/command/daemon.go
 /// (`containerdRootDir`).

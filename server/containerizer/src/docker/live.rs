@@ -1,7 +1,7 @@
-//! The live output of a container, which is available whatever its log driver is.
+//! The live output of a container, which is available with any log driver.
 //!
-//! The engine blocks a container when about a megabyte of its output has not been read. An attached client must
-//! therefore keep reading or disconnect.
+//! The engine blocks a container once about a megabyte of its output is unread. An attached client must therefore keep
+//! reading or disconnect.
 
 use std::sync::{MutexGuard, PoisonError};
 
@@ -21,7 +21,8 @@ use crate::Error;
 /// How many bytes are read at once.
 const CHUNK_SIZE: usize = 64 << 10;
 
-/// The output of a container from the moment of attaching; dropping it disconnects.
+/// A stream of the container's output, starting when the agent attached. Dropping the stream disconnects from the
+/// engine.
 #[derive(Debug)]
 pub(super) struct Live {
     stream: TokioIo<Upgraded>,
@@ -67,7 +68,7 @@ impl Docker {
         Ok(Live { stream: TokioIo::new(attached), has_terminal })
     }
 
-    /// Stores the output stream that was attached before the container started, until copying begins.
+    /// Stores an output stream until copying begins. The stream was attached before the container started.
     pub(super) fn keep_live(&self, name: &str, live: Live) {
         self.live_streams().insert(name.to_owned(), live);
     }

@@ -1,9 +1,9 @@
-//! The engine's log of a container's output, and whether missing output in the sandbox can be restored from it.
+//! The engine's log of a container's output, and whether that log can restore output that is missing from the sandbox.
 //!
 //! A container uses the engine's default log driver unless its task names another, so log collectors on this machine
-//! find its output in the usual place. After a restart, the agent reads any output that it missed from this log, which
-//! works only if the log is complete. A log stored on this machine therefore has no size limit unless the task sets
-//! one. The log is removed with its container.
+//! find the container's output in the usual place. After a restart, the agent reads any missed output from this log.
+//! That works only if the log is complete, so a log stored on this machine has no size limit unless the task sets one.
+//! The log is removed together with its container.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, BufRead as _, BufReader, Read};
@@ -47,7 +47,7 @@ pub(super) fn config(options: &EngineOptions, default: &str) -> HostConfigLogCon
     HostConfigLogConfig { typ, config: (!config.is_empty()).then_some(config) }
 }
 
-/// How much of the output a log with this configuration keeps.
+/// How much of the output the log keeps under this configuration.
 pub(super) fn kept(driver: &str, options: &BTreeMap<String, String>) -> LogCoverage {
     let has_option =
         |name: &str, wanted: &str| options.get(name).is_some_and(|value| value == wanted);

@@ -24,7 +24,7 @@ use super::rotation::{OutputFile, OutputLimit};
 use super::{Backoff, Docker, chain, exchange, unknown_container};
 use crate::Error;
 
-/// Maximum number of already received output chunks that are written together.
+/// Maximum number of output chunks per write. Only chunks that have already arrived are batched.
 const MAX_CHUNKS_PER_WRITE: usize = 256;
 
 /// The shortest time in which an engine can be replaced or restarted.
@@ -62,8 +62,8 @@ impl Docker {
         }
     }
 
-    /// Whether the stream closed because the container ended (so no output was missed) rather than because the engine
-    /// restarted.
+    /// Whether the stream closed because the container ended, in which case no output was missed. False if it closed
+    /// because the engine restarted.
     async fn closed_by_exit(&self, name: &str) -> bool {
         let closed_at = Instant::now();
         let mut backoff = Backoff::up_to(MIN_RESTART_TIME);
@@ -166,7 +166,7 @@ impl<'a> Copies<'a> {
         })
     }
 
-    /// Skips the start of the log, which the files already contain. Returns whether the skipped output was all text.
+    /// Skips the part of the log that the files already contain. Returns whether the skipped output was all text.
     async fn skip_copied(&mut self, log: LogCoverage) -> Result<bool, Error> {
         Ok(self.stdout.skip_copied(log).await? & self.stderr.skip_copied(log).await?)
     }

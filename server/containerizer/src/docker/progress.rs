@@ -6,7 +6,8 @@ use serde::Deserialize;
 
 use crate::PullOutcome;
 
-/// The status that the engine sends after downloading a new image. If it never appears, the image was up to date.
+/// The status that the engine sends after downloading a new image. If this status never appears, the image was up to
+/// date.
 const NEW_IMAGE: &str = "Status: Downloaded newer image";
 
 /// One line of the engine's response to a pull.
@@ -29,8 +30,8 @@ struct ErrorDetail {
 impl Step {
     /// The reason why the pull failed; only the last line of a failed pull has one.
     ///
-    /// The field `error` takes precedence, because old engines may say more in it than in `errorDetail`. Podman no
-    /// longer sends `error`, and Docker is going to drop it.
+    /// The field `error` takes precedence, because old engines may give more detail there than in `errorDetail`. Podman
+    /// no longer sends `error`, and Docker is going to drop it.
     pub(super) fn failure(&self) -> Option<String> {
         let detail = self.error_detail.as_ref().map(|detail| &detail.message);
         let text = self.error.as_ref().filter(|text| !text.is_empty()).or(detail)?;

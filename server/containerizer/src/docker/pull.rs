@@ -127,8 +127,8 @@ fn handle_line(line: &[u8], pull: &Pull<'_>, progress: &mut Progress) -> Result<
     Ok(())
 }
 
-/// Turns the engine's answer about an image into a failed pull. Other errors, such as an unreachable engine, stay
-/// as they are.
+/// Converts an error response about an image into `Error::Pull`. Other errors, such as an unreachable engine, stay as
+/// they are.
 fn as_pull(image: &str, error: Error) -> Error {
     match error {
         Error::Refused { message, .. } | Error::Malformed { message, .. } => {
@@ -138,7 +138,8 @@ fn as_pull(image: &str, error: Error) -> Error {
     }
 }
 
-/// Splits an image reference into its name and the tag to pull. Without a tag or a digest, the tag is `latest`.
+/// Splits an image reference into its name and the tag to pull. If the reference has neither a tag nor a digest, the
+/// tag is `latest`.
 fn with_tag(image: &str) -> (&str, Option<&str>) {
     let last = image.rfind('/').map_or(0, |slash| slash + 1);
     if image[last..].contains('@') {

@@ -1,9 +1,9 @@
 //! An output file in a sandbox. If its size is limited, it is rotated: `stdout`, `stdout.1`, `stdout.2` …
 //!
 //! A file's offset is the position of its first byte in the container's whole output, so the current position is the
-//! offset plus the file's length. Offsets are stored in `stdout.logrotate.state` (the name that Mesos uses), with one
-//! line per file: its inode and its offset. A new file is recorded there before it replaces `stdout`, so the offset of
-//! `stdout` is known even if a rotation was interrupted. A file that is not recorded has offset 0.
+//! offset plus the file's length. Offsets are stored in `stdout.logrotate.state` (the name that Mesos uses). Each line
+//! there holds the inode and the offset of one file. A new file is recorded before it replaces `stdout`, so the offset
+//! of `stdout` is known even if a rotation was interrupted. A file that is not recorded has offset 0.
 //!
 //! The task can replace any of these files, for example with a symlink; [`executor::sandbox`] describes how they are
 //! opened safely.
@@ -18,7 +18,7 @@ use tokio::io::AsyncWriteExt;
 /// How large an output file may grow, and how many older files are kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OutputLimit {
-    /// Maximum size in bytes. Lines are not split unless a single one is longer.
+    /// Maximum file size in bytes. A line is split across files only if it is longer than this limit.
     pub max_bytes: u64,
     /// Number of older files to keep.
     pub kept: u32,
@@ -36,7 +36,7 @@ pub(super) struct OutputFile {
 }
 
 impl OutputFile {
-    /// Opens the file for appending, creates it if necessary, and finishes an interrupted rotation.
+    /// Opens the file for appending, creates it if necessary, and finishes any interrupted rotation.
     pub(super) async fn open(path: PathBuf, limit: Option<OutputLimit>) -> std::io::Result<Self> {
         let (state, next) = (with_suffix(&path, "logrotate.state"), with_suffix(&path, "next"));
         let known = read_state(&state).await;
@@ -65,13 +65,13 @@ impl OutputFile {
         &self,
         work: impl FnOnce(std::fs::File) -> std::io::Result<T> + Send + 'static,
     ) -> std::io::Result<T> {
-        // This reopens the same file even if its name now refers to a different one.
+        // This reopens the same file, even if another file has since taken its name.
         let path = format!("/proc/self/fd/{}", self.file.as_raw_fd());
         let opened = File::open(path).await?.into_std().await;
         blocking(move || work(opened)).await
     }
 
-    /// Writes the next bytes of the stream. Starts a new file where the limit requires it, between two lines if
+    /// Writes the next bytes of the stream. Starts a new file when the size limit is reached, at a line boundary if
     /// possible.
     pub(super) async fn write(&mut self, mut bytes: &[u8]) -> std::io::Result<()> {
         while let Some(limit) = self.limit {

@@ -1,4 +1,4 @@
-//! Creates and starts containers, each at most once, and attaches to their output before the start.
+//! Creates and starts containers, each at most once. Attaches to a container's output before starting it.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
@@ -15,7 +15,7 @@ use super::inspect::CreatedContainer;
 use super::{Docker, create, unknown_container};
 use crate::Error;
 
-/// How many times to poll for a container that an earlier attempt is still creating, and the delay between polls.
+/// The number of polls, and the delay between them, while an earlier attempt is still creating the container.
 const NAME_ATTEMPTS: u32 = 100;
 const NAME_RETRY: Duration = Duration::from_millis(100);
 
@@ -32,7 +32,7 @@ pub(super) struct Facts {
 }
 
 impl Docker {
-    /// Creates the container. Also succeeds if an earlier attempt, whose response was lost, has already created it.
+    /// Creates the container. Also succeeds if an earlier attempt created the container but its response was lost.
     pub(super) async fn create_container(&self, spec: &ContainerSpec) -> Result<(), Error> {
         let mut attempts = 0;
         loop {
@@ -133,8 +133,8 @@ impl Docker {
             }
             Err(error) => return Err(error),
         }
-        // A start requested before the agent restarted may have just taken effect. In that case we attached too late
-        // for the first output, so all output is read from the engine's log.
+        // A start request sent before the agent restarted may have just taken effect. In that case we attached too late
+        // to see the first output, so all output is read from the engine's log.
         if known.is_none() && self.inspect_created(name).await?.has_started {
             self.take_live(name);
             return Ok(());

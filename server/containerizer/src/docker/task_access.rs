@@ -1,4 +1,4 @@
-//! Access to running containers: commands through `exec`, and connections through the network namespace.
+//! Access to running containers: runs commands through `exec`, and opens connections through the network namespace.
 
 use std::path::PathBuf;
 

@@ -37,7 +37,7 @@ impl ApiVersion {
         Some(Self(major.parse().ok()?, minor.parse().ok()?))
     }
 
-    /// The newest version that both sides support; the engine accepts versions `oldest` to `newest`.
+    /// The newest version that both sides support. `oldest` and `newest` bound the range that the engine accepts.
     fn agreed(oldest: Self, newest: Self) -> Result<Self, String> {
         let version = newest.min(NEWEST);
         if version < oldest || version < OLDEST {
@@ -119,7 +119,8 @@ impl Docker {
         self.forget_facts();
     }
 
-    /// Clears the cached engine details if the engine rejected the negotiated version, which means it was replaced.
+    /// Clears the cached engine details if the engine rejected the negotiated version, because that means the engine
+    /// was replaced.
     ///
     /// Source: moby/moby: daemon/server/middleware/version.go.
     pub(super) fn handle_version_error(&self, status: u16, message: &str) {

@@ -1,4 +1,4 @@
-//! Unpacks archives into the sandbox: tar with the usual compressions, zip, and single gzipped files.
+//! Unpacks archives into the sandbox. Supports tar (with the usual compression formats), zip, and single gzipped files.
 //!
 //! *Invariant:* nothing is written outside the sandbox, not even through a link. Owners and set-user-id bits in the
 //! archive are ignored. Every byte is counted against the task's size limit before it is written. Devices and pipes are
@@ -180,8 +180,9 @@ impl UnpackJob {
     /// Makes a folder writable by the agent for the duration of the unpacking. Returns its path with symlinks resolved.
     fn make_writable(&self, relative: &Path) -> io::Result<PathBuf> {
         let path = confined::path_in(&self.sandbox, relative)?;
-        // Set the mode by path, because even the folder's owner may lack the permission to open it. This does not
-        // follow a symlink: the folder was created by this fetch, and nothing can replace it after the check below.
+        // Set the mode by path, because even the folder's owner may lack the permission to open it. The path cannot be
+        // a symlink when the mode is set: this fetch created the folder, and nothing can replace it after the check
+        // below.
         if fs::symlink_metadata(&path)?.is_dir() {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o700))?;
         }
@@ -233,7 +234,7 @@ impl UnpackJob {
         }
     }
 
-    /// The path to which an entry is written; an existing file there is removed.
+    /// Returns the path to which an entry is written, after removing any existing file there.
     fn path_of(&self, name: &Path) -> io::Result<PathBuf> {
         let path = confined::path_in(&self.sandbox, name)?;
         match fs::symlink_metadata(&path) {

@@ -15,7 +15,7 @@ pub(super) trait Meter: Send {
         source: &Source,
     ) -> impl Future<Output = Result<(), FetchError>> + Send;
 
-    /// Counts `bytes` more; fails if the limit does not allow them.
+    /// Adds `bytes` to the count; fails if that would exceed the limit.
     fn count(
         &mut self,
         bytes: u64,
@@ -23,7 +23,7 @@ pub(super) trait Meter: Send {
     ) -> impl Future<Output = Result<(), FetchError>> + Send;
 }
 
-/// The number of bytes that a task may still fetch, shared by all its downloads and unpacked files.
+/// The number of bytes that a task may still fetch. All its downloads and unpacked files share this budget.
 #[derive(Debug, Clone)]
 pub(super) struct Budget {
     limit: u64,

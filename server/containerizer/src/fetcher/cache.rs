@@ -4,9 +4,9 @@
 //! every byte before it is written, and released after the file is removed. A file is not evicted while it is being
 //! copied to a sandbox. Every download gets a unique file name, so removing an old file never affects a new one.
 //!
-//! A file is fetched once, however many tasks request it at the same time. The cache is emptied when the agent starts,
-//! since leftover files may be incomplete. As in Mesos, a cached file is never revalidated, even if its source has
-//! changed.
+//! A file is fetched only once, even if many tasks request it at the same time. The cache is emptied when the agent
+//! starts, since leftover files may be incomplete. As in Mesos, a cached file is never revalidated, even if its source
+//! has changed.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -31,8 +31,8 @@ pub(super) struct Cache {
     used: Arc<AtomicU64>,
     contents: Mutex<Contents>,
     /// Lock that is held until an evicted file is deleted, even if the fetch that triggered the eviction is cancelled.
-    /// Other fetches that need space wait for this lock, because the evicted file is no longer in the cache's index but
-    /// still occupies space.
+    /// Until then, the file still occupies space although it is no longer in the cache's index, so other fetches that
+    /// need space wait for this lock.
     removing: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -52,7 +52,7 @@ type Name = String;
 #[derive(Debug, Default)]
 struct Contents {
     files: BTreeMap<Name, CacheEntry>,
-    /// Use counter for finding the least recently used file.
+    /// Counts the uses of cached files, to find the least recently used file.
     uses: u64,
     /// Counts the fetches, so that each gets its own file name.
     fetches: u64,
@@ -168,7 +168,7 @@ impl Cache {
             else {
                 return false;
             };
-            // The removal continues even if this future is dropped, and releases the space at its end.
+            // Even if this future is dropped, the removal runs to completion and then releases the space.
             let removal = tokio::task::spawn_blocking(move || {
                 partial_file::remove(&path, reservation);
                 drop(removal_guard);
@@ -270,8 +270,8 @@ impl Contents {
         Cached(path)
     }
 
-    /// Removes the least recently used file from the index and returns it; `None` if evicting all unused files would
-    /// not free `missing` bytes.
+    /// Removes the least recently used file from the index and returns it. Returns `None` if even evicting all unused
+    /// files would free fewer than `missing` bytes.
     fn evict_oldest(&mut self, missing: u64) -> Option<CacheEntry> {
         let unused =
             || self.files.iter().filter(|(_, cached)| Arc::strong_count(&cached.path) == 1);

@@ -1,14 +1,14 @@
 //! Resolves paths so that they cannot escape the sandbox, even through symlinks.
 //!
-//! Only the fetcher writes to a sandbox before its task has started, so there is no race between checking a path and
-//! writing to it.
+//! Until the task starts, the fetcher is the only writer in the sandbox, so there is no race between checking a path
+//! and writing to it.
 
 use std::fs;
 use std::io::{Error, ErrorKind, Result};
 use std::path::{Component, Path, PathBuf};
 
-/// Creates the parent folders of `relative` inside `root`, which must be canonical, and returns the path for the
-/// file itself.
+/// Creates the parent folders of `relative` inside `root`, and returns the path for the file itself. `root` must be
+/// canonical.
 pub(super) fn path_in(root: &Path, relative: &Path) -> Result<PathBuf> {
     let mut folder = root.to_owned();
     let mut parts = relative.components().filter(|part| *part != Component::CurDir).peekable();

@@ -167,7 +167,8 @@ pub(super) async fn chown_all(
     changed_owner.await.map_err(failed("change the owner of the files in", sandbox, source))
 }
 
-/// Changes a folder's owner recursively. The contents go first, because the folder's new owner could tamper with them.
+/// Changes a folder's owner recursively. Handles the contents before the folder itself, because the folder's new owner
+/// could otherwise tamper with them.
 fn chown_folder(mut folder: Dir, user: Uid, group: Gid) -> Result<(), Errno> {
     while let Some(entry) = folder.next() {
         let entry = entry?;

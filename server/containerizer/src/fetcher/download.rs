@@ -1,4 +1,4 @@
-//! Copies a source into a file, with a limit on its size and on how long to wait for data.
+//! Copies a source into a file, enforcing a size limit and a timeout for stalled transfers.
 
 use std::path::Path;
 use std::time::Duration;
@@ -14,10 +14,11 @@ use super::source::Source;
 /// How many bytes of a local file are copied at once.
 const CHUNK_SIZE: usize = 256 * 1_024;
 
-/// Appears in the error of a failed connection when this machine does not know the certificate authority.
+/// Text that appears in a connection error if this machine does not know the server's certificate authority.
 const UNKNOWN_AUTHORITY: &str = "UnknownIssuer";
 
-/// The HTTP client. It trusts the certificate authorities that this machine trusts when the client is created.
+/// Builds the HTTP client. It uses this machine's trusted certificate authorities, as they are when the client is
+/// created.
 ///
 /// If the machine has no list of authorities, the client trusts no server, but can still fetch files without TLS.
 pub(super) fn client(stall_timeout: Duration) -> reqwest::Result<reqwest::Client> {

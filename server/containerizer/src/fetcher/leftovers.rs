@@ -1,8 +1,8 @@
 //! Removes what an earlier attempt to launch the same task has left in its sandbox.
 //!
 //! If an agent exits during a fetch, it starts over after restarting. By then the sandbox may contain incomplete or
-//! temporary files, links that would be followed, or folders where files are expected. Everything is removed before
-//! anything is fetched, except for the output files, which may contain diagnostics.
+//! temporary files, links that would be followed, or folders in place of expected files. So everything is removed
+//! before the fetch begins. Only the output files are kept, because they may contain diagnostics.
 
 use std::fs::{self, DirEntry, Permissions};
 use std::io::{self, ErrorKind};
@@ -15,7 +15,7 @@ use rustix::process::{getegid, geteuid};
 const KEPT: [&str; 2] = ["stdout", "stderr"];
 
 /// Empties a sandbox and makes the agent its owner again, so that the task's user cannot write to it during the fetch.
-/// Blocks.
+/// This is a blocking call.
 pub(super) fn clear(sandbox: &Path) -> io::Result<()> {
     let (user, group) = (geteuid(), getegid());
     if user.is_root() && fs::symlink_metadata(sandbox)?.uid() != user.as_raw() {

@@ -1,4 +1,4 @@
-//! Partial files that are removed unless completed, even after an error or cancellation.
+//! Partial files: each is removed unless it is completed. The removal also happens after an error or cancellation.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
@@ -50,7 +50,7 @@ impl<T: Send + 'static> Drop for PartialFile<T> {
 }
 
 /// Removes a file and drops its associated value. If removal fails, the value is leaked so that the file's space stays
-/// reserved. Blocks.
+/// reserved. This is a blocking call.
 pub(super) fn remove<T>(path: &Path, held: T) {
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => {

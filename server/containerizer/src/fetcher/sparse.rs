@@ -76,8 +76,8 @@ impl Sparse {
     }
 }
 
-/// Reads the map of format 1.0: the number of pieces, then their offsets and lengths, one number per line, padded
-/// to whole blocks.
+/// Reads the map of format 1.0: the number of pieces, then their offsets and lengths. Each number is on its own line,
+/// and the map is padded to whole blocks.
 fn map_in_front(content: &mut impl Read) -> io::Result<Vec<Piece>> {
     let (mut numbers, mut digits) = (Vec::new(), Vec::new());
     let mut count = None;

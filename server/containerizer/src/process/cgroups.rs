@@ -1,9 +1,9 @@
 //! Cgroups (v1 or v2) for command tasks. They enforce limits and track which processes belong to a command.
 //!
-//! Every agent has its own parent cgroup below the cgroup `ekiden`. The parent is created with the agent's first
-//! command and removed with its last. If systemd has delegated a subtree to the agent's unit (`Delegate=yes`), `ekiden`
-//! is inside that subtree ([`delegated`]). If no cgroup is writable, as in many containers, commands run without
-//! limits, and the agent logs a warning at startup.
+//! Every agent has its own parent cgroup below the cgroup `ekiden`. The parent is created along with the agent's first
+//! command, and removed along with the last command. If systemd has delegated a subtree to the agent's unit
+//! (`Delegate=yes`), `ekiden` is inside that subtree ([`delegated`]). If no cgroup is writable, as in many containers,
+//! commands run without limits, and the agent logs a warning at startup.
 
 mod delegated;
 
@@ -24,7 +24,7 @@ const PERIOD: u64 = 100_000;
 const CONTROLLERS: [&str; 3] = ["cpu", "memory", "pids"];
 
 /// How many times we try to create a command's cgroups. An attempt can fail if the agent's only other command is being
-/// removed concurrently, because that also removes the parent cgroup.
+/// removed concurrently, because removing the last command also removes the parent cgroup.
 const ATTEMPTS: u32 = 5;
 
 /// The hierarchies in which the agent's commands have cgroups.
@@ -37,7 +37,7 @@ pub(crate) struct Cgroups {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Hierarchy {
-    /// A version 1 hierarchy with one of our controllers.
+    /// A version 1 hierarchy that has one of the controllers we use.
     One { mount: PathBuf, controller: &'static str },
     /// The unified hierarchy of version 2, or the part of it that is delegated to the agent.
     Two { mount: PathBuf },
@@ -177,8 +177,8 @@ impl Cgroups {
         }
     }
 
-    /// Sets the parent cgroups' memory protection to the sum of their commands' memory requests. This is needed because
-    /// in the unified hierarchy, a cgroup's protection is capped by that of its ancestors.
+    /// Sets the parent cgroups' memory protection to the sum of their commands' memory requests. The parents need it
+    /// because, in the unified hierarchy, a cgroup gets no more protection than its ancestors have.
     ///
     /// Source: Linux: Documentation/admin-guide/cgroup-v2.rst (`memory.low`).
     fn protect(&self, hierarchy: &Hierarchy) {
@@ -187,7 +187,8 @@ impl Cgroups {
         for folder in parent.ancestors().take_while(|folder| *folder != mount) {
             let sum =
                 folders(folder).iter().map(|child| memory_low(child)).fold(0, u64::saturating_add);
-            // Ignore errors: the cgroup may have been removed with its last command, or may lack the memory controller.
+            // Ignore errors: the cgroup may have been removed along with its last command, or may lack the memory
+            // controller.
             let _ = fs::write(folder.join("memory.low"), sum.to_string());
         }
     }
@@ -323,8 +324,8 @@ fn memory_low(folder: &Path) -> u64 {
     if text.trim() == "max" { u64::MAX } else { text.trim().parse().unwrap_or(0) }
 }
 
-/// Converts CPU shares of version 1, [2, 262144], to a weight of version 2, [1, 10000]; 1024 becomes 100. From runc
-/// 1.3.2 on, Docker containers get the same weights.
+/// Converts version 1 CPU shares (range [2, 262144]) to a version 2 weight (range [1, 10000]); 1024 becomes 100. Since
+/// runc 1.3.2, Docker containers get the same weights.
 ///
 /// Source: opencontainers/cgroups: utils.go (`ConvertCPUSharesToCgroupV2Value`).
 #[expect(clippy::cast_precision_loss, reason = "shares are below 2^18")]

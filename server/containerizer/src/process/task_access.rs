@@ -1,9 +1,9 @@
 //! Runs an extra command, such as a check, alongside a command task: as the same user, in the same sandbox and under
 //! the same limits.
 //!
-//! The extra command runs under the executor binary, which the agent connects to with a pipe. The executor kills the
-//! extra command's process tree when the task ends or the agent closes the pipe (for example because the future is
-//! dropped). HTTP and TCP checks connect through the host's network, which all command tasks use.
+//! The extra command runs under the executor binary, which is connected to the agent by a pipe. The executor kills the
+//! extra command's process tree when the task ends, or when the agent closes the pipe (for example because the future
+//! is dropped). HTTP and TCP checks connect through the host's network, because all command tasks use that network.
 
 use std::process::Stdio;
 

@@ -60,7 +60,7 @@ impl TaskFolder {
         &self.path
     }
 
-    /// Creates the folder, readable only by this agent, since environments contain secrets.
+    /// Creates the folder. Only this agent can read it, since environments contain secrets.
     pub(super) fn make(&self, spec: &Spec) -> io::Result<()> {
         match fs::DirBuilder::new().mode(0o700).create(&self.path) {
             Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
@@ -125,8 +125,8 @@ impl TaskFolder {
     }
 
     /// Returns a file's parsed content, or logs the parse error and returns `None`. A power failure can leave a file
-    /// empty. Ignoring the file loses only this command's exit status, whereas returning an error would keep the agent
-    /// from managing any of its command tasks.
+    /// empty. If we ignore that file, we lose only this command's exit status. If we returned an error, the agent could
+    /// not manage any of its command tasks.
     fn ok_or_warn<T>(&self, name: &str, read: Result<T, Malformed>) -> Option<T> {
         let log_error =
             |error| warn!("could not parse `{}`: {error}", self.path.join(name).display());
@@ -162,7 +162,8 @@ impl TaskFolder {
         let flags = OFlags::NONBLOCK.bits().cast_signed();
         let control =
             OpenOptions::new().write(true).custom_flags(flags).open(self.path.join(file::CONTROL));
-        // The pipe does not exist, or nobody has opened it: the executor has either just started or just ended.
+        // The pipe does not exist, or nobody has opened it. This happens when the executor has just started or just
+        // ended.
         let is_not_listening = |error: &io::Error| {
             error.kind() == ErrorKind::NotFound
                 || error.raw_os_error() == Some(rustix::io::Errno::NXIO.raw_os_error())
@@ -177,7 +178,8 @@ impl TaskFolder {
         }
     }
 
-    /// Sends SIGKILL to a command's remaining processes after its executor has ended. Returns how many there were.
+    /// Sends SIGKILL to a command's remaining processes after its executor has ended. Returns the number of such
+    /// processes.
     pub(super) fn kill_leftovers(&self, cgroups: &Cgroups) -> usize {
         let mut remaining = cgroups.processes(&self.name);
         remaining.extend(self.processes_of_session());
@@ -205,16 +207,16 @@ impl TaskFolder {
         let spec = self.read(file::SPEC).ok().flatten();
         let spec = spec.and_then(|bytes| Spec::from_bytes(&bytes).ok());
         let marker = spec.map(|spec| format!("MESOS_SANDBOX={}", spec.sandbox.display()));
-        // The id of the command's session is the command's pid, and the kernel does not reuse a pid while it is still
-        // in use as a session id. So if that pid now belongs to another process, the command's session has ended, and
-        // any session with that id is unrelated.
+        // The command's session id is the command's pid. The kernel does not reuse a pid that is still in use as a
+        // session id. So if that pid now belongs to another process, the command's session has ended, and any session
+        // with that id is unrelated.
         let is_pid_reused = Status::of(first.pid)
             .is_ok_and(|status| status.is_some_and(|status| status.start != first.start));
         let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
         let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
         let belongs = |pid: &u32| {
             let Ok(Some(status)) = Status::of(*pid) else { return false };
-            // A process that started before the command cannot belong to it, whatever its session.
+            // A process that started before the command cannot belong to the command, whatever session it is in.
             status.start >= first.start
                 && (status.session == first.pid && !is_pid_reused
                     || marker.as_ref().is_some_and(|marker| has_variable(*pid, marker)))
@@ -250,7 +252,7 @@ mod tests {
         folder.make(&Spec::default()).unwrap();
         let mut leader = Command::new("setsid").args(["sleep", "1000"]).spawn().unwrap();
         let status = || Status::of(leader.id()).unwrap().unwrap();
-        // The child shares the session of this process until it has executed `setsid`.
+        // Until the child has executed `setsid`, it shares this process's session.
         while status().session != leader.id() {
             std::thread::yield_now();
         }

@@ -22,8 +22,8 @@ const UNLIMITED: u64 = 1 << 62;
 pub(super) static MOUNTS: LazyLock<String> =
     LazyLock::new(|| super::procfs::read(std::process::id(), "mountinfo"));
 
-/// Returns the cgroup folders of the container `id`, given the `/proc/PID/cgroup` of one of its processes. A cgroup
-/// whose path does not contain the id is shared with other processes, and is ignored.
+/// Returns the cgroup folders of the container `id`, given the `/proc/PID/cgroup` of one of its processes. Ignores a
+/// cgroup if its path does not contain the id, because such a cgroup is shared with other processes.
 pub(super) fn folders(mounts: &str, membership: &str, id: &str) -> Vec<PathBuf> {
     let folder = |line: &str| {
         let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
@@ -36,7 +36,7 @@ pub(super) fn folders(mounts: &str, membership: &str, id: &str) -> Vec<PathBuf> 
     membership.lines().filter_map(folder).collect()
 }
 
-/// The folder of `cgroup`, if it is accessible through the mount that `line` of the mount table describes.
+/// The folder of `cgroup`, if it is accessible through the mount in `line` (one line of the mount table).
 fn mounted(line: &str, controller: &str, cgroup: &Path) -> Option<PathBuf> {
     let (mount, file_system) = line.split_once(" - ")?;
     let has_controller = match file_system.split_once(' ')? {
@@ -54,7 +54,7 @@ fn mounted(line: &str, controller: &str, cgroup: &Path) -> Option<PathBuf> {
 struct Files<'a>(&'a [PathBuf]);
 
 impl Files<'_> {
-    /// The content of the file `name` from all cgroup hierarchies that have such a file.
+    /// The concatenated contents of the file `name` in all cgroup hierarchies that have such a file.
     fn text(&self, name: &str) -> String {
         self.0.iter().filter_map(|folder| fs::read_to_string(folder.join(name)).ok()).collect()
     }

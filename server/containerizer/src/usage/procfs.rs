@@ -1,4 +1,4 @@
-//! Usage from `/proc`: network traffic, and sums over a container's processes when cgroup counters are missing.
+//! Reads usage from `/proc`: network traffic and, if cgroup counters are missing, sums over a container's processes.
 //!
 //! Source: proc(5).
 
@@ -16,7 +16,7 @@ pub(super) fn read(pid: u32, name: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Whether any statistic that [`Processes::fill_in`] provides is missing.
+/// Whether `statistics` lacks any value that [`Processes::fill_in`] provides.
 pub(super) fn is_needed(statistics: &ResourceStatistics) -> bool {
     statistics.cpus_user_time_secs.is_none()
         || statistics.mem_rss_bytes.is_none()

@@ -1,4 +1,4 @@
-//! Measurements from files in the kernel's formats, and with an engine that does not answer.
+//! Tests measurements that read files in the kernel's formats, and measurements while the engine does not answer.
 
 use tempfile::TempDir;
 

@@ -1,5 +1,5 @@
-//! Reruns the command tests under cgroup v2 in an emulated machine, so the host's cgroup version does not matter.
-//! The machine boots a Debian kernel with only busybox and this test program.
+//! Reruns the command tests under cgroup v2 in an emulated machine, so the host's cgroup version does not matter. The
+//! machine boots a Debian kernel, and contains only busybox and this test program.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

@@ -222,7 +222,7 @@ async fn an_exec_is_polled_until_the_engine_has_its_exit_code() {
     assert_eq!(tokio::time::timeout(TIMEOUT, answered).await.unwrap().unwrap(), 3);
 }
 
-/// Starts a container with this many published ports. The engine reacts to the start request with `answer`.
+/// Starts a container that publishes `ports` ports. The engine responds to the start request with `answer`.
 async fn start_with_ports(ports: u32, answer: fn() -> MockResponse) -> Result<(), Error> {
     let bindings: Vec<String> =
         (0..ports).map(|port| format!(r#""{port}/tcp":[{{"HostPort":"0"}}]"#)).collect();
@@ -260,7 +260,7 @@ fn frame(stream: char, text: &str) -> String {
     format!("{stream}\0\0\0\0\0\0{length}{text}")
 }
 
-/// A full disk leaves an incomplete entry in the log, which the engine can never read past.
+/// When the disk is full, the log is left with an incomplete entry. The engine can never read past that entry.
 #[tokio::test]
 async fn copying_continues_with_live_output_after_a_damaged_log_entry() {
     let mut has_exited = false;

@@ -84,8 +84,8 @@ async fn an_exec_cancelled_while_it_is_starting_is_killed_too() {
     wait_for_programs(&spec.name, &["sleep 1000"]).await;
 }
 
-/// A real engine cannot be held in the middle of a start, so a simulated one reports a container's process as the
-/// command.
+/// A real engine cannot be paused while it starts a command, so this test uses a mock engine. The mock reports a real
+/// container's process as the command's process.
 #[tokio::test]
 async fn an_exec_that_starts_only_after_its_cancellation_is_killed() {
     let fixture = Fixture::new();

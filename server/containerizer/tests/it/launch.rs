@@ -48,7 +48,8 @@ async fn a_port_is_published_on_the_agents_address_only() {
     let fixture = Fixture::new();
     std::fs::write(fixture.sandbox.path().join("index.html"), "It works").unwrap();
     let mut spec = fixture.shell("serves", "httpd -f -p 80 -h /mnt/mesos/sandbox");
-    // Holding the port on another address, without listening, keeps other programs from binding it on all addresses.
+    // Reserve the port by binding it on another address, without listening. Other programs then cannot bind it on the
+    // wildcard address.
     let reserved = tokio::net::TcpSocket::new_v4().unwrap();
     reserved.bind("127.0.0.78:0".parse().unwrap()).unwrap();
     let host_port = reserved.local_addr().unwrap().port();

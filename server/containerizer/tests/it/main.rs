@@ -1,4 +1,4 @@
-//! Integration tests with this machine's Docker engine, with plain processes, and with engines simulated by a test.
+//! Integration tests that use this machine's Docker engine, plain processes, and simulated engines.
 //!
 //! Each Docker test builds its own image from Debian's static busybox, and always removes the image and its
 //! containers at the end.

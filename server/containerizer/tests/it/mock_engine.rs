@@ -12,7 +12,7 @@ use tokio::net::{UnixListener, UnixStream};
 /// How long a test waits for something that must happen.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The response of an engine of version 20.10 to `GET /version`.
+/// The response to `GET /version` from a version 20.10 engine.
 pub(crate) const VERSIONS: &str =
     r#"{"Version":"20.10.24","ApiVersion":"1.41","MinAPIVersion":"1.12"}"#;
 
@@ -109,7 +109,7 @@ impl Drop for MockEngine {
 
 /// Reads a whole request and returns its first line; `None` if the client has gone.
 ///
-/// The body is read too, because closing a socket with unread data resets the connection.
+/// The body is read too, because closing a socket that still has unread data resets the connection.
 async fn read_request(stream: &mut UnixStream) -> Option<String> {
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {

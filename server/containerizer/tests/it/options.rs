@@ -13,7 +13,7 @@ use wire::mesos::v1::TaskInfo;
 use crate::engine::{Fixture, LABEL, docker};
 use crate::mock_engine::{MockEngine, TIMEOUT, json as json_answer};
 
-/// Translates a task with this `container` and `command` into a container.
+/// Builds the container specification for a task that has this `container` and `command`.
 fn spec(fixture: &Fixture, name: &str, container: Value, command: &Value) -> ContainerSpec {
     let mut container = container;
     container["docker"]["image"] = json!(fixture.image);
@@ -175,8 +175,8 @@ const NETWORK_OPTIONS: [(&str, &str); 6] = [
 /// Options that refer to another container.
 const CONTAINER_REF_OPTIONS: [&str; 2] = ["link", "volumes-from"];
 
-/// Options that some kernels and storage drivers do not support, each with a word expected in the error message if it
-/// is unsupported.
+/// Options that some kernels and storage drivers do not support. Each entry includes a word that the error message must
+/// contain if the option is unsupported.
 const HOST_DEPENDENT_OPTIONS: [(&str, &str, &str, &str); 9] = [
     ("blkio-weight", "300", "/HostConfig/BlkioWeight", "blkio"),
     ("blkio-weight-device", "/dev/null:300", "/HostConfig/BlkioWeightDevice", "weight"),
@@ -193,7 +193,8 @@ const HOST_DEPENDENT_OPTIONS: [(&str, &str, &str, &str); 9] = [
 const NEWER_ENGINE_OPTIONS: [(&str, &str); 2] =
     [("annotation", "team=blue"), ("health-start-interval", "1s")];
 
-/// Options that the agent implements instead of Docker. They are covered by the agent's tests and by the tests below.
+/// Options that are implemented by the agent rather than by Docker. They are covered by the agent's tests and by the
+/// tests below.
 const AGENT_OPTIONS: [&str; 4] = ["platform", "pull", "restart", "rm"];
 
 #[test]
@@ -426,9 +427,9 @@ async fn a_missing_host_folder_is_created() {
 #[tokio::test]
 async fn an_oom_kill_is_reported_in_the_exit() {
     let fixture = Fixture::new();
-    // The engine watches for OOM kills only once the start has finished, so the script waits for the file `go` before
-    // it uses up its memory. The engine also learns of the kill and of the exit in either order, so a subshell is
-    // killed, and the script passes on its status when the file `end` appears.
+    // The engine watches for OOM kills only after it has finished starting the container, so the script waits for the
+    // file `go` before it uses up its memory. Also, the engine may learn of the exit before it learns of the kill. So
+    // only a subshell is killed, and the script waits for the file `end` before it exits with the subshell's status.
     let script = "cd /mnt/mesos/sandbox; until [ -e go ]; do sleep 0.05; done; \
         (x=0123456789; while true; do x=$x$x; done); status=$?; \
         until [ -e end ]; do sleep 0.05; done; exit $status";

@@ -27,8 +27,8 @@ async fn both_streams_are_copied_to_their_last_byte() {
 
 /// Copies output for a moment, like an agent that then exits.
 ///
-/// A cancelled copy may still have a write in flight, which cannot outlive a real agent's process. The copy therefore
-/// gets a runtime of its own, which waits for such writes when it is dropped.
+/// A cancelled copy may still have a write in flight. In a real agent, such a write cannot outlive the process. To
+/// match that, the copy gets a runtime of its own, and dropping the runtime waits for such writes.
 async fn copy_until_interrupted(fixture: &Fixture, name: &str) {
     let (docker, name) = (fixture.docker.clone(), name.to_owned());
     let sandbox = fixture.sandbox.path().to_owned();
@@ -123,8 +123,8 @@ async fn the_sandbox_gets_all_output_with_any_log_driver() {
     }
 }
 
-/// Prints "日志" in GBK, then a line of Chinese characters so long that the log splits it into entries in the middle of a
-/// character.
+/// Prints "日志" in GBK, then a very long line of Chinese characters. The log splits that line into entries in the middle
+/// of a character.
 const MIXED_OUTPUT_SCRIPT: &str = concat!(
     r"printf 'x\310\325\326\276\n'; ",
     "i=0; while [ $i -lt 9000 ]; do i=$((i+1)); printf '日志'; done; echo; echo end"
@@ -147,7 +147,7 @@ async fn invalid_utf8_and_long_lines_are_copied_unchanged() {
             == mixed_output()
     );
 
-    // The same output, read from the log by an agent that was not attached when it was written.
+    // The same output, this time read from the log, because no agent was attached when the output was written.
     let spec = ContainerSpec {
         options: logged_by("local"),
         ..fixture.shell("logged", MIXED_OUTPUT_SCRIPT)

@@ -1,5 +1,5 @@
-//! Reads the host files that the `docker run` client, not the engine, would read: environment files, label files and
-//! seccomp profiles.
+//! Reads environment files, label files and seccomp profiles from the host. With `docker run`, the client reads these
+//! files; the engine does not.
 //!
 //! Source: docker/cli: pkg/kvfile/kvfile.go; cli/command/container/opts.go (`parseSecurityOpts`).
 
@@ -16,7 +16,8 @@ use crate::Error;
 /// Maximum size of a file in bytes.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// Variables and labels read from host files, and the security options with any seccomp profile inlined.
+/// The variables and labels read from host files, and the security options. Any seccomp profile is inlined in those
+/// options.
 #[derive(Debug, Default)]
 pub(super) struct FileOptions {
     /// Environment variables in the form `NAME=VALUE`.
@@ -30,8 +31,8 @@ impl FileOptions {
         let mut parsed = Self::default();
         for path in &options.environment_files {
             let lines = lines("env-file", path, text("env-file", path).await?)?;
-            // Skip lines without `=`. `docker run` would take their values from its own environment, but the agent does
-            // not expose its environment to tasks.
+            // Skip lines without `=`. For such a line, `docker run` would take the value from its own environment, but
+            // the agent does not expose its environment to tasks.
             parsed.environment.extend(lines.into_iter().filter(|line| line.contains('=')));
         }
         for path in &options.label_files {

@@ -142,8 +142,8 @@ fn pairs(map: &std::collections::BTreeMap<String, String>) -> Option<HashMap<Str
     (!map.is_empty()).then(|| map.clone().into_iter().collect())
 }
 
-/// Whether a volume can be written as `source:target:mode`. That form is preferred, because it is the only one for
-/// which the engine creates a missing folder on the host.
+/// Whether a volume can be written as `source:target:mode`. That form is preferred, because with any other form the
+/// engine does not create a missing folder on the host.
 fn is_bind(volume: &VolumeMount) -> bool {
     !volume.source.contains(':') && !volume.target.contains(':')
 }
@@ -157,8 +157,8 @@ fn binds(spec: &ContainerSpec) -> Vec<String> {
     volumes.chain(spec.options.binds.iter().cloned()).collect()
 }
 
-/// Builds the mounts: the sandbox, volumes that cannot be written as `source:target:mode`, and the task's `mount`
-/// parameters.
+/// Builds the mounts for the sandbox, for the task's `mount` parameters, and for volumes that cannot be written as
+/// `source:target:mode`.
 fn mounts(spec: &ContainerSpec) -> Vec<Mount> {
     let sandbox = VolumeMount {
         source: spec.sandbox.clone(),

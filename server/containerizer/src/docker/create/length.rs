@@ -1,5 +1,5 @@
-//! Detects commands and environments that are too long for Linux. Without this check the container would fail with
-//! only an exit code.
+//! Detects commands and environments that are too long for Linux. Without this check, the container would fail and its
+//! exit code would be the only explanation.
 
 use bollard::models::ContainerCreateBody;
 
@@ -16,7 +16,7 @@ const MAX_ARG_BYTES: usize = 32 * PAGE - 1;
 /// Source: Linux: fs/exec.c (`bprm_stack_limits`).
 const MAX_TOTAL_BYTES: usize = 6 << 20;
 
-/// Explains why the container's program could not be started; `None` if nothing is too long.
+/// Explains which length limit would prevent the container's program from starting; `None` if nothing is too long.
 pub(super) fn problem(container: &ContainerCreateBody) -> Option<String> {
     let all = |list: &Option<Vec<String>>| list.clone().unwrap_or_default();
     let (variables, arguments) =

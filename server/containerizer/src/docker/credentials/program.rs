@@ -1,6 +1,7 @@
 //! Runs Docker's credential helpers (`docker-credential-…`) in the same way as Docker's own client.
 //!
-//! They run as the agent's user and with its environment, so only the agent's own configuration may name one.
+//! A helper runs as the agent's user and inherits the agent's environment, so only the agent's own configuration may
+//! name a helper.
 //!
 //! Source: docker/docker-credential-helpers: README.md, client/client.go; docker/cli:
 //! cli/config/credentials/native_store.go.
@@ -42,7 +43,7 @@ impl Credentials {
 /// Asks the credential helper `docker-credential-{name}` for the credentials of `server`.
 ///
 /// # Errors
-/// When the helper does not exist, fails, or prints anything but credentials. The message does not quote its
+/// When the helper does not exist, fails, or prints anything but credentials. The message does not quote the helper's
 /// output.
 pub(super) async fn query_helper(name: &str, server: &str) -> Result<Option<Credentials>, String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');

@@ -9,7 +9,7 @@ use super::*;
 
 const SCRIPT: &[u8] = b"#!/bin/sh\necho hello\n";
 
-/// A tar file that contains a program in a folder and a link to it.
+/// A tar file that contains a program in a folder, and a link to that program.
 fn tar_file() -> Vec<u8> {
     let mut tar = tar::Builder::new(Vec::new());
     let mut header = tar::Header::new_gnu();
@@ -285,7 +285,7 @@ async fn dropping_the_future_cancels_unpacking() {
     let unpacking = destination.unpack(Archive::Gzip, Path::new("/nowhere"), &budget);
     drop(unpacking); // Never polled, so nothing has started and the budget is untouched.
     assert!(budget.take(1, &source).is_ok());
-    // Opening a pipe blocks until it has a writer, so the unpacking cannot end before it is dropped.
+    // Opening a pipe blocks until the pipe has a writer, so `unpacking` cannot finish before the test drops it.
     let pipe = fixture.folder.path().join("pipe");
     mkfifoat(CWD, &pipe, Mode::RUSR | Mode::WUSR).unwrap();
     let tar = Archive::by_name("a.tar").unwrap();
@@ -293,7 +293,7 @@ async fn dropping_the_future_cancels_unpacking() {
     assert!(futures_util::poll!(&mut unpacking).is_pending());
     drop(unpacking);
     let taken = budget.take(1, &source);
-    // Release the blocked thread before asserting, because the runtime waits for it even after a panic.
+    // Unblock the thread before asserting, because the runtime waits for that thread even after a panic.
     fs::write(&pipe, "").unwrap();
     assert!(taken.is_err(), "nothing more may be written");
 }

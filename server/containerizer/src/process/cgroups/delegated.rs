@@ -1,8 +1,8 @@
 //! Finds the subtree of the unified cgroup hierarchy that systemd has delegated to the agent.
 //!
-//! Only systemd may write outside that subtree. A unit with `Delegate=yes` manages its own cgroup, which systemd marks
-//! with an extended attribute. A cgroup that enables controllers for its children may not contain processes itself, so
-//! the agent moves itself from the unit's cgroup into a new leaf cgroup.
+//! Outside that subtree, only systemd may write. A unit that has `Delegate=yes` manages its own cgroup, and systemd
+//! marks that cgroup with an extended attribute. A cgroup must not contain processes if it enables controllers for its
+//! children, so the agent moves itself from the unit's cgroup into a new leaf cgroup.
 //!
 //! Source: systemd/systemd: docs/CGROUP_DELEGATION.md.
 
@@ -14,13 +14,15 @@ use tracing::warn;
 
 use super::{Hierarchy, make_folder};
 
-/// The attributes with which systemd marks a delegated cgroup, one readable by everybody and one by root.
+/// The extended attributes that systemd sets on a delegated cgroup. Everybody can read the first; only root can read
+/// the second.
 const DELEGATE_XATTRS: [&str; 2] = ["user.delegate", "trusted.delegate"];
 
-/// Name of the leaf cgroup to which the agent moves the processes of its own cgroup at startup.
+/// Name of a leaf cgroup. At startup, the agent moves the processes of its own cgroup into this leaf.
 const LEAF: &str = "ekiden-agent";
 
-/// Narrows the unified hierarchy to the subtree delegated to the agent. Without delegation, returns it unchanged.
+/// Narrows the unified hierarchy to the subtree delegated to the agent. If nothing is delegated, returns the hierarchy
+/// unchanged.
 pub(super) fn subtree(hierarchy: Hierarchy) -> Hierarchy {
     let Hierarchy::Two { mount } = &hierarchy else { return hierarchy };
     let own = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();

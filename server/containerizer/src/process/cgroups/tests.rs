@@ -1,4 +1,4 @@
-//! Tests with the cgroup hierarchies of this machine and with made-up ones.
+//! Tests that use this machine's cgroup hierarchies and made-up hierarchies.
 
 use super::*;
 
@@ -36,7 +36,8 @@ fn unified() -> Hierarchy {
 
 #[test]
 fn limits_are_set_for_the_controllers_that_the_unified_hierarchy_has() {
-    // The parent has two levels of its own to check, because other tests overwrite the protection of `ekiden`.
+    // Give this test two ancestor cgroups of its own to check, because other tests overwrite the memory protection of
+    // `ekiden`.
     let parent = PathBuf::from(format!("ekiden/test-unified-{}/agent", std::process::id()));
     let cgroups = Cgroups { hierarchies: vec![unified()], parent };
     let spec = ProcessSpec {
