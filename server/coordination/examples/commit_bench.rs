@@ -1,4 +1,4 @@
-//! Measures commit latency compared with a plain `fdatasync` on the same disk, and node start-up time.
+//! Measures node start-up time, and compares commit latency with a plain `fdatasync` on the same disk.
 //!
 //! Usage: `commit_bench [FOLDER] [WRITES] [ENTRIES]`. Prints a Markdown table. Every write is 300 bytes. The baseline
 //! ("floor") overwrites zero-filled space, as the raft log does, and its samples are interleaved with the commits.
@@ -28,7 +28,7 @@ use model::{RecordWrite, Timestamp};
 type Outcome<T = ()> = Result<T, Box<dyn Error>>;
 
 const BYTES: usize = 300;
-/// Commands in one batch, each of which writes a record.
+/// Number of commands in one batch. Each command writes a record.
 const BATCH: usize = 1_000;
 
 fn main() -> Outcome {
@@ -126,8 +126,8 @@ async fn measure(folder: &Path, writes: usize, entries: usize) -> Outcome {
     restarts(&folder.join("snapshot"), "with a snapshot", 4 << 20, entries).await
 }
 
-/// Interleaves commits and baseline syncs, so that background load affects both equally. Also measures batches of many
-/// commands in a single log entry.
+/// Interleaves commits and baseline syncs, so that background load affects both equally. Also measures batches, where a
+/// single log entry holds many commands.
 async fn one_proposer(
     folder: &Path,
     session: &Session,

@@ -1,4 +1,5 @@
-//! Backups, which hold the whole replicated state in snapshot format, and restoring a new cluster from a backup.
+//! Creates backups, and restores a new cluster from a backup. A backup holds the whole replicated state in snapshot
+//! format.
 
 use std::fs::File;
 use std::io::{self, BufReader};
@@ -51,7 +52,7 @@ pub(crate) fn encode(image: &Image) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Restores a backup into an empty data folder. A node started on that folder bootstraps a new cluster with the
+/// Restores a backup into an empty data folder. A node that is started on that folder bootstraps a new cluster from the
 /// restored state. Blocks on disk I/O.
 ///
 /// # Errors
@@ -82,12 +83,12 @@ pub async fn restore(backup: &Path, config: &Config) -> Result<(), RestoreError>
     Ok(data_dir.set_identity(identity)?)
 }
 
-/// Chooses the first raft term of a restored cluster. It must exceed the old cluster's terms, because the term is the
-/// upper half of the leadership epoch, and agents reject a master with a lower epoch than they have already seen.
+/// Chooses the first raft term of a restored cluster. It must exceed all of the old cluster's terms: the term is the
+/// upper half of the leadership epoch, and an agent rejects a master whose epoch is lower than one it has already seen.
 ///
-/// The old cluster's last term is unknown, because it may have held any number of elections since the backup. The new
-/// term is therefore derived from the clock, which is assumed to advance faster than terms do: one term per ten seconds
-/// since 1970. This will not overflow before the year 2650.
+/// The old cluster's last term is unknown, because that cluster may have held any number of elections since the backup.
+/// The new term is therefore derived from the clock: one term per ten seconds since 1970. This assumes that real terms
+/// advance more slowly. The value will not overflow before the year 2650.
 fn first_term(old: &Image, config: &Config) -> u64 {
     let by_clock = u64::try_from((config.wall_clock)().as_millis() / 10_000).unwrap_or(0);
     by_clock.max(old.applied.map_or(0, |id| id.leader_id.term) + 1_000)

@@ -1,4 +1,4 @@
-//! The znode with which a master enters a leader election, and its deletion when the master withdraws.
+//! The znode that enters a master into a leader election. It is deleted when the master withdraws.
 
 use std::sync::Arc;
 
@@ -37,8 +37,8 @@ impl Candidacy {
         Self { node, session, proposer, storage, runtime, withdrawn: CancellationToken::new() }
     }
 
-    /// Starts deleting the znode. The deletion continues even if the returned handle is dropped. Returns `None` if it
-    /// has already been started.
+    /// Starts deleting the znode. The deletion continues even if the returned handle is dropped. Returns `None` if the
+    /// deletion has already been started.
     pub(crate) fn withdraw(&mut self) -> Option<JoinHandle<()>> {
         if self.withdrawn.is_cancelled() {
             return None;
@@ -55,8 +55,8 @@ impl Drop for Candidacy {
     }
 }
 
-/// Deletes the election znode, retrying while the raft log is full. A leftover znode would hold the leadership without
-/// any process acting as leader.
+/// Deletes the election znode, and keeps retrying as long as the raft log is full. A leftover znode would hold the
+/// leadership although no process acts as leader.
 async fn withdraw(proposer: Proposer, storage: Storage, node: Arc<str>) {
     loop {
         let delete = Operation::Delete { path: Arc::clone(&node), version: None };

@@ -1,5 +1,5 @@
-//! Serves ZooKeeper clients: connects the I/O-free [`Server`] state machine to client connections, the raft log and the
-//! raft leader.
+//! Serves ZooKeeper clients by wiring the I/O-free [`Server`] state machine to the client connections, the raft log and
+//! the raft leader.
 //!
 //! All of this runs on the caller's runtime, which should be a dedicated single-threaded runtime. The server's lock is
 //! then never contended, and clients can use at most one core.

@@ -99,7 +99,7 @@ pub enum ClusterError {
     Unavailable(String),
 }
 
-/// Reads and changes the cluster that a node belongs to. Cheap to clone.
+/// A handle for reading and changing a node's cluster. Cheap to clone.
 #[derive(Clone)]
 pub struct Cluster {
     replica: Weak<Replica>,
@@ -144,7 +144,8 @@ impl Cluster {
         self.members.clone()
     }
 
-    /// Like [`Self::members`], but includes a change that was just made, unless the raft leader is slow to answer.
+    /// Like [`Self::members`], but also reflects a change that was just made. That change may be missing if the raft
+    /// leader is slow to answer.
     pub async fn current_members(&self) -> Vec<Member> {
         let query = self.run(|replica| async move {
             let timeout = replica.config.timing.renewal_interval();
@@ -220,7 +221,7 @@ impl Cluster {
         }
     }
 
-    /// Sends a request to another master over the peer port, for data that is not in the log.
+    /// Asks another master, over the peer port, for data that is not in the log.
     ///
     /// # Errors
     /// If that master does not answer.

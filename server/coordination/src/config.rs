@@ -20,7 +20,7 @@ pub type Masters = BTreeMap<NodeId, String>;
 
 /// Size of one segment of the raft log in bytes.
 pub const SEGMENT_BYTES: u64 = 64 << 20;
-/// Minimum growth of the log between two snapshots in bytes.
+/// Minimum number of bytes by which the log grows between two snapshots.
 pub const SNAPSHOT_LOG_BYTES: u64 = 64 << 20;
 
 /// The settings that a node starts with.
@@ -34,8 +34,8 @@ pub struct Config {
     pub network: Option<Arc<dyn Network>>,
     /// `HOST:PORT` at which the other nodes reach this one.
     pub address: String,
-    /// The founding masters. Once the cluster exists, this list is used only for discovery. If it has fewer than two
-    /// entries, this node founds a cluster alone.
+    /// The founding masters. Once the cluster exists, this list is used only for discovery. If the list has fewer than
+    /// two entries, this node founds a cluster alone.
     pub masters: Masters,
     /// Whether this node may take part in founding a cluster. If not, it waits until it can join one.
     pub may_found_cluster: bool,
@@ -51,23 +51,27 @@ pub struct Config {
     pub newest_format: u16,
     /// Whether the node runs on its own threads or on a simulation's runtime.
     pub execution: Execution,
-    /// Reads the wall clock, which is used only for times that people and clients see.
+    /// Reads the wall clock, which is used only for timestamps shown to people and clients.
     pub wall_clock: Arc<dyn Fn() -> Timestamp + Send + Sync>,
     /// Reads the boot-time clock, which keeps running while the machine sleeps. Leases depend on this clock
     /// alone.
     pub boot_clock: Arc<dyn Fn() -> Instant + Send + Sync>,
-    /// Segment size of a new log in bytes, [`SEGMENT_BYTES`] by default. Only tests with small writes may lower it,
-    /// because the process exits if a write does not fit into a segment.
+    /// Segment size of a new log, in bytes; [`SEGMENT_BYTES`] by default. The process exits if a write does not fit
+    /// into a segment, so only tests whose writes are small may lower this value.
     pub segment_bytes: u64,
     /// Growth of the log, in bytes, after which a snapshot is written; [`SNAPSHOT_LOG_BYTES`] by default. If the last
     /// snapshot is larger than this value, the snapshot's size is the threshold instead.
     ///
-    /// The size of the data folder stays below the sum of: three times this value, four snapshots (three kept, one
-    /// being written), and three segments (first, last and spare). This bound excludes log entries written during a
-    /// snapshot, and the extra spare segments that a write of many megabytes needs.
+    /// The size of the data folder stays below the sum of:
+    /// - three times this value
+    /// - four snapshots (three kept, one being written)
+    /// - three segments (first, last and spare)
+    ///
+    /// This bound excludes log entries written during a snapshot. It also excludes the extra spare segments needed for
+    /// a write of many megabytes.
     pub snapshot_log_bytes: u64,
-    /// Exits the process with status 86 as soon as this many batches of the log are durable, before the last
-    /// of them is acknowledged. Only for tests of what a crash leaves behind.
+    /// Exits the process with status 86 as soon as this many log batches are durable, and before the last batch is
+    /// acknowledged. Only for testing what a crash leaves behind.
     pub exit_after_durable_write: Option<u64>,
     /// Blocks all syncs while this file exists. Only for tests of a slow disk.
     pub stall_durable_writes_for: Option<PathBuf>,

@@ -1,4 +1,4 @@
-//! The node's data folder: its lock, and the node and cluster that it belongs to.
+//! The node's data folder. Locks the folder, and records which node and cluster it belongs to.
 //!
 //! ```text
 //! lock       locked with flock while a process uses the folder; contains its process id
@@ -75,15 +75,15 @@ pub(crate) struct Identity {
     pub(crate) is_founder: bool,
 }
 
-/// The number of the master whose data is in `folder`, if there is any.
+/// The number of the master whose data is in `folder`; `None` if the folder holds no master's data.
 pub fn stored_node(folder: &Path) -> Option<NodeId> {
     let text = fs::read_to_string(folder.join("identity")).ok()?;
     Identity::parse(&text).ok().map(|identity| node_of(identity.id))
 }
 
 impl Identity {
-    /// Parses the identity file. Members that joined an existing cluster use format 2, so that older versions reject
-    /// the folder instead of running it as a separate cluster.
+    /// Parses the identity file. A member that joined an existing cluster uses format 2, so that older Ekiden versions
+    /// reject its folder instead of running it as a separate cluster.
     fn parse(text: &str) -> Result<Self, &'static str> {
         let mut fields = text.split_whitespace();
         let is_founder = match (fields.next(), fields.next()) {
@@ -98,7 +98,7 @@ impl Identity {
     }
 }
 
-/// A data folder that this process has locked until the value is dropped.
+/// A locked data folder. This process holds the lock until the value is dropped.
 #[derive(Debug)]
 pub(crate) struct DataDir {
     path: PathBuf,

@@ -9,7 +9,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 /// Where a node's work runs.
 #[derive(Debug, Clone, Default)]
 pub enum Execution {
-    /// Raft has a runtime of its own, and the disk is used from other threads.
+    /// Raft has a runtime of its own, and disk operations run on separate threads.
     #[default]
     Threads,
     /// Everything runs as tasks on the caller's runtime. With a single thread and a paused clock, runs are

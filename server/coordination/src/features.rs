@@ -19,7 +19,7 @@ enum Stored {
     V1 { level: u16 },
 }
 
-/// Returns the highest entry format that may be proposed in `state`. An error is fatal to the node.
+/// Returns the highest entry format that `state` allows a node to propose. An error is fatal to the node.
 ///
 /// A cluster without the record has only seen entries of format 1.
 pub(crate) fn level(state: &StateMachine) -> Result<u16, String> {

@@ -1,11 +1,13 @@
 //! How a master with an empty folder gets into a cluster.
 //!
-//! The master polls all configured masters for their status. If one of them belongs to a cluster, it applies to join.
-//! Otherwise the empty masters choose a founder: each makes a durable, irrevocable pledge to support a lower-numbered
-//! master. A master that has not pledged and has the direct or transitive support of a majority creates the cluster,
-//! with itself as the only voter. The others then join like any later member.
+//! The master polls all configured masters for their status. If one of them belongs to a cluster, this master applies
+//! to join that cluster. Otherwise the masters with empty folders choose a founder: each makes a durable, irrevocable
+//! pledge to support a lower-numbered master. A master creates the cluster once a majority supports it, directly or
+//! transitively, provided that it has made no pledge itself. The founder starts as the only voter, and the other
+//! masters then join like any later member.
 //!
-//! Invariant: there is at most one founder, because no master supports two, and two majorities always overlap.
+//! Invariant: there is at most one founder, because no master supports two candidates, and two majorities always
+//! overlap.
 
 mod decision;
 
@@ -31,7 +33,7 @@ const QUIET_ROUNDS: u32 = 5;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Newcomer {
     pub(crate) node: NodeId,
-    /// Random id of its data folder, which lets the cluster detect that the folder was wiped.
+    /// Random id of the master's data folder. The id lets the cluster detect that the folder was wiped.
     pub(crate) folder: u64,
     pub(crate) masters: Masters,
     /// The master that this newcomer has pledged to support as the cluster's founder.
@@ -91,8 +93,8 @@ pub(crate) async fn find_cluster(
                     Admission::Postponed(reason) => reason,
                 }
             }
-            // A configuration conflict is fatal only in the first polling round. Of two conflicting masters, the one
-            // that started later therefore exits, and the other keeps waiting.
+            // A configuration conflict is fatal only in the first polling round. So when two masters conflict, the one
+            // that started later exits, and the other keeps waiting.
             Decision::Conflict(reason) if round == 0 => return Err(StartError::Refused(reason)),
             Decision::Wait(_) if config.is_observer => {
                 "waiting for the voting masters to start the cluster".to_owned()

@@ -44,8 +44,8 @@ pub(crate) struct Renewal {
     pub(crate) leaders: Option<[Option<Leader>; 2]>,
 }
 
-/// Tracks the leases that this node has granted as raft leader, or has supported as a voter by acknowledging the
-/// leader.
+/// Tracks the leases that this node has helped to create: as raft leader by granting them, or as a voter by
+/// acknowledging the leader.
 #[derive(Debug)]
 pub(crate) struct Grants {
     /// When this node last acknowledged a leader. After a restart, this is assumed to have just happened.
@@ -68,7 +68,7 @@ struct Leading {
     deadlines: Deadlines,
 }
 
-/// A term of this node as raft leader, with the times at which a quorum first and last confirmed it.
+/// One of this node's terms as raft leader, and the times at which a quorum first and last confirmed the leadership.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Tenure {
     pub(crate) id: LeaderId,

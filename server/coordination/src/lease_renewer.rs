@@ -84,8 +84,8 @@ impl LeaseRenewer {
         let mut lapse = Lapse::default();
         loop {
             let leader = replica.leader();
-            // Renew the lease before checking it. If the lease has expired at this point, this task was usually just
-            // scheduled late, and checking first would announce a lapse that the renewal is about to end.
+            // Renew the lease before checking it. If the lease has expired at this point, the usual cause is that this
+            // task was scheduled late. Checking first would then announce a lapse that the renewal is about to end.
             if let Some(leader) = leader
                 && let Some(renewal) = self.renew(leader).await
             {
@@ -149,8 +149,8 @@ impl LeaseRenewer {
         }
     }
 
-    /// Whether to give up leading: this node's disk is full and the others form a healthy majority. Without such a
-    /// majority, the node keeps leading so that reads still work.
+    /// Whether to give up leading. True if this node's disk is full and the other members form a healthy majority.
+    /// Without such a majority, the node keeps leading so that reads still work.
     fn should_step_down(&self, members: &[Member]) -> bool {
         self.replica.log.storage().is_full()
             && has_healthy_majority(members, self.replica.config.node)

@@ -52,7 +52,7 @@ pub(crate) fn lost_data(node: NodeId) -> String {
 }
 
 impl Replica {
-    /// Returns the roster. If the cluster has only ever had one master, it lists just that master.
+    /// Returns the roster. If the cluster has only ever had one master, the roster lists just that master.
     pub(crate) fn roster(&self) -> Roster {
         match Roster::read(&self.published.state()) {
             stored if stored.is_empty() && self.identity.is_founder => Roster::founding(
@@ -70,8 +70,8 @@ impl Replica {
         self.roster().retired().filter(|id| membership.get_node(id).is_none()).collect()
     }
 
-    /// Forwards a join request to the raft leader. If no leader can be reached, a request from a member that has lost
-    /// its data is still refused, based on the local roster.
+    /// Forwards a join request to the raft leader. Even if no leader can be reached, this node uses its local roster to
+    /// refuse a member that has lost its data.
     pub(crate) async fn relay_application(
         &self,
         application: Application,
@@ -96,7 +96,7 @@ impl Replica {
             if features::level(&self.published.state()).is_ok_and(|level| level > *newest_format) {
                 return Admission::Refused("the cluster runs a newer version of Ekiden; upgrade this master".to_owned());
             }
-            // If a replacement joined now, it would close the session of the master that it replaces, whose lease may
+            // If a replacement joined now, it would close the old master's session, although the old master's lease may
             // still be valid.
             let has_session = self.published.state().sessions().any(|(_, it)| it.node == *node);
             if has_session && !roster.joined().any(|id| node_of(id) == *node) {
@@ -125,7 +125,7 @@ impl Replica {
         .await
     }
 
-    /// Calls `edit` on the latest roster and stores the result if it differs.
+    /// Calls `edit` on the latest roster, and stores the roster if `edit` changed it.
     pub(crate) async fn edit_roster<T>(
         &self,
         edit: impl FnOnce(&mut Roster) -> T,
@@ -142,7 +142,7 @@ impl Replica {
         Ok(outcome)
     }
 
-    /// Raises the feature level to the highest that all members support. Works only on the raft leader.
+    /// Raises the feature level to the highest level that all members support. Works only on the raft leader.
     pub(crate) async fn raise_feature_level(&self) -> Result<(), Unavailable> {
         let higher = || {
             let supported = features::supported_by(&self.current_members())?;

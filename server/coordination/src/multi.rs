@@ -1,4 +1,5 @@
-//! Writes by Ekiden's own components to the znode tree that ZooKeeper clients see: single operations and atomic multis.
+//! Lets Ekiden's own components write to the znode tree that ZooKeeper clients see. A write is a single operation or an
+//! atomic multi.
 
 use std::sync::Arc;
 
@@ -22,7 +23,7 @@ impl Multi {
         Self::default()
     }
 
-    /// Creates a node under an existing parent. With a sequential mode, `path` is the prefix of its name.
+    /// Creates a node under an existing parent. If the mode is sequential, `path` is the prefix of the new node's name.
     #[must_use]
     pub fn create(self, path: &str, data: impl Into<Bytes>, mode: CreateMode) -> Self {
         self.and(Operation::Create { path: path.into(), data: data.into(), mode })
@@ -71,7 +72,8 @@ impl Session {
         Ok(self.proposer.write(changes).await?.results)
     }
 
-    /// Creates one node. Returns its path, including the number if the mode is sequential, and its stat.
+    /// Creates one node, and returns its path and its stat. If the mode is sequential, the path includes the sequence
+    /// number.
     ///
     /// # Errors
     /// As [`Self::multi`].

@@ -31,15 +31,16 @@ use crate::replica::Replica;
 use crate::session::Session;
 use crate::submitter::Submitter;
 
-/// Number of worker threads in raft's runtime. One is fastest: a commit passes through many short tasks, and waking
-/// another thread takes longer than running them. Anything slow must go through [`crate::execution::compute`].
+/// Number of worker threads in raft's runtime. A single thread is fastest: a commit passes through many short tasks,
+/// and waking another thread takes longer than running those tasks. Anything slow must go through
+/// [`crate::execution::compute`].
 const THREADS: usize = 1;
 /// Nice value of raft's threads. They get a high priority because they renew the lease, and a late renewal suspends the
 /// Mesos and Marathon leaders. They use little CPU time.
 const NICE: i32 = -10;
 /// How long a shutdown waits for the session to close.
 const SESSION_CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a shutdown waits for raft, the log and the snapshots to stop, after closing the session.
+/// Once a shutdown has closed the session, how long it waits for raft, the log and the snapshots to stop.
 const LOG_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a node did not start.
@@ -79,7 +80,7 @@ impl fmt::Debug for Node {
     }
 }
 
-/// Shuts the runtime down in the background when dropped, because async code must not drop a plain [`Runtime`].
+/// A runtime that shuts down in the background when it is dropped. Async code must not drop a plain [`Runtime`].
 #[derive(Debug, Default)]
 struct RaftRuntime(Option<Runtime>);
 
@@ -95,8 +96,8 @@ impl Node {
     /// Starts the node and returns once its new session is open. This requires a majority of the masters, so it may
     /// wait indefinitely; [`Config::waiting_for`] reports the reason.
     ///
-    /// By then, all writes acknowledged earlier are applied, and the sessions of this node's earlier
-    /// processes are closed.
+    /// When this function returns, all previously acknowledged writes have been applied, and the sessions of this
+    /// node's earlier processes have been closed.
     ///
     /// # Errors
     /// If the folder is in use or belongs to another node, if the log is damaged, if the cluster refuses the node, or
@@ -156,8 +157,8 @@ impl Node {
             .or(fatal.map(|fatal| format!("raft has stopped: {fatal}")))
     }
 
-    /// Closes the session of this process, as if the process had ended, so that other candidates can take
-    /// over at once. A new session is opened soon after, with which this process can campaign again.
+    /// Closes the session of this process, as if the process had ended, so that other candidates can take over at once.
+    /// Soon afterwards, this process gets a new session and can campaign again.
     ///
     /// # Errors
     /// If the node stops first. The session may still be closed later.

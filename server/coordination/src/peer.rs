@@ -1,7 +1,7 @@
 //! Requests between masters.
 //!
-//! A [`Network`] carries a request and its reply as bytes. It may lose, delay and reorder them. `message.rs` says what
-//! the bytes mean, [`Peers`] sends requests, and [`Service`] answers them.
+//! A [`Network`] carries requests and replies as bytes, and may lose, delay or reorder them. `message.rs` says what the
+//! bytes mean, [`Peers`] sends requests, and [`Service`] answers them.
 
 mod message;
 mod service;
@@ -102,7 +102,7 @@ pub(crate) struct Peers {
     published: Arc<Published>,
     /// The addresses at which members have answered. They override this node's roster, which may be out of date.
     found: Mutex<BTreeMap<RaftId, String>>,
-    /// The kind of error that was last logged for each member that does not answer.
+    /// For each unresponsive member, the kind of error that was last logged.
     failing: Mutex<BTreeMap<RaftId, io::ErrorKind>>,
 }
 

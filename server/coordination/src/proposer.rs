@@ -41,8 +41,8 @@ use crate::submitter::{Submitted, Submitter};
 pub const MAX_ENTRY_BYTES: usize = 4 << 20;
 /// Maximum total size of the paths and values in one atomic change of records, in bytes.
 pub const MAX_CHANGE_BYTES: usize = 64 << 20;
-/// Maximum size of the records in one entry when a change is split into several, in bytes. A single record
-/// may be larger.
+/// When a change is split into several entries: the maximum total size of the records in one entry, in bytes. A single
+/// record may be larger.
 const CHUNK_BYTES: usize = 1 << 20;
 /// The entry format that introduced chunks.
 const CHUNKS_SINCE: u16 = 2;
@@ -56,7 +56,7 @@ const IN_FLIGHT: usize = 256;
 /// Why a write failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WriteError {
-    /// The state machine refused it: the leadership is over, or a record is malformed.
+    /// The state machine refused the write: the leadership is over, or a record is malformed.
     #[error("the write was refused")]
     Refused(#[source] Refusal),
     /// The change is too large, or one part of it does not fit into an entry.
@@ -112,7 +112,7 @@ pub(crate) struct Changes {
     pub(crate) fence: Option<Fence>,
     pub(crate) operations: Vec<Operation>,
     pub(crate) records: Vec<RecordWrite>,
-    /// What the write is for, which decides how much of a nearly full log it may use.
+    /// The purpose of the write. It determines how much space the write may use when the log is nearly full.
     pub(crate) purpose: Purpose,
 }
 
@@ -138,7 +138,7 @@ impl Changes {
 #[derive(Debug)]
 struct WriteRequest {
     changes: Changes,
-    /// Holds log space for the write until its outcome is known.
+    /// Reserves log space for the write until the write's outcome is known.
     reservation: Reservation,
     answer: oneshot::Sender<Result<Done, WriteError>>,
 }
@@ -161,8 +161,7 @@ impl Proposer {
     pub(crate) async fn propose(&self, changes: Changes) -> PendingWrite {
         let (answer, pending) = oneshot::channel();
         let reservation = self.space.reserve(changes.bytes());
-        // If the task has ended, the request is dropped together with its reply channel, which the caller
-        // sees as `Stopped`.
+        // If the task has ended, the request is dropped together with its reply channel, and the caller gets `Stopped`.
         let _ = self.queue.send(WriteRequest { changes, reservation, answer }).await;
         PendingWrite { answer: pending }
     }
@@ -179,7 +178,7 @@ pub(crate) struct Inbox(mpsc::Receiver<WriteRequest>);
 
 #[cfg(test)]
 impl Inbox {
-    /// Stands in for the proposing task: answers one write and returns its changes, or `None` once every
+    /// Stands in for the proposing task: answers one write and returns its changes. Returns `None` once every
     /// [`Proposer`] is gone.
     pub(crate) async fn answer(&mut self, answer: Result<Done, WriteError>) -> Option<Changes> {
         let request = self.0.recv().await?;
@@ -205,8 +204,8 @@ struct InFlight {
     broken: Broken,
 }
 
-/// Leaderships in which a write has failed. Their later writes must fail too, because they may already be queued and
-/// depend on the failed one.
+/// Leaderships in which a write has failed. Their later writes must fail too, because those writes may already be
+/// queued and may depend on the failed write.
 struct Broken {
     /// The election nodes that identify these leaderships.
     nodes: BTreeSet<Arc<str>>,
@@ -278,8 +277,8 @@ impl InFlight {
     }
 }
 
-/// Whether the later writes of the same leadership must fail too, because they may depend on this one. A failed znode
-/// operation is a normal result and does not affect later writes.
+/// Whether the later writes of the same leadership must fail too, because they may depend on the write that failed with
+/// `error`. A failed znode operation is a normal result and does not affect later writes.
 fn is_cascading(error: &WriteError) -> bool {
     !matches!(error, WriteError::Refused(Refusal::Failed { .. }))
 }
@@ -297,8 +296,8 @@ impl Proposals {
                     let Some(WriteRequest { changes, reservation, answer }) = request else { break };
                     let leadership = changes.fence.as_ref().map(|fence| Arc::clone(&fence.node));
                     if !self.log.space().has_space(in_flight.bytes + reservation.bytes()) {
-                        // The write may not fit. Wait for the writes in flight, whose sizes are only estimates, to find
-                        // out exactly how much space is left.
+                        // The write might not fit. The sizes of the writes in flight are only estimates, so wait for
+                        // those writes to finish. That shows exactly how much space is left.
                         in_flight.settle().await;
                     }
                     let is_broken = |node| in_flight.broken.nodes.contains(node);
@@ -369,8 +368,8 @@ impl Proposals {
         Ok(async move { done(applied.await?) })
     }
 
-    /// Proposes the leading chunks of a large change, which take effect only with its final entry. Returns the number
-    /// of chunks.
+    /// Proposes a large change in chunks, up to but not including its final log entry. The chunks take effect only when
+    /// that entry is applied. Returns the number of chunks.
     async fn stage(
         &self,
         session: SessionId,
@@ -415,8 +414,8 @@ fn size(record: &RecordWrite) -> usize {
     record.path.len() + record.value.as_ref().map_or(0, bytes::Bytes::len)
 }
 
-/// Splits records into parts of at most `limit` bytes; a larger record gets its own part. Usually there is at most one
-/// part.
+/// Splits records into parts of at most `limit` bytes. A record that exceeds the limit gets its own part. Usually there
+/// is at most one part.
 fn split_records(records: Vec<RecordWrite>, limit: usize) -> Vec<Vec<RecordWrite>> {
     let mut parts: Vec<Vec<RecordWrite>> = Vec::new();
     let mut space = 0;

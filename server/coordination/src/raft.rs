@@ -1,4 +1,4 @@
-//! The openraft integration except for the log: types, state machine, transport and timing.
+//! The openraft integration: types, state machine, transport and timing. The log is implemented elsewhere.
 
 mod network;
 mod runtime;
@@ -53,7 +53,7 @@ pub(crate) const fn node_of(id: RaftId) -> NodeId {
 /// Newest entry format that this version can apply.
 pub(crate) const ENTRY_FORMAT: u16 = NEWEST_FORMAT;
 
-/// An encoded [`Entry`] and its format, which is checked before the body is decoded.
+/// An encoded [`Entry`] and its format. The format is checked before the body is decoded.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Proposal {
     pub(crate) format: u16,
@@ -97,9 +97,9 @@ impl fmt::Display for Proposal {
 
 /// Raft's timing and policies.
 ///
-/// A follower starts an election after waiting for the leader's lease (the maximum election time-out) to expire, and
-/// then for a random delay between the minimum and maximum time-outs. A restarted leader does not resume leading
-/// without a new election, because it may not yet have reapplied all the writes that it acknowledged.
+/// Before a follower starts an election, it waits twice: first until the leader's lease (the maximum election time-out)
+/// expires, and then for a random delay between the minimum and maximum time-outs. A restarted leader does not resume
+/// leading without a new election, because it may not yet have reapplied all the writes that it acknowledged.
 pub(crate) fn config(cluster_name: String, timing: Timing) -> Config {
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     Config {
@@ -113,13 +113,13 @@ pub(crate) fn config(cluster_name: String, timing: Timing) -> Config {
         removed_leader_step_down: StepDownPolicy::Never,
         install_snapshot_timeout: 120_000,
         backoff: "50ms 100ms 200ms ..500ms".to_owned(),
-        // Snapshots and purges are triggered by the size of the log, not by its number of entries; see
+        // Snapshots and purges are triggered by the size of the log, not by the number of entries in it; see
         // `crate::snapshot`.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         enable_pre_vote: Some(true),
         enable_leader_restore: Some(false),
-        // Otherwise a follower that was started on an old copy of its folder would make the leader panic.
+        // Without this setting, the leader would panic if a follower were started on an old copy of its data folder.
         allow_log_reversion: Some(true),
         ..Config::default()
     }

@@ -1,4 +1,4 @@
-//! The source of this crate's ids and of raft's time-outs, which a simulation can seed.
+//! The source of randomness for this crate's ids and for raft's time-outs. A simulation can seed it.
 //!
 //! The generator is thread-local, because openraft asks for randomness through a function without arguments.
 

@@ -41,8 +41,8 @@ pub(crate) struct Replica {
     pub(crate) accepted: Mutex<Accepted>,
     /// The members as last reported by the raft leader; empty while this node has no contact with a leader.
     pub(crate) members: watch::Sender<Vec<Member>>,
-    /// Held from reading the roster until the updated roster is committed. Roster changes are rare, so a lock is
-    /// sufficient.
+    /// This lock is taken before the roster is read, and held until the updated roster is committed. Roster changes are
+    /// rare, so a lock is sufficient.
     pub(crate) roster_lock: tokio::sync::Mutex<()>,
     pub(crate) roster_changed: Notify,
     pub(crate) queries: OnceLock<Handler>,
@@ -50,7 +50,8 @@ pub(crate) struct Replica {
     pub(crate) expelled: OnceLock<String>,
 }
 
-/// A temporary failure. Callers only retry or display the reason, so any error converts to this type.
+/// A temporary failure. Any error converts to this type, because all that callers do with it is retry, or display the
+/// reason.
 #[derive(Debug)]
 pub(crate) struct Unavailable(String);
 
@@ -117,7 +118,8 @@ impl Replica {
         while metrics.changed().await.is_ok() {}
     }
 
-    /// The voters of the last committed membership. During joint consensus, only those in both configurations.
+    /// The voters of the last committed membership. During joint consensus, this includes only the voters that are in
+    /// both configurations.
     pub(crate) fn voters(&self) -> BTreeSet<RaftId> {
         let stored =
             Arc::clone(&self.raft.server_metrics().borrow_watched().committed_membership_config);
@@ -125,8 +127,8 @@ impl Replica {
         stored.voter_ids().filter(|id| parts.iter().all(|part| part.contains(id))).collect()
     }
 
-    /// Confirms this node's leadership with a quorum, and waits until all entries committed by then are applied
-    /// locally. Returns a log id from this leadership that is at or after all of those entries.
+    /// Asks a quorum to confirm this node's leadership, and waits until all entries committed by then are applied
+    /// locally. Returns a log id that belongs to this leadership and is at or after all of those entries.
     pub(crate) async fn confirm(&self) -> Result<LogId, Unavailable> {
         let confirmed = self.raft.ensure_linearizable(ReadPolicy::ReadIndex);
         match timeout(self.config.timing.quorum_lease(), confirmed).await {
@@ -197,7 +199,7 @@ impl Replica {
 }
 
 /// Builds the commands that write a record on behalf of the cluster itself. Every write needs a session, so the
-/// commands open one for node number 0, which no master uses.
+/// commands open a session for node number 0. No master uses that number.
 pub(crate) fn cluster_write(record: RecordWrite) -> Vec<Command> {
     let session = new_session();
     let (operations, records) = (Vec::new(), vec![record]);

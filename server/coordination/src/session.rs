@@ -28,7 +28,7 @@ pub enum SessionError {
     /// The candidate's election node could not be created.
     #[error("cannot create the election node")]
     Campaign(#[source] WriteError),
-    /// A newer process has started as the same master, so this process takes part in no more elections.
+    /// A newer process has started with the same master identity, so this process no longer takes part in elections.
     #[error("a newer process has taken over as this master")]
     Superseded,
     /// The coordination node was shut down, or raft stopped.
@@ -111,7 +111,8 @@ impl Session {
         }
     }
 
-    /// Waits until the candidate leads. Returns `None` if its session ended, which deletes its election node.
+    /// Waits until the candidate leads. Returns `None` if the candidate's session ended, because that deletes its
+    /// election node.
     async fn until_elected(
         &self,
         election: Election,
@@ -216,20 +217,20 @@ impl Session {
 
     /// Writes records as one atomic change, which applies only while `fence` holds.
     ///
-    /// The change may have at most [`crate::MAX_CHANGE_BYTES`] in total. If it does not fit into one log entry it is
-    /// split into several, and becomes visible with the last of them.
+    /// The total size of the change must not exceed [`crate::MAX_CHANGE_BYTES`]. If the change does not fit into one
+    /// log entry, it is split into several entries, and becomes visible when the last of them is applied.
     ///
     /// Returns once the change is durable and applied, so a later [`Self::load`] sees the records.
     ///
     /// # Errors
-    /// A refused fence means that the leadership is over. An error means that nothing was changed, with two exceptions:
-    /// after [`WriteError::Stopped`] the write may still be applied later, and after [`Refusal::SessionClosed`] an
+    /// A refused fence means that the leadership is over. An error means that nothing was changed, with two exceptions.
+    /// After [`WriteError::Stopped`], the write may still be applied later. After [`Refusal::SessionClosed`], an
     /// earlier attempt may have been applied just before the session ended.
     pub async fn write(&self, fence: &Fence, writes: Vec<RecordWrite>) -> Result<Zxid, WriteError> {
         self.propose(fence, writes).await.await
     }
 
-    /// Like [`Self::write`], but returns as soon as the write is queued, waiting only if the queue is full. Writes
+    /// Like [`Self::write`], but returns as soon as the write is queued. It waits only if the queue is full. Writes
     /// apply in the order in which they were proposed.
     pub async fn propose(&self, fence: &Fence, writes: Vec<RecordWrite>) -> PendingWrite {
         let fence = Some(fence.clone());
@@ -299,7 +300,7 @@ impl Leadership {
         }
     }
 
-    /// Gives up the leadership. Returns once another candidate can take over.
+    /// Gives up the leadership. Returns as soon as another candidate can take over.
     ///
     /// On a full disk, this waits until space is freed. Dropping the future does not cancel the resignation.
     pub async fn resign(mut self) {

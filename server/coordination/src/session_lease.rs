@@ -1,4 +1,4 @@
-//! This process's session and its lease, which determine whether the process may currently act as a leader.
+//! This process's session and its lease. Together they determine whether the process may currently act as a leader.
 //!
 //! `lease_renewer.rs` updates this state, and the Mesos and Marathon leaders read it. Readers compare the deadline with
 //! the clock themselves, so a process that was asleep sees that its lease has expired without having to be notified.
@@ -22,7 +22,8 @@ pub(crate) type BootClock = Arc<dyn Fn() -> Instant + Send + Sync>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Identity {
     pub(crate) session: SessionId,
-    /// A newer process has opened a session as the same master, so this process takes part in no more elections.
+    /// A newer process has opened a session with the same master identity, so this process no longer takes part in
+    /// elections.
     pub(crate) is_superseded: bool,
 }
 
@@ -39,7 +40,7 @@ pub(crate) struct SessionLease {
     identity: watch::Sender<Identity>,
     /// The process is shutting down: its session will not be replaced.
     is_closing: AtomicBool,
-    /// Cancelled when the task that renews the lease has stopped, after which the lease is never held again.
+    /// Cancelled when the lease renewer has stopped. After that, the lease is never held again.
     ended: CancellationToken,
 }
 
@@ -84,8 +85,8 @@ impl SessionLease {
 
     /// Whether the lease is currently valid, so that the process may act as a leader.
     pub(crate) fn is_held(&self) -> bool {
-        // Read the clock last. If the process is suspended between the two reads, an old time could make an expired
-        // lease look valid, whereas an old deadline only errs on the safe side.
+        // Read the clock after the deadline. If the process is suspended between the two reads, a stale clock reading
+        // could make an expired lease look valid, whereas a stale deadline only errs on the safe side.
         let until = self.until.load(Ordering::Acquire);
         self.now().as_nanos() < until
     }
@@ -95,8 +96,8 @@ impl SessionLease {
         let had_lapsed = !self.is_held();
         self.until.store(lease.until().as_nanos(), Ordering::Release);
         if had_lapsed && self.is_held() {
-            // Wake the tasks that wait for the lease, even if no check had recorded the lapse and the value is still
-            // `true`.
+            // Wake the tasks that are waiting for the lease, even if the value is still `true` because no check
+            // recorded the lapse.
             self.held_at_last_check.send_replace(true);
         }
     }
@@ -138,9 +139,9 @@ impl SessionLease {
 
 /// Tells whether the leader of one election may act right now. Cheap to clone.
 ///
-/// Without the lease a leader is *suspended*: it keeps its state, but sends nothing and answers no requests from that
-/// state. When the lease is renewed, the leader resumes where it left off. Once its leadership is over, it never holds
-/// the lease again.
+/// Without the lease a leader is *suspended*: it keeps its state, but sends nothing and does not use that state to
+/// answer requests. When the lease is renewed, the leader resumes where it left off. Once its leadership is over, it
+/// never holds the lease again.
 #[derive(Debug, Clone)]
 pub struct Lease(Option<Arc<Leased>>);
 
@@ -176,7 +177,7 @@ impl Lease {
             && session_lease.published.state().check_fence(fence).is_ok()
     }
 
-    /// Resolves as soon as the leader may act: immediately if it may already, never if its leadership is over.
+    /// Resolves as soon as the leader may act, which may be immediately. Never resolves if the leadership is over.
     pub async fn held(&self) {
         let Some(Leased { session_lease, .. }) = self.0.as_deref() else { return };
         let mut held_at_last_check = session_lease.held_at_last_check.subscribe();

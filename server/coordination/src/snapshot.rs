@@ -1,11 +1,12 @@
-//! Snapshots on disk: the whole state at one position of the log, so that the log before it can be deleted.
+//! Snapshots on disk. A snapshot holds the whole state at one log position, so that the log before that position can be
+//! deleted.
 //!
 //! A low-priority thread writes an immutable copy of the state to a temporary file, which gets its final name once it
 //! is complete and durable. The newest three snapshots are kept, along with all log entries after the oldest of them.
 //!
-//! Invariants: raft never waits for a snapshot and is not told about failed ones. A file gets its final name only when
-//! complete, so an invalid one must have been damaged later. If the newest snapshot is damaged, it is skipped only if
-//! the log still has all entries after an older snapshot.
+//! Invariants: raft never waits for a snapshot and is not told about failed snapshots. A file gets its final name only
+//! when it is complete, so an invalid file must have been damaged later. A damaged newest snapshot is skipped only if
+//! the log still has all the entries that follow an older snapshot.
 
 pub(crate) mod format;
 mod scheduler;
@@ -34,7 +35,8 @@ pub(crate) use transfer::Part;
 
 /// How many snapshots are kept.
 pub(crate) const KEPT: usize = 3;
-/// Bytes written between two syncs, so that the log's own syncs never wait for a whole snapshot.
+/// The snapshot file is synced each time this many bytes have been written, so that a sync of the log never has to wait
+/// for a whole snapshot.
 const SYNC_BYTES: usize = 4 << 20;
 /// Nice value of the snapshot thread: the lowest priority.
 const NICE: i32 = 19;
@@ -53,7 +55,8 @@ struct Shared {
     scheduler: Mutex<Option<JoinHandle<()>>>,
     /// Keeps the data folder locked until the node stops. The thread that writes a snapshot holds a clone.
     guard: Mutex<Option<Arc<dyn Any + Send + Sync>>>,
-    /// Counts the holders of a clone of `guard`. Each takes its token before the clone and drops it after the clone.
+    /// Counts the threads that hold a clone of `guard`. Each one takes a token before it clones `guard`, and drops the
+    /// token after it drops the clone.
     writers: TaskTracker,
     incoming: Mutex<Option<transfer::Incoming>>,
     execution: Execution,
@@ -111,8 +114,8 @@ impl Snapshots {
         })))
     }
 
-    /// Loads the newest snapshot from which the log continues without a gap. `None` means that the log alone is
-    /// replayed.
+    /// Loads the newest snapshot from which the log continues without a gap. `None` means that the state is rebuilt
+    /// from the log alone.
     pub(crate) fn restore(&self, log: &LogBounds) -> Result<Option<Image>, LogError> {
         let mut damage = None;
         loop {
@@ -184,7 +187,8 @@ impl Snapshots {
         }
     }
 
-    /// Writes a snapshot on a separate thread and waits for it. Only one is written at a time.
+    /// Writes a snapshot on a separate thread and waits for that thread to finish. Only one snapshot is written at a
+    /// time.
     pub(crate) async fn save(&self, image: Image) -> Result<(), LogError> {
         if let Execution::Stepped(_) = self.0.execution {
             return self.write(&image);
@@ -296,7 +300,7 @@ impl Snapshots {
         *self.0.scheduler.lock().unwrap_or_else(PoisonError::into_inner) = Some(scheduler);
     }
 
-    /// Stops the scheduler and cancels a snapshot that is being written, whose file is removed.
+    /// Stops the scheduler. If a snapshot is being written, cancels the write and removes the file.
     ///
     /// This does not wait for the disk, so the folder may stay locked until [`Self::released`] resolves.
     pub(crate) async fn close(&self) {
@@ -310,13 +314,13 @@ impl Snapshots {
         self.0.writers.close();
     }
 
-    /// Resolves after [`Self::close`], once no snapshot that is being written or received keeps the folder locked. Use
-    /// a time-out, because the disk may be stalled.
+    /// Resolves once [`Self::close`] has been called and the folder is no longer kept locked by an unfinished write or
+    /// download of a snapshot. Use a time-out, because the disk may be stalled.
     pub(crate) async fn released(&self) {
         self.0.writers.wait().await;
     }
 
-    /// Returns a guard that cancels the writing of a snapshot when it is dropped.
+    /// Returns a guard. Dropping the guard cancels any snapshot that is being written.
     fn stop_when_dropped(&self) -> DropGuard {
         self.0.stop.clone().drop_guard()
     }

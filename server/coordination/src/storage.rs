@@ -13,7 +13,7 @@ pub enum NoSpace {
     /// The disk or a quota is full.
     #[error("the disk is full: the log cannot grow")]
     DiskFull,
-    /// Another reason, as the operating system reports it.
+    /// Some other failure, as reported by the operating system.
     #[error("the log cannot grow: {0}")]
     Failed(Arc<str>),
 }
@@ -42,8 +42,8 @@ impl State {
     }
 }
 
-/// Tracks the space left in a log: the log's threads report changes, and writers wait for free space. Clones share the
-/// same state.
+/// Tracks the space left in a log. The log's threads report whenever that space changes, and writers wait until space
+/// is free. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct LogSpace {
     state: watch::Sender<State>,
@@ -52,7 +52,8 @@ pub(crate) struct LogSpace {
 }
 
 impl LogSpace {
-    /// A log with segments of `segment` bytes, `left` bytes left in the current one, and `spares` segments ready.
+    /// Describes a log whose segments are `segment` bytes long. The current segment has `left` free bytes, and `spares`
+    /// more segments are ready.
     pub(crate) fn new(segment: u64, left: u64, spares: u64) -> Self {
         let state = State {
             left,
@@ -99,7 +100,8 @@ impl LogSpace {
         self.change(|state| state.no_space = Some(why))
     }
 
-    /// Records why the current segment cannot be written, or `None` once it can. Returns false if nothing changed.
+    /// Records why the current segment cannot be written. Pass `None` once it is writable again. Returns false if
+    /// nothing changed.
     pub(crate) fn set_write_error(&self, why: Option<NoSpace>) -> bool {
         if self.state.borrow().write_error == why {
             return false;
@@ -113,8 +115,8 @@ impl LogSpace {
         let mut is_changed = false;
         self.state.send_modify(|state| {
             change(state);
-            // Publish the reason before waking the tasks that wait on `state`, so that `Storage` already shows the full
-            // disk when they report it.
+            // Publish the reason before waking the tasks that wait on `state`. That way, `Storage` already shows that
+            // the disk is full by the time those tasks report the error.
             let why = state.why().cloned();
             is_changed = self
                 .no_space
@@ -130,7 +132,7 @@ impl LogSpace {
 
     /// Reserves bytes for a write until the guard is dropped.
     pub(crate) fn reserve(&self, bytes: u64) -> Reservation {
-        // Do not wake the waiters: they wait for free space, and a reservation only reduces it.
+        // Do not wake the waiters: they are waiting for more free space, and a reservation leaves less.
         self.state.send_if_modified(|state| {
             state.reserved = state.reserved.saturating_add(bytes);
             false
@@ -138,8 +140,8 @@ impl LogSpace {
         Reservation { space: self.clone(), bytes }
     }
 
-    /// Returns the reason if the log has no space even for election writes, which may use half of the emergency
-    /// reserve.
+    /// If the log has no space even for election writes, returns the reason. Election writes may use half of the
+    /// emergency reserve.
     pub(crate) fn is_exhausted(&self) -> Option<NoSpace> {
         let state = self.state.borrow();
         if state.write_error.is_some() {
@@ -162,8 +164,8 @@ impl LogSpace {
         state.left.max(self.in_spares(state.spares)).saturating_sub(self.emergency_reserve())
     }
 
-    /// Bytes guaranteed to fit into this many spare log segments. The end of a segment is wasted if the next write
-    /// group does not fit there.
+    /// How many bytes are guaranteed to fit into `spares` spare log segments. The end of a segment is wasted if the
+    /// next write group does not fit there.
     fn in_spares(&self, spares: u64) -> u64 {
         let wasted = spares.saturating_sub(1).saturating_mul(self.segment / 8);
         spares.saturating_mul(self.segment).saturating_sub(wasted)
@@ -249,10 +251,10 @@ impl Drop for Reservation {
 /// Tells whether the log has space for more writes. Clones refer to the same log.
 ///
 /// The log is out of space when another segment cannot be created, usually because the disk is full. The Mesos and
-/// Marathon servers then refuse client changes up front with [`crate::WriteError::NoSpace`]. Writes triggered
-/// internally (a task has ended, an agent is gone) may still use what is left of the current segment, except for a
-/// reserve. After that, their callers must wait for space before proposing them, because a write that does not fit is
-/// refused.
+/// Marathon servers then refuse client changes up front with [`crate::WriteError::NoSpace`]. Internally triggered
+/// writes (a task has ended, an agent is gone) may still use what is left of the current segment, except for a reserve.
+/// Once that space is used up, callers must wait for more before they propose such a write, because a write that does
+/// not fit is refused.
 #[derive(Debug, Clone, Default)]
 pub struct Storage {
     no_space: Option<watch::Receiver<Option<NoSpace>>>,
@@ -282,12 +284,12 @@ impl Storage {
         self.no_space.as_ref().and_then(|no_space| no_space.borrow().clone())
     }
 
-    /// Whether another log segment cannot be created, for whatever reason.
+    /// True if creating another log segment is impossible, for whatever reason.
     pub fn is_full(&self) -> bool {
         self.no_space.as_ref().is_some_and(|no_space| no_space.borrow().is_some())
     }
 
-    /// Waits until [`Self::no_space`] has changed since the last call, or for ever if it cannot change any more.
+    /// Waits until [`Self::no_space`] has changed since the last call. Never returns if the value can no longer change.
     pub async fn changed(&mut self) {
         let is_over = match &mut self.no_space {
             Some(no_space) => no_space.changed().await.is_err(),
@@ -313,9 +315,9 @@ impl Storage {
     /// Waits until the log has space for `bytes` of internally triggered writes.
     ///
     /// These bytes and all earlier proposals must fit into the current and spare log segments, whose disk space is
-    /// already allocated. A write proposed after this returns is therefore not refused for lack of space, even if the
-    /// disk fills up in the meantime. The method waits for twice `bytes`, in case another caller writes as much at the
-    /// same moment.
+    /// already allocated. So if a write is proposed after this method returns, it is not refused for lack of space,
+    /// even if the disk fills up in the meantime. The method waits until twice `bytes` would fit, in case another
+    /// caller writes the same amount at the same moment.
     pub async fn wait_for_space(&self, bytes: usize) {
         /// Allowance for the encoding overhead of small changes.
         const FRAMES: u64 = 64 << 10;

@@ -72,9 +72,9 @@ pub(crate) struct Committed {
 
 /// The last batch that the leader has accepted from each member.
 ///
-/// A batch that was delayed in the network must not be appended after a newer one, because it could reopen a closed
-/// session. The leader detects such a batch by its `applied` index, which is lower than the log index at which the
-/// newer batch was committed.
+/// A batch that was delayed in the network must not be appended after a newer batch, because the delayed batch could
+/// reopen a closed session. The leader recognises a delayed batch because its `applied` index is lower than the log
+/// index at which the newer batch was committed.
 #[derive(Debug, Default)]
 pub(crate) struct Accepted(BTreeMap<(LeaderId, RaftId), LastBatch>);
 

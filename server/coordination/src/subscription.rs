@@ -1,11 +1,12 @@
 //! Subscriptions to the changes under a path prefix, in either the znode tree or the platform's records.
 //!
-//! Applying an entry never waits for a reader. Each subscription has a queue of at most [`QUEUE`] changes. If an entry
-//! does not fit, the queue is discarded, and the reader gets the newest state as a whole ([`Event::Resync`]). A
-//! subscription also starts with a resync, so readers need no separate code for the initial state.
+//! Applying an entry never waits for a reader. Each subscription has a queue of at most [`QUEUE`] changes. If an
+//! entry's changes do not fit, the queue is discarded, and the reader gets the complete newest state instead
+//! ([`Event::Resync`]). A subscription also starts with a resync, so readers need no separate code for the initial
+//! state.
 //!
-//! Invariant: applying all subsequent changes to a resync yields the state at the zxid of the last change. The changes
-//! of one entry arrive together.
+//! Invariant: a reader that starts from a resync and applies all subsequent changes ends up with the state at the zxid
+//! of the last change. The changes of one entry arrive together.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -34,7 +35,7 @@ pub enum Event {
     },
 }
 
-/// Follows the changes under a prefix until it is dropped.
+/// A subscription to the changes under a prefix. Dropping it unsubscribes.
 #[derive(Debug)]
 pub struct Subscription {
     queue: Arc<Queue>,
@@ -67,7 +68,7 @@ pub(crate) struct Subscriptions {
 }
 
 impl Subscriptions {
-    /// Queues the changes of one entry. Must be called after the state that includes them is published.
+    /// Queues the changes of one entry. Publish the state that includes these changes before calling this.
     pub(crate) fn changed(&self, zxid: Zxid, changes: &[Change]) {
         if !changes.is_empty() {
             self.each(|queue| queue.push(zxid, changes));
@@ -87,7 +88,7 @@ impl Subscriptions {
 
 impl Queue {
     fn lock(&self) -> MutexGuard<'_, Waiting> {
-        // Every update under the lock is complete, so the data is sound even if another thread panicked.
+        // No update made under this lock is ever left half done, so the data is sound even if another thread panicked.
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -1,8 +1,9 @@
 //! A stub that replaces the crate `base2histogram`, in order to compile out openraft's histograms.
 //!
-//! Openraft always records histograms, although they can only be read with its feature `runtime-stats`, which Ekiden
-//! does not use. The real crate builds 26 MiB of lookup tables for them, almost half of an idle master's memory. Remove
-//! this patch once `base2histogram` builds the tables on demand, or once openraft makes the dependency optional.
+//! Openraft always records histograms, although they can be read only with its `runtime-stats` feature, which Ekiden
+//! does not use. The real `base2histogram` builds 26 MiB of lookup tables for them, which is almost half of an idle
+//! master's memory. Remove this patch once `base2histogram` builds the tables on demand, or once openraft makes the
+//! dependency optional.
 //!
 //! The feature `runtime-stats` does not compile against this crate, so nobody gets empty statistics by accident.
 

@@ -21,7 +21,8 @@ pub(crate) struct Feed {
 #[derive(Debug, Default)]
 struct Backlog {
     state: Arc<StateMachine>,
-    /// What each log entry up to `state` changed; `None` if some reports are missing or no ZooKeeper server is running.
+    /// The changes made by each log entry up to `state`; `None` if some reports are missing or no ZooKeeper server is
+    /// running.
     reports: Option<Vec<Report>>,
     bytes: usize,
 }
@@ -47,7 +48,7 @@ impl Feed {
         self.take().0
     }
 
-    /// Waits for a new state, and returns it with the reports since the last call.
+    /// Waits for a new state, and returns it together with the reports collected since the last call.
     pub(super) async fn next(&self) -> (Arc<StateMachine>, Option<Vec<Report>>) {
         self.changed.notified().await;
         self.take()

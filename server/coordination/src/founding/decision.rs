@@ -83,8 +83,8 @@ fn supported_founder(pledges: &BTreeMap<NodeId, Option<NodeId>>, mut node: NodeI
     node
 }
 
-/// Describes the configuration conflict, if any, between this master and `other`, which answered at the address listed
-/// for master `expected`.
+/// Describes the configuration conflict, if any, between this master and `other`. `other` is the master that answered
+/// at the address listed for master `expected`.
 fn config_conflict(own: &Newcomer, expected: NodeId, other: &Newcomer) -> Option<String> {
     let address = &own.masters[&expected];
     if other.masters != own.masters {

@@ -10,17 +10,17 @@ use super::LogError;
 use crate::config::Config;
 use crate::execution::Execution;
 
-/// Exit status of a process that ends after the durable write chosen with `--exit_after_durable_write`.
+/// The status with which the process exits after the durable write that `--exit_after_durable_write` selects.
 pub(crate) const EXIT_AFTER_WRITE: i32 = 86;
 
-/// How often a sync that a test has stalled checks whether it may continue.
+/// When a test has stalled a sync: how often the sync checks whether it may continue.
 const STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How long to wait before retrying a write that found the disk full.
 const DISK_FULL_RETRY: Duration = Duration::from_secs(1);
 
-/// The disk as the log uses it: fills files, syncs them, and exits the process if a write or sync fails. Clones share
-/// the same disk.
+/// The log's interface to the disk. It preallocates, writes and syncs files, and exits the process if a write or sync
+/// fails. Clones share the same disk.
 pub(crate) trait Disk: Clone + Send + 'static {
     /// Whether disk operations run on their own threads or on a simulation's runtime.
     fn execution(&self) -> Execution {

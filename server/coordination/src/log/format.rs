@@ -15,9 +15,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::raft::TypeConfig;
 
-/// Newest group format that this version can read, and the one that it writes.
+/// The newest group format that this version can read. This version also writes that format.
 pub(crate) const FORMAT: u32 = 1;
-/// Size of the header before a group's payload in bytes.
+/// Size in bytes of the header that precedes a group's payload.
 pub(crate) const HEADER: usize = 24;
 /// The byte after a group's payload. Unwritten parts of a segment are zero, so this non-zero byte shows that the end of
 /// the group reached the disk.
@@ -165,7 +165,8 @@ pub(crate) fn header(seed: Seed, bytes: &[u8]) -> Option<Header> {
     })
 }
 
-/// Returns the payload of the group at the beginning of `bytes` if its checksum and end mark are valid.
+/// Returns the payload of the group at the beginning of `bytes`, provided that the group's checksum and end mark are
+/// valid.
 pub(crate) fn payload(seed: Seed, header: Header, bytes: &[u8]) -> Option<&[u8]> {
     let payload = bytes.get(HEADER..HEADER + header.payload)?;
     let is_valid = bytes.get(HEADER + header.payload) == Some(&END)

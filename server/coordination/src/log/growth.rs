@@ -8,7 +8,7 @@ use tokio::sync::Notify;
 #[derive(Debug, Default)]
 pub(crate) struct Growth {
     bytes: AtomicU64,
-    /// The number of bytes written at which the waiting task is woken.
+    /// The waiting task is woken when `bytes` reaches this value.
     wake_at: AtomicU64,
     wake: Notify,
 }

@@ -11,10 +11,10 @@ use openraft::type_config::alias::{EntryOf, LogIdOf, VoteOf};
 
 use crate::raft::TypeConfig;
 
-/// Approximate size up to which entries are kept in memory, in bytes. Entries that are not on disk yet are
-/// always kept.
+/// Approximate limit, in bytes, on the total size of the entries in memory. Entries that are not on disk yet are always
+/// kept.
 ///
-/// Small in tests, so that they read from disk as well.
+/// The limit is small in tests, so that tests also read entries from disk.
 const MEMORY_BYTES: usize = if cfg!(test) { 16 << 10 } else { 4 << 20 };
 
 /// Where a range of entries is stored.
@@ -48,7 +48,7 @@ pub(crate) struct LogIndex {
 
 /// The result of looking up a range of entries.
 pub(crate) struct Found {
-    /// The groups to read from disk for requested entries that were evicted from memory.
+    /// The groups that must be read from disk, because they hold requested entries that were evicted from memory.
     pub(crate) on_disk: Vec<(Location, Arc<File>)>,
     /// The requested indexes whose entries are only on disk.
     pub(crate) disk_range: Range<u64>,
@@ -168,7 +168,8 @@ impl LogIndex {
         Found { on_disk, disk_range, in_memory }
     }
 
-    /// The end index that limits a read of `wanted` to about `bytes`, while including at least one entry.
+    /// Returns the index at which a read of `wanted` must end to stay within about `bytes`. The read always includes at
+    /// least one entry.
     pub(crate) fn end_within(&self, wanted: Range<u64>, bytes: usize) -> u64 {
         let memory_begin = self.newest.front().map_or(wanted.end, |entry| entry.index());
         let end = if let Some(skip) = wanted.start.checked_sub(memory_begin) {

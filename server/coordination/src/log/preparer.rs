@@ -1,4 +1,4 @@
-//! The thread that creates the next segments ahead of time, and deletes those that are no longer needed.
+//! The thread that creates the next segments ahead of time, and deletes old segments that are no longer needed.
 
 use std::collections::VecDeque;
 use std::fs;
@@ -13,7 +13,7 @@ use super::{Disk, LogError};
 use crate::execution::Execution;
 use crate::storage::{LogSpace, NoSpace};
 
-/// How long to wait before retrying a segment that could not be created.
+/// How long to wait before trying again to create a segment.
 const RETRY: Duration = Duration::from_secs(1);
 
 enum Job {
@@ -28,12 +28,13 @@ pub(crate) struct Preparer {
     jobs: Option<Sender<Job>>,
     ready: Receiver<Segment>,
     thread: Option<JoinHandle<()>>,
-    /// In a simulation, does the thread's work inline. Called after each request.
+    /// In a simulation, this closure does the thread's work inline. It is called after each request.
     step: Option<Box<dyn FnMut() + Send>>,
 }
 
 impl Preparer {
-    /// Starts the thread, which creates segments from number `next` on and reports each success or failure to `space`.
+    /// Starts the thread. It creates segments, beginning with number `next`, and reports each success or failure to
+    /// `space`.
     pub(crate) fn start(
         disk: impl Disk,
         folder: PathBuf,

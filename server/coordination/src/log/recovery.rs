@@ -1,9 +1,10 @@
 //! Reads the segments at startup, and decides how to treat damage.
 //!
 //! An invalid write group may be discarded only if it is the last data in the log and part of it never reached the
-//! disk: its end mark, or a whole sector, still contains the zeros that the segment was filled with. Any other damage
-//! affects acknowledged data, and the node refuses to start. It also refuses to start if the log ends before a group
-//! that is known to have been acknowledged, or if entries are missing from the beginning of the log.
+//! disk. That is the case if its end mark, or a whole sector, still contains the zeros that the segment was filled
+//! with. Any other damage affects acknowledged data, and the node refuses to start. The node also refuses to start if a
+//! group that is known to have been acknowledged is missing from the end of the log, or if entries are missing from the
+//! beginning.
 
 use std::collections::VecDeque;
 use std::os::unix::fs::FileExt as _;
@@ -93,8 +94,8 @@ pub(crate) fn recover(
     }
     let Some(mut recovered) = recovered else { return Ok(None) };
     check_end(&recovered, acknowledged)?;
-    // A killed process may have left data here that it wrote but did not sync. Sync it, because from now on
-    // it counts as acknowledged.
+    // A killed process may have written data here without syncing it. Sync that data, because from now on it counts as
+    // acknowledged.
     if recovered.position > 0 {
         let current = &recovered.current;
         disk.sync(&current.file).map_err(LogError::sync(&current.path))?;
@@ -135,7 +136,7 @@ fn check_end(recovered: &Recovered, acknowledged: Option<Acknowledged>) -> Resul
     }
 }
 
-/// Drops the purged entries. Fails if entries are missing that were not purged.
+/// Drops the purged entries. Fails if an entry is missing although it was never purged.
 fn drop_purged(recovered: &mut Recovered, first_segment: u64) -> Result<(), LogError> {
     let index = &mut recovered.index;
     let purged = index.state().last_purged_log_id.map(|id| id.index());
@@ -221,7 +222,8 @@ impl Scan {
                 });
             }
             // The first segment of the log may start at any sequence number. Every later segment must continue the
-            // sequence, even after a blank segment: a gap there means that the blank segment has lost its write groups.
+            // sequence, even if it follows a blank segment. A gap in the sequence would mean that the blank segment has
+            // lost its write groups.
             let is_first = self.position == 0 && state.current.number == self.segment.number;
             if is_first && state.is_untouched() && self.segment.number > 1 {
                 // The earlier segments were deleted. `drop_purged` checks later that all their entries had been purged.
@@ -311,7 +313,7 @@ impl Scan {
         })
     }
 
-    /// For a group with a valid header: whether its end mark or a whole sector of it is still zero.
+    /// For a group with a valid header: whether the group's end mark, or a whole sector of the group, is still zero.
     fn is_body_torn(&self, header: Header) -> bool {
         let end = self.position + HEADER + header.payload;
         if self.bytes.get(end) != Some(&END) && self.bytes.get(end).is_none_or(|byte| *byte == 0) {
@@ -323,8 +325,8 @@ impl Scan {
             .any(|sector| self.bytes.get(sector..sector + SECTOR).is_some_and(is_zero))
     }
 
-    /// For a group without a valid header: whether nothing follows the header, or a sector that the header overlaps is
-    /// still zero.
+    /// For a group without a valid header: true if nothing follows the header, or if the header overlaps a sector that
+    /// is still all zeros.
     fn is_header_torn(&self) -> bool {
         let end = self.position + HEADER;
         let sector = (self.position + 1).next_multiple_of(SECTOR);

@@ -15,13 +15,13 @@ pub(crate) struct Segment {
     pub(crate) file: Arc<File>,
 }
 
-/// Syncs a folder, making file creations, renames and deletions in it durable.
+/// Syncs a folder, so that the creation, renaming and deletion of its files become durable.
 pub(crate) fn sync_folder(folder: &Path) -> Result<(), LogError> {
     let opened = File::open(folder).map_err(LogError::io("open", folder))?;
     opened.sync_all().map_err(LogError::sync(folder))
 }
 
-/// Opens the file `name` in `folder`. If it does not exist, it is created first, filled with `bytes` zeros.
+/// Opens the file `name` in `folder`. A missing file is first created and filled with `bytes` zeros.
 ///
 /// A new file gets its final name only once it is complete and durable, so a file that is too short must have been
 /// damaged later.

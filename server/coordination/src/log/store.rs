@@ -39,7 +39,7 @@ pub(crate) struct LogStore {
     end: (PathBuf, u64),
 }
 
-/// What a write is for, which decides how much of a nearly full log it may use.
+/// The purpose of a write. It determines how much space the write may use when the log is nearly full.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Purpose {
     /// A change of the platform's state.
@@ -156,7 +156,7 @@ impl LogStore {
         LogBounds { vote, purged: last_purged_log_id, last: last_log_id, end_path, end_offset }
     }
 
-    /// Adds the size of the entries already stored after index `entry` to the log's growth counter.
+    /// Increases the log's growth counter by the size of the entries that are already stored after index `entry`.
     pub(crate) fn grown_since(&self, entry: Option<u64>) {
         let index = lock(&self.reader.index);
         let from = match entry {
@@ -398,7 +398,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn truncate_after(&mut self, last: Option<LogIdOf<TypeConfig>>) -> Result<(), io::Error> {
         lock(&self.reader.index).truncate(last);
         self.send_request(Request::Truncate(last))?;
-        // Wait for the writer to catch up, or it would confuse new entries with truncated ones at the same indexes.
+        // Wait for the writer thread to catch up. Otherwise it would confuse new entries with truncated entries that
+        // had the same indexes.
         let (flushed, done) = oneshot::channel();
         self.send_request(Request::Flush(flushed))?;
         done.await.map_err(|_| io::Error::other("the raft log is closed"))

@@ -1,4 +1,4 @@
-//! The file that holds the vote. It has two slots, and each new vote overwrites and syncs the older one.
+//! The file that holds the vote. It has two slots. Each new vote is written over the older slot and then synced.
 //!
 //! A vote is valid as soon as its slot is durable. The other slot still holds the previous vote, so a torn
 //! write loses nothing that was acknowledged.
@@ -37,9 +37,9 @@ enum Slot {
 impl VoteFile {
     /// Opens the file, or creates it, and reads the newest vote.
     ///
-    /// A log with entries from a leader implies a vote. In that case `may_lack_vote` is false, and a file without a
-    /// vote is rejected. The file is also rejected if its newest vote is older than `acknowledged`, the last
-    /// acknowledged vote.
+    /// If the log has entries from a leader, a vote must have been stored. In that case `may_lack_vote` is false, and a
+    /// file without a vote is rejected. The file is also rejected if its newest vote is older than `acknowledged`, the
+    /// last acknowledged vote.
     pub(crate) fn open(
         folder: &Path,
         cluster: u64,

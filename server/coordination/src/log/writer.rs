@@ -30,8 +30,8 @@ use crate::storage::{LogSpace, NoSpace};
 const GROUP_BYTES: usize = 1 << 20;
 
 /// A segment must hold the largest possible write group, including overhead, because groups are never split. In the
-/// worst case, a group just below [`GROUP_BYTES`] accepts one more item, which itself holds nearly [`GROUP_BYTES`] of
-/// entries plus one entry of maximum size.
+/// worst case, a group just below [`GROUP_BYTES`] accepts one more item. That item can hold nearly [`GROUP_BYTES`] of
+/// entries, plus one entry of maximum size.
 const _: () = assert!((3 * GROUP_BYTES + MAX_ENTRY_BYTES) as u64 <= SEGMENT_BYTES);
 
 /// A request to the writer, which handles requests in the order in which they were sent.
@@ -55,7 +55,8 @@ pub(crate) enum Request {
     Close(oneshot::Sender<()>),
 }
 
-/// Sends requests to the writer. When this is dropped, the writer flushes all pending requests and exits.
+/// A handle for sending requests to the writer. When the handle is dropped, the writer flushes all pending requests and
+/// exits.
 #[derive(Debug)]
 pub(crate) struct WriterHandle(pub(crate) Sender<Request>);
 
@@ -67,7 +68,7 @@ impl WriterHandle {
     }
 }
 
-/// An update to the in-memory log index, which is applied once the group is written.
+/// An update to the in-memory log index. The update is applied once the group is written.
 enum IndexUpdate {
     Located { first: u64, last: u64 },
     Truncated(Option<LogIdOf<TypeConfig>>),
@@ -155,7 +156,8 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    /// Shuts the writer down. Unlocks the data folder before replying to a close request, so that it can be reopened.
+    /// Shuts the writer down. Unlocks the data folder before replying to a close request, so that the log can be
+    /// reopened.
     fn end(mut self, guard: impl Sized) {
         self.space.closed();
         let closed = self.group.closed.take();
@@ -369,7 +371,7 @@ impl<D: Disk> Writer<D> {
     }
 }
 
-/// Reports that the log cannot be written, so that changes are refused until it can.
+/// Reports that the log cannot be written, so that changes are refused until it is writable again.
 fn report_full(space: &LogSpace, error: &LogError) {
     if space.set_write_error(Some(NoSpace::DiskFull)) {
         let message = error.sentence();
@@ -379,7 +381,7 @@ fn report_full(space: &LogSpace, error: &LogError) {
     }
 }
 
-/// Reads the groups at `locations` and returns their entries that are in `wanted`.
+/// Reads the groups at `locations` and returns the entries whose indexes are in `wanted`.
 pub(crate) fn read_entries(
     cluster: u64,
     folder: &Path,

@@ -1,5 +1,5 @@
-//! While a member cannot reach one of its peers, it probes all known addresses. This lets it find members that have
-//! moved, or learn that it no longer belongs to the cluster.
+//! While a member cannot reach one of its peers, the member probes all known addresses. This lets it find peers that
+//! have moved, or learn that it no longer belongs to the cluster.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -40,8 +40,8 @@ impl Replica {
             && self.roster().includes(self.identity.id)
     }
 
-    /// Fails if a configured master may belong to a different cluster. A node that is its cluster's only voter needs
-    /// nobody else for a quorum, so without this check it would start serving alongside that other cluster.
+    /// Fails if any of the configured masters might belong to a different cluster. If this node is its cluster's only
+    /// voter, it forms a quorum by itself. Without this check, it would start serving alongside that other cluster.
     pub(crate) async fn check_for_other_cluster(
         &self,
         network: &dyn Network,

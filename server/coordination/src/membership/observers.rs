@@ -1,4 +1,5 @@
-//! How observers join. They never vote, so they need no invitation, and one that has lost its data simply joins again.
+//! How observers join. Observers never vote, so they need no invitation. An observer that has lost its data simply
+//! joins again.
 
 use super::{Admission, Application};
 use crate::data_dir::Identity;
@@ -33,8 +34,8 @@ impl Replica {
                     "waiting for all masters to run the same version of Ekiden".to_owned(),
                 );
             }
-            // Joining now would close the session of a removed voter with the same number, whose lease may still be
-            // valid.
+            // A removed voter with the same node number still has a session. Joining now would close that session,
+            // although the voter's lease may still be valid.
             if !roster.has_seat(*node) && state.sessions().any(|(_, it)| it.node == *node) {
                 return Admission::Postponed(format!(
                     "waiting for the session of the former master {node} to end"

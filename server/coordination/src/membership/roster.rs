@@ -13,7 +13,7 @@ use crate::raft::{NODE_NUMBERS, RaftId, node_of, raft_id};
 /// A change that an operator asks for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MemberChange {
-    /// Invites a new master, whose peer port has this `HOST:PORT`.
+    /// Invites a new master. The string is the `HOST:PORT` of its peer port.
     Add(NodeId, String),
     /// Lets a master that has lost its data join again, optionally at a new address.
     Replace(NodeId, Option<String>),
@@ -37,7 +37,8 @@ pub(crate) struct Seat {
     pub(crate) address: String,
     /// How many earlier masters have used this node number.
     incarnation: u64,
-    /// Whether this is one of the initial masters, a majority of which must join before a new cluster starts serving.
+    /// Whether this is one of the initial masters. A new cluster starts serving only after a majority of them have
+    /// joined.
     is_original: bool,
     stage: Stage,
 }
@@ -51,7 +52,7 @@ enum Stage {
     },
     /// The master was removed. Its roster entry is kept, so that its raft id is never reused.
     Removed,
-    /// Has joined as an observer. Only stored from feature level 3 on.
+    /// The master has joined as an observer. This variant is stored only at feature level 3 or higher.
     Observing {
         folder: u64,
     },
@@ -163,7 +164,8 @@ impl Roster {
         self.0.get(&node).is_some_and(Seat::is_observer)
     }
 
-    /// Admits an observer. If its data folder id is new, it replaces the earlier observer with the same number.
+    /// Admits an observer. If the observer's data folder id is new, the observer replaces any earlier observer that has
+    /// the same node number.
     pub(crate) fn admit_observer(
         &mut self,
         node: NodeId,
@@ -183,7 +185,7 @@ impl Roster {
         Ok(raft_id(node, self.0[&node].incarnation))
     }
 
-    /// Applies a change, or explains why it is not allowed given the state of the members.
+    /// Applies a change, or explains why the current state of the members does not allow it.
     pub(crate) fn change(
         &mut self,
         change: &MemberChange,

@@ -83,7 +83,8 @@ fn inspect(config: &Config) -> Result<(Arc<DataDir>, Status, bool), StartError> 
     Ok((data_dir, Status::Member { identity, retired: [].into() }, earlier.is_some()))
 }
 
-/// Stores a changed election time-out. Before shortening it, waits for leases granted under the old time-out to expire.
+/// Stores a changed election time-out. If the new time-out is shorter, this first waits until the leases granted under
+/// the old time-out have expired.
 async fn change_timing(config: &Config, data_dir: Arc<DataDir>) -> Result<(), StartError> {
     let (folder, new) = (Arc::clone(&data_dir), config.timing);
     let old = config.execution.blocking(move || folder.timing()).await??;

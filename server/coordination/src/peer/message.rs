@@ -25,7 +25,7 @@ use crate::submitter::Batch;
 pub(crate) enum Request {
     /// Asks whether the receiver belongs to a cluster. The reply is a [`Status`].
     Status,
-    /// A join request from a master without data, sent to any member. The reply is an `Admission`.
+    /// A join request from a master that has no data. It may be sent to any member. The reply is an `Admission`.
     Join(Application),
     /// A message between two members of one cluster.
     Member { from: Identity, to: RaftId, election_timeout: Duration, message: Message },
@@ -61,7 +61,7 @@ pub(crate) enum Message {
     Change(MemberChange),
     /// Asks the leader for the list of all `Member`s.
     Members,
-    /// An application-defined request. Replies with bytes.
+    /// An application-defined request. The reply is raw bytes.
     Query(Bytes),
     /// Tells the leader that these client sessions are alive. The reply is the same as for `ReadIndex`.
     Alive(Vec<SessionId>),

@@ -181,8 +181,8 @@ impl Replica {
 
     /// Stores a part of a snapshot. Raft learns of the snapshot only once all of it is durable.
     async fn receive_snapshot(&self, vote: Vote, part: Part) -> Result<Vote, Unavailable> {
-        // Make raft store the sender's vote first, by passing it an empty append request. Otherwise a crash could leave
-        // a snapshot on disk that is newer than the stored vote.
+        // Pass raft an empty append request, so that it stores the sender's vote before the snapshot is stored.
+        // Otherwise a crash could leave the disk with a snapshot that is newer than the stored vote.
         let heartbeat = AppendEntriesRequest {
             vote,
             prev_log_id: None,

@@ -28,13 +28,14 @@ use super::{Handler, Network};
 use crate::log::lock;
 use crate::proposer::MAX_ENTRY_BYTES;
 
-/// Maximum size of a request or reply. It must fit a full batch of log entries that ends with a maximum-size entry.
+/// Maximum size of a request or reply. The limit must allow for a full batch of log entries that ends with a
+/// maximum-size entry.
 const MAX_FRAME: usize = 4 * MAX_ENTRY_BYTES;
 /// Maximum number of idle connections that are kept for each address.
 const MAX_IDLE_CONNECTIONS: usize = 6;
 /// How long an accepted connection may be idle before it is closed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
-/// Maximum number of concurrent handshakes. When it is exceeded, the oldest one is closed.
+/// Maximum number of concurrent handshakes. When the limit is exceeded, the oldest handshake is aborted.
 const MAX_HANDSHAKES: usize = 64;
 
 /// Connects masters by TCP. Both ends of a connection prove that they know the cluster's secret.
@@ -50,7 +51,7 @@ struct Pool {
 }
 
 impl Tcp {
-    /// Serves `listener`. Without a secret, only connections over loopback are made and accepted.
+    /// Serves `listener`. If there is no secret, both incoming and outgoing connections are restricted to loopback.
     pub fn new(listener: std::net::TcpListener, secret: Option<[u8; 32]>) -> Self {
         Self::encrypted(listener, secret, Arc::new(Unencrypted))
     }
@@ -122,7 +123,7 @@ impl Pool {
         Ok(reply)
     }
 
-    /// Takes an idle connection that the other end has not closed.
+    /// Takes an idle connection that is still open at the other end.
     fn take(&self, address: &str) -> Option<Box<dyn ByteStream>> {
         let mut idle = lock(&self.idle);
         let idle = idle.get_mut(address)?;

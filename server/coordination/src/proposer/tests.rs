@@ -77,7 +77,7 @@ fn published(operations: Vec<Operation>) -> Arc<Published> {
     published
 }
 
-/// Test fixture: the proposing task with a real log, which is used only to check for free space.
+/// Test fixture: the proposing task and a real log. The log is used only to check for free space.
 struct Fixture {
     proposer: Proposer,
     proposed: mpsc::Receiver<crate::submitter::Submission>,

@@ -17,7 +17,7 @@ use crate::execution::free;
 use crate::peer::{Appended, Ballot, CallError, Message, Peers, VoteKind};
 use crate::snapshot::Snapshots;
 
-/// How long a follower may take to check and install a snapshot after its last part.
+/// How long a follower may take to check and install a snapshot after receiving the last part.
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Creates a [`Client`] for each member.
@@ -65,7 +65,7 @@ impl Client {
             let part = outgoing.next().await?;
             let is_last = part.is_last;
             let timeout = match is_last {
-                // Allow more time for the last part, after which the follower parses the whole file.
+                // Allow more time for the last part, because the follower then parses the whole file.
                 true => INSTALL_TIMEOUT.min(self.peers.timing.stall_timeout() * outgoing.parts()),
                 false => self.peers.timing.stall_timeout(),
             };

@@ -2,9 +2,9 @@
 //!
 //! Invariant: the changes of an entry are published before its outcome is reported, so a writer reads its own writes.
 //!
-//! The state lives in memory and is rebuilt at startup from the newest snapshot and the log after it. `crate::snapshot`
-//! writes snapshots to disk. In this module, a snapshot is an immutable in-memory copy of the state, which is given to
-//! raft once it has been written to disk.
+//! The state lives in memory. At startup, it is rebuilt from the newest snapshot and the log entries that follow it.
+//! `crate::snapshot` writes snapshots to disk. In this module, a snapshot is an immutable in-memory copy of the state.
+//! Raft gets that copy once it has been written to disk.
 
 use std::io;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use crate::clients::Feed;
 use crate::execution::{compute, free};
 use crate::subscription::Subscriptions;
 
-/// Size of a batch of entries, in bytes, up to which applying it counts as quick (a few milliseconds).
+/// A batch of entries of at most this many bytes counts as quick to apply (a few milliseconds).
 const QUICK_BYTES: usize = 128 << 10;
 
 /// The state at one log position; a clone costs O(1).
@@ -51,7 +51,7 @@ pub(crate) struct Published {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Position {
     pub(crate) applied: Option<LogId>,
-    /// The raft leader before the one that wrote the last applied entry; `None` after a snapshot has been loaded.
+    /// The predecessor of the raft leader that wrote the last applied entry; `None` after a snapshot has been loaded.
     pub(crate) former_leader: Option<LeaderId>,
 }
 
@@ -263,7 +263,7 @@ impl RaftStateMachine<TypeConfig> for StateStore {
         Ok(())
     }
 
-    /// If raft forces a snapshot, it gets the current state; otherwise the snapshot that is already on disk.
+    /// If raft forces a snapshot, it gets the current state. Otherwise it gets the snapshot that is already on disk.
     async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<ImageBuilder> {
         if force {
             return Some(self.get_snapshot_builder().await);

@@ -19,7 +19,7 @@ use zookeeper_core::{Restorer, Stored};
 use crate::log::{LogError, Seed};
 use crate::raft::{Image, TypeConfig};
 
-/// Newest snapshot format that this version can read, and the one that it writes.
+/// The newest snapshot format that this version can read. This version also writes that format.
 const FORMAT: u32 = 1;
 const MAGIC: &[u8; 8] = b"EKDNSNAP";
 const HEADER: usize = 24;
@@ -97,12 +97,13 @@ pub(crate) fn write(
     frames.out.flush()
 }
 
-/// The header's checksum. Unlike frame checksums, it is not seeded with the cluster id, which the header contains.
+/// The header's checksum. Unlike frame checksums, it is not seeded with the cluster id, because the header itself
+/// contains that id.
 fn header_checksum(header: &[u8]) -> u32 {
     Seed { cluster: 0, segment: 0 }.checksum(&[header])
 }
 
-/// Reads an image that [`write`] wrote, and checks that nothing follows it.
+/// Reads an image that was written by [`write`], and checks that no data follows it.
 pub(crate) fn read(path: &Path, cluster: u64, input: impl Read) -> Result<Image, LogError> {
     let mut reader = Reader { path, cluster, input, offset: 0, number: 0 };
     reader.header()?;

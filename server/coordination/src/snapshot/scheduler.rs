@@ -23,11 +23,11 @@ pub(crate) struct SnapshotScheduler {
     pub(crate) raft: Raft,
     pub(crate) log: LogStore,
     pub(crate) snapshots: Snapshots,
-    /// Growth of the log, in bytes, after which the next snapshot is due. If the last snapshot is larger than this
+    /// The next snapshot is due once the log has grown by this many bytes. If the last snapshot is larger than this
     /// value, the snapshot's size is the threshold instead.
     pub(crate) log_bytes: u64,
-    /// The percentage of the log growth threshold at which this node writes a snapshot. It differs between masters, so
-    /// that they do not all write snapshots at once.
+    /// This node writes a snapshot when the log's growth reaches this percentage of the threshold. The percentage
+    /// differs between masters, so that they do not all write snapshots at once.
     pub(crate) stagger_percent: u64,
 }
 
@@ -47,7 +47,7 @@ impl SnapshotScheduler {
     }
 
     async fn write_snapshots(&self) -> Result<(), Ended> {
-        // An earlier process may have ended after writing a snapshot and before purging the log.
+        // An earlier process may have written a snapshot and then exited before it purged the log.
         self.purge().await?;
         // Growth is counted from the snapshot that this process started from.
         let mut written_at = 0;

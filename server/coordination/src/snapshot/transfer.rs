@@ -1,4 +1,4 @@
-//! Copies a snapshot's file to a follower that needs entries which the leader has purged.
+//! Copies a snapshot's file to a follower when the leader has purged entries that the follower needs.
 //!
 //! Invariant: the copy gets its final name only after it has been synced and read back in full.
 
@@ -64,7 +64,7 @@ impl Outgoing {
 }
 
 impl Snapshots {
-    /// Opens the snapshot that ends with this entry for sending.
+    /// Prepares to send the snapshot that ends with entry `index`, by opening its file.
     pub(crate) async fn outgoing(&self, index: u64) -> Result<Outgoing, LogError> {
         let path = self.path_of(index);
         let failed = LogError::io("open", path.clone());

@@ -1,4 +1,4 @@
-//! A process killed with SIGKILL while it writes loses nothing that it acknowledged.
+//! Tests that a process loses no acknowledged write when it is killed with SIGKILL while writing.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Command, Stdio};
@@ -25,7 +25,7 @@ async fn the_writer_that_is_killed() {
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let mut pending = std::collections::VecDeque::new();
-    // Continue after the stored records, so that those of an earlier round cannot hide a lost write.
+    // Continue numbering after the stored records, so that records from an earlier round cannot hide a lost write.
     let stored = session.load("/killed").iter().count();
     for index in stored.. {
         let write = vec![RecordWrite::put(format!("/killed/{index:06}"), index.to_string())];

@@ -1,4 +1,5 @@
-//! A leader is suspended without a lease, resumes with it, and campaigns again after its session was closed.
+//! Tests that a leader is suspended while it has no lease, resumes when the lease returns, and campaigns again after
+//! its session was closed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

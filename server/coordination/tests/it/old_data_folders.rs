@@ -1,10 +1,10 @@
 //! Data folders written by earlier versions. Every later version must start from them and find all
 //! acknowledged data.
 //!
-//! `fixtures/first` has a log of the first format. `fixtures/second` was written by `examples/data_folder.rs`
-//! and has a log, a vote, an `acknowledged` file and snapshots; its log begins after the oldest snapshot. The
-//! zeros at the end of the files are not stored, and are added here. When a format changes, add a fixture and
-//! keep the old ones.
+//! `fixtures/first` has a log in the first format. `fixtures/second` was written by `examples/data_folder.rs` and has a
+//! log, a vote, an `acknowledged` file and snapshots; its log begins after the oldest snapshot. The fixture files are
+//! stored without their trailing zeros, and the tests add those back. When a format changes, add a fixture and keep the
+//! old ones.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! A process that is stopped for two seconds, as by a debugger or on a machine that swaps.
+//! Tests a process that is paused for two seconds, as can happen under a debugger or on a machine that is swapping.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
@@ -114,8 +114,8 @@ async fn a_process_paused_for_two_seconds_resumes_and_loses_nothing() {
         "each write must be acknowledged once and in order"
     );
     assert!(paused.seen.iter().all(|line| !line.starts_with("refused")), "{:?}", paused.seen);
-    // The child may notice that its lease expired, or have it renewed before it checks. It must not be
-    // elected twice.
+    // The child may notice that its lease expired, or the lease may be renewed before the child checks it. Either way,
+    // the child must not be elected twice.
     assert_eq!(paused.seen.iter().filter(|line| line.starts_with("leads")).count(), 1);
     drop(paused);
     let node = node(folder.path()).await;

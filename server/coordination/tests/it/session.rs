@@ -124,7 +124,7 @@ async fn a_slow_subscriber_does_not_block_writers_and_gets_a_resync() {
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let mut slow = session.subscribe(Namespace::Platform, "/r");
     resync(&mut slow).await;
-    // More changes than the queue holds, in entries of 1,000 records, while the subscriber reads nothing.
+    // Write more changes than the queue holds, in entries of 1,000 records, while the subscriber reads nothing.
     let entries = EVENT_QUEUE / 1_000 + 2;
     for entry in 0..entries {
         let records = (0..1_000).map(|index| RecordWrite::put(format!("/r/{entry}/{index}"), "x"));

@@ -1,4 +1,5 @@
-//! Tests that purging the log after snapshots bounds a node's disk usage, and that no data is lost across restarts.
+//! Tests that a node's disk usage stays bounded because the log is purged after snapshots, and that no data is lost
+//! across restarts.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -75,7 +76,7 @@ async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() 
             session.write(&leadership.fence, write).await.unwrap();
             expected.insert(path, value);
             written += 2_000;
-            // Log entries written during a snapshot take extra space until the snapshot is complete.
+            // While a snapshot is being written, new log entries take extra space until the snapshot is complete.
             let within = async {
                 while bytes_of(folder.path()) >= bound {
                     tokio::time::sleep(POLL).await;

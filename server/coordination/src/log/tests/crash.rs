@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 use super::*;
 use crate::log::disk::EXIT_AFTER_WRITE;
 
-/// Environment variables that tell the child its folder, and after how many groups to exit.
+/// Environment variables that tell the child process which folder to use, and after how many groups to exit.
 const FOLDER: &str = "EKIDEN_TEST_CRASHED_LOG";
 const GROUPS: &str = "EKIDEN_TEST_CRASHED_LOG_GROUPS";
 

@@ -19,8 +19,8 @@ async fn log_of(folder: &Path, sizes: &[usize]) -> (Vec<u8>, usize) {
     (intact, last)
 }
 
-/// Creates and closes a log as [`log_of`] does, but leaves every group acknowledged. Also returns the content
-/// of the `acknowledged` file before the last group.
+/// Creates and closes a log as [`log_of`] does, but leaves every group acknowledged. Also returns what the
+/// `acknowledged` file contained before the last group was written.
 async fn acknowledged_log_of(folder: &Path, sizes: &[usize]) -> (Vec<u8>, usize, Vec<u8>) {
     let mut log = open(folder).unwrap();
     vote(&mut log, 1).await;
@@ -172,7 +172,7 @@ async fn a_torn_vote_falls_back_to_the_previous_and_two_bad_slots_are_refused() 
     fs::write(&path, &bytes).unwrap();
     let error = open(folder.path()).unwrap_err().to_string();
     assert!(error.contains("vote 2 was acknowledged"), "{error}");
-    // As after a crash while the second vote was being written, before it was acknowledged.
+    // Simulate a crash that happened while the second vote was being written, before that vote was acknowledged.
     fs::write(acknowledged(folder.path()), before).unwrap();
     let mut log = open(folder.path()).unwrap();
     let vote = log.get_log_reader().await.read_vote().await.unwrap();

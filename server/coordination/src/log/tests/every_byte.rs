@@ -1,4 +1,5 @@
-//! Damages every file of a small log at every offset in every way, and checks how the log is read at start.
+//! Applies every kind of damage at every offset of every file of a small log, and checks how the log is read at
+//! startup.
 //!
 //! The rule: a torn final write that was never acknowledged is dropped. Any other damage causes an error that names the
 //! file and offset. Acknowledged data is never lost silently.
@@ -15,7 +16,7 @@ use super::*;
 
 const SMALL: u64 = 1 << 10;
 
-/// Does not sync, because nothing here has to survive a power failure.
+/// A disk that skips syncs, because nothing here has to survive a power failure.
 #[derive(Debug, Clone)]
 struct NoSyncDisk;
 
@@ -116,7 +117,7 @@ fn used(bytes: &[u8]) -> usize {
     bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)
 }
 
-/// The segments in use, newest last, each with the end of its data.
+/// The segments in use, newest last. Each is paired with the offset at which its data ends.
 fn segments(folder: &Path) -> Vec<(PathBuf, usize)> {
     let files = fs::read_dir(folder).unwrap().map(|file| file.unwrap().path());
     let mut segments: Vec<_> = files
@@ -134,7 +135,7 @@ async fn open_small(folder: &Path) -> LogStore {
     log
 }
 
-/// A log of three segments, the first of them purged, and two votes. Everything was acknowledged.
+/// A log with two votes and three segments. The first segment was purged, and everything was acknowledged.
 async fn acknowledged_log() -> SmallLog {
     let folder = folder();
     let mut log = open_small(folder.path()).await;
@@ -151,7 +152,7 @@ async fn acknowledged_log() -> SmallLog {
     SmallLog { folder, intact, last: None }
 }
 
-/// A log with entries of these sizes, the last of which is in a group of its own that was not acknowledged.
+/// A log with entries of these sizes. The last entry is in a group of its own, and that group was not acknowledged.
 async fn torn_log(sizes: &[usize]) -> SmallLog {
     let folder = folder();
     let path = folder.path().join("acknowledged");
@@ -246,7 +247,7 @@ impl SmallLog {
 }
 
 impl Last {
-    /// Whether recovery may drop this group, which requires that the damage is confined to it and looks like a torn
+    /// Whether recovery may drop this group. It may only if the damage is confined to the group and looks like a torn
     /// write.
     fn may_be_dropped(&self, path: &Path, intact: &[u8], damaged: &[u8], damage: Damage) -> bool {
         let is_confined = path == self.file

@@ -1,4 +1,4 @@
-//! Compares the log with a plain vector, through appends, truncations and restarts in any order.
+//! Compares the log with a plain vector while appends, truncations and restarts happen in any order.
 
 use proptest::prelude::*;
 
@@ -13,7 +13,7 @@ enum Step {
     /// Drops this many of the newest entries.
     Truncate(usize),
     Reopen,
-    /// Restarts as after a crash: acknowledged data is there, but nothing was closed.
+    /// Simulates a restart after a crash: the acknowledged data is on disk, but the log was not closed.
     Crash,
 }
 
@@ -64,7 +64,7 @@ async fn run(steps: Vec<Step>) {
                 let after = model.last().map(|entry| entry.log_id());
                 log.truncate_after(after).await.unwrap();
                 term += 1;
-                // A truncation is only certain to be durable once a later append is acknowledged.
+                // A truncation is not guaranteed to be durable until a later append is acknowledged.
                 let index = model.len() as u64;
                 let next = EntryOf::<TypeConfig>::new(id(term, index), EntryPayload::Blank);
                 model.push(next.clone());

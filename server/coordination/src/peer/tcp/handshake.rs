@@ -27,8 +27,8 @@ pub(super) enum Side {
     Listener = 1,
 }
 
-/// Performs the handshake. Fails with [`io::ErrorKind::PermissionDenied`] if the other end is a master whose version or
-/// cluster secret does not match, or a remote master while no secret is set.
+/// Performs the handshake. Fails with [`io::ErrorKind::PermissionDenied`] if the other master's version or cluster
+/// secret does not match. Fails in the same way if the other master is remote and no secret is set.
 pub(super) async fn perform(
     PeerConnection { peer, mut stream }: PeerConnection,
     side: Side,
