@@ -26,8 +26,8 @@ impl Balancer {
     /// HTTPS port for the virtual hosts.
     pub const HTTPS_PORT: u16 = 8443;
 
-    /// Starts a balancer on the cluster's network, with `host` as the last octet of its address, and waits until it is
-    /// ready. Flags in `flags`, written as `--name=value`, override this function's defaults.
+    /// Starts a balancer on the cluster's network and waits until it is ready. `host` is the last octet of its address.
+    /// Entries in `flags`, written as `--name=value`, override this function's defaults.
     pub async fn start(cluster: &Cluster, host: u8, flags: &[&str]) -> Result<Self> {
         let (ip, folder) = (cluster.network().address(host), TempDir::with_prefix("ekiden-lb-")?);
         let log = fs::File::create(folder.path().join("log"))?;

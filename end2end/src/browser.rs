@@ -22,8 +22,8 @@ use xtask::Workspace;
 
 use crate::{hosts_file::HostsFile, waiting::until};
 
-/// Chromium's error for requests that it aborts because a network interface was added or removed, which happens with
-/// every container on a bridge network.
+/// The error that Chromium reports when it aborts a request because a network interface was added or removed. Every
+/// container on a bridge network causes such interface changes.
 const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
 /// How long to wait for a page to show the expected content.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -80,9 +80,9 @@ impl Browser {
         Self::run_with_hosts(name, profile, None, work).await
     }
 
-    /// Like [`Self::run`], but with a custom hosts file, so that pages can be opened by host name. Browsers treat
-    /// every loopback address as a secure context; with a host name, they apply the same restrictions as for plain HTTP
-    /// to another machine.
+    /// Like [`Self::run`], but with a custom hosts file, so that pages can be opened by host name. Browsers treat every
+    /// loopback address as a secure context. A page that is opened by host name instead gets the same restrictions as a
+    /// page that another machine serves over plain HTTP.
     pub async fn run_with_hosts(
         name: &str,
         profile: BrowserProfile,
@@ -134,7 +134,8 @@ impl Browser {
         tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
         let downloads = TempDir::with_prefix("ekiden-downloads-")?;
         // `reqwest` is built without a default TLS provider, because the server's crates enable `rustls-no-provider`.
-        // The tests share that build, so they must install a provider too. This does nothing if one is installed.
+        // The tests share that build, so they must install a provider too. This call does nothing if a provider is
+        // already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let driver = WebDriver::new(
             format!("http://127.0.0.1:{port}"),
@@ -158,7 +159,8 @@ impl Browser {
         .with_context(|| format!("could not open {address}"))
     }
 
-    /// Waits until the page is hydrated, unless it loads no WebAssembly, like the sign-in page or an app's own page.
+    /// Waits until the page is hydrated. Returns at once for pages that load no WebAssembly, such as the sign-in page
+    /// or an app's own page.
     async fn hydrated(&self) -> Result<()> {
         let script = "return !document.querySelector('html[data-boot]:not([data-hydrated]) link[rel=modulepreload]');";
         until("the page is hydrated", HYDRATION_TIMEOUT, async || {
@@ -173,8 +175,8 @@ impl Browser {
         until(&format!("`{css}` is shown"), TIMEOUT, async || self.find_now(css).await).await
     }
 
-    /// Like [`Self::find`] for a browser without JavaScript: reloads the page until it shows the element. If data loads
-    /// too slowly, the server sends the page without it, and only a reload can then fetch it.
+    /// Like [`Self::find`], but for a browser without JavaScript: reloads the page until it shows the element. If data
+    /// loads too slowly, the server sends the page without that data, and only a reload can then fetch it.
     pub async fn find_by_reloading(&self, css: &str) -> Result<WebElement> {
         until(&format!("`{css}` is shown"), TIMEOUT, async || match self.find_now(css).await {
             Ok(found) => Ok(found),
@@ -197,7 +199,8 @@ impl Browser {
     }
 
     /// Clicks a form's submit button in a browser without JavaScript, and waits until the form has been accepted.
-    /// Reloading any earlier could cancel the request, and reloading a refusal would send the form again.
+    /// Reloading any earlier could cancel the request, and reloading a page that rejects the form would submit the form
+    /// again.
     pub async fn submit(&self, button: &str) -> Result<()> {
         self.click(button).await?;
         self.gone(button, TIMEOUT).await?;
@@ -214,7 +217,8 @@ impl Browser {
         .await
     }
 
-    /// Like [`Self::text`] for a browser without JavaScript, where the text changes only when the page is reloaded.
+    /// Like [`Self::text`], but for a browser without JavaScript, where the text changes only when the page is
+    /// reloaded.
     pub async fn text_by_reloading(&self, css: &str, wanted: impl Fn(&str) -> bool) -> Result<()> {
         until(&format!("the text of `{css}` is as expected"), TIMEOUT, async || {
             let text = match self.find_now(css).await {
@@ -257,7 +261,8 @@ impl Browser {
     /// Waits until `css` selects no visible element.
     pub async fn gone(&self, css: &str, timeout: Duration) -> Result<()> {
         until(&format!("`{css}` is gone"), timeout, async || {
-            // A WebDriver error proves nothing: a stale element, for example, may have been replaced by another.
+            // A WebDriver error does not prove that the element is gone: a stale element, for example, may have been
+            // replaced by another.
             for element in self.driver.find_all(By::Css(css)).await? {
                 ensure!(!element.is_displayed().await?, "the element is still shown");
             }
@@ -290,7 +295,7 @@ impl Browser {
             Ok(())
         })
         .await?;
-        // The typing is not retried, so that a field that loses the focus or a key fails the test.
+        // The typing is not retried, so the test fails if the field loses the focus or drops a keystroke.
         for key in text.chars() {
             self.press(key.to_string()).await?;
         }
@@ -319,7 +324,7 @@ impl Browser {
         Ok(self.script(script).await?.as_str().unwrap_or_default().to_owned())
     }
 
-    /// Chooses the option with this value in a select element.
+    /// In a `select` element, chooses the option that has this value.
     pub async fn choose(&self, css: &str, value: &str) -> Result<()> {
         self.click(&format!("{css} option[value=\"{value}\"]")).await?;
         until(&format!("`{css}` is set"), TIMEOUT, async || {
@@ -384,7 +389,7 @@ impl Browser {
         .await
     }
 
-    /// Errors in the browser's console, except for requests that were aborted by a network change.
+    /// Errors in the browser's console, excluding those about requests that a network change aborted.
     pub async fn console_errors(&self) -> Result<Vec<String>> {
         let entries = self.driver.browser_log().await?;
         Ok(entries
@@ -466,8 +471,8 @@ fn capabilities(
             "profile.managed_default_content_settings.javascript": if profile.has_scripts { 1 } else { 2 },
             "download.default_directory": downloads,
             "download.prompt_for_download": false,
-            // Chromium asks for confirmation of downloads over plain HTTP from a named host. This setting skips the
-            // prompt.
+            // Chromium asks for confirmation before it downloads over plain HTTP from a host that is addressed by name.
+            // This setting skips the prompt.
             "profile.default_content_setting_values.mixed_script": 1,
             "intl.accept_languages": profile.language,
         }),

@@ -102,7 +102,7 @@ impl Cluster {
         self.variables.push((name.to_owned(), value.to_owned()));
     }
 
-    /// Maps a host name to the master in a private hosts file, taking effect at the cluster's next start.
+    /// Maps a host name to the master in a private hosts file. The mapping takes effect at the cluster's next start.
     pub fn name_master(&mut self, name: &str) -> Result<()> {
         self.hosts = Some(HostsFile::new(&[(name, self.network.address(1).into())])?);
         Ok(())
@@ -217,7 +217,7 @@ impl Cluster {
         Ok(text)
     }
 
-    /// Runs `ekiden local kill NODE --process_only`, which sends SIGKILL to the node's process alone.
+    /// Runs `ekiden local kill NODE --process_only`, which sends SIGKILL only to the node's own process.
     pub async fn kill_process(&self, node: &str) -> Result<String> {
         self.ekiden(&["local", "kill", node, "--process_only", "--data"]).await
     }
@@ -354,7 +354,7 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // The nodes can be found only while their parent is running.
+        // List the nodes first, because they can be found only while their parent process is running.
         let nodes: Vec<OwnedFd> =
             self.nodes().unwrap_or_default().into_iter().filter_map(open_process).collect();
         if let Some(mut process) = self.process.take() {
@@ -362,7 +362,8 @@ impl Drop for Cluster {
             drop(process.stdin.take());
             let _ = process.start_kill();
         }
-        // An agent that is still running could start a task after the cleanup below.
+        // Wait for the nodes to exit, because an agent that is still running could start a task after the cleanup
+        // below.
         for node in &nodes {
             if !exits_in_time(node) && pidfd_send_signal(node, Signal::KILL).is_ok() {
                 exits_in_time(node);

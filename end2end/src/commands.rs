@@ -1,7 +1,7 @@
 //! Finds the processes, folders and cgroups of a cluster's command tasks (tasks without a container).
 //!
-//! They are found through the sandbox path in each process's environment and through the agents' work folders, without
-//! relying on what the agents report.
+//! The search does not rely on what the agents report. It uses the sandbox path in each process's environment, and the
+//! agents' work folders.
 
 use std::{
     fs,
@@ -112,7 +112,8 @@ pub async fn wait_for_cleanup(data: &Path) -> Result<()> {
     .await
 }
 
-/// Kills every command without informing the agents. Only for a cluster whose data folder is about to be removed.
+/// Kills every command task without informing the agents. Use it only on a cluster whose data folder is about to be
+/// removed.
 pub fn end_all(data: &Path) {
     loop {
         let mut pids = executors(data);
@@ -129,7 +130,8 @@ pub fn end_all(data: &Path) {
     }
     for parent in cgroups(data) {
         for cgroup in entries(&parent).into_iter().chain([parent]) {
-            // Fails for files, and for cgroups that are still in use, which [`left`] then reports.
+            // This call fails for plain files, and for cgroups that are still in use. [`left`] then reports such
+            // cgroups.
             let _ = fs::remove_dir(cgroup);
         }
     }

@@ -52,8 +52,11 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(300);
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Ids of the stored apps: one in a container, one without, one that is in the snapshot but not in the log, and one
-/// that was destroyed.
+/// Ids of the four stored apps, in this order:
+/// * an app that runs in a container,
+/// * an app that runs without a container,
+/// * an app that is in the snapshot but not in the log,
+/// * an app that was destroyed.
 pub const DOCKER_APP: &str = "shop/web";
 pub const COMMAND_APP: &str = "shop/plain";
 const SUSPENDED_APP: &str = "shop/asleep";
@@ -191,8 +194,8 @@ pub async fn make(name: &str) -> Result<()> {
 
 /// Makes the log grow until a snapshot is written and the older log segments are removed.
 ///
-/// The filler data goes into a znode, which is deleted afterwards. With a large app instead, Marathon's change records
-/// would keep every version of the filler in the data folder.
+/// The filler data goes into a znode, which is deleted afterwards. If it went into a large app instead, Marathon's
+/// change records would keep every version of the filler in the data folder.
 async fn grow_until_snapshot(cluster: &Cluster, client: &Client) -> Result<()> {
     client.create("/large", b"", &CreateMode::Persistent.with_acls(Acls::anyone_all())).await?;
     let large = vec![b'x'; 900_000];

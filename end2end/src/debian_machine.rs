@@ -1,8 +1,8 @@
 //! A Debian system with systemd for one test, in which packages are installed and services run as on a real machine.
 //!
-//! It is a container that shares the host's network, and its services listen on the test's loopback addresses. Its
-//! agents use the host's Docker Engine, which all tests share. That engine resolves paths on the host, so one folder is
-//! mounted at the same path inside the container as outside.
+//! The system is a container that shares the host's network, and its services listen on the test's loopback addresses.
+//! Its agents use the host's Docker Engine, which all tests share. That engine resolves paths on the host, so one
+//! folder is mounted at the same path inside the container as outside.
 
 use std::{
     env,
@@ -60,7 +60,7 @@ impl DebianMachine {
         Ok(machine)
     }
 
-    /// Runs a shell script as root and returns its output, or an error as soon as a command fails.
+    /// Runs a shell script as root and returns its output. Returns an error as soon as a command in the script fails.
     pub async fn run(&self, script: &str) -> Result<String> {
         docker(&["exec", &self.name, "sh", "-ec", script]).await
     }

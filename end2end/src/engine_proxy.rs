@@ -1,8 +1,10 @@
 //! A proxy between agents and the Docker Engine that can simulate faults.
 //!
-//! It forwards bytes from its own Unix socket to the engine's. It can stop forwarding (`stall`), break all connections
-//! and refuse new ones (`cut`), and hold back a single call, either before the engine receives it or after the engine
-//! has answered, so that a test can kill the agent at exactly that moment.
+//! It forwards bytes from its own Unix socket to the engine's. It can simulate three faults:
+//! * Stop forwarding (`stall`).
+//! * Break all connections and refuse new ones (`cut`).
+//! * Hold back a single call, so that a test can kill the agent at exactly that moment. The call is held either before
+//!   the engine receives it or after the engine has answered.
 
 use std::{
     path::{Path, PathBuf},
@@ -94,7 +96,8 @@ impl Held {
         }
     }
 
-    /// Forwards the call, even if the agent that sent it has died. Dropping this value instead discards the call.
+    /// Forwards the call, even if the agent that sent it has died. If this value is dropped without being released, the
+    /// call is discarded.
     pub fn release(self) {
         // The proxy may have stopped already.
         let _ = self.release.send(());
@@ -210,7 +213,7 @@ async fn hold(
     }
 }
 
-/// Forwards a request and everything that follows in both directions.
+/// Forwards a request, then relays all further traffic in both directions.
 async fn exchange(
     request: Vec<u8>,
     from_agent: OwnedReadHalf,

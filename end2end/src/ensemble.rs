@@ -78,7 +78,7 @@ pub async fn get(master: usize, port: u16, path: &str) -> Result<Value> {
 }
 
 impl Ensemble {
-    /// Starts three masters and an agent with these containerizers.
+    /// Starts three masters, and an agent that uses these containerizers.
     pub async fn start(containerizers: &str) -> Result<Self> {
         let mut ensemble = Self::prepare().await?;
         ensemble.start_all(containerizers).await?;

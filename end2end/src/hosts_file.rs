@@ -5,7 +5,7 @@ use std::{fmt::Write as _, fs, net::IpAddr, process::Command};
 use anyhow::Result;
 use tempfile::NamedTempFile;
 
-/// Replaces `/etc/hosts` for the programs that are started with it.
+/// A file that replaces `/etc/hosts` for selected programs.
 #[derive(Debug)]
 pub struct HostsFile(NamedTempFile);
 
@@ -21,7 +21,8 @@ impl HostsFile {
         Ok(Self(file))
     }
 
-    /// Returns a command that runs `command` with this file as `/etc/hosts`. More arguments may be added to it.
+    /// Returns a command that runs `command` with this file as `/etc/hosts`. More arguments may be added to the
+    /// returned command.
     pub fn wrap(&self, command: &Command) -> Command {
         let mut wrapped = Command::new("unshare");
         wrapped.args(["--mount", "sh", "-c"]);

@@ -1,8 +1,9 @@
 //! Checks that the history of one register is linearizable. Assumes that no value is written twice.
 //!
 //! A write and the reads of its value form a group. If one operation in a group ends before another begins, the
-//! register held that value throughout the gap. A history is linearizable if and only if no read precedes its write and
-//! there are no two groups that would each have to come before the other.
+//! register held that value throughout the gap. A history is linearizable if and only if both of these hold:
+//! * No read precedes the write whose value it returns.
+//! * There is no pair of groups in which each group would have to come before the other.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

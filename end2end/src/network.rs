@@ -64,7 +64,7 @@ impl Network {
 }
 
 /// Whether the master and agent ports in this network are unused. They may be held by a process that did not reserve
-/// the network, or by one that is still shutting down. A master closes its peer port after all others.
+/// the network, or by a process that is still shutting down. A master's peer port is the last port that it closes.
 fn is_free(third: u8) -> bool {
     let masters = (1..=5).flat_map(|last| [5050, 8080, 2888].map(|port| (last, port)));
     let agents = (11..=13).map(|last| (last, 5051));

@@ -59,7 +59,7 @@ impl Nodes {
             .args((role != "dns").then(|| format!("--work_dir={}", self.work_dir(role).display())))
             .arg("--follow_stdin")
             .args(extra_args)
-            // The configuration in the machine's own `/etc` does not apply to this cluster.
+            // Keeps the node from reading the configuration in the machine's own `/etc`.
             .env("EKIDEN_CONFIG_ROOT", self.folder.path())
             .stdin(Stdio::piped())
             .stdout(log.try_clone()?)

@@ -1,7 +1,7 @@
 //! A Docker Engine for one test, which the test may stop, kill and start again.
 //!
-//! It runs in its own network namespace, because two engines in one namespace would fight over the `docker0` bridge.
-//! The namespace outlives the engine, so that containers that keep running are still connected after a restart. Agents
+//! The engine runs in its own network namespace, because two engines in one namespace would fight over the `docker0`
+//! bridge. The namespace outlives the engine, so any containers that survive an engine restart stay connected. Agents
 //! reach the engine through its Unix socket, which works across network namespaces.
 
 use std::{
@@ -77,7 +77,8 @@ impl PrivateEngine {
             command.arg(flag).arg(self.file(file));
         }
         command.args(["--host", &self.host()]).args(&self.flags).stdin(Stdio::null());
-        // Without this, a swarm would contact a registry, which is unreachable here, for every container.
+        // Without this setting, a swarm would contact a registry for every container, and no registry is reachable
+        // here.
         command.env("DOCKER_SERVICE_PREFER_OFFLINE_IMAGE", "1");
         let daemon = command.stdout(log.try_clone()?).stderr(log).kill_on_drop(true).spawn();
         self.daemon = Some(daemon.context("could not start `dockerd`")?);
@@ -95,8 +96,8 @@ impl PrivateEngine {
     /// Kills the engine's process and its containerd.
     pub async fn kill(&mut self) -> Result<()> {
         self.signal("-KILL").await?;
-        // Remove containerd's PID file. containerd dies with the engine, but its PID exists until the process is
-        // reaped, and the next engine would read the file and wait for that PID to disappear.
+        // Remove containerd's PID file. Although containerd dies with the engine, its PID exists until the process is
+        // reaped. The next engine would read the file and wait for that PID to disappear.
         let pid_file = self.file("exec/containerd/containerd.pid");
         let pid = fs::read_to_string(&pid_file)
             .context("could not read the process id of the engine's containerd")?;

@@ -21,7 +21,7 @@ use crate::{containers::docker, curl, waiting::until};
 /// How long the registry may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Size of each image's layer. The content is random, so that images share no layer.
+/// Size of each image's layer. The content is random, so that no two images share this layer.
 const LAYER_BYTES: usize = 4 << 20;
 
 /// User name for a private registry.
@@ -113,13 +113,13 @@ impl Registry {
         format!("{}/{name}", self.address())
     }
 
-    /// Docker's `config.json` for pulls with this password.
+    /// The content of a Docker `config.json` that authenticates pulls with this password.
     pub fn credentials(&self, password: &str) -> String {
         config(self.gate.port(), password)
     }
 
-    /// Builds an image from busybox and a layer with random content, pushes it, and removes it from the Docker Engine.
-    /// Returns the name by which the image can be pulled.
+    /// Builds an image that consists of busybox plus a layer of random content, pushes it, and removes it from the
+    /// Docker Engine. Returns the name by which the image can be pulled.
     pub async fn push(&mut self, name: &str) -> Result<String> {
         let mut random = vec![0; LAYER_BYTES];
         tokio::fs::File::open("/dev/urandom").await?.read_exact(&mut random).await?;
@@ -187,8 +187,8 @@ fn config(port: u16, password: &str) -> String {
     json!({"auths": {format!("127.0.0.1:{port}"): entry}}).to_string()
 }
 
-/// Reads the registry's port from its log. The registry picks the port itself, because one chosen in advance could be
-/// taken by another process before the registry binds it.
+/// Reads the registry's port from its log. The registry picks the port itself, because a port chosen in advance could
+/// be taken by another process before the registry binds it.
 fn listening_port(log: &str) -> Result<u16> {
     // The line contains `msg="listening on 127.0.0.1:39609"`.
     let (_, rest) = log.split_once("listening on 127.0.0.1:").context("it is not listening yet")?;

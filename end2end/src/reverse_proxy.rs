@@ -1,5 +1,5 @@
-//! A reverse proxy in front of a console. While it is down, it answers every request with 502, as proxies do while the
-//! server behind them restarts.
+//! A reverse proxy in front of a console. A test can switch it to "down". It then answers every request with 502, as
+//! real proxies do while the server behind them restarts.
 
 use std::{
     net::{Ipv4Addr, SocketAddr},

@@ -68,7 +68,7 @@ fn matches_placeholder(pattern: &str, found: &Value) -> bool {
     }
 }
 
-/// In `form`, `d` matches a digit, `x` a hexadecimal digit, and any other character itself.
+/// In `form`, `d` matches a digit, `x` matches a hexadecimal digit, and any other character matches itself.
 fn has_form(text: &str, form: &str) -> bool {
     text.len() == form.len()
         && text.chars().zip(form.chars()).all(|(found, wanted)| match wanted {

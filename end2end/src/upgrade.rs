@@ -23,14 +23,14 @@ use crate::zookeeper::four_letter_word;
 
 /// The number of the agent's machine.
 const AGENT: usize = 0;
-/// Run tasks as real processes, so that the test checks that they survive the agent's restart.
+/// Run tasks as real processes, so that the test can check that they survive the agent's restart.
 const CONTAINERIZER: &str = "mesos";
 const INSTANCES: usize = 3;
 /// Shortest time between two writes.
 const PACE: Duration = Duration::from_millis(10);
 
 /// Upgrades three masters and an agent one at a time, and returns the number of acknowledged writes. `writes` is the
-/// minimum for each phase: before a node stops, while it is down, and after it is back.
+/// minimum number of writes in each phase: before a node stops, while it is down, and after it is back.
 pub async fn from(earlier: &Path, writes: usize) -> Result<usize> {
     let mut cluster = Ensemble::prepare().await?;
     let later = cluster.machine(AGENT).program().to_owned();

@@ -101,7 +101,7 @@ async fn accept(
         let (pace, held) = (pace.clone(), Arc::clone(&held));
         let request = Arc::new(Request { manifests: Arc::clone(&manifests), ..Request::default() });
         tokio::spawn(async move {
-            // The engine closes its connections when a pull is cancelled.
+            // Ignore errors, because the engine closes its connections when a pull is cancelled.
             let _ = connection(engine, registry, request, pace, held).await;
         });
     }

@@ -35,7 +35,8 @@ async fn curl_as(name: &str, args: &[&str]) -> Result<Reply> {
     curl(&[options.as_slice(), args].concat()).await
 }
 
-/// Deploys an app, and reads its output through Marathon's console, the master and the agent.
+/// Deploys an app, and reads its output in three ways: through Marathon's console, through the master, and through the
+/// agent.
 async fn deploy(marathon: &str, id: &str) -> Result<()> {
     let url = format!("{marathon}/v2/apps/{id}?force=true");
     let app = json!({"cmd": "echo hello; sleep 1000", "cpus": 0.01, "mem": 16}).to_string();

@@ -80,8 +80,8 @@ fn starts(cluster: &Cluster, agent: &str, id: &str) -> usize {
     sandboxes(cluster, agent, id).iter().map(|sandbox| marks(sandbox).lines().count()).sum()
 }
 
-/// Waits until containers of the app have been started `times` times. A new container needs a moment to write its
-/// marker.
+/// Waits until the app's containers have been started `times` times in total. Waiting is needed because a new container
+/// takes a moment to write its marker.
 async fn started(cluster: &Cluster, agent: &str, id: &str, times: usize) -> Result<()> {
     until(&format!("`{id}` was started {times} times"), Duration::from_secs(60), async || {
         let starts = starts(cluster, agent, id);
@@ -110,8 +110,8 @@ async fn ran_once(cluster: &Cluster, agent: &str, id: &str) -> Result<()> {
     ran(cluster, agent, id, 1).await
 }
 
-/// Waits until the app has `containers` containers, each of which was started once and is still running. A new
-/// container needs a moment to write its marker.
+/// Waits until the app has `containers` containers, each of which was started once and is still running. Waiting is
+/// needed because a new container takes a moment to write its marker.
 async fn ran(cluster: &Cluster, agent: &str, id: &str, containers: usize) -> Result<()> {
     until("each container was started once", Duration::from_secs(60), async || {
         let states = states(cluster, id).await?;

@@ -1,4 +1,5 @@
-//! Certificates from files, uploads and ACME reach every balancer. `curl` verifies the certificates that they serve.
+//! Certificates reach every balancer, whether they come from files, from uploads or from ACME. `curl` verifies the
+//! certificates that the balancers serve.
 
 use std::{net::SocketAddrV4, path::Path, time::Duration};
 
@@ -53,8 +54,9 @@ async fn one_acme_certificate_is_served_by_all_balancers_and_outlives_them() -> 
         Pebble::start(cluster.network().address(40), entry, Duration::from_secs(3_600)).await?;
     pebble.break_validation("wrong.test").await?;
     let (flags, root) = (pebble.flags(), pebble.root());
-    // The CA sends its challenges to this balancer. It belongs to a different balancer group than the app, so it never
-    // orders the app's certificates itself and has to answer challenges for the other balancers' orders.
+    // The CA sends its challenges to this balancer. This balancer is in a different balancer group from the app, so it
+    // never orders the app's certificates itself. It has to answer the challenges for orders that the other balancers
+    // placed.
     let other_group = [flags.as_slice(), &["--group=other".to_owned()]].concat();
     let _entry = balancer(&cluster, 31, &other_group).await?;
     let (first, second) = tokio::join!(

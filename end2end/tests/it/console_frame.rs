@@ -49,7 +49,8 @@ async fn is_live(browser: &Browser) -> Result<()> {
     browser.text(&hook("live-dot"), |text| text == "Live").await.map(drop)
 }
 
-/// Browsers offer no clipboard API over plain HTTP from another machine. The copy button must work anyway.
+/// Browsers offer no clipboard API to a page that another machine serves over plain HTTP. The copy button must work
+/// anyway.
 async fn an_id_is_copied_over_plain_http(browser: &Browser) -> Result<()> {
     browser.go(&format!("http://{MASTER}:5050/ui/agents")).await?;
     let secure = browser.script("return window.isSecureContext;").await?;
@@ -57,8 +58,8 @@ async fn an_id_is_copied_over_plain_http(browser: &Browser) -> Result<()> {
     is_live(browser).await?;
     let id = format!("{} .kid", hook("table-agents"));
     browser.find(&id).await?;
-    // The button is only visible when its row is hovered or when it has the focus. Its confirmation is so brief that
-    // polling could miss it, so the page records every title.
+    // The button is visible only when its row is hovered or when the button has the focus. It confirms a copy by
+    // changing its `title`, but so briefly that polling could miss it. The script therefore records every title.
     let focus_and_record = "
         const button = document.querySelector('.kid .copy');
         window.titles = [];
@@ -139,7 +140,8 @@ async fn the_not_found_page_links_back(cluster: &Cluster, browser: &Browser) -> 
     browser.find(&hook("btn-create-app")).await.map(drop)
 }
 
-/// Browsers do not reopen an event stream that was answered with anything but 200. The page must do so itself.
+/// Browsers do not reopen an event stream after a response with a status other than 200, so the page must reopen the
+/// stream itself.
 #[tokio::test]
 async fn the_event_stream_reconnects_after_a_502_from_a_proxy() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
@@ -206,7 +208,8 @@ async fn without_scripts_an_application_is_created_scaled_and_destroyed() -> Res
     .await
 }
 
-/// Types into a dialog without JavaScript. If the page was sent without its data, the dialog appears after a reload.
+/// Types into a dialog in a browser without JavaScript. If the page was sent without its data, the dialog appears only
+/// after a reload.
 async fn type_into_dialog(browser: &Browser, text: &str) -> Result<()> {
     browser.find_by_reloading(&hook("dialog-input")).await?;
     browser.type_into(&hook("dialog-input"), text).await

@@ -25,8 +25,8 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     for part in ["framework", "agent", "apps", "znodes"] {
         ensure!(now[part] == recorded[part], "{part}: {}\nrecorded: {}", now[part], recorded[part]);
     }
-    // Older fixtures have no recorded groups or settings to compare. For those, Marathon derives the groups from the
-    // app ids.
+    // Older fixtures have no recorded groups or settings to compare. For those fixtures, Marathon derives the groups
+    // from the app ids.
     for part in ["groups", "settings"].into_iter().filter(|part| recorded.get(*part).is_some()) {
         ensure!(now[part] == recorded[part], "{part}: {}\nrecorded: {}", now[part], recorded[part]);
     }
@@ -40,11 +40,13 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     Ok(())
 }
 
-/// Checks that a task stored in the old folder, whose container is missing here, is reported as failed and replaced.
+/// The old data folder records a task whose container does not exist here. Checks that the task is reported as failed
+/// and is replaced.
 async fn is_replaced(cluster: &Cluster, recorded: &Value, id: &str) -> Result<()> {
     let before =
         recorded["running"][id][0].as_str().context("the recorded state has no running task")?;
-    // The stored task counts as running until the agent has reported it, so the app looks settled from the start.
+    // Waiting for the app to settle is not enough. The stored task counts as running until the agent reports its state,
+    // so the app looks settled from the start.
     until("the stored task is replaced", TIMEOUT, async || {
         let now = data_folders::tasks(cluster, id).await?;
         ensure!(now.len() == 1 && now[0] != before, "{before} was not replaced: {now:?}");

@@ -1,4 +1,5 @@
-//! `dig` and `curl` against the name server and the load balancer of `ekiden local --lb --dns`.
+//! Runs `dig` against the name server and `curl` against the load balancer. Both servers are started by `ekiden local
+//! --lb --dns`.
 
 use std::time::Duration;
 

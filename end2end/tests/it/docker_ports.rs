@@ -1,6 +1,7 @@
-//! Tests every combination of port settings for a Docker task. The ports must be published by the Docker Engine on the
-//! agent's address, passed in the task's environment, and reported both by Marathon and in the master's service
-//! discovery data.
+//! Tests every combination of port settings for a Docker task. The ports must be:
+//! * published by the Docker Engine on the agent's address,
+//! * passed in the task's environment,
+//! * reported both by Marathon and in the master's service discovery data.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +15,7 @@ use serde_json::{Map, Value, json};
 
 use super::docker_tasks::{IMAGE, running, sleeper};
 
-/// Lowest container port that may be assigned to a port mapping with `containerPort` 0 and no `hostPort`.
+/// Lowest container port that may be assigned to a port mapping that has `containerPort` 0 and no `hostPort`.
 const MIN_ASSIGNED_PORT: u64 = 1_025;
 
 /// The ports of an app definition, and what is expected of each.
@@ -196,7 +197,8 @@ struct Expected<'a> {
 }
 
 impl Expected<'_> {
-    /// The host port of each declared port, if any. The task's `ports` list skips declared ports without a host port.
+    /// The host port of each declared port, if any. The task's `ports` list skips any declared port that has no host
+    /// port.
     fn host_ports(&self) -> Result<Vec<Option<u64>>> {
         let reported = self.task["ports"].as_array().context("the task has no ports")?;
         let mut reported = reported.iter();
@@ -229,7 +231,7 @@ impl Expected<'_> {
         mapped.as_u64().or_else(|| defined.as_u64())
     }
 
-    /// The port that clients connect to for each declared port: the host port if there is one, otherwise the (declared
+    /// For each declared port, the port that clients connect to: the host port if there is one, otherwise the (declared
     /// or assigned) container port.
     fn effective(&self, host_ports: &[Option<u64>]) -> Result<Vec<u64>> {
         let environment = self.container.environment();

@@ -1,4 +1,5 @@
-//! Docker tasks started by Marathon, checked with the Docker Engine: volumes, environment, options and failures.
+//! Starts Docker tasks through Marathon, and asks the Docker Engine to verify their volumes, environment, options and
+//! failures.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,7 +23,7 @@ async fn run(cluster: &Cluster, app: &Value) -> Result<(Value, Container)> {
     running(cluster, app["id"].as_str().context("the app has no id")?).await
 }
 
-/// Waits until an app runs and returns its only task and the task's container.
+/// Waits until an app is running, then returns its only task and the task's container.
 pub(super) async fn running(cluster: &Cluster, id: &str) -> Result<(Value, Container)> {
     let mut settled = cluster.settled(id.trim_start_matches('/'), 1).await?;
     let task = settled["tasks"][0].take();
@@ -130,7 +131,7 @@ async fn a_container_gets_exactly_the_expected_environment_variables() -> Result
     Ok(())
 }
 
-/// Posts an app that fails and returns its last task failure.
+/// Posts an app that is bound to fail, then returns the app's last task failure.
 async fn failure(cluster: &Cluster, app: &Value) -> Result<Value> {
     send("POST", &cluster.marathon("/v2/apps"), app).await?.expect(201)?;
     let id = app["id"].as_str().unwrap_or_default().to_owned();

@@ -93,8 +93,8 @@ async fn every_field_accepts_typing(cluster: &Cluster, browser: &Browser) -> Res
     for field in ["command", "delaySeconds"] {
         browser.type_into(&hook(&format!("field-healthChecks.0.{field}")), "8080").await?;
     }
-    // Clicking the button takes the focus from the invalid field. The error shown below that field must not move the
-    // button away in the middle of the click.
+    // Clicking the button takes the focus from the invalid field, so an error appears below that field. The error must
+    // not push the button away in the middle of the click.
     browser.type_into(&hook("field-healthChecks.0.timeoutSeconds"), "x").await?;
     browser.click(&hook("add-containerVolumes")).await?;
     browser.find(&hook("field-containerVolumes.1.containerPath")).await?;

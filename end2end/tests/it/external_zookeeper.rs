@@ -91,7 +91,7 @@ impl Daemons {
         .await
     }
 
-    /// Waits until exactly one child of `folder` has `label` in its name, and returns its path and data.
+    /// Waits until exactly one child of `folder` has `label` in its name, and returns that child's path and data.
     async fn node(&self, folder: &str, label: &str) -> Result<(String, String)> {
         until(&format!("{folder} has one `{label}` node"), TIMEOUT, async || {
             let mut names = self.client.list_children(folder).await?;

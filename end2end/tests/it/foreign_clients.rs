@@ -34,8 +34,8 @@ async fn an_unmodified_pymesos_framework_runs_and_kills_a_container() -> Result<
     .await
 }
 
-/// A webhook subscription survives a leader change, events carry full deployment plans, and metrics count a real
-/// launch.
+/// A webhook subscription survives a leader change, events carry full deployment plans, and a real launch shows up in
+/// the metrics.
 #[tokio::test]
 async fn marathons_python_library_gets_full_plans_by_webhook() -> Result<()> {
     let client = Client::install("marathon", "marathon_webhooks.py").await?;
@@ -103,7 +103,8 @@ async fn marathons_unmodified_python_library_parses_every_response() -> Result<(
     Ok(())
 }
 
-/// pymesos' operator drivers, and the requests of mesos_exporter, the classic web UI and the `mesos` command line.
+/// Exercises pymesos' operator drivers. Also sends the same requests as mesos_exporter, the classic web UI and the
+/// `mesos` command line.
 #[tokio::test]
 async fn mesos_operator_tools_get_the_responses_they_expect() -> Result<()> {
     let client = Client::install("pymesos", "operator_tools.py").await?;
@@ -118,7 +119,7 @@ struct Client {
 }
 
 impl Client {
-    /// Creates the environment with `<library>_install.py`, unless it exists.
+    /// Creates the Python environment by running `<library>_install.py`, unless the environment already exists.
     async fn install(library: &str, script: &str) -> Result<Self> {
         let workspace = Workspace::locate()?;
         let clients = workspace.root().join("end2end/clients");

@@ -20,8 +20,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const DISK_MIB: u32 = 160;
 /// Minimum number of bytes that one app adds to the log.
 const APP_BYTES: usize = 700_000;
-/// More apps than fit into half a log segment. By then the master needs a new segment, so on a full disk it must have
-/// rejected a write before this many apps are posted.
+/// This many apps take up more than half a log segment, which is the point at which the master needs a new segment. On
+/// a full disk, the master must therefore reject a write before this many apps have been posted.
 const MAX_APPS: usize = 64;
 /// Error message that clients receive.
 const REASON: &str = "the disk is full: the log cannot grow";
@@ -31,7 +31,7 @@ const BANNER: &str = r#"data-testid="disk-strip""#;
 
 /// A master on a small disk, and the apps that it has acknowledged.
 ///
-/// The fields are dropped in this order: first the process, then the disk, then the folder where it is mounted.
+/// The fields are dropped in this order: first the process, then the disk, then the folder where the disk is mounted.
 struct Scenario {
     master: Child,
     disk: SmallDisk,
@@ -105,7 +105,7 @@ impl Scenario {
         Ok(path)
     }
 
-    /// Posts apps, numbered from `first`, until one is rejected; returns its number.
+    /// Posts apps, numbered from `first`, until one is rejected. Returns the number of the rejected app.
     async fn post_until_refused(&mut self, first: usize) -> Result<usize> {
         for number in first..first + MAX_APPS {
             if !self.post(number).await? {
@@ -144,7 +144,8 @@ impl Scenario {
         Ok(shown)
     }
 
-    /// Waits until both consoles show the warning, or neither does. A page whose data loads too slowly has no warning.
+    /// Waits until both consoles show the warning, or neither does. Retrying is needed because a page omits the warning
+    /// if its data loads too slowly.
     async fn wait_for_banners(&self, wanted: bool) -> Result<()> {
         until("the consoles show the state of the disk", TIMEOUT, async || {
             let shown = self.banners().await?;
@@ -154,7 +155,8 @@ impl Scenario {
         .await
     }
 
-    /// Checks the behaviour on a full disk: changes are rejected with the reason, and everything else still works.
+    /// Checks the behaviour on a full disk: changes are rejected with an error that gives the reason, and everything
+    /// else still works.
     async fn check_full(&self) -> Result<()> {
         self.wait_for_banners(true).await?;
         get(&self.nodes.mesos("/state")).await?.expect(200)?;
@@ -184,8 +186,8 @@ impl Scenario {
         self.disk.fill()?;
         let refused = self.post_until_refused(3).await?;
         self.check_full().await.context("the disk is full")?;
-        // The master cannot store the admission of a new agent. It must keep running and tell the agent each time to
-        // retry later.
+        // The master cannot store the admission of a new agent. It must keep running, and answer each of the agent's
+        // attempts by telling it to retry later.
         let _agent = self.nodes.agent()?;
         until("a new agent was told twice to retry later", TIMEOUT, async || {
             let retries = self.nodes.log("master").matches(AGENT_REFUSED).count();

@@ -12,7 +12,8 @@ use end2end::{
 };
 use serde_json::Value;
 
-/// Addresses of the guide's machines, and the documentation addresses (RFC 5737) that replace them here.
+/// Addresses of the guide's machines, and the addresses that replace them here, which come from the ranges reserved for
+/// documentation (RFC 5737).
 const MACHINES: [(&str, &str); 4] = [
     ("182.48.115.233", "192.0.2.1"),
     ("182.48.115.235", "192.0.2.2"),
@@ -88,7 +89,7 @@ async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
     })
     .await
     .with_context(|| machine.log("master"))?;
-    // Marathon has its own election, which may end later.
+    // Marathon has its own election, which may finish later than the master's.
     let info =
         until("Marathon answers", TIMEOUT, async || json("http://192.0.2.1:8080/v2/info").await)
             .await

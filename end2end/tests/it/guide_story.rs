@@ -1,9 +1,9 @@
 //! Follows the whole deployment guide on a cluster of three agents: in Chromium, once per console language, and again
 //! with `curl`.
 //!
-//! In the browser, the consoles are opened over plain HTTP with the host name that the guide gives to the master. The
-//! first app definition is pasted exactly as the guide prints it; the others are typed into the form key by key. What
-//! the consoles show is compared with the APIs and the Docker Engine.
+//! In the browser, the consoles are opened over plain HTTP, using the master's host name from the guide. The first app
+//! definition is pasted exactly as the guide prints it; the others are typed into the form key by key. The test
+//! compares what the consoles show with what the APIs and the Docker Engine report.
 
 mod form;
 mod log;
@@ -51,8 +51,10 @@ async fn follow_guide_in_browser(name: &str, reader: BrowserProfile) -> Result<(
         let walkthrough = Walkthrough { cluster: &cluster, browser: Some(browser) };
         walkthrough.follow().await?;
         let errors = browser.console_errors().await?;
-        // Ignore favicon errors from the containers' own pages, the expected 409 from scaling an app during a
-        // deployment, and Chromium's advice to serve downloads over HTTPS.
+        // Ignore three kinds of message:
+        // * favicon errors from the containers' own pages,
+        // * the expected 409 from scaling an app during a deployment,
+        // * Chromium's advice to serve downloads over HTTPS.
         let is_expected_conflict =
             |error: &str| error.contains("/v2/apps/tomcat") && error.contains("409");
         let is_advice = |error: &str| error.contains("should be served over HTTPS");
@@ -96,7 +98,7 @@ impl Walkthrough<'_> {
         Ok(())
     }
 
-    /// The "Frameworks" page of the cluster console lists Marathon with a link to it.
+    /// The "Frameworks" page of the cluster console lists Marathon and links to it.
     async fn marathon_is_found_among_the_frameworks(&self) -> Result<()> {
         until("Marathon has registered with Mesos", TIMEOUT, async || {
             let found = get(&self.cluster.master("/frameworks")).await?.expect(200)?;
@@ -285,8 +287,8 @@ impl Walkthrough<'_> {
         self.confirm(browser, app, &hook("btn-submit-app")).await
     }
 
-    /// Submits a change. During another deployment the dialog first reports the conflict, and a second click forces the
-    /// change.
+    /// Submits a change. If another deployment is in progress, the dialog first reports the conflict, and a second
+    /// click forces the change.
     async fn confirm(&self, browser: &Browser, app: &str, button: &str) -> Result<()> {
         let deploying = self.cluster.app(app).await?["deployments"] != json!([]);
         browser.click(button).await?;
@@ -362,7 +364,8 @@ impl Walkthrough<'_> {
         Ok(())
     }
 
-    /// Reads both logs of every instance, from the agent and in both consoles. The log `stream` must contain `wanted`.
+    /// Reads both logs of every instance, from the agent and in both consoles. The log named by `stream` must contain
+    /// `wanted`.
     async fn view_and_download_logs(&self, app: &str, stream: &str, wanted: &str) -> Result<()> {
         let tasks = self.cluster.app(app).await?["tasks"].clone();
         for task in tasks.as_array().context("no tasks")? {
@@ -389,7 +392,8 @@ impl Walkthrough<'_> {
                 browser.click(&hook("btn-destroy")).await?;
                 browser.type_into(&hook("dialog-input"), app).await?;
                 browser.click(&hook("dialog-confirm")).await?;
-                // The app's own page has no such row, so wait for the list of apps first.
+                // Wait for the list of apps first. The app's own page has no row for the app, so the check below would
+                // pass there too early.
                 browser.find(&hook("btn-create-app")).await?;
                 browser.gone(&row(&format!("/{app}")), TIMEOUT).await?;
             }

@@ -161,7 +161,7 @@ async fn a_deployment_waits_for_the_readiness_check() -> Result<()> {
     Ok(())
 }
 
-/// An app that serves its sandbox over HTTP. Both its health check and its informational `check` test the same file.
+/// An app that serves its sandbox over HTTP. Its health check and its informational `check` both test the same file.
 /// The task is never killed for failing the health check.
 fn never_killed_app() -> Value {
     let health = json!({"path": "/good", "maxConsecutiveFailures": 0, "gracePeriodSeconds": 0});

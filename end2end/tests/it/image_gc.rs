@@ -1,4 +1,4 @@
-//! Garbage collection of images that agents have pulled, when the engine's disk fills up.
+//! When the engine's disk fills up, agents garbage-collect the images that they have pulled.
 
 use std::time::Duration;
 
@@ -93,8 +93,8 @@ async fn disk_pressure_removes_only_unused_images_that_the_agent_pulled() -> Res
         no_container_of(image).await?;
     }
     destroy(&cluster, "unneeded").await?;
-    // The agent removes the least recently used images first, and `unneeded` was used last. Once it is gone, the agent
-    // has therefore considered all the other images.
+    // The agent removes the least recently used images first, and `unneeded` was used last. So by the time `unneeded`
+    // is gone, the agent has considered all the other images.
     wait_until_removed(&unneeded).await?;
     for image in [&excluded, &by_hand, &named, &shared] {
         ensure!(exists(image).await, "{image} was removed");

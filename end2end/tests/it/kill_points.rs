@@ -1,5 +1,6 @@
-//! Runs a sequence of changes (create, scale, upgrade, delete) repeatedly. In run N, the master exits right after its
-//! N-th durable write, before reporting the result. Nothing acknowledged may be lost and no task may be started twice.
+//! Runs the same sequence of changes (create, scale, upgrade, delete) many times. In run N, the master exits right
+//! after its N-th durable write, before reporting the result. No acknowledged change may be lost, and no task may be
+//! started twice.
 //!
 //! Task starts are counted through container labels and through a file in the sandbox. Each task appends its id to that
 //! file when it starts.
@@ -62,7 +63,7 @@ impl Scenario {
 
     /// Sends a request until it is acknowledged with `status`.
     ///
-    /// `duplicate_status` is the status for a repeated request whose first attempt was applied but not acknowledged.
+    /// `duplicate_status` is the status that a retry receives if the first attempt was applied but not acknowledged.
     async fn acknowledged(
         &mut self,
         send: impl AsyncFn(&Nodes) -> Result<Reply>,

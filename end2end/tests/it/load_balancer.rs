@@ -75,7 +75,8 @@ impl Load {
 #[tokio::test]
 async fn no_request_fails_while_an_app_is_scaled_upgraded_rolled_back_and_moved() -> Result<()> {
     let mut cluster = Cluster::prepare(3, &["--containerizers=mesos"])?;
-    // An agent is lost after five missed pings: soon enough for `lost_agent`, but not just because the machine is busy.
+    // An agent is declared lost after five missed pings. This timeout is short enough for `lost_agent`, but long enough
+    // that a busy machine does not cause a false alarm.
     cluster.set("MESOS_AGENT_PING_TIMEOUT", "2secs");
     cluster.run().await?;
     let mut web = app("/web", WEB, 2, &json!({}));
@@ -95,8 +96,8 @@ async fn changes(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
     change(cluster, &json!({"instances": 3}), 3).await?;
     change(cluster, &json!({"instances": 2}), 2).await?;
     ensure!(balancer.admin("/_haproxy_getpids").await? == workers, "scaling reloaded HAProxy");
-    // Adding the label reloads HAProxy. The load's idle keep-alive client stays connected to the old HAProxy worker,
-    // which knows only the old tasks, and its next request must still succeed.
+    // Adding the label reloads HAProxy. The load includes an idle keep-alive client, which stays connected to the old
+    // HAProxy worker. Although that worker knows only the old tasks, the client's next request must still succeed.
     let mut upgrade = release("second");
     upgrade["labels"] = json!({"HAPROXY_0_VHOST": "web.example"});
     change(cluster, &upgrade, 2).await?;

@@ -1,5 +1,5 @@
-//! Sandbox files in both consoles and over HTTP: following, searching, colours, Chinese text, huge and binary files,
-//! and no access to files outside the sandbox.
+//! Sandbox files in both consoles and over HTTP: following, searching, colours, Chinese text, and huge and binary
+//! files. Also checks that files outside the sandbox cannot be accessed.
 
 use std::{
     fs::{self, File},
@@ -137,12 +137,12 @@ async fn number(browser: &Browser, script: &str) -> Result<f64> {
     browser.script(script).await?.as_f64().with_context(|| format!("`{script}` returned no number"))
 }
 
-/// Chinese lines, arranged so that the first chunk the page loads starts in the middle of a character.
+/// Lines of Chinese text, arranged so that the page's first chunk starts in the middle of a character.
 fn chinese_lines() -> String {
     let lines = (0..1_500).map(|number| format!("第{number}行:日志一切正常,没有错误\n"));
     let mut text: String = lines.collect();
     while text.is_char_boundary(text.len() - WINDOW) {
-        // The chunk is measured from the end of the file, so only appending moves its start.
+        // The chunk is measured from the end of the file, so the only way to shift its start is to append text.
         text.push('\n');
     }
     text
@@ -351,8 +351,8 @@ async fn a_binary_file_is_downloaded_unchanged_and_can_be_viewed() -> Result<()>
         huge::download(&saved, &[&url], &sandbox).await?;
         ensure!(fs::read(&saved)? == bytes, "{base} returns different bytes");
     }
-    // Even for binary content, each chunk's text must be as long as the bytes that it covers, because clients add its
-    // length to the offset of their next request.
+    // Even for binary content, each chunk's text must have the same length as the byte range that it covers, because
+    // clients add the text's length to the offset to get the offset of their next request.
     for base in &sandbox.bases()[1..] {
         let mut at = 0;
         while at < bytes.len() as u64 {

@@ -24,7 +24,7 @@ async fn kill_and_start_the_master(cluster: &Cluster) -> Result<()> {
     .await
 }
 
-/// Number of containers that this cluster has created from an image, and how many of them are running.
+/// Returns how many containers this cluster has created from an image, and how many of those are running.
 async fn count(cluster: &Cluster, image: &str) -> Result<(usize, usize)> {
     let all = cluster
         .containers()

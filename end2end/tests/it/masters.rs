@@ -97,8 +97,8 @@ async fn followers_forward_requests_and_the_history_survives_a_leader_change() -
             && redirect.headers["location"]
                 == format!("//{}/state?a=b", address(leaders.mesos, 5050))
     );
-    // The follower must accept and forward a request with its own name in the `Host` header, although the leader does
-    // not allow that name.
+    // The follower must accept and forward a request whose `Host` header names the follower, even though the leader
+    // does not allow that host name.
     let follower = next(leaders.marathon);
     let get_with_host_of = async |name: usize| {
         curl::curl(&[
@@ -150,7 +150,7 @@ async fn a_leader_with_a_full_disk_steps_down_and_catches_up_later() -> Result<(
         .collect::<Result<Vec<_>>>()?;
     let full = cluster.start_all("noop").await?.marathon;
     disks[full - 1].fill()?;
-    // Write more than one 64 MiB log segment, so that the master with the full disk needs a new segment.
+    // Write more data than fits in one 64 MiB log segment, so that the master with the full disk needs a new segment.
     for round in 0..90 {
         let env: serde_json::Map<_, _> = (0..8)
             .map(|n| (format!("V{n}"), format!("{round:02}").repeat(50_000).into()))

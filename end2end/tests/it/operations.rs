@@ -123,8 +123,8 @@ async fn the_console_shows_why_an_app_fails() -> Result<()> {
 }
 
 /// Tabs normally share one event stream, coordinated through the Web Locks API. Browsers disable that API on pages
-/// loaded over plain HTTP from a host other than localhost, so each tab needs its own connection. All tabs must still
-/// load, although a browser allows only six connections per server.
+/// loaded over plain HTTP from a host other than localhost. On such pages, each tab needs its own connection. All tabs
+/// must still load, even though a browser allows only six connections per server.
 #[tokio::test]
 async fn many_tabs_load_over_plain_http() -> Result<()> {
     let mut cluster = Cluster::prepare(1, &["--containerizers=mesos"])?;

@@ -67,7 +67,7 @@ async fn a_remote_agent_must_prove_that_it_knows_the_cluster_secret() -> Result<
     let mut guesser = agent(&machine, "guesser", Some(&guess))?;
     machine.wait_for_log("guesser", "did not prove that it knows the cluster's secret").await?;
     ensure!(active_agents(&machine).await? == 0, "an agent without the secret was admitted");
-    // Wait for the exit, because the next agent binds the same port.
+    // Wait for this agent to exit, because the next agent binds the same port.
     guesser.kill().await?;
 
     let _member = agent(&machine, "member", Some(&copy))?;

@@ -129,7 +129,7 @@ async fn start(machine: &DebianMachine) -> Result<()> {
     for app in [nginx, command] {
         until("Marathon accepts an app", TIMEOUT, async || {
             let reply = send("POST", &url(machine, 8080, "/v2/apps"), &app).await?;
-            // 409 means that an earlier attempt has created the app, although it was not acknowledged.
+            // 409 means that an earlier attempt created the app but was not acknowledged.
             ensure!(matches!(reply.status, 201 | 409), "{reply:?}");
             Ok(())
         })

@@ -47,7 +47,7 @@ async fn run_and_destroy(cluster: &Cluster, id: &str, image: &str) -> Result<()>
     cluster.idle().await
 }
 
-/// Packs `.docker/config.json` into `docker.tar.gz`, the way Mesos users pass registry credentials to a task.
+/// Packs `.docker/config.json` into `docker.tar.gz`, which is how Mesos users pass registry credentials to a task.
 async fn archive(folder: &Path, config: &str) -> Result<String> {
     fs::create_dir(folder.join(".docker"))?;
     fs::write(folder.join(".docker/config.json"), config)?;
@@ -87,7 +87,7 @@ async fn a_private_image_is_pulled_only_with_valid_fetched_credentials() -> Resu
     ensure!(message.contains("unauthorized"), "{message}");
     delete(&cluster.marathon("/v2/apps/wrong")).await?.expect(200)?;
 
-    // A task may not make the agent run a credential helper, and the error message says so.
+    // A task is not allowed to make the agent run a credential helper, and the error message says so.
     private_file(&wrong, &json!({"credsStore": "desktop"}).to_string())?;
     post(&cluster, "keeper", &image, &[format!("file://{}", wrong.display())]).await?;
     let message = failure(&cluster, "keeper").await?;

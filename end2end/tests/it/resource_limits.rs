@@ -1,4 +1,5 @@
-//! Tasks with resource limits above what they reserve, checked with the Docker Engine and the kernel.
+//! Runs tasks whose resource limits are higher than what they reserve, and checks the limits that the Docker Engine and
+//! the kernel report.
 
 use anyhow::{Context, Result, ensure};
 use end2end::{

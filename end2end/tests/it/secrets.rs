@@ -1,4 +1,5 @@
-//! A secret reaches a Docker task and a command task and leaks nowhere else, without any setup on the master.
+//! A secret reaches a Docker task and a command task, and does not leak anywhere else. The master needs no setup for
+//! this.
 
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, time::Duration};
 

@@ -18,7 +18,8 @@ const TIMEOUT: Duration = Duration::from_secs(90);
 /// A small web server that serves the files of its sandbox on the task's port.
 const SERVER: &str = "echo fine > good; exec busybox httpd -f -p $HOST:$PORT0 -h .";
 
-/// Like [`SERVER`], but listens on loopback, where the agent sends HTTP and TCP checks for tasks on the host network.
+/// Like [`SERVER`], but listens on loopback. For tasks on the host network, that is where the agent sends its HTTP and
+/// TCP checks.
 fn local_server() -> String {
     SERVER.replace("$HOST:", "127.0.0.1:")
 }
@@ -74,7 +75,7 @@ fn sandbox(cluster: &Cluster, task: &str) -> Result<std::path::PathBuf> {
 async fn an_unhealthy_command_is_replaced_whether_the_agent_or_marathon_checks_it() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let inside = "test -e good && test \"$KEEP\" = this && test \"$PWD\" = \"$MESOS_SANDBOX\"";
-    // Start the app with the fixed port first, so that no other app can get that port at random.
+    // First start the app that has the fixed port, so that no other app can get that port at random.
     let fixed = app("/mesos-http", &local_server(), check("MESOS_HTTP", json!({"path": "/good"})));
     let fixed = with(fixed, local_port(&cluster, 0));
     send("POST", &cluster.marathon("/v2/apps"), &fixed).await?.expect(201)?;
@@ -131,7 +132,7 @@ async fn a_check_that_hangs_counts_as_failed_and_leaves_nothing_behind() -> Resu
     cluster.idle().await?;
     commands::wait_for_cleanup(cluster.data()).await?;
     for pid in std::fs::read_to_string(&hung)?.lines() {
-        // Check the command line, because another process may have reused the PID.
+        // Check the process's command line, because another process may have reused the PID.
         let cmdline = std::fs::read_to_string(Path::new("/proc").join(pid).join("cmdline"));
         let is_running = cmdline.is_ok_and(|cmdline| cmdline.contains("98765"));
         ensure!(!is_running, "process {pid} of a check is still running");

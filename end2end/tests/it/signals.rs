@@ -24,8 +24,8 @@ use tokio::process::{Child, Command};
 use crate::start_counts::{self, app, settled};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// A pause long enough for the master's lease to expire (after a third of a second) and to stay expired for at least
-/// a second, the minimum that the master logs.
+/// A pause that is long enough for the master to log a lapsed lease. The lease expires after a third of a second, and
+/// the master logs a lapse only if it lasts at least a second.
 const LONGER_THAN_THE_LEASE: Duration = Duration::from_millis(1_500);
 /// After 15 s of silence, agents look for another master, and the master declares agents lost.
 const LONGER_THAN_AGENT_TIMEOUT: Duration = Duration::from_secs(17);
@@ -188,7 +188,8 @@ async fn terminate_the_agent_during_launches(nodes: &Nodes) -> Result<()> {
         terminate(agent).await.with_context(|| nodes.log("agent"))?;
         let before = nodes.log("agent").matches(REGISTERED).count();
         agent = nodes.agent()?;
-        // The app can settle without the new agent, which must not get SIGTERM before it can handle the signal.
+        // Wait for the new agent to register, because it must not get SIGTERM before it can handle the signal. Waiting
+        // for the app is not enough: the app can settle without the new agent.
         until("the restarted agent has registered", TIMEOUT, async || {
             let log = nodes.log("agent");
             ensure!(log.matches(REGISTERED).count() > before, "{log}");

@@ -1,5 +1,5 @@
-//! The master's disk stalls for longer than the agents' timeout for a silent master. Writes must block until the disk
-//! recovers, everything else must keep working, and nothing may fail.
+//! The master's disk stalls for longer than agents wait for a silent master. Writes must block until the disk recovers,
+//! everything else must keep working, and nothing may fail.
 
 use std::{
     fs,

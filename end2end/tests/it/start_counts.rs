@@ -37,7 +37,7 @@ pub(crate) async fn settled(nodes: &Nodes, instances: u32) -> Result<()> {
     .await
 }
 
-/// Waits until `wanted` tasks have recorded their start, which happens shortly after they are reported as running.
+/// Waits until `wanted` tasks have recorded their start. A task does so shortly after it is reported as running.
 pub(crate) async fn marked(nodes: &Nodes, wanted: usize) -> Result<()> {
     until(&format!("{wanted} tasks have recorded their start"), TIMEOUT, async || {
         let starts = starts(nodes)?;

@@ -13,7 +13,7 @@ use tokio::{process::Command, time::timeout};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Runs a command and checks that its output contains `expected`, after collapsing whitespace.
+/// Runs a command, collapses the whitespace in its output, and checks that the result contains `expected`.
 async fn ekiden(cluster: &Cluster, args: &str, expected: &str) -> Result<()> {
     let mut command = Command::new(cluster::program()?);
     command.args(args.split(' ')).arg(cluster.master("").replace("http://", "--master="));

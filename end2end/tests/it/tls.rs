@@ -1,4 +1,4 @@
-//! A whole cluster with mutual TLS and accounts, and Marathon's own HTTPS port.
+//! Tests a whole cluster that uses mutual TLS and accounts. Also tests Marathon's own HTTPS port.
 
 use std::fs;
 use std::time::Duration;
@@ -96,7 +96,7 @@ async fn refuses_a_removed_user(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Checks that a framework cannot subscribe with only a password or only a client certificate.
+/// Checks that a framework cannot subscribe with a password alone, or with a client certificate alone.
 async fn refuses_frameworks_without_credentials(cluster: &Cluster, leader: u8) -> Result<()> {
     let master = format!("https://{}:5050", cluster.network().address(leader));
     let (authority, login) = (authority(cluster), login());
@@ -140,7 +140,8 @@ async fn is_routed_and_resolved(cluster: &Cluster, id: &str) -> Result<()> {
     .await
 }
 
-/// Posts an app, and reads its output through Marathon, the leading master and the agent.
+/// Posts an app, and reads its output in three ways: through Marathon, through the leading master, and through the
+/// agent.
 async fn runs_an_app(cluster: &Cluster, master: u8, id: &str) -> Result<()> {
     let app = json!({
         "id": id, "cpus": 0.1, "mem": 16,
@@ -152,7 +153,7 @@ async fn runs_an_app(cluster: &Cluster, master: u8, id: &str) -> Result<()> {
     until("Marathon has the app", TIMEOUT, async || {
         let extra_args = ["-H", "Content-Type: application/json", "-d", &app];
         let reply = request(cluster, master, "/v2/apps", &extra_args).await?;
-        // Accept 409 too: an earlier attempt that the failover interrupted may already have created the app.
+        // Accept 409 too: an earlier attempt may have created the app before the failover interrupted that attempt.
         ensure!(matches!(reply.status, 201 | 409), "{reply:?}");
         ensure!(reply.headers.values().all(|value| !value.starts_with("http://")), "{reply:?}");
         Ok(())

@@ -18,7 +18,7 @@ use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Permission};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Runs `ekiden zk` with the wrapped string as its `--server` argument.
+/// Runs `ekiden zk`. The string in this newtype is passed as the `--server` argument.
 struct Zk(String);
 
 impl Zk {
@@ -194,7 +194,7 @@ async fn protected_nodes_keep_their_acls(old: &Zk, new: &Zk) -> Result<()> {
     from.set_acl("/safe", &shared, None).await?;
     new.fails(&anonymous, "masked as `digest:me:x").await?;
 
-    // Simulate an interrupted import by creating a znode with the marker ACL that it would leave behind.
+    // Simulate an interrupted import: create a znode that has the marker ACL that such an import leaves behind.
     new.run("create /safe --acl world:anyone:cdrwa,digest:ekiden-import:unfinished:r").await?;
     let import = format!("import zk://me:secret@{}/safe", old.0);
     new.prints(&import, "3 created").await?;

@@ -12,6 +12,6 @@ mod raw_client;
 mod rust_clients;
 mod transcript;
 
-/// Makes `super:admin` the credentials of the superuser.
+/// A setting that makes `super:admin` the superuser's credentials.
 const SUPERUSER: &str =
     "DigestAuthenticationProvider.superDigest=super:xQJmxLMiHGwaqBvst5y6rkB6HQs=";

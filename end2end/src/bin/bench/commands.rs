@@ -1,5 +1,5 @@
-//! Benchmark of tasks without a container: how fast they start and stop and how much memory each needs, compared with
-//! `runc`.
+//! Benchmark of tasks that run without a container, with `runc` as a baseline. It measures how fast the tasks start and
+//! stop, and how much memory each needs.
 
 use std::fs;
 use std::path::Path;

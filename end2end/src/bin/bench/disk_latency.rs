@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::Result;
 use tokio::time::Instant;
 
-/// Median time in milliseconds, over 101 samples, to append 512 bytes to a file in `folder` and call fdatasync.
+/// Median time in milliseconds to append 512 bytes to a file in `folder` and call fdatasync. Takes 101 samples.
 pub(crate) fn fdatasync(folder: &Path) -> Result<f64> {
     let path = folder.join("floor");
     let mut file = OpenOptions::new().create(true).append(true).open(&path)?;

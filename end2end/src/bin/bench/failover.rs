@@ -16,7 +16,8 @@ const POLL: Duration = Duration::from_millis(5);
 /// Time for a newly started master to become ready to vote, and for the agent to find it.
 const SETTLE_TIME: Duration = Duration::from_millis(600);
 
-/// The kinds of master to take down: a label, and three flags for whether it is the raft, Mesos and Marathon leader.
+/// The kinds of master to take down. Each entry has a label and three flags, which say whether the master is the raft
+/// leader, the Mesos leader and the Marathon leader.
 const VICTIMS: [(&str, [bool; 3]); 4] = [
     ("the raft leader", [true, false, false]),
     ("the Mesos leader", [false, true, false]),
@@ -130,8 +131,8 @@ impl Bench {
     }
 }
 
-/// Keeps writing through `master` while `event` runs. Returns the longest gap between successful writes in
-/// milliseconds.
+/// Keeps writing through `master` while `event` runs. Returns the longest gap, in milliseconds, between successful
+/// writes.
 async fn longest_gap(master: usize, event: impl Future<Output = Result<()>>) -> Result<f64> {
     let is_over = Cell::new(false);
     let writing = async {

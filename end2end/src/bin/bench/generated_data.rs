@@ -1,5 +1,6 @@
-//! Generates the data folder of a large cluster using production code: Marathon's core decides which records to store
-//! for apps and instances, and the replicated log stores them. The master's own records list the admitted agents.
+//! Uses production code to generate the data folder of a large cluster. Marathon's core decides which records to store
+//! for apps and instances, and the replicated log stores them. The folder also holds the master's own records, which
+//! list the admitted agents.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -107,7 +108,7 @@ impl Cluster {
             core: Marathon::new(start),
             now,
             // Every offer contains this full amount, without subtracting what tasks already use. That is safe because
-            // it is far more than all apps need together.
+            // the amount is far more than all apps need together.
             total: Resources::parse("cpus:100000;mem:100000000;disk:1000000;ports:[1000-65000]")?,
             updates: Vec::new(),
             wants_offers: true,

@@ -1,4 +1,5 @@
-//! Group requests on a large and a small tree. A request's cost should depend only on the groups that it touches.
+//! Times requests for app groups, on a large and on a small group tree. A request's cost should depend only on the
+//! groups that it touches.
 //!
 //! The apps have no instances, so no agent is needed and every deployment completes immediately.
 
@@ -32,7 +33,8 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
     }])
 }
 
-/// Fills a new master with `groups` groups, then times a GET of one group, a PUT of one group and a full listing.
+/// Fills a new master with `groups` groups, then times three requests: a GET of one group, a PUT of one group, and a
+/// full listing.
 async fn measure(groups: u32) -> Result<String> {
     let nodes = Nodes::prepare()?;
     let mut master = nodes.master(&[])?;

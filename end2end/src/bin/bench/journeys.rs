@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use crate::client::{self, Events};
 use crate::{Row, disk_latency, machine, median};
 
-/// Pairs of an instance count and the number of launches to measure at that count.
+/// Each pair holds an instance count and the number of launches to measure at that count.
 const NO_OP: [(usize, usize); 4] = [(1, 15), (10, 9), (100, 7), (1_000, 5)];
 const RUNNING_CONTAINERS: usize = 100;
 const RESTARTS: usize = 5;
@@ -36,8 +36,8 @@ pub(crate) async fn launch_and_keep(cluster: &Cluster, instances: usize) -> Resu
     let authority = authority(cluster)?;
     let mut events = Events::subscribe(&authority).await?;
     let app = json!({
-        // The resources are small enough for 1,000 instances to fit in the machine's memory and the agent's 1,001
-        // ports.
+        // The resource requests are so small that 1,000 instances fit within the machine's memory and within the
+        // agent's 1,001 ports.
         "id": "bench", "cmd": COMMAND, "cpus": 0.001, "mem": 16, "instances": instances,
         "container": {"type": "DOCKER", "docker": {"image": IMAGE, "network": "BRIDGE",
             "portMappings": [{"containerPort": 80, "hostPort": 0}]}},

@@ -1,5 +1,5 @@
-//! Latency of tailing a log: the time from a task writing a line until readers receive it. The readers use the same
-//! requests and pauses as the application console.
+//! Latency of tailing a log: the time from when a task writes a line until readers receive it. The readers send the
+//! same requests as the application console, and pause for the same times.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -18,8 +18,8 @@ const READERS: usize = 20;
 const LINES: usize = 300;
 /// Prints the current time in nanoseconds, ten times a second.
 const COMMAND: &str = "while true; do date +%s%N; sleep 0.1; done";
-/// These mirror `app/src/pages/sandbox/follow.rs`: the query of each request, the pause after a response with data, and
-/// the pause after an empty one.
+/// These constants mirror `app/src/pages/sandbox/follow.rs`. They are the query string of each request, the pause after
+/// a response that contains data, and the pause after an empty response.
 const QUERY: &str = "length=32768&wait=2";
 const PACE: Duration = Duration::from_millis(50);
 const IDLE: Duration = Duration::from_millis(100);

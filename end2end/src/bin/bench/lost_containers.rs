@@ -17,7 +17,8 @@ const REMOVALS: usize = 9;
 const POLL: Duration = Duration::from_millis(20);
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Kills a machine with its containers, and removes single containers without telling the agent.
+/// Runs two scenarios: killing a machine together with its containers, and removing individual containers without
+/// telling the agent.
 pub(crate) async fn replacements() -> Result<Vec<Row>> {
     let mut machines = Vec::new();
     for _ in 0..ROUNDS {
@@ -40,7 +41,7 @@ pub(crate) async fn replacements() -> Result<Vec<Row>> {
     ])
 }
 
-/// Milliseconds from killing a machine until its tasks run elsewhere.
+/// Milliseconds from when a machine is killed until its tasks run elsewhere.
 async fn lost_machine() -> Result<f64> {
     let cluster = Cluster::start(2).await?;
     let (_, mut events) = launch_and_keep(&cluster, INSTANCES).await?;

@@ -16,7 +16,7 @@ const ROUNDS: usize = 5;
 const POLL: Duration = Duration::from_millis(5);
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Measures a master's restart time, both with many stored apps and instances and with an empty store.
+/// Measures a master's restart time in two cases: with many stored apps and instances, and with an empty store.
 pub(crate) async fn master() -> Result<Vec<Row>> {
     let empty = rounds(&Nodes::prepare()?, 0).await?;
     let nodes = Nodes::prepare()?;
@@ -60,7 +60,7 @@ async fn start(nodes: &Nodes, apps: u32) -> Result<f64> {
     Ok(took)
 }
 
-/// Fails unless both Mesos and Marathon respond and Marathon reports all instances of the last app as running.
+/// Fails unless Mesos and Marathon both respond, and Marathon reports all instances of the last app as running.
 async fn check_ready(nodes: &Nodes, apps: u32) -> Result<()> {
     get(&nodes.mesos("/slaves")).await?;
     get(&nodes.marathon("/v2/deployments")).await?;

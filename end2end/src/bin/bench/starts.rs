@@ -18,7 +18,7 @@ use crate::engine::Engine;
 use crate::journeys::{IMAGE, authority};
 use crate::{Row, median, middle};
 
-/// Pairs of a container count and the number of rounds to measure at that count.
+/// Each pair holds a container count and the number of rounds to measure at that count.
 const COUNTS: [(usize, usize); 3] = [(1, 9), (10, 7), (30, 5)];
 /// Number of concurrent calls to the engine. Our agents use the same number.
 const CONCURRENCY: usize = 16;
@@ -29,7 +29,7 @@ const MEMORY_MIB: usize = 32;
 const LABEL: &str = "bench=starts";
 const TIMEOUT: Duration = Duration::from_secs(300);
 
-/// A container network, named as in Marathon and in the Docker Engine API.
+/// A container network mode. Marathon and the Docker Engine API each have their own name for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Network {
     Host,
@@ -113,8 +113,8 @@ async fn start_ours(
     Ok(took)
 }
 
-/// Milliseconds until the engine has created and started `count` containers with the same settings as those of the app;
-/// removes them afterwards.
+/// Milliseconds until the engine has created and started `count` containers that have the same settings as the app's
+/// containers. Removes the containers afterwards.
 async fn start_plain(engine: &Engine, network: Network, count: usize) -> Result<f64> {
     let (name, value) = LABEL.split_once('=').context("`LABEL` has no value")?;
     let mut body = json!({

@@ -1,5 +1,5 @@
-//! Compares reading `/state` from a large, busy cluster with reading the same bytes from nginx, and measures how much
-//! these reads slow down writes.
+//! Compares two ways to fetch the `/state` of a large, busy cluster: from the master, and from nginx serving the same
+//! bytes. Also measures how much these reads slow down writes.
 
 mod connection;
 mod nginx;

@@ -1,5 +1,5 @@
-//! Compares Ekiden with Docker Swarm at starting, scaling down, updating and destroying containers, on the same engine
-//! and in the same run.
+//! Compares how fast Ekiden and Docker Swarm start, scale down, update and destroy containers. Both use the same engine
+//! in the same run.
 //!
 //! The benchmark starts its own engine with a single-node swarm. Three sides take turns: Ekiden, Swarm, and direct
 //! Docker Engine API calls, which give the lower bound. All use the same image, command, memory limit, bind mount and
@@ -25,7 +25,7 @@ use crate::engine::{Engine, ExitEvents};
 use crate::journeys::authority;
 use crate::{Row, median, middle};
 
-/// Pairs of a container count and the number of rounds to measure at that count.
+/// Each pair holds a container count and the number of rounds to measure at that count.
 const COUNTS: [(usize, usize); 4] = [(1, 7), (10, 5), (50, 3), (100, 3)];
 const UPDATED: usize = 20;
 const UPDATES: usize = 3;
@@ -60,7 +60,8 @@ enum Side<'a> {
 
 /// Runs the whole comparison.
 ///
-/// `max_containers` limits the number of containers and runs a single round, to check that the benchmark works.
+/// If `max_containers` is set, limits the number of containers and runs only one round, to check that the benchmark
+/// works.
 pub(crate) async fn comparison(max_containers: Option<usize>) -> Result<Vec<Row>> {
     let private_engine = PrivateEngine::start(&[], "docker.io/busybox").await?;
     private_engine.docker(&["swarm", "init", "--advertise-addr", "127.0.0.1"]).await?;
@@ -111,7 +112,8 @@ async fn compare(
     Ok(rows)
 }
 
-/// Updates all containers: with Ekiden's defaults, with Swarm's defaults, and with Swarm's fastest settings.
+/// Measures an update of all containers in three configurations: Ekiden's defaults, Swarm's defaults, and Swarm's
+/// fastest settings.
 async fn updates(
     ours: &Side<'_>,
     swarm: &Side<'_>,
@@ -185,8 +187,8 @@ async fn wait_for_containers(engine: &Engine, count: usize) -> Result<()> {
     }
 }
 
-/// Waits until every running container has printed `up`. Before that, its shell may not have installed the SIGTERM
-/// handler yet and would ignore the signal.
+/// Waits until every running container has printed `up`. Before that, a container's shell may not have installed the
+/// SIGTERM handler yet and would ignore the signal.
 async fn wait_until_up(engine: &Engine) -> Result<()> {
     let all = engine.call("GET", "/containers/json", &Value::Null).await?;
     for container in all.as_array().into_iter().flatten() {

@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result};
 
 use crate::Row;
 
-/// Number of writes before each node stops, while it is down, and after it is back.
+/// Number of writes in each phase: before a node stops, while it is down, and after it is back.
 const WRITES: usize = 100;
 
 /// Upgrades a cluster from the older binary named by `EKIDEN_EARLIER_PROGRAM`; fails if anything is lost.

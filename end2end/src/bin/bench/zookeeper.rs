@@ -54,7 +54,7 @@ pub(crate) async fn print_tables() -> Result<()> {
     Ok(())
 }
 
-/// Runs `measure` on fresh servers. An error includes the end of their logs.
+/// Runs `measure` on fresh servers. If it fails, the error includes the last lines of the servers' logs.
 async fn with_servers<T>(
     kind: Kind,
     count: usize,

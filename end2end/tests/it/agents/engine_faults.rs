@@ -1,4 +1,5 @@
-//! The Docker Engine hangs or is unreachable for a while, and containers are stopped or removed by hand.
+//! Tests in which the Docker Engine hangs or is unreachable for a while, or in which containers are stopped or removed
+//! by hand.
 
 use std::time::Duration;
 
@@ -173,7 +174,8 @@ async fn an_abandoned_start_call_leaves_no_container_behind() -> Result<()> {
     })
     .await?;
 
-    // The proxy holds the next start of any container, so the replacement for `early` must have started by then.
+    // Wait until the replacement for `early` has started. Otherwise the hold below could catch it, because that hold
+    // applies to the next start of any container.
     running_task(&cluster, "early").await?;
 
     // The engine receives the start call only after the container has been removed.
@@ -188,8 +190,8 @@ async fn an_abandoned_start_call_leaves_no_container_behind() -> Result<()> {
     })
     .await?;
     start.release();
-    // `early` may count two starts: besides the replacement, its first container ran until it was removed and usually
-    // had time to write its marker file.
+    // `early` may have been started twice. One start is the replacement. The other is the first container, which ran
+    // until it was removed and usually had time to write its marker file.
     for (id, max_starts) in [("early", 2), ("late", 1)] {
         running_task(&cluster, id).await?;
         until("the new container has been started", Duration::from_secs(60), async || {

@@ -50,7 +50,8 @@ async fn a_task_starts_exactly_once_if_the_agent_dies_at_any_launch_step() -> Re
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy, 1).await?;
     let steps = [
-        // This step must come first, because its rule would also catch calls about the containers of earlier steps.
+        // This step must come first, because its pattern would also match calls about containers that other steps had
+        // already created.
         ("describing", "GET", "/containers/mesos-", HoldPoint::BeforeEngine, Fate::Lost),
         ("looking", "GET", "/images/", HoldPoint::BeforeEngine, Fate::Lost),
         ("creating-lost", "POST", "/containers/create", HoldPoint::BeforeEngine, Fate::Lost),
@@ -124,8 +125,8 @@ async fn a_launch_cancelled_while_the_agent_is_down_leaves_nothing_running() -> 
     cluster.control("start", "agent-1").await?;
     held.release();
     cluster.idle().await?;
-    // The check below would also pass before the agent has resumed its work. Once a second app runs, the agent has
-    // recovered and has had its chance to start the cancelled task.
+    // On its own, the check below could pass just because the agent has not resumed its work yet. So launch a second
+    // app first. Once that app runs, the agent has recovered and has had its chance to start the cancelled task.
     post(&cluster, "wanted").await?;
     running_task(&cluster, "wanted").await?;
     until("no container of the app is left running", Duration::from_secs(30), async || {

@@ -16,7 +16,7 @@ async fn placements(cluster: &Cluster, id: &str) -> Result<Vec<(String, String)>
     Ok(tasks.iter().map(|task| (text(&task["id"]), text(&task["host"]))).collect())
 }
 
-/// Waits until Marathon no longer lists the task. Marathon learns that a task has ended later than the master does.
+/// Waits until Marathon no longer lists the task. When a task ends, Marathon finds out later than the master does.
 async fn until_unlisted(cluster: &Cluster, id: &str, task: &str) -> Result<()> {
     until("Marathon no longer lists the task", Duration::from_secs(30), async || {
         let now = placements(cluster, id).await?;

@@ -1,4 +1,5 @@
-//! Images pulled from a registry: agents and tasks killed during a pull, pulls that hang, and images that do not exist.
+//! Pulling images from a registry. Covers killing an agent or a task during a pull, pulls that hang, and images that do
+//! not exist.
 
 use std::time::Duration;
 
@@ -43,7 +44,8 @@ async fn an_agent_killed_during_a_pull_runs_the_task_once_after_restarting() -> 
     let manifests = registry.manifests();
     cluster.control("start", "agent-1").await?;
     until_active(&cluster, 1).await?;
-    // The engine may let the new pull share the stalled layer download, but every pull requests the manifest.
+    // Detect the new pull by its manifest request, which every pull sends. There may be no new layer download, because
+    // the engine may let the new pull share the stalled one.
     until("the restarted agent pulls the image", Duration::from_secs(30), async || {
         ensure!(registry.manifests() > manifests, "the manifest was not requested again");
         Ok(())
@@ -86,7 +88,7 @@ async fn a_hung_or_failed_pull_does_not_block_other_apps() -> Result<()> {
     let cluster = Cluster::start(1).await?;
     registry.close();
     // Launch more tasks than an agent starts concurrently. They all use one image, so that only one layer download
-    // stalls: the engine, which all tests share, downloads at most three layers at a time.
+    // stalls. This matters because all tests share the engine, and it downloads at most three layers at a time.
     let image = registry.push("slow").await?;
     post_image(&cluster, "slow", &image, 20).await?;
     registry.wait_for_stalls(1).await?;

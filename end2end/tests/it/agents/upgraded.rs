@@ -128,7 +128,7 @@ async fn keeps_counting(cluster: &Cluster, id: &str) -> Result<()> {
     .await
 }
 
-/// Waits until the task is reported in this terminal state, exactly once.
+/// Waits until the task has been reported exactly once as being in this terminal state.
 async fn is_reported(cluster: &Cluster, events: &Events, task: &str, state: &str) -> Result<()> {
     until("the end of the task is reported", TIMEOUT, async || {
         let found = master_state_of(cluster, task).await?;
@@ -144,7 +144,7 @@ fn is_alive(state: &str) -> bool {
     matches!(state, "TASK_STAGING" | "TASK_STARTING" | "TASK_RUNNING" | "TASK_KILLING")
 }
 
-/// How the agent that runs the earlier build is stopped.
+/// How to stop the agent that runs the earlier build.
 #[derive(Clone, Copy)]
 enum End {
     /// With SIGTERM.

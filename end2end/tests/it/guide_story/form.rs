@@ -56,7 +56,7 @@ fn is_bridged(definition: &Value) -> bool {
     definition.pointer("/container/docker/network").is_some_and(|network| network == "BRIDGE")
 }
 
-/// Converts an app definition to pairs of a form field and the text to type into it.
+/// Converts an app definition to a list of pairs. Each pair holds a form field and the text to type into it.
 fn field_values(definition: &Value) -> Result<Vec<(String, String)>> {
     let mut all = Vec::new();
     let mut add = |field: String, value: Option<&Value>| {

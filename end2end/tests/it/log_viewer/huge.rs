@@ -107,7 +107,8 @@ async fn a_match_is_found_wherever_it_is_in_a_huge_file() -> Result<()> {
         browser.go(&page("huge.log")).await?;
         shows(browser, "最后一行 the last line").await?;
         let before = sandbox.memory()?;
-        // Entering the text searches backwards from the end of the file. Then go to an older match, and forward again.
+        // Entering the text starts a backward search from the end of the file. The test then goes to an older match,
+        // and forward again.
         browser.paste(&hook("log-search"), "针 IN").await?;
         is_at_byte(browser, offsets[1]).await?;
         browser.click(PREVIOUS_MATCH).await?;
@@ -209,7 +210,8 @@ async fn range_requests_return_parts_of_a_huge_file() -> Result<()> {
         let content_range = format!("bytes */{size}");
         ensure!(beyond.status == 416, "{base}: {beyond:?}");
         ensure!(beyond.headers.get("content-range") == Some(&content_range), "{base}: {beyond:?}");
-        // A request for several ranges gets the whole file, which the RFC allows. HEAD avoids the transfer here.
+        // A request for several ranges gets the whole file, which the RFC allows. Use HEAD, so that the file is not
+        // actually transferred.
         let several = curl(&["--head", "-r", "0-1,5-6", &url]).await?;
         ensure!(several.status == 200, "{base}: {several:?}");
         ensure!(several.headers.get("content-length") == Some(&size.to_string()), "{several:?}");
@@ -258,7 +260,7 @@ async fn a_huge_download_is_streamed_with_bounded_memory() -> Result<()> {
     Ok(())
 }
 
-/// Runs `curl`. Returns its exit code and the peak memory use of the master and the agent while it ran.
+/// Runs `curl`. Returns its exit code, and the peak memory use of the master and the agent during the download.
 pub(super) async fn download(into: &Path, args: &[&str], sandbox: &Sandbox) -> Result<(i32, u64)> {
     let mut command = Command::new("curl");
     command.args(["--silent", "--noproxy", "*", "--output"]).arg(into).args(args);

@@ -40,8 +40,8 @@ impl View {
         let (old, new) = (std::mem::replace(&mut self.mzxid, stat.mzxid), stat.mzxid);
         ensure!(new >= old, "session order: the mzxid went back from {old:#x} to {new:#x}");
         if let Some(watch) = self.watch.take_if(|_| new > old) {
-            // The server must send a watch event before any reply that shows the change, and the client library
-            // preserves that order, so the event must already be available.
+            // The event must already be available: the server must send a watch event before any reply that shows the
+            // change, and the client library preserves that order.
             let event = watch.now_or_never().map(|event| event.event_type);
             ensure!(
                 event == Some(EventType::NodeDataChanged),
@@ -51,7 +51,8 @@ impl View {
         Ok(())
     }
 
-    /// Pipelines a read, a write and a read that sets a watch. Calls `on_stored` when the write is acknowledged.
+    /// Pipelines three requests: a read, a write, and another read that sets a watch. Calls `on_stored` when the write
+    /// is acknowledged.
     async fn write(
         &mut self,
         client: &Client,
@@ -76,8 +77,8 @@ impl View {
 }
 
 impl Recorder {
-    /// Runs one round of reads and writes. The round ends by setting a watch on the client's ephemeral node, which only
-    /// the next round's write triggers. This tests that watches survive any reconnect in between.
+    /// Runs one round of reads and writes. The round ends by setting a watch on the client's ephemeral node. That watch
+    /// does not fire until the next round's write, which tests that watches survive any reconnect in between.
     async fn round(&self, client: &Client, [register, own]: &mut [View; 2]) -> Result<()> {
         let start = self.started_at.elapsed();
         let (sync, read) = (client.sync(REGISTER), client.get_data(REGISTER));

@@ -163,8 +163,8 @@ async fn data_acls_and_sessions_survive_a_restart() -> Result<()> {
     .await
 }
 
-/// Returns the index of a server in `mode`. First waits until there are three voters, because a server that starts late
-/// initially joins as a non-voting learner.
+/// Returns the index of a server in `mode`. Before searching, waits until there are three voters, because a server that
+/// starts late joins as a non-voting learner at first.
 async fn find(servers: &Servers, mode: &str) -> Result<usize> {
     let url = format!("http://{}:5050/ekiden/v1/members", servers.address(0).ip());
     until("three servers vote", TIMEOUT, async || {

@@ -31,7 +31,7 @@ enum Output {
     Results,
 }
 
-/// Name, opcode, and the fields of the request and the reply.
+/// Each entry has an operation's name, its opcode, its request fields and its reply fields.
 const OPERATIONS: &[(&str, i32, &[Input], &[Output])] = &[
     ("create", 1, &[Text, Text, Acl, Int], &[Data]),
     ("delete", 2, &[Text, Version], &[]),

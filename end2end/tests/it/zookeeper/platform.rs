@@ -23,7 +23,7 @@ async fn deleting_everything_and_reconfig_leave_the_leaders_in_place() -> Result
     let (stdout, errors) = zk_cli(address, &commands).await?;
     ensure!(stdout.contains("Sync is OK"), "the script ended early:\n{stdout}\n{errors}");
 
-    // Use the raw client, which continues after an error. `deleteall` would stop at the first one.
+    // Use the raw client, which continues after an error. `deleteall` would stop at the first error.
     let mut client = RawClient::connect(address).await?;
     let parents = ["/mesos", "/marathon/leader-curator"];
     for credentials in ["ann:secret", "super:admin"] {
@@ -90,7 +90,8 @@ async fn ten_thousand_connections_leave_the_leaders_in_place() -> Result<()> {
     let mut clients: Vec<RawClient> = Vec::new();
     while let Some(client) = connections.try_next().await? {
         clients.push(client);
-        // The raw client does not ping by itself, and on a busy machine this loop could outlast its session.
+        // Keep the witness's session alive. The raw client does not ping by itself, so on a busy machine the session
+        // could expire during this loop.
         if clients.len().is_multiple_of(1000) {
             platform.witness.expect("ping", "Ok").await?;
         }

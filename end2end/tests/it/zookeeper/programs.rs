@@ -47,7 +47,7 @@ async fn zk_cli_sees_no_difference() -> Result<()> {
     .await
 }
 
-/// Runs a script of `end2end/clients` and returns its output.
+/// Runs a script from `end2end/clients` and returns its output.
 pub(super) async fn kazoo(script: &str, address: SocketAddr) -> Result<String> {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("clients").join(script);
     // Use the system Python, because another one on `PATH` would not find Debian's kazoo package.
@@ -73,7 +73,7 @@ pub(super) async fn zk_cli(address: SocketAddr, commands: &str) -> Result<(Strin
     Ok((String::from_utf8(output.stdout)?, String::from_utf8(output.stderr)?))
 }
 
-/// Separates watch events from other output. A background thread prints them, so they can appear anywhere.
+/// Separates watch events from other output. A background thread prints the events, so they can appear anywhere.
 fn separate_events(stdout: &str) -> (String, Vec<String>) {
     let stdout = stdout.replace("\nWATCHER::\n", "");
     let mut parts = stdout.split("\nWatchedEvent ");

@@ -51,7 +51,8 @@ async fn the_flaws_of_zookeeper_3_8_are_not_copied() -> Result<()> {
     client.expect("setData /a 1", "(DataChanged '/a') Ok").await?;
     client.expect("setData /a 2", "(DataChanged '/a') Ok").await?;
     client.expect("create /a/b", "(Created '/a/b') (ChildrenChanged '/a') Ok").await?;
-    // `checkWatches` sees only this connection's watches. Apache also sees those of other connections.
+    // In Ekiden, `checkWatches` sees only this connection's watches. In Apache ZooKeeper, it also sees those of other
+    // connections.
     RawClient::connect(servers.address(0)).await?.expect("checkWatches /a 3", "NoWatcher").await?;
 
     let mut stranger = RawClient::open(servers.address(0)).await?;

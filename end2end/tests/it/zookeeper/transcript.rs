@@ -1,7 +1,8 @@
 //! Runs the same client session against Apache ZooKeeper and Ekiden, and compares the transcripts.
 //!
-//! Each zxid and session id is replaced by a label naming the line where it first appeared, so values that are equal on
-//! one server must be equal on the other. If `EKIDEN_TRANSCRIPTS` names a folder, the transcripts are saved there.
+//! Each zxid and session id is replaced by a label that names the line where the value first appeared. The transcripts
+//! therefore match only if values that are equal on one server are also equal on the other. If `EKIDEN_TRANSCRIPTS`
+//! names a folder, the transcripts are saved there.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -23,7 +24,8 @@ const SETTINGS: [&str; 4] = [
 #[derive(Default)]
 pub(super) struct Transcript {
     lines: Vec<String>,
-    /// The label that replaces each server-specific value, keyed by the kind (zxid, session or password) and the value.
+    /// Maps each server-specific value to the label that replaces it. The key consists of the value's kind (zxid,
+    /// session or password) and the value itself.
     labels: HashMap<(&'static str, String), String>,
 }
 

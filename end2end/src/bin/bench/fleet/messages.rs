@@ -16,7 +16,8 @@ const UUID: &str = "4b0c8e5e-6c0f-4d55-9c3a-2f0d1f5a7c10";
 /// Placeholder for an agent's five-digit number in the registration template.
 const PLACEHOLDER: &str = "NNNNN";
 
-/// Encodes a registration frame for each agent. Each agent has capacity for `slots` tasks and reports `tasks` running.
+/// Encodes a registration frame for each agent. Each agent has capacity for `slots` tasks, and `tasks` is the number of
+/// running tasks that it reports.
 pub(crate) fn registrations(
     agents: Range<usize>,
     slots: usize,

@@ -15,7 +15,7 @@ use crate::fleet::TIMEOUT;
 
 /// The server. It stops when this is dropped.
 pub(super) struct Nginx {
-    /// Address at which nginx reads the file and writes it to the socket (the default mode).
+    /// Address at which nginx serves the file in its default mode: it reads the file and then writes it to the socket.
     pub(super) copying: SocketAddrV4,
     /// Address at which nginx uses zero-copy `sendfile`.
     pub(super) sendfile: SocketAddrV4,

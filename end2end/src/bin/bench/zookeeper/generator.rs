@@ -1,8 +1,8 @@
 //! The load generator: one thread that keeps a number of operations in flight on several sessions.
 //!
-//! It is built without optimisation and shares the machine with the servers. To keep its overhead low, it encodes
-//! requests before the clock starts, fills in only their xids later, and loops over packets by plain indexing. The xid
-//! and the error code of every reply are checked.
+//! The generator is built without optimisation and shares the machine with the servers. To keep its overhead low, it
+//! encodes requests before the clock starts, so that only their xids are filled in later. It also loops over packets by
+//! plain indexing. The xid and the error code of every reply are checked.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -25,7 +25,7 @@ const NODES_PER_SESSION: usize = 200;
 pub(super) const INITIAL_NODES: usize = SESSIONS * (1 + NODES_PER_SESSION);
 const EVENT_XID: i32 = -1;
 
-/// The kinds of operation to measure. Each counts once, even if it takes several requests.
+/// The kinds of operation to measure. An operation counts as one even if it takes several requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Operation {
     /// Creates one of the initial nodes.
@@ -102,8 +102,8 @@ impl Generator {
     pub(super) fn run(&self, load: Load) -> Result<Outcome> {
         let mut pipelines: Vec<_> =
             (0..SESSIONS).map(|session| Pipeline::new(&self.0[session].0, session, load)).collect();
-        // With only one operation in flight, run the sessions one after another for equal times. Every server is then
-        // measured equally, so the result does not depend on which one is the leader.
+        // With only one operation in flight, run the sessions one after another, each for the same length of time.
+        // Every server is then measured equally, so the result does not depend on which server is the leader.
         let turns = if load.in_flight == 1 { SESSIONS } else { 1 };
         let (start, cpu_before) = (Instant::now(), usage::thread_cpu()?);
         for active in pipelines.chunks_mut(SESSIONS / turns) {

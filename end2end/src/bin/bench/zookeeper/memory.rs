@@ -1,4 +1,5 @@
-//! Memory use of fresh servers with a small and a large tree, and the effect of tree growth on Mesos and Marathon.
+//! Measures the memory use of fresh servers, with a small tree and with a large one. Also measures how the growing tree
+//! affects Mesos and Marathon.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -18,8 +19,8 @@ use crate::machine;
 
 const SMALL: usize = 10_000;
 const LARGE: usize = 1_000_000;
-/// Znodes to create per batch. A session that has finished its share sends nothing until the other sessions finish, so
-/// batches must be short enough that it does not expire.
+/// Znodes to create per batch. A session that has finished its share stays silent until the other sessions finish.
+/// Batches must therefore be small enough that such a session does not expire.
 const STEP: usize = 90_000;
 const PAUSE_BETWEEN_WRITES: Duration = Duration::from_millis(20);
 

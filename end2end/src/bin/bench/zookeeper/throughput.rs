@@ -25,7 +25,7 @@ struct Figures {
     per_second: f64,
     /// CPU time per operation, summed over all servers and excluding the JVM's JIT compiler threads.
     server_micros: f64,
-    /// CPU usage of the load generator. Near 100%, the generator is the bottleneck rather than the servers.
+    /// CPU usage of the load generator. A value near 100% means that the bottleneck is the generator, not the servers.
     generator_percent: f64,
     /// CPU usage of the JVM's JIT compiler. A high value means that the warm-up was too short.
     compiler_percent: f64,
@@ -69,7 +69,7 @@ pub(super) async fn table(count: usize) -> Result<String> {
 fn rows() -> impl Iterator<Item = (&'static str, Load)> {
     OPERATIONS.into_iter().flat_map(|(name, operation)| {
         IN_FLIGHT.map(|in_flight| {
-            // On a fast machine, unlimited creates would reach `--tree_max_bytes`.
+            // Limit the number of creates, because on a fast machine the tree would otherwise reach `--tree_max_bytes`.
             let max_operations = if operation == Operation::Create { 300_000 } else { usize::MAX };
             (name, Load { operation, in_flight, max_operations, max_time: TIME_PER_ROW })
         })
