@@ -1,7 +1,8 @@
-//! Runs a check command alongside a task. The command and all its descendants are killed when the agent stops waiting
-//! for the result or the task ends.
+//! Runs a check command alongside a task. The command and all its descendants are killed when the task ends, or when
+//! the agent stops waiting for the result.
 //!
-//! This process runs outside the task's cgroups, and adopts the orphans of the command as the task's own executor does.
+//! This process runs outside the task's cgroups. It adopts the command's orphaned processes, just as the task's own
+//! executor does for the task.
 
 use std::io::{self, Write as _};
 use std::os::fd::OwnedFd;
@@ -17,8 +18,8 @@ use rustix::stdio::stdin;
 use crate::reaper::{Event, Reaper};
 use crate::{enter, tree};
 
-/// Delay between rounds of SIGKILL. Also the interval for checking that the task's executor is alive, if there is no
-/// pidfd to poll.
+/// Delay between rounds of SIGKILL. If there is no pidfd to poll, this is also the interval between checks that the
+/// task's executor is alive.
 const PAUSE: Timespec = Timespec { tv_sec: 0, tv_nsec: 20_000_000 };
 
 /// Runs the check command once, and writes how it ended to standard output.

@@ -7,7 +7,7 @@ use crate::pairs::{Malformed, Pairs};
 /// Maximum size of an encoded check command. A program's arguments and environment cannot exceed this size anyway.
 const MAX_BYTES: u32 = 2 << 20;
 
-/// A check command to run alongside a task, with the task's user, sandbox, environment and cgroups.
+/// A check command to run alongside a task. It uses the task's user, sandbox, environment and cgroups.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct CheckCommand {
     /// The program and its arguments. The program is looked up in `PATH` if it contains no slash.
@@ -17,7 +17,8 @@ pub struct CheckCommand {
 }
 
 impl CheckCommand {
-    /// Encodes the command with a length prefix, because the pipe stays open afterwards.
+    /// Encodes the command. The encoding starts with a length prefix, because the pipe stays open after the command is
+    /// sent.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut pairs = Pairs::default();

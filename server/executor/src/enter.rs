@@ -49,8 +49,8 @@ fn report(pipe: impl AsFd, exec: impl FnOnce() -> Result<Infallible, String>) ->
     }
 }
 
-/// Waits until an `enter` process has exec'd its program, and returns its pid. On failure, the process is gone and the
-/// error gives the reason.
+/// Waits until an `enter` process has exec'd its program, and returns the pid. If this fails, the process no longer
+/// exists, and the error gives the reason.
 pub(crate) fn wait_for_program(process: &Child, report: impl Read) -> Result<Pid, String> {
     let pid = i32::try_from(process.id()).ok().and_then(Pid::from_raw);
     let pid = pid.ok_or_else(|| "the started process has an invalid pid".to_owned())?;
@@ -74,8 +74,8 @@ fn read_report(mut report: impl Read) -> Result<(), String> {
 fn exec_task() -> Result<Infallible, String> {
     let spec = read_spec()?;
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
-    // Record the identity before the program runs, so that an agent that later finds the task's folder can identify the
-    // task's processes.
+    // Record this process's identity before the program runs. An agent that later finds the task's folder can then
+    // identify the task's processes.
     let own = Identity::of(std::process::id()).map_err(|error| error.to_string())?;
     write_atomically(file::TASK, &own.to_bytes())
         .map_err(|error| format!("could not record the identity of the process: {error}"))?;
@@ -113,7 +113,7 @@ fn read_spec() -> Result<Spec, String> {
     Spec::from_bytes(&spec).map_err(|error| failed(&error))
 }
 
-/// Puts this process under the task's limits, and returns the account that it has to switch to.
+/// Applies the task's limits to this process, and returns the account that the process must switch to.
 fn enter_limits(spec: &Spec) -> Result<Option<Account>, String> {
     for cgroup in &spec.cgroups {
         let procs = cgroup.join("cgroup.procs");

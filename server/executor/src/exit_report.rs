@@ -31,7 +31,7 @@ pub struct OutOfMemory {
     pub limit: u64,
     /// The peak usage in bytes.
     pub used: u64,
-    /// The kernel's memory statistics, one name and number per line.
+    /// The kernel's memory statistics. Each line has a name and a number.
     pub statistics: String,
 }
 

@@ -56,7 +56,8 @@ impl Status {
         }
     }
 
-    /// Source: proc(5). The name in parentheses may contain anything, including parentheses.
+    /// Source: proc(5). The process name, which is enclosed in parentheses, may contain any character, including
+    /// parentheses.
     fn parse(text: &str) -> Option<Self> {
         let (_, after_name) = text.rsplit_once(')')?;
         let fields: Vec<&str> = after_name.split_ascii_whitespace().collect();
@@ -143,8 +144,8 @@ mod tests {
         assert!(!Identity { boot: "another".to_owned(), ..own }.is_alive());
     }
 
-    /// Agents and executors of other versions read these bytes: if they changed, two executors could start the same
-    /// task.
+    /// Agents and executors of other versions read these bytes. If the encoding changed, two executors could start the
+    /// same task.
     #[test]
     fn the_encoding_of_an_identity_is_stable() {
         let identity = Identity { pid: 70, start: 4_242, boot: "b-1".to_owned() };

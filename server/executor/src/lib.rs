@@ -1,15 +1,17 @@
-//! The interface between an agent and the executor of one shell task: files in a folder that belongs to the task.
+//! The interface between an agent and the executor of one shell task. It consists of files in a folder that belongs to
+//! the task.
 //!
-//! The agent writes `spec` and starts `ekiden-executor run FOLDER`. The first process to create `claim`, as a hard link
-//! to a file with its identity, becomes the executor, so a task is started at most once, however often that is
-//! requested. `task` identifies the task's first process before its program runs, and `exit` says how it ended. A line
-//! written to the fifo `control` asks the executor to end the task.
+//! The agent writes `spec` and starts `ekiden-executor run FOLDER`. That process tries to create `claim` as a hard link
+//! to a file that contains the process's identity. The first process to succeed becomes the executor, so a task is
+//! started at most once, no matter how often the start is requested. `task` identifies the task's first process, and is
+//! written before the task's program runs. `exit` says how the task ended. Writing a line to the fifo `control` asks
+//! the executor to end the task.
 //!
 //! `ekiden-executor ask FOLDER` runs a check command alongside the task. The command (a [`CheckCommand`]) arrives on
 //! standard input, which the agent keeps open for as long as it waits for the result. The result (an [`ExitReport`]) is
 //! written to standard output.
 //!
-//! [`sandbox`] opens the files that the agent and the executor write in folders that the task can also modify.
+//! The agent and the executor also write files in folders that the task can modify. [`sandbox`] opens those files.
 //!
 //! Every file is written under another name and then moved into place, so readers see only complete files. Later
 //! versions of the agent and of the executor read these formats, so the meaning of existing entries must not change.
@@ -46,7 +48,7 @@ pub mod file {
 /// What the executor prints to stdout once the task's program is running. Any other output is an error message.
 pub const STARTED: &str = "started";
 
-/// What the executor prints if another executor has claimed the task, or the agent has abandoned it.
+/// What the executor prints if another executor has claimed the task, or if the agent has abandoned the task.
 pub const CLAIMED: &str = "claimed";
 
 /// The line that asks the executor to end its task within `grace_ms`.

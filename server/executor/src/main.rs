@@ -1,9 +1,9 @@
 //! `ekiden-executor`: supervises one shell task until the task ends, even if the agent exits or restarts.
 //!
-//! For each task, the agent starts `ekiden-executor run FOLDER`. The executor then starts itself again as `enter
-//! FOLDER`, which sets up its own process and execs the task's program. Starting a second program instead of forking
-//! avoids unsafe code and gives the task a clean process. `ask FOLDER` and `enter-beside FOLDER` divide the work in the
-//! same way for a check command that runs alongside the task.
+//! For each task, the agent starts `ekiden-executor run FOLDER`. The executor then starts a second copy of itself with
+//! the arguments `enter FOLDER`. That copy sets up its own process and execs the task's program. Starting a second
+//! program instead of forking avoids unsafe code and gives the task a clean process. For a check command that runs
+//! alongside the task, `ask FOLDER` and `enter-beside FOLDER` divide the work in the same way.
 #![forbid(unsafe_code)]
 
 mod account;
@@ -29,8 +29,8 @@ fn main() -> ExitCode {
         [subcommand, folder] if subcommand == "ask" => check::run(Path::new(folder)),
         [subcommand, _folder] if subcommand == "enter-beside" => enter::run_alongside(),
         _ => {
-            // Unknown arguments mean that somebody started the executor by hand. Print the usage and ignore write
-            // errors, because the exit status reports the failure anyway.
+            // Unknown arguments mean that somebody started the executor by hand, so print the usage. Errors while
+            // printing are ignored, because the exit status reports the failure anyway.
             let text =
                 "usage: ekiden-executor run FOLDER (started by the agent, once per shell task)\n";
             let _ = std::io::stderr().write_all(text.as_bytes());

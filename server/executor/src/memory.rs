@@ -1,8 +1,8 @@
 //! Detects whether the task needed more memory than its cgroup allows.
 //!
-//! With cgroup v2 the kernel kills all processes of the group together (`memory.oom.group`). With v1 it kills one of
-//! them and notifies registered listeners. The executor then kills the others, as Mesos does with a container
-//! over its limit.
+//! With cgroup v2, the kernel kills all processes of the group together (`memory.oom.group`). With v1, it kills one
+//! process and notifies registered listeners. The executor then kills the remaining processes, as Mesos does when a
+//! container exceeds its limit.
 
 use std::fs::{self, File};
 use std::os::fd::{AsRawFd as _, OwnedFd};
@@ -14,7 +14,7 @@ use rustix::event::{EventfdFlags, eventfd};
 /// Watches the memory cgroup of the task.
 pub(crate) struct Memory {
     cgroup: MemoryCgroup,
-    /// With cgroup v1, becomes readable when memory has run out.
+    /// Only for cgroup v1: a descriptor that becomes readable when memory has run out.
     alarm: Option<(OwnedFd, File)>,
 }
 

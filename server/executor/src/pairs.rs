@@ -1,5 +1,5 @@
-//! The format of all files shared by the agent and the executor: alternating names and values, each terminated by NUL
-//! and therefore unable to contain NUL.
+//! The format of all files that the agent and the executor share: alternating names and values. Each name and value is
+//! terminated by NUL, so it cannot contain NUL.
 
 /// A file whose content is invalid.
 #[derive(Debug, Clone, PartialEq, Eq)]

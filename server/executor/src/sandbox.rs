@@ -1,8 +1,8 @@
-//! Lets a privileged process safely open files in a sandbox, whose contents the task controls.
+//! Lets a privileged process safely open files in a sandbox, even though the task controls the sandbox's contents.
 //!
 //! Symlinks are never followed, only regular files are read or written, no call blocks, and reads are limited in size.
-//! A symlink, pipe or socket at an output file's path is replaced with a new file, so that the output is not lost. A
-//! folder at that path is an error, because it may contain the task's data.
+//! If there is a symlink, pipe or socket at an output file's path, it is replaced with a new file, so that the output
+//! is not lost. A folder at that path causes an error instead, because the folder may contain the task's data.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Read as _};
@@ -28,7 +28,7 @@ pub fn append(path: &Path) -> io::Result<File> {
     for _ in 0..ATTEMPTS {
         match options.open(path) {
             Ok(file) if file.metadata()?.is_file() => {
-                // Programs that inherit the descriptor expect it to block.
+                // Programs that inherit the descriptor expect it to be in blocking mode.
                 fcntl_setfl(&file, fcntl_getfl(&file)? & !OFlags::NONBLOCK)?;
                 return Ok(file);
             }
@@ -44,7 +44,8 @@ pub fn append(path: &Path) -> io::Result<File> {
     Err(not_a_regular_file())
 }
 
-/// Reads the file at the path `relative` in a sandbox, without following symlinks; `None` if it does not exist.
+/// Reads the file at the path `relative` in a sandbox, without following symlinks. Returns `None` if the file does not
+/// exist.
 ///
 /// # Errors
 /// If it is not a regular file, has more than `max_bytes` bytes, or cannot be read.
@@ -108,7 +109,8 @@ mod tests {
         mknodat(CWD, path, FileType::Fifo, Mode::RUSR | Mode::WUSR, 0).unwrap();
     }
 
-    /// Runs work that must not block, on a separate thread so that blocking fails the test instead of hanging it.
+    /// Runs `work`, which must not block. It runs on a separate thread, so that if it does block, the test fails
+    /// instead of hanging.
     fn without_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
         let (sender, answer) = mpsc::channel();
         std::thread::spawn(move || sender.send(work()));

@@ -29,7 +29,7 @@ pub struct Spec {
     pub pids: Option<PathBuf>,
     /// Host paths to bind-mount for the task.
     pub volumes: Vec<Volume>,
-    /// The kernel's `oom_score_adj` for its processes; unchanged if absent.
+    /// The kernel's `oom_score_adj` for the task's processes; `None` leaves it unchanged.
     pub oom_score_adj: Option<i32>,
 }
 
@@ -110,7 +110,7 @@ impl Spec {
         pairs.to_bytes()
     }
 
-    /// Decodes what [`Spec::to_bytes`] of this version or an earlier one has encoded.
+    /// Decodes the output of [`Spec::to_bytes`], whether it came from this version or an earlier one.
     ///
     /// # Errors
     /// If the bytes are not an encoded spec. An unknown field name is an error too, because ignoring the field would
@@ -209,8 +209,8 @@ mod tests {
         assert_eq!(Spec::from_bytes(&spec.to_bytes()), Ok(spec));
     }
 
-    /// Executors of other versions read these bytes. If the field names or their order change, both formats must remain
-    /// readable.
+    /// Executors of other versions read these bytes. If the field names or their order change, both the old and the new
+    /// format must remain readable.
     #[test]
     fn the_encoding_of_a_spec_is_stable() {
         let spec = Spec {

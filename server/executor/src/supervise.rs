@@ -32,7 +32,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// Runs the task described in `folder` until it ends.
 pub(crate) fn run(folder: &Path) -> ExitCode {
     // Use relative paths from here on, so that if the task's folder is deleted and recreated, we never write to the new
-    // one.
+    // folder.
     if let Err(error) = std::env::set_current_dir(folder) {
         return give_up(&format!("could not enter {}: {error}", folder.display()));
     }
@@ -111,7 +111,7 @@ fn start() -> Result<Started, String> {
     let spec = fs::read(file::SPEC).map_err(failed("read the task spec"))?;
     let spec = Spec::from_bytes(&spec)
         .map_err(|error| format!("could not read the task spec: {error}"))?;
-    // A separate session, so that signals from the agent's terminal or process group do not reach the executor.
+    // Start a separate session, so that signals from the agent's terminal or process group do not reach the executor.
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
     set_child_subreaper(Some(getpid()))
         .map_err(|error| format!("could not become the reaper of orphaned processes: {error}"))?;
@@ -146,8 +146,8 @@ fn open_control(path: &Path) -> io::Result<File> {
 /// Reads all pending stop requests from the fifo, and returns their shortest grace period.
 fn requested_grace(control: &mut impl Read) -> Option<u64> {
     let mut requests = Vec::new();
-    // The read fails once the fifo is empty, but keeps the data read so far. Stop requests are written atomically, so
-    // the last one is complete.
+    // The read fails once the fifo is empty, but the data read so far stays in the buffer. Stop requests are written
+    // atomically, so the last request is complete.
     let _ = control.read_to_end(&mut requests);
     executor::shortest_grace(&String::from_utf8_lossy(&requests))
 }
@@ -188,7 +188,7 @@ impl Progress {
         self.kill_by(now().saturating_add(grace));
     }
 
-    /// Sends SIGKILL if it is due, and schedules the next round for processes that are forked in the meantime.
+    /// Sends SIGKILL if it is due. Also schedules another round, to catch processes that are forked in the meantime.
     fn kill_if_due(&mut self) {
         let moment = now();
         if !self.is_empty && self.kill_at.is_some_and(|at| at <= moment) {

@@ -33,7 +33,7 @@ fn send(pid: u32, start: u64, signal: Signal) {
     }
 }
 
-/// The processes below `root` that have not ended, parents first, each with its start time.
+/// The live descendants of `root`, each with its start time. Parents come before their children.
 fn descendants(root: u32) -> Vec<(u32, u64)> {
     let lists_children = fs::exists(format!("/proc/{root}/task/{root}/children")).unwrap_or(false);
     let all = if lists_children { Vec::new() } else { parents() };

@@ -1,8 +1,8 @@
 //! Volumes: bind mounts of host paths in a private mount namespace, which disappears with the task.
 //!
 //! This requires mount privileges. Implementing volumes as symlinks would avoid that, but a symlink cannot be read-only
-//! and cannot be placed outside the sandbox. Symlinks inside the sandbox are never followed, because fetched files may
-//! link anywhere.
+//! and cannot be placed outside the sandbox. Symlinks inside the sandbox are never followed, because a fetched file
+//! could be a symlink to any path.
 
 use std::fs::{self, File};
 use std::io;
@@ -60,7 +60,8 @@ pub(crate) fn join(spec: &Spec) -> Result<(), String> {
     let join = || {
         let task = Identity::from_bytes(&fs::read(file::TASK)?).map_err(io::Error::other)?;
         let namespace = File::open(format!("/proc/{}/ns/mnt", task.pid))?;
-        // Check after opening the namespace, to be sure that the pid was not reused by another process.
+        // Check that the task is alive only after opening the namespace. This proves that the pid had not been reused
+        // by another process.
         if !task.is_alive() {
             return Err(io::Error::other("the first process of the task has ended"));
         }
@@ -112,7 +113,8 @@ fn mount_one(
     let restrictions =
         u32::try_from((fstatvfs(&source)?.f_flag & restrictions).bits()).unwrap_or_default();
     let flags = MountFlags::BIND | MountFlags::RDONLY | MountFlags::from_bits_retain(restrictions);
-    // The descriptor still refers to the folder hidden by the new mount, so use its path to reach the mount itself.
+    // The descriptor still refers to the folder that the new mount hides. Use the folder's path to reach the mount
+    // itself.
     let path = fs::read_link(fd_path(&target))?;
     mount_remount(&path, flags, c"")?;
     Ok(())
