@@ -44,7 +44,7 @@ fn main() -> Outcome<()> {
     many_apps(apps)
 }
 
-/// Creates and upgrades many apps in one request, each with its own service port.
+/// Creates and upgrades many apps in one request. Each app has its own service port.
 fn one_large_request(apps: u32) -> Outcome<()> {
     let mut cluster = Cluster::new(1)?;
     for label in ["create", "upgrade"] {
@@ -136,7 +136,7 @@ fn many_apps(apps: u32) -> Outcome<()> {
     unplaceable_apps(&mut cluster, apps)
 }
 
-/// Apps that fit no offer, and the cost of matching offers against all of them.
+/// Measures the cost of matching offers against many apps that fit no offer.
 fn unplaceable_apps(cluster: &mut Cluster, apps: u32) -> Outcome<()> {
     cluster.timed("POST of apps that fit nowhere", apps, |cluster| {
         let big = json!({"cpus": 1_000_000});
@@ -188,7 +188,7 @@ impl Cluster {
             core: Marathon::new(start(now)),
             now,
             agents,
-            // Every offer holds the full resources of its agent, so they never run out.
+            // Every offer contains the full resources of its agent, so resources never run out.
             total: Resources::parse("cpus:100000;mem:100000000;disk:1000000;ports:[1000-65000]")?,
             records: BTreeMap::new(),
             tasks: BTreeMap::new(),
@@ -323,7 +323,7 @@ impl Cluster {
     }
 }
 
-/// CPU time of this thread, which says more than elapsed time on a busy machine.
+/// CPU time of this thread. On a busy machine, CPU time is a better measure than elapsed time.
 fn cpu_time() -> Outcome<Duration> {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat")?;
     let nanos = text.split(' ').next().ok_or("`/proc/thread-self/schedstat` is empty")?;

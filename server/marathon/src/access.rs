@@ -58,7 +58,8 @@ impl fmt::Display for Scope {
 }
 
 impl Scope {
-    /// Sets whether the deployer may define apps that have access to their agent, such as commands outside Docker.
+    /// Sets whether the deployer may define apps that have access to their agent, such as apps that run a command
+    /// outside Docker.
     #[must_use]
     pub fn with_agent_access(self, may_access_agents: bool) -> Self {
         Self { may_access_agents, ..self }
@@ -145,8 +146,8 @@ impl Scope {
         }
         for intent in &planned.plan.intents {
             let app = &intent.app;
-            // Upgrades inherited from a superseded deployment are allowed here, because that deployment is checked
-            // below.
+            // An app outside the scope is allowed here if its upgrade was inherited from a superseded deployment,
+            // because that deployment is checked below.
             require(self.contains(app) || planned.inherited.contains_key(app), too_wide)?;
         }
         for target in planned.plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {

@@ -16,7 +16,7 @@ struct Delay {
     /// Version of the app configuration that failed. A new configuration starts again with the initial delay.
     configuration: Timestamp,
     delay: Duration,
-    /// Time of the most recent failure, launch, or status update of a live task.
+    /// Time of the most recent event among these: a failure, a launch, or a status update from a live task.
     reference: Instant,
     not_before: Instant,
 }
@@ -39,8 +39,8 @@ impl Backoffs {
         not_before
     }
 
-    /// Records a launch or a status update of a live task. Failures are remembered for `maxLaunchDelaySeconds`
-    /// after the last such event.
+    /// Records that a task was launched, or that a live task sent a status update. Failures are remembered for
+    /// `maxLaunchDelaySeconds` after the last such event.
     ///
     /// Compat: in the original, such an event also restarts the delay for the app's other launches. Here the delay
     /// counts from the failure, so one failed instance does not slow down a thousand healthy launches.

@@ -1,6 +1,6 @@
 //! Change records: who changed what, and with what outcome. Also reconstructs the tree as of any recorded change.
 //!
-//! The types here are stored as they are: append variants at the end, and add no fields.
+//! The types here are serialized directly to storage, so append new variants at the end, and do not add fields.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ pub struct Change {
     pub end: Option<End>,
 }
 
-/// A value before and after a change; `None` where it does not exist.
+/// A value before and after a change. A side is `None` if the value did not exist at that point.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transition<T> {
     pub before: Option<T>,
@@ -79,7 +79,7 @@ pub enum Outcome {
     RolledBack,
     /// A canary or blue/green upgrade failed for this reason, and was rolled back.
     Failed(String),
-    /// The deployment ended under a leader running an older Ekiden version that does not record outcomes.
+    /// The deployment ended while the leader ran an older Ekiden version that does not record outcomes.
     Unknown,
 }
 
@@ -185,7 +185,7 @@ impl Snapshot {
         versions
     }
 
-    /// A group as it was in one of its own versions, or in a version of the root group.
+    /// A group as it was at `version`, which is either one of the group's own versions or a version of the root group.
     ///
     /// # Errors
     /// If that version is not kept, or the group did not exist then.

@@ -79,7 +79,7 @@ pub enum Command {
     InverseOfferRescinded(OfferId),
     /// A task status update.
     StatusUpdate(StatusUpdate),
-    /// The time requested by the last `Effect::WakeAt` has come. Harmless at any other time.
+    /// The time requested by the last `Effect::WakeAt` has come. A tick at any other time is harmless.
     Tick,
     /// The result of an `Effect::Probe`. Ignored if the probe is no longer outstanding.
     Probed {
@@ -132,7 +132,8 @@ pub enum GroupChange {
     Delete,
     /// Restores an earlier version of the group.
     Version(Timestamp),
-    /// Restores the state before or after a change. Deletes the app or group if it did not exist then.
+    /// Restores the state as it was just before or just after a change. Deletes the app or group if it did not exist
+    /// then.
     Rollback(Moment),
 }
 
@@ -151,7 +152,8 @@ pub struct GroupUpdate {
 pub enum Control {
     Pause,
     Resume,
-    /// Ends the current stage of each canary or blue/green upgrade whose new instances are ready.
+    /// Ends the current stage of each canary or blue/green upgrade, provided that the upgrade's new instances are
+    /// ready.
     Promote,
 }
 
@@ -293,7 +295,7 @@ pub struct StatusUpdate {
     pub reason: Option<String>,
     /// Human-readable message.
     pub message: Option<String>,
-    /// Id of the update; an update that has one must be acknowledged.
+    /// Id of the status update. An update that has an id must be acknowledged.
     pub uuid: Option<Arc<[u8]>>,
     /// Result of the health check that Mesos runs.
     pub healthy: Option<bool>,

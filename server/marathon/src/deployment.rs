@@ -14,7 +14,7 @@ use crate::strategy::StagedUpgrade;
 /// The failure reason for a deployment that was stopped or superseded.
 pub const CANCELLED: &str = "The upgrade has been cancelled";
 
-/// The steps of a deployment. Steps run in sequence, the actions of a step in parallel.
+/// The steps of a deployment. Steps run in sequence, and the actions within a step run in parallel.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DeploymentPlan {
     /// Its id.
@@ -25,14 +25,14 @@ pub struct DeploymentPlan {
     pub steps: Vec<DeploymentStep>,
     /// The old and the new definition of each app that appears in a step.
     pub intents: Vec<Intent>,
-    /// Index from app to its positions in `steps` and `intents`.
+    /// Maps each app to its positions in `steps` and `intents`.
     positions: OrdMap<AppId, Position>,
 }
 
 /// Positions of an app in a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Position {
-    /// The 1-based number and the action of the step that brings the app to its target.
+    /// The step that brings the app to its target: the step's 1-based number, and the app's action in that step.
     last: Option<(usize, ActionKind)>,
     /// The 1-based number of the first step that has an action for the app.
     first: usize,
@@ -67,7 +67,8 @@ impl DeploymentPlan {
         Self { id, version, steps, intents, positions }
     }
 
-    /// The 1-based number and the action of the step that brings `app` to its target.
+    /// Finds the step that brings `app` to its target. Returns the step's 1-based number, and the app's action in that
+    /// step.
     pub fn action_of(&self, app: &AppId) -> Option<(usize, ActionKind)> {
         self.positions.get(app)?.last
     }
@@ -163,7 +164,8 @@ impl Deployment {
         Self { plan: Arc::new(plan), current_step, is_paused: false, staged: OrdMap::new() }
     }
 
-    /// Whether the action of `app` has to wait, for an earlier step or for the end of a pause.
+    /// Whether the action for `app` has to wait, either because an earlier step is still running or because the
+    /// deployment is paused.
     pub fn holds(&self, app: &AppId) -> bool {
         self.plan.action_of(app).is_none_or(|(step, _)| {
             step > self.current_step || (step == self.current_step && self.is_paused)

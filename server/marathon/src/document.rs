@@ -11,7 +11,7 @@ pub(crate) const MAX_NAME_BYTES: usize = 2_048;
 pub(crate) const MAX_VALUE_BYTES: usize = 256 * 1_024;
 pub(crate) const MAX_PER_COLLECTION: usize = 10_000;
 
-/// What a document is for. Serialized by variant index, so new variants go at the end.
+/// The purpose of a document. Values are serialized by variant index, so new variants go at the end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Collection {
     /// Webhooks.
@@ -39,7 +39,8 @@ pub struct Document {
     pub value: Bytes,
     /// Changes with every write.
     pub revision: u64,
-    /// The id used in the document's storage path, because its name might not be a valid path component.
+    /// The id used in the document's storage path. The document's name is not used there, because it might not be a
+    /// valid path component.
     pub(crate) record: u64,
 }
 

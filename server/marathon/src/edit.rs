@@ -171,9 +171,9 @@ impl Edit {
     }
 }
 
-/// The definition that an automatic rollback restores: normally `original`. If instances older than `original` are
-/// still alive, the upgrade to `original` never finished and it may be an unproven canary. The configuration of the
-/// oldest instance is then used instead.
+/// The definition that an automatic rollback restores: normally `original`. But if instances older than `original` are
+/// still alive, the upgrade to `original` never finished, so `original` may be an unproven canary. The configuration of
+/// the oldest instance is then used instead.
 fn last_rolled_out(state: &Snapshot, original: &VersionedRunSpec) -> RunSpec {
     let app = original.spec.id();
     let versions = state.live_instances(app).map(|instance| instance.version);
@@ -182,8 +182,8 @@ fn last_rolled_out(state: &Snapshot, original: &VersionedRunSpec) -> RunSpec {
     running.map_or(&original.spec, |it| &it.spec).with_instances(original.spec.instances())
 }
 
-/// Restores a definition, but drops any service port that has since been taken by an app in `outside`, the apps that
-/// are not being rolled back.
+/// Restores a definition, but drops any service port that an app in `outside` has since taken. `outside` holds the apps
+/// that are not being rolled back.
 fn restore_app(spec: RunSpec, tree: &Tree, outside: &Tree) -> AppChange {
     let own = tree.get(spec.id()).map(|current| current.spec.service_ports()).unwrap_or_default();
     put(spec.without_service_ports(|port| {

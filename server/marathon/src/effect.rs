@@ -29,8 +29,8 @@ pub enum Effect {
     },
     /// Call the master.
     Call(Call),
-    /// Probe a task and report the result with `Command::Probed`. A result must always be reported, however long the
-    /// probe is queued, because the core sends no other probe for the same check until then.
+    /// Probe a task and report the result with `Command::Probed`. The driver must always report a result, no matter how
+    /// long the probe was queued, because the core sends no further probe for the same check until it has that result.
     Probe(Box<ProbeRequest>),
     /// Publish an event to all subscribers of the event stream.
     Publish(Box<Event>),
@@ -125,7 +125,8 @@ pub struct Deploying {
     pub apps: Vec<Arc<VersionedRunSpec>>,
 }
 
-/// Why a request was refused. Errors that the original Marathon also has use its exact messages, typos included.
+/// Why a request was refused. Where the original Marathon has the same error, the message is exactly the same, typos
+/// included.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// HTTP 403.
@@ -164,13 +165,14 @@ pub enum Refusal {
         /// The last port of the range.
         max: u16,
     },
-    /// The app changed after the request was merged with its definition. The caller must merge again and retry.
+    /// The request was merged with the app's definition, but the app has changed since then. The caller must merge
+    /// again and retry.
     #[error("App '{0}' has changed in the meantime")]
     Outdated(AppId),
-    /// HTTP 422: the id already belongs to a group with apps.
+    /// HTTP 422: the id already belongs to a group that contains apps.
     #[error("Groups and Applications may not have the same identifier.")]
     GroupExists(AppId),
-    /// HTTP 422: the id of a group already belongs to an app.
+    /// HTTP 422: the id requested for a group already belongs to an app.
     #[error("Groups and Applications may not have the same identifier.")]
     GroupIsApp(AppId),
     /// HTTP 409.
@@ -218,7 +220,7 @@ pub enum Refusal {
     /// HTTP 422.
     #[error("Dependency graph has cyclic dependencies.")]
     CyclicDependencies,
-    /// HTTP 422: a definition is too large for one record, or the definitions of a change are too large together.
+    /// HTTP 422: a definition is too large for one record, or the combined size of a change's definitions is too large.
     #[error("{what} takes {bytes} bytes, but the limit is {limit}")]
     TooLarge {
         /// Names the item that is too large: an app, or the whole change.
@@ -249,7 +251,7 @@ impl Refusal {
         }
     }
 
-    /// The refusal as a message, with an added explanation where the original Marathon's text lacks one.
+    /// The refusal as a message. An explanation is added if the original Marathon's text has none.
     pub fn message(&self) -> Message {
         let explanation = match self {
             Self::GroupExists(id) => {

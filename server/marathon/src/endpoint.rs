@@ -43,7 +43,8 @@ pub(crate) fn port_of(check: &HealthCheck) -> Option<CheckPort> {
     }
 }
 
-/// The address of a declared port: its host port or, without one, the container's own address and port.
+/// The address of a declared port. This uses the host port if there is one, and otherwise the container's own address
+/// and port.
 pub(crate) fn of_port(spec: &RunSpec, task: &Task, index: usize) -> Option<(String, u16)> {
     if let Some(port) = host_port(task, index) {
         return Some((host(task), port));
@@ -56,7 +57,7 @@ fn has_own_address(spec: &RunSpec) -> bool {
     matches!(spec.networking(), Networking::Container { .. })
 }
 
-/// The container's own address, which is unknown until it runs.
+/// The container's own address, which is unknown until the container is running.
 fn own_address(task: &Task) -> Option<String> {
     task.addresses.first().map(ToString::to_string)
 }

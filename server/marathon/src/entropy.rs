@@ -18,8 +18,8 @@ pub struct Entropy {
 }
 
 impl Entropy {
-    /// Creates a generator from 128 random bits: the lower half seeds the numbers, the upper
-    /// half becomes the node id in uuids.
+    /// Creates a generator from 128 random bits. The lower half seeds the random numbers, and the upper half becomes
+    /// the node id in uuids.
     #[expect(clippy::cast_possible_truncation, reason = "each half of the seed is used separately")]
     pub fn new(seed: u128) -> Self {
         // The multicast bit marks a node id that is not a hardware address (RFC 9562, section 6.10).
@@ -45,7 +45,8 @@ impl Entropy {
         uuid_text((high & !0xf000) | 0x4000, (low & (u64::MAX >> 2)) | (1 << 63))
     }
 
-    /// A time-based uuid (version 1), used for instances: its timestamp shows the order in which they were created.
+    /// A time-based uuid (version 1). Instances use these, because the timestamps show the order in which the instances
+    /// were created.
     ///
     /// Uniqueness comes from randomizing the 14-bit clock sequence and the sub-millisecond part of the timestamp.
     pub fn time_uuid(&mut self, wall: Timestamp) -> String {

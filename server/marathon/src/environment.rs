@@ -13,10 +13,11 @@ use crate::run_spec::{Networking, RunSpec};
 /// A label becomes an environment variable only if its value is shorter than this. As in the original Marathon, the
 /// length is in UTF-16 code units.
 const MAX_LABEL_VALUE: usize = 512;
-/// The length limit for label names that become variables: 512 minus the length of `MARATHON_APP_LABEL_`.
+/// A label becomes an environment variable only if its name is shorter than this: 512 minus the length of
+/// `MARATHON_APP_LABEL_`.
 const MAX_LABEL_NAME: usize = 493;
 
-/// A task's environment variables by name, excluding those that come from secrets.
+/// A task's environment variables, keyed by name. Variables that come from secrets are excluded.
 pub(crate) fn variables(launch: &Launch, task: &Task) -> BTreeMap<String, String> {
     let spec = &launch.definition.spec;
     let mut variables = context(launch, task);

@@ -1,7 +1,7 @@
 //! The results of an instance's checks during its current run.
 //!
-//! `Health::judge` takes a result and the time and decides whether the result counts and whether the task must be
-//! killed. Nothing here is stored: a new leader starts over with fresh results.
+//! Given a result and the time, `Health::judge` decides whether the result counts, and whether the task must be killed.
+//! Nothing here is stored: a new leader starts over with fresh results.
 
 use std::time::Duration;
 
@@ -106,7 +106,7 @@ impl Outcome {
 /// The results of one health check so far.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Health {
-    /// Whether the most recent result was a success, not counting ignored results.
+    /// Whether the most recent result was a success. Ignored results do not affect this.
     pub is_alive: bool,
     /// When it first succeeded.
     pub first_success: Option<Timestamp>,
@@ -139,8 +139,9 @@ pub(crate) struct Judgement {
 impl Health {
     /// Applies one health check result. `uptime` is how long the task has been running, or `None` if it is not running.
     ///
-    /// Failures are ignored while the task is not running, and during the grace period until the first success.
-    /// The task must be killed if `maxConsecutiveFailures` failures had already happened **before** this one.
+    /// Failures are ignored while the task is not running. They are also ignored during the grace period, unless the
+    /// check has already succeeded once. The task must be killed if `maxConsecutiveFailures` failures had already
+    /// happened **before** this one.
     ///
     /// Source: d2iq-archive/marathon: HealthCheckActor.
     pub(crate) fn judge(
@@ -228,8 +229,8 @@ pub struct Checks {
     /// The result of the readiness check; `None` if there is no such check or no result yet.
     pub readiness: Option<Readiness>,
     needs_readiness: bool,
-    /// Whether traffic is withheld until the instance is ready. Set for launches during a deployment or while an agent
-    /// is being vacated, but not for an ordinary relaunch.
+    /// Whether traffic is withheld until the instance is ready. True if the instance was launched during a deployment
+    /// or while an agent was being vacated. False for an ordinary relaunch.
     is_gated: bool,
     /// Whether the instance has been ready at least once in this run.
     pub(crate) was_ever_ready: bool,
@@ -271,8 +272,8 @@ impl Checks {
         self.is_gated = self.needs_readiness;
     }
 
-    /// Whether traffic is withheld because the readiness check has not passed. `is_gated` is not stored, so after a
-    /// leader change traffic is withheld only once a readiness probe has failed.
+    /// Whether traffic is withheld because the readiness check has not passed. `is_gated` is not stored, so a new
+    /// leader does not withhold traffic until a readiness probe fails.
     pub(crate) fn blocks_traffic(&self) -> bool {
         self.waits_for_readiness() && (self.is_gated || self.readiness.is_some())
     }

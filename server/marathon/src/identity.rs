@@ -1,7 +1,7 @@
 //! Formats and parses the ids of instances, tasks and deployments.
 //!
-//! An instance id is `<safe path>.instance-<uuid>`, a task id `<instance id>._app.<incarnation>`. Path segments
-//! never contain an underscore, so the app id can be recovered from both.
+//! An instance id is `<safe path>.instance-<uuid>`, and a task id is `<instance id>._app.<incarnation>`. Path segments
+//! never contain an underscore, so the app id can be recovered from either kind of id.
 
 use std::fmt;
 use std::sync::Arc;

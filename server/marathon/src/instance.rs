@@ -145,7 +145,8 @@ pub struct Instance {
     pub id: InstanceId,
     /// Its app.
     pub app: AppId,
-    /// The app version it was last launched with, or will first be launched with.
+    /// The app version that the instance was last launched with. Before the first launch, the version that this launch
+    /// will use.
     pub version: Timestamp,
     /// The intended state.
     pub goal: Goal,
@@ -212,7 +213,8 @@ impl Instance {
         }
     }
 
-    /// Returns `(healthy, unhealthy)` from the check results so far, or from the stored health if there are none.
+    /// Returns `(healthy, unhealthy)`, based on the check results so far. If there are no results yet, uses the stored
+    /// health.
     fn verdict(&self) -> (bool, bool) {
         let mut results = self.checks.results.iter().flatten().peekable();
         if results.peek().is_none() {

@@ -1,8 +1,8 @@
 //! The state machine itself: its state, and how it processes a command.
 //!
 //! A command changes the state and marks the apps that it touched. [`Marathon::settle`] then reconciles each of these
-//! apps with its deployment or its definition until there is nothing left to do. `effects` collects the I/O for the
-//! caller to perform; durable writes come before the effects that depend on them.
+//! apps against the app's deployment or definition, until there is nothing left to do. `effects` collects the I/O for
+//! the caller to perform; durable writes come before the effects that depend on them.
 
 mod changes;
 mod deployments;
@@ -81,7 +81,7 @@ impl Core for Marathon {
     type Snapshot = Snapshot;
 
     fn handle(&mut self, now: Now, command: Command) -> Vec<Effect> {
-        // Tolerate small drift, because resynchronizing the clock has to visit every instance.
+        // Tolerate small drift, because resynchronizing the clock requires a pass over every instance.
         if self.state.clock.read(now.instant).as_millis().abs_diff(now.wall.as_millis())
             > WALL_CLOCK_TOLERANCE_MS
         {

@@ -63,7 +63,7 @@ pub(crate) fn place<'a>(
     Ok(Placement { ports, used, left })
 }
 
-/// The resources that a task of this definition needs with these host ports, regardless of reservations.
+/// The resources that a task needs, given its definition and host ports. Reservations are ignored.
 pub(crate) fn wanted(definition: &VersionedRunSpec, ports: &[u16]) -> Resources {
     let spec = &definition.spec;
     Resources::new()

@@ -12,9 +12,10 @@ use crate::tree::{Tree, ancestors};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CyclicDependencies;
 
-/// Builds the plan for `intents`, which contain only changed apps; `tree` is the new tree with all apps.
+/// Builds the plan for `intents`, which contain only the changed apps. `tree` is the new tree and contains all apps.
 ///
-/// Steps: stop removed apps, add new ones, then one step per dependency level, lowest first.
+/// The plan first stops the removed apps, then adds the new ones, and then has one step per dependency level, lowest
+/// level first.
 pub(crate) fn build(
     id: DeploymentId,
     version: Timestamp,
@@ -50,7 +51,7 @@ pub(crate) fn build(
     Ok(DeploymentPlan::new(id, version, steps.collect(), intents))
 }
 
-/// Checks that no app in these groups depends on itself, directly or not.
+/// Checks that no app in these groups depends on itself, directly or indirectly.
 pub(crate) fn check_groups<'a>(
     mut groups: impl Iterator<Item = &'a AppId>,
     tree: &Tree,
@@ -59,8 +60,8 @@ pub(crate) fn check_groups<'a>(
     groups.try_for_each(|group| levels.of(group).map(drop))
 }
 
-/// Dependency levels. An app is one level above everything that it or its groups depend on; a group has the highest
-/// level of its apps.
+/// Dependency levels. An app is one level above its own dependencies and those of its groups. A group's level is the
+/// highest level among its apps.
 struct Levels<'a> {
     tree: &'a Tree,
     /// The level of each app or group visited so far; `None` while it is still being computed.

@@ -15,7 +15,7 @@ pub enum RejectReason {
     UnfulfilledRole,
     /// A placement constraint is not met.
     UnfulfilledConstraint,
-    /// The resources are reserved for a resident app's instance that does not exist.
+    /// The resources are reserved for an instance of a resident app, but that instance does not exist.
     NoCorrespondingReservationFound,
     /// The agent is being drained.
     AgentMaintenance,

@@ -61,8 +61,8 @@ pub(crate) fn put_pointer(app: &AppId, version: Timestamp) -> RecordWrite {
 /// Maximum size of a record in bytes, slightly below the replicated log's limit of 1 MiB.
 pub(crate) const MAX_BYTES: usize = 1_000_000;
 
-/// Maximum total size, in bytes, of the definitions in one change. The replicated log accepts 64 MiB at once, which
-/// leaves room for the change's other records and for any other writes in the same batch.
+/// Maximum total size, in bytes, of the definitions in one change. The replicated log accepts 64 MiB at once, so this
+/// limit leaves room for the change's other records and for any other writes in the same batch.
 pub(crate) const MAX_CHANGE_BYTES: usize = 40_000_000;
 
 pub(crate) fn put_version(definition: &VersionedRunSpec) -> RecordWrite {

@@ -1,8 +1,9 @@
-//! The per-app reconciler: compares a deployment action's target with the observed instances and picks the next steps.
+//! The per-app reconciler. It compares the target of a deployment action with the observed instances, and picks the
+//! next steps.
 //!
-//! It keeps no state and gets no hint about what has changed, so it can continue from any situation, even after a
-//! restart of the process. `min` is the smallest number of healthy instances that the upgrade strategy allows,
-//! `cap` the largest number of instances.
+//! It keeps no state and gets no hint about what has changed, so it can continue from any situation, even after the
+//! process restarts. The upgrade strategy sets two limits: `min` is the minimum number of healthy instances, and `cap`
+//! is the maximum number of instances.
 
 mod evacuation;
 mod kill_order;
@@ -30,7 +31,7 @@ pub struct NextActions {
     pub is_done: bool,
 }
 
-/// How many instances of the old and of the new definition an upgrade aims for.
+/// The numbers of old and new instances that an upgrade aims for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mix {
     pub old: usize,
@@ -53,8 +54,7 @@ impl Mix {
     }
 }
 
-/// Returns the next actions that move the `observed` instances towards `target`, the definition that the app should end
-/// up with.
+/// Returns the next actions needed to move the `observed` instances towards `target`, the app's desired definition.
 ///
 /// A removed app (`target` is `None`) is always stopped.
 pub fn next_actions(
@@ -113,7 +113,8 @@ pub(crate) fn hold(intent: &Intent, observed: &Instances) -> NextActions {
     }
 }
 
-/// Replaces old instances with new ones until `mix` is reached, keeping at least `min` ready and at most `cap` in total.
+/// Replaces old instances with new ones until `mix` is reached. Keeps at least `min` instances ready, and at most `cap`
+/// instances in total.
 pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances) -> NextActions {
     let wanted = mix.new;
     let is_new = |i: &Instance| i.version >= target.info.last_config_change_at;
@@ -191,7 +192,7 @@ fn capacity(target: &VersionedRunSpec, healthy: usize) -> (usize, usize) {
     capacity_for(target, target.spec.instances() as usize, healthy)
 }
 
-/// Returns `min` and `cap` for `wanted` instances, given the number that are `healthy` now.
+/// Returns `min` and `cap` for `wanted` instances. `healthy` is the number of instances that are healthy now.
 ///
 /// If `min` equals `cap` and that many instances are healthy, no instance could be stopped or started, so `cap` is
 /// temporarily raised by one.

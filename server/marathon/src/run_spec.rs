@@ -91,7 +91,7 @@ pub struct RunSpec {
 pub enum Command {
     /// `cmd`: run by `/bin/sh -c`.
     Shell(String),
-    /// `args`: passed to the image's entrypoint; without an image the first one is the program.
+    /// `args`, which are passed to the image's entrypoint. If there is no image, the first argument is the program.
     Arguments(Vec<String>),
     /// Neither `cmd` nor `args` is set, so the image's default command runs.
     ImageDefault,
@@ -169,7 +169,7 @@ impl RunSpec {
         &self.health_checks
     }
 
-    /// The app's `check`. Unlike with a health check, the agent reports the results without acting on them.
+    /// The app's `check`. This is not a health check: the agent reports the results but does not act on them.
     pub fn check(&self) -> Option<&Check> {
         self.check.as_ref()
     }
@@ -229,7 +229,7 @@ impl RunSpec {
         self.unreachable_strategy
     }
 
-    /// Roles whose resources may be used; any when `None`.
+    /// The roles whose resources the app may use; `None` allows any role.
     pub fn accepted_resource_roles(&self) -> Option<&BTreeSet<Role>> {
         self.accepted_resource_roles.as_ref()
     }

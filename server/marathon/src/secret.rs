@@ -43,8 +43,8 @@ impl SecretPath {
             let is_name = !name.is_empty()
                 && name.trim_matches('.') == name
                 && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c));
-            // Require the canonical form: group id parsing accepts `..` and repeated slashes, which could disguise the
-            // scope.
+            // Require the canonical form. The parser for group ids accepts `..` and repeated slashes, which could
+            // disguise the secret's scope.
             let canonical = path.to_string();
             (is_name && canonical == absolute && absolute.len() <= MAX_PATH_BYTES).then_some(path)
         };
@@ -83,7 +83,8 @@ impl Snapshot {
         users
     }
 
-    /// Refuses a plan whose apps need a secret that is not stored. Rolling back a deployment is always allowed.
+    /// Refuses a plan if one of its apps needs a secret that is not stored. Rolling back a deployment is always
+    /// allowed.
     pub(crate) fn check_secrets_exist(
         &self,
         edit: &Edit,
@@ -101,7 +102,7 @@ impl Snapshot {
         Ok(())
     }
 
-    /// Refuses to delete the document of a secret that is in use.
+    /// Refuses to delete a secret's document while the secret is in use.
     pub(crate) fn check_unused(&self, key: &DocumentKey) -> Result<(), Refusal> {
         if key.collection != Collection::Secrets {
             return Ok(());

@@ -21,17 +21,17 @@ pub struct Settings {
     /// Compat: Marathon stops after `--offer_matching_timeout`. Limiting attempts instead of time keeps the core
     /// deterministic.
     pub max_match_attempts: usize,
-    /// The filter duration for an offer that is declined because matching stopped before every app was tried against
-    /// it. Equals Mesos' default filter duration.
+    /// The filter duration for an offer that was declined because matching stopped early, before every app had been
+    /// tried. The value equals Mesos' default filter duration.
     pub short_decline_duration: Duration,
     /// Minimum time between two revives.
     ///
     /// Compat: the original waits `--min_revive_offers_interval`, 5 s, which would slow down every launch.
     pub min_revive_interval: Duration,
-    /// `--draining_seconds`: how long before its maintenance window an agent is vacated; `None` without
-    /// `--maintenance_mode`.
+    /// `--draining_seconds`: how far ahead of a maintenance window an agent is vacated. `None` unless
+    /// `--maintenance_mode` is set.
     pub maintenance_lead: Option<Duration>,
-    /// `--trust_deployers`: whether users with the deployer role may define apps that can access the agent's host.
+    /// `--trust_deployers`: whether users who have the deployer role may define apps with access to the agent's host.
     pub trusts_deployers: bool,
     /// `--max_running_deployments`.
     pub max_running_deployments: u32,
@@ -39,11 +39,12 @@ pub struct Settings {
     pub kill_retry: Duration,
     /// Maximum number of unconfirmed kills.
     pub max_kills_in_flight: usize,
-    /// `--task_launch_confirm_timeout`: longest time without any status after an accepted offer.
+    /// `--task_launch_confirm_timeout`: how long to wait for a task's first status update after accepting an offer.
     pub launch_confirm_timeout: Duration,
     /// `--task_launch_timeout`: longest time in Staging or Starting.
     pub launch_timeout: Duration,
-    /// How long launch time-outs are suspended after subscribing, because status updates may still be in transit.
+    /// How long launch time-outs stay suspended after subscribing. During this time, status updates may still be in
+    /// transit.
     pub overdue_initial_delay: Duration,
     /// Time before unanswered reconcile requests are repeated; doubles each time, up to
     /// `reconciliation_initial_delay`.
@@ -56,7 +57,7 @@ pub struct Settings {
     pub write_behind: Duration,
     /// `--default_network_name`: the default for container networks that a definition leaves unnamed.
     pub default_network_name: Option<String>,
-    /// `--env_vars_prefix`: prefix for the names of `HOST` and the port variables; empty by default.
+    /// `--env_vars_prefix`: prefix added to the names of the port variables and of `HOST`; empty by default.
     pub env_vars_prefix: Arc<str>,
     /// Whether app responses also include the Marathon 1.4 fields, such as `ports`, `uris` and
     /// `container.docker.portMappings`.

@@ -50,7 +50,7 @@ pub struct Snapshot {
     pub queue: OrdMap<AppId, Arc<QueueEntry>>,
     /// Tasks that are about to be killed and must get no new requests.
     pub draining: OrdSet<TaskId>,
-    /// Replacement instances that rebalancing has started and that are not ready yet.
+    /// Replacement instances that were started by rebalancing and are not ready yet.
     pub arriving: OrdSet<InstanceId>,
     /// For each app, the tasks most recently stopped to vacate an agent, newest first. Kept in memory only.
     pub departures: OrdMap<AppId, Vec<Departure>>,
@@ -105,7 +105,7 @@ pub struct Departure {
 pub struct Rollback {
     /// Apps that get their previous definition back.
     pub restored: Vec<AppId>,
-    /// Apps that the deployment created, which are deleted.
+    /// Apps that the rollback deletes, because the deployment created them.
     pub deleted: Vec<AppId>,
 }
 
@@ -177,8 +177,8 @@ impl Snapshot {
         self.live_instances(app).filter(|it| versions.contains(&it.version)).cloned().collect()
     }
 
-    /// What a rollback of `deployment` does to its apps: the definition that each gets
-    /// back, or `None` if it is deleted.
+    /// What a rollback of `deployment` does to its apps. Pairs each app with the definition to restore, or with `None`
+    /// if the app is to be deleted.
     pub(crate) fn reversal_of<'a>(
         &self,
         deployment: &'a Deployment,

@@ -1,4 +1,4 @@
-//! Per-app settings for upgrades, rebalancing and draining that are kept outside the app definition.
+//! Per-app settings for upgrades, rebalancing and draining. They are kept outside the app definition.
 //!
 //! A strategy is not part of the definition: changing it restarts nothing, and clients of `/v2` neither see nor
 //! overwrite it.

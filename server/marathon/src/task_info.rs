@@ -198,7 +198,7 @@ fn port_mappings(spec: &RunSpec, task: &Task) -> Vec<v1::container_info::docker_
 /// A declared port: name, transport and labels.
 type Declared<'a> = (Option<&'a String>, Protocol, &'a BTreeMap<String, String>);
 
-/// The ports for service discovery: the host port or, without one, the container port.
+/// The ports for service discovery. Each is the host port if there is one, and the container port otherwise.
 fn discovery_ports(spec: &RunSpec, task: &Task) -> Vec<v1::Port> {
     let declared: Vec<Declared<'_>> = match spec.networking() {
         Networking::Host { port_definitions, .. } => port_definitions

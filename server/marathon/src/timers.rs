@@ -33,7 +33,8 @@ pub(crate) enum Timer {
     WriteBehind,
     /// Resume decommissioning for apps that hit `max_instances_per_command`.
     Postponed,
-    /// A stage of an app's upgrade, or the move of one of its instances, may have reached its deadline.
+    /// A deadline may have been reached, either for a stage of the app's upgrade or for the move of one of its
+    /// instances.
     App(AppId),
     /// A kill has timed out waiting for the load balancers to drain the task.
     Drain(TaskId),

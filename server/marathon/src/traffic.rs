@@ -10,7 +10,7 @@ use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
 use crate::strategy::Split;
 
-/// The weight of an instance that gets a full share; the highest that HAProxy accepts.
+/// The weight of an instance that gets a full share. This is the highest weight that HAProxy accepts.
 pub const FULL_WEIGHT: u16 = 256;
 
 /// An instance that gets requests.
@@ -50,9 +50,9 @@ impl Snapshot {
         if !targets.is_empty() {
             return targets;
         }
-        // If no instance is ready, fall back to those that might still respond: healthy instances, whose readiness a
-        // new leader may not have rechecked yet, and unreachable instances, which the load balancer may be able to
-        // reach even though the master cannot.
+        // If no instance is ready, fall back to two kinds of instance that might still respond. The first is healthy
+        // instances, because a new leader may not have rechecked their readiness yet. The second is unreachable
+        // instances, because the load balancer may be able to reach them even though the master cannot.
         let possible = staying().filter(|instance| {
             instance.is_healthy() || instance.condition == Condition::Unreachable
         });
@@ -86,8 +86,8 @@ impl Snapshot {
     }
 }
 
-/// Returns the weights of an old and a new instance that give the new instances `share` of the traffic. Equal weights
-/// would not do, because the instance counts in `mix` are rounded.
+/// Returns the weight of each old instance and of each new instance, chosen so that the new instances together get
+/// `share` of the traffic. Equal weights would not do, because the instance counts in `mix` are rounded.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,

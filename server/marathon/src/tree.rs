@@ -137,7 +137,7 @@ impl Tree {
     }
 }
 
-/// The entries at and below `id`, without visiting any others.
+/// Iterates over the entries at and below `id`, without scanning the rest of the map.
 pub fn within<'a, V>(
     map: &'a OrdMap<PathId, V>,
     id: &PathId,

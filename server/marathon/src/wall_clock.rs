@@ -1,4 +1,4 @@
-//! The core's wall clock, extrapolated from a single reading using the monotonic time of commands.
+//! The core's wall clock. It takes a single reading and extrapolates from it, using the monotonic time of each command.
 
 use model::{Instant, Timestamp};
 

@@ -1,4 +1,4 @@
-//! Finds settings that would give an app access to its agent's host, and so to other tasks' secrets.
+//! Finds settings that would give an app access to its agent's host, and thereby to other tasks' secrets.
 
 use crate::run_spec::{Networking, RunSpec};
 
@@ -46,7 +46,8 @@ pub(super) fn access_of(spec: &RunSpec) -> Option<String> {
     if docker.privileged {
         return Some("a privileged container".to_owned());
     }
-    // Relative paths count too: they can name a volume that others use, or a link from a fetched archive.
+    // Volumes with relative paths count too: such a path can name a volume that other apps use, or a link from a
+    // fetched archive.
     if let Some(volume) = spec.container().and_then(|container| container.volumes.first()) {
         return Some(format!("the host volume `{}`", volume.host_path));
     }

@@ -28,7 +28,7 @@ impl Scope {
             .filter(|(key, _)| secret_of(key).is_some_and(|secret| self.overlaps(secret.scope())));
         let arriving =
             state.arriving.iter().filter(|id| app_of(id).is_some_and(|app| self.contains(&app)));
-        // Every field is listed, so that a new one cannot become visible by accident.
+        // Every field is listed explicitly, so that a new field cannot become visible by accident.
         Snapshot {
             framework: state.framework.clone(),
             master: state.master.clone(),

@@ -31,7 +31,7 @@ pub(crate) struct Planned {
     pub(crate) inherited: OrdMap<AppId, InheritedUpgrade>,
 }
 
-/// An unfinished upgrade that a deployment inherits from the deployment it supersedes.
+/// An unfinished upgrade that a new deployment inherits when it supersedes another deployment.
 #[derive(Debug, Clone)]
 pub(crate) struct InheritedUpgrade {
     /// The definition that the upgrade started from.
@@ -95,8 +95,8 @@ impl Edit {
         Ok(Planned { plan, tree, groups, kind, inherited })
     }
 
-    /// The running upgrades that this edit would leave unfinished, because it cancels their deployment without changing
-    /// the app's configuration.
+    /// The running upgrades that this edit would leave unfinished. That happens when the edit cancels an upgrade's
+    /// deployment without changing the app's configuration.
     fn unfinished_upgrades(
         &self,
         state: &Snapshot,

@@ -60,7 +60,7 @@ impl Snapshot {
     /// What rolling back a running deployment would do.
     ///
     /// # Errors
-    /// If it is not running, or the rollback would be refused.
+    /// If the deployment is not running, or the rollback would be refused.
     pub fn preview_cancel(&self, id: &DeploymentId) -> Result<Preview, Refusal> {
         let edit = Edit::reverting(self, self.running(id)?, Outcome::RolledBack);
         Ok(Preview { locked_by: Vec::new(), ..self.preview_edit(&edit)? })

@@ -20,8 +20,8 @@ fn finding(good: bool) -> Finding {
     if good { Finding::Good } else { Finding::Bad("503 Service Unavailable".to_owned()) }
 }
 
-/// Applies results `(second, good)` and returns the effect of each: `.` ignored, `g` good, `f` a failure that
-/// counts, `k` a failure that kills.
+/// Applies a series of results, each given as `(second, good)`. Returns one character per result: `.` if it is ignored,
+/// `g` if it is good, `f` for a failure that counts, and `k` for a failure that kills the task.
 fn verdicts(check: &HealthCheck, results: &[(u64, bool)]) -> String {
     let mut health = Health::default();
     let mut verdicts = String::new();
@@ -141,7 +141,7 @@ proptest! {
             let before = &results[..=index];
             let in_a_row = before.iter().rev().take_while(|(_, good)| !good).count();
             let had_success = before.iter().any(|(_, good)| *good);
-            // Failures during the grace period do not count before the first success.
+            // Before the first success, failures during the grace period do not count.
             let counted = before[index + 1 - in_a_row..]
                 .iter()
                 .filter(|(second, _)| had_success || *second >= grace)

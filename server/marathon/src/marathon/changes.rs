@@ -1,4 +1,4 @@
-//! Changes of the group tree: checks a request, stores the change and starts its deployment.
+//! Changes the group tree: checks a request, stores the change and starts its deployment.
 //!
 //! A request is fully validated before any state is modified.
 
@@ -32,7 +32,8 @@ impl Marathon {
         self.reply(request, started.map_or_else(Reply::Refused, Reply::Deploying));
     }
 
-    /// Checks and stores a change and starts its deployment, or changes nothing and returns the reason.
+    /// Checks a change, stores it and starts its deployment. If the change is refused, modifies nothing and returns the
+    /// reason.
     pub(super) fn start_change(
         &mut self,
         edit: &Edit,
@@ -57,8 +58,8 @@ impl Marathon {
         if !groups.is_empty() {
             let old = std::mem::replace(&mut self.state.tree, tree);
             // Read `before` from the old tree, not from the intent. If an upgrade was taken over from a superseded
-            // deployment, the intent starts from the version before that deployment, which is older than the one in the
-            // tree.
+            // deployment, the intent starts from the version that the app had before that deployment. That version is
+            // older than the one in the tree.
             let apps = plan.intents.iter().map(|intent| {
                 let before = old.get(&intent.app).map(|app| app.version);
                 (intent.app.clone(), Transition { before, ..intent.versions() })
@@ -82,8 +83,8 @@ impl Marathon {
         Ok(deploying)
     }
 
-    /// Returns the version for a new change: the current time, increased if needed to be later than all earlier
-    /// versions.
+    /// Returns the version for a new change. This is the current time, moved forward if necessary so that it is later
+    /// than all earlier versions.
     fn next_version(&self) -> Timestamp {
         let next = Timestamp::from_millis(self.state.root_version.as_millis() + 1);
         self.wall().max(next)
@@ -128,8 +129,8 @@ impl Marathon {
             self.launches.mark_stale(&intent.app);
             self.pending.touch(&intent.app);
         }
-        // Write the root version before the groups. For a change that needs no deployment, writing the root version is
-        // what commits the change.
+        // Write the root version before the groups. If a change needs no deployment, this write is what commits the
+        // change.
         self.persist_root_version(plan.version);
         for (id, group) in change.groups.iter().filter(|(id, _)| !id.is_root()) {
             self.persist(extensions::put_group(id, group.after.as_ref()));
@@ -161,8 +162,8 @@ impl Marathon {
         let Some(change) = self.state.changes.get_mut(&version) else { return };
         Arc::make_mut(change).end = Some(End { at, outcome });
         let head = extensions::put_change_head(change);
-        // If a new change supersedes this one, this outcome must be written before the new change is committed.
-        // Otherwise a crash in between would lose the record of why the deployment ended.
+        // If a new change supersedes this one, the old change's outcome must be written before the new change is
+        // committed. Otherwise a crash between the two writes would lose the record of why the deployment ended.
         self.persist_ahead(head);
     }
 

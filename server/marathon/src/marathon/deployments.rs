@@ -40,11 +40,12 @@ impl Marathon {
         self.begin_step(deployment);
     }
 
-    /// Keeps instances that already run the target configuration, as if they had been launched with the new version.
+    /// Keeps instances that already run the target configuration, and treats them as if they had been launched with the
+    /// new version.
     ///
     /// As a result, reverting an upgrade replaces only the instances that were already upgraded. The other instances
-    /// need no replacement, which matters when no additional instance can be launched, for example because of a fixed
-    /// host port or a full cluster.
+    /// need no replacement. This matters when no additional instance can be launched, for example because the app has a
+    /// fixed host port or the cluster is full.
     pub(super) fn keep_matching_instances(&mut self, plan: &DeploymentPlan) {
         for intent in &plan.intents {
             let Some(target) = &intent.target else { continue };
@@ -109,7 +110,7 @@ impl Marathon {
         self.rollouts.await_apps(&id, awaited);
     }
 
-    /// Marks the action of `app` in the current step, if there is one, as done.
+    /// If the current step has an action for `app`, marks that action as done.
     pub(super) fn finish_action(&mut self, app: &AppId) {
         let Some(id) = self.state.locks.get(app) else { return };
         self.rollouts.finish(id, app);
@@ -210,8 +211,8 @@ impl Marathon {
             self.set_phase(id, &action.app, Phase::Pending);
             self.pending.touch(&action.app);
         }
-        // An app whose action was already done may get new instances of the old version during the pause, so wait for
-        // every app again.
+        // Wait for every app again. Even if an app's action was already done, the app may get new instances of the old
+        // version during the pause.
         self.await_step(deployment);
     }
 

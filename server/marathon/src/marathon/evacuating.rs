@@ -15,8 +15,8 @@ use crate::snapshot::{Departure, Instances};
 const KEPT_DEPARTURES: usize = 30;
 
 impl Marathon {
-    /// The next steps of a deployment action while some instances have to move off agents that are being vacated;
-    /// `None` if no instance has to move.
+    /// What a deployment action should do next when some instances have to move off agents that are being vacated.
+    /// Returns `None` if no instance has to move.
     pub(super) fn evacuate(
         &self,
         kind: ActionKind,
@@ -38,7 +38,8 @@ impl Marathon {
         Some(NextActions { schedule: 0, schedule_old: next.schedule, is_done: false, ..next })
     }
 
-    /// During a staged upgrade, old and new instances move separately to preserve their ratio.
+    /// During a staged upgrade, old and new instances are moved separately, so that the ratio between them is
+    /// preserved.
     pub(super) fn evacuate_stage(
         &self,
         target: &VersionedRunSpec,
@@ -77,7 +78,8 @@ impl Marathon {
         rollout::evacuate(target, wanted, &part, spare, |it| self.vacating.displaces(it))
     }
 
-    /// Continues a rolling upgrade, replacing the old instances on agents being vacated before the other old instances.
+    /// Continues a rolling upgrade. Old instances on agents that are being vacated are replaced first, and the other
+    /// old instances after them.
     fn upgrade_displaced_first(
         &self,
         target: &VersionedRunSpec,

@@ -56,7 +56,8 @@ impl Tally {
     }
 }
 
-/// The instance properties that the reconciler depends on. It only needs to run again when one of them changes.
+/// The instance properties that the reconciler depends on. The reconciler needs to run again only when one of these
+/// properties changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct ReconcilerInput {
     version: Timestamp,
@@ -219,8 +220,8 @@ impl Marathon {
         self.tallies.get(app).map(|tally| tally.counts).unwrap_or_default()
     }
 
-    /// Decommissions `instances`, up to the limit for one command. The reconciler selects the remaining ones again in a
-    /// later run.
+    /// Decommissions as many of `instances` as the per-command limit allows. The reconciler selects the remaining
+    /// instances again in a later run.
     pub(super) fn decommission_batch(&mut self, app: &AppId, instances: &[InstanceId]) {
         let count = self.pending.allow_decommissions(app, instances.len());
         if count > 0 {
@@ -283,7 +284,8 @@ impl Marathon {
         id
     }
 
-    /// Kills an instance and removes it once it has ended, or immediately if it has no reachable task.
+    /// Kills an instance, and removes it once it has ended. An instance that has no reachable task is removed
+    /// immediately.
     pub(super) fn decommission(&mut self, id: &InstanceId) {
         let Some(mut instance) = self.instance(id).map(|instance| (**instance).clone()) else {
             return;
@@ -299,7 +301,7 @@ impl Marathon {
             self.put(instance, Write::Now);
             self.kill(&task);
         } else {
-            // If the task reappears when its agent comes back, it is killed as unknown.
+            // If the task reappears when its agent comes back, it is treated as an unknown task and killed.
             self.put(instance, Write::Never);
             self.remove(id);
         }

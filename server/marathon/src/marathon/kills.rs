@@ -39,7 +39,7 @@ impl Marathon {
         }
     }
 
-    /// Sends the kills that are due, including those that have gone unanswered for too long.
+    /// Sends the kills that are due. This includes resending kills that have gone unanswered for too long.
     pub(super) fn send_kills(&mut self) {
         if !self.subscription.is_connected {
             return;
@@ -59,7 +59,7 @@ impl Marathon {
         self.send_kills();
     }
 
-    /// Whether the instance's task is being killed even though its goal is to keep running.
+    /// Whether the instance's task is being killed even though the instance's goal is to keep running.
     ///
     /// Such a kill cannot be derived from other records, so it is stored in the instance's record.
     pub(super) fn is_being_killed(&self, instance: &Instance) -> bool {
@@ -134,8 +134,8 @@ impl Marathon {
             }
             (Some(task), condition) if condition.is_active() => {
                 self.kill(task);
-                // Store the pending kill, because it must survive a leader change once it has been confirmed to the
-                // client.
+                // Store the pending kill. Once the client has received a confirmation, the kill must survive a leader
+                // change.
                 self.put(instance.clone(), Write::Now);
             }
             (_, _) => {} // It has already ended and is waiting to be relaunched.
@@ -159,7 +159,8 @@ impl Marathon {
         match self.start_change(&edit, kill.force, kill.caller.as_ref()) {
             Err(refusal) => self.refuse(kill.request, refusal),
             Ok(deploying) => {
-                // Decommission the selected instances now, or the reconciler might pick different ones to scale down.
+                // Decommission the selected instances now. Otherwise the reconciler might pick different instances when
+                // it scales down.
                 for instance in &selected {
                     self.decommission(&instance.id);
                 }

@@ -8,7 +8,7 @@ use model::{AppId, InstanceId};
 
 use crate::queue::OfferStatistics;
 
-/// The state behind the launch queue. Every change marks the app's queue entry as stale.
+/// The state from which the launch queue is derived. Every change marks the app's queue entry as stale.
 #[derive(Debug, Default)]
 pub(super) struct Launches {
     waiting: BTreeMap<AppId, BTreeSet<InstanceId>>,

@@ -71,8 +71,8 @@ impl Marathon {
                 continue;
             };
             placed_any = true;
-            // Placing an instance changes how an app with a GROUP_BY constraint is spread, so the app may now fit
-            // offers that it did not fit before.
+            // If an app has a GROUP_BY constraint, placing an instance changes how the app is spread. The app may then
+            // fit offers that it did not fit before.
             if let Some(app) = spreads {
                 for matching in &mut pass.offers_in_matching {
                     matching.is_done &= matching.refused.remove(&app).is_none();
@@ -92,7 +92,7 @@ impl Marathon {
         let mut app = self.launches.next_in_turn()?;
         let first = app.clone();
         loop {
-            // Skipping an app that is known not to fit does not use up a match attempt (`attempts_left`).
+            // If an app is already known not to fit, skipping it does not use up a match attempt (`attempts_left`).
             if !matching.refused.contains_key(&app) {
                 *attempts_left = attempts_left.checked_sub(1)?;
                 if let Some(definition) = self.place(&app, matching) {
@@ -108,8 +108,8 @@ impl Marathon {
         }
     }
 
-    /// Places one instance of `app` on the offer and returns the definition that it is launched with, or records why
-    /// it does not fit.
+    /// Places one instance of `app` on the offer, and returns the definition that the instance is launched with. If the
+    /// app does not fit, records the reason instead.
     fn place(
         &mut self,
         app: &AppId,
@@ -207,7 +207,7 @@ impl Marathon {
         self.put(instance, Write::Now);
     }
 
-    /// Records for `/v2/queue` whether each app could use the offer.
+    /// Records whether each app could use the offer. `/v2/queue` shows these statistics.
     fn record_statistics(&mut self, matching: &OfferInMatching) {
         let wall = self.wall();
         let used: BTreeSet<&AppId> =
@@ -246,7 +246,8 @@ impl Marathon {
             }
         }
         let long = self.settings.decline_offer_duration;
-        // Decline the `untried` offers only briefly, because matching stopped before every app was tried on them.
+        // Decline the `untried` offers for only a short time, because matching stopped before every app was tried on
+        // them.
         for (offers, refuse) in [(declined, long), (untried, self.settings.short_decline_duration)]
         {
             if !offers.is_empty() {

@@ -1,6 +1,7 @@
 //! Time-outs of instances: agents that stay unreachable, and launches that make no progress.
 //!
-//! After startup or a new subscription, tasks are reconciled first, so that time-outs never act on stale state.
+//! After startup or a new subscription, tasks are reconciled before any time-out applies, so that time-outs never act
+//! on stale state.
 
 use model::{InstanceId, Instant, Timestamp};
 
@@ -96,7 +97,7 @@ impl Marathon {
     ///
     /// Compat: the original measures both `--task_launch_confirm_timeout` and `--task_launch_timeout` from the
     /// beginning of the launch, so a slow image pull is cancelled and restarted forever. Here a launch cannot time out
-    /// while the agent reports its progress; the agent itself gives up on a pull that stalls.
+    /// as long as the agent keeps reporting progress. If a pull stalls, the agent itself gives up on it.
     fn launch_deadline(&self, instance: &Instance) -> Option<Instant> {
         let task = instance.task.as_ref()?;
         let (since, limit) = match instance.condition {

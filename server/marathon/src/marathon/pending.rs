@@ -9,7 +9,8 @@ use model::{AppId, InstanceId};
 pub(super) struct Pending {
     /// Apps to reconcile before the command is done.
     touched: BTreeSet<AppId>,
-    /// Apps that hit the limit on decommissioning instances; the next command handles the rest.
+    /// Apps that hit the per-command limit on decommissioning instances. The next command handles their remaining
+    /// instances.
     postponed: BTreeSet<AppId>,
     /// How many more instances this command may decommission.
     decommissions_left: usize,

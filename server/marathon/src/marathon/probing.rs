@@ -1,11 +1,11 @@
 //! Health and readiness probes: when they are sent, which results count, and what those results trigger.
 //!
-//! Each check of each running instance has its own timer. Every probe has an id; a result with an unknown id, or for an
-//! earlier run of the instance, is ignored. Every probe gets a result eventually, and the next probe for that check is
-//! sent only afterwards, so at most one probe per check is outstanding.
+//! Each check of each running instance has its own timer, and every probe has an id. A result is ignored if its id is
+//! unknown, or if it belongs to an earlier run of the instance. Every probe eventually gets a result. The next probe
+//! for the same check is not sent before then, so at most one probe per check is outstanding.
 //!
-//! Compat: the original Marathon probes all instances of an app version at the same time. Here an instance is first
-//! probed `min(interval, 5 s)` after it started to run, which spreads the load and keeps deployments from waiting
+//! Compat: the original Marathon probes all instances of an app version at the same time. Here, each instance gets its
+//! first probe `min(interval, 5 s)` after it starts running. This spreads the load and keeps deployments from waiting
 //! longer than necessary.
 
 use std::collections::BTreeMap;
@@ -80,7 +80,7 @@ impl Probes {
 }
 
 impl Marathon {
-    /// Starts the checks of an instance that has begun to run or was found running.
+    /// Starts the checks of an instance that has just started running, or that was found to be running already.
     pub(super) fn watch_checks(&mut self, instance: &Instance) {
         if instance.condition != Condition::Running || instance.goal != Goal::Running {
             return;
@@ -97,7 +97,7 @@ impl Marathon {
         }
     }
 
-    /// Starts the readiness checks of an app that a deployment now waits for.
+    /// Starts an app's readiness checks, now that a deployment is waiting for the app.
     pub(super) fn watch_readiness(&mut self, app: &model::AppId) {
         let waiting: Vec<InstanceId> = self
             .state
@@ -217,7 +217,8 @@ impl Marathon {
             return self.update_health(instance, Some(is_healthy));
         };
         let previous = instance.checks.results.get(number).and_then(Option::as_ref);
-        // Only an update triggered by the check carries a new result; other updates repeat the last one.
+        // A status update carries a new result only if the check triggered the update. Other updates repeat the last
+        // result.
         let is_report = update.reason.as_deref() == Some("REASON_TASK_HEALTH_CHECK_STATUS_UPDATED");
         if previous.is_some_and(|previous| previous.is_alive == is_healthy) && !is_report {
             return false;

@@ -1,8 +1,8 @@
 //! Rebalances an app, one instance at a time, when an offer comes from a machine that runs too few of the app's
 //! instances.
 //!
-//! Moves in progress are not stored. After a failover, the new leader at worst finds one instance too many or too few,
-//! and scales the app as usual.
+//! Moves in progress are not stored. After a failover, the worst case is that the new leader finds one instance too
+//! many or too few. It then scales the app as usual.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::timers::Timer;
 
 /// How long a replacement instance waits for an offer from the chosen agent.
 const OFFER_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long to wait before rebalancing an app again after a failed move.
+/// After a failed move, how long to wait before rebalancing the app again.
 const COOL_DOWN: Duration = Duration::from_secs(300);
 
 /// The apps with rebalancing enabled, and their moves in progress.
@@ -86,8 +86,8 @@ impl Marathon {
         }
     }
 
-    /// Looks for a move from the location with the most instances to a location with at least two fewer. A location is
-    /// a host, or a value of the app's first `GROUP_BY` field.
+    /// Looks for a move from the location that has the most instances to a location that has at least two instances
+    /// fewer. A location is a host, or a value of the app's first `GROUP_BY` field.
     fn plan_move(&mut self, definition: &VersionedRunSpec, offers: &[Offer]) -> Option<Move> {
         let spec = &definition.spec;
         let instances = self.instances_of(spec.id());
@@ -120,7 +120,8 @@ impl Marathon {
         Some(Move { leaving: leaving.clone(), to, replacement: None })
     }
 
-    /// Advances the app's move, if any. Returns whether it is still in progress, which suspends ordinary scaling.
+    /// Advances the app's move, if any. Returns whether the move is still in progress. While it is, ordinary scaling is
+    /// suspended.
     pub(super) fn advance_move(&mut self, definition: &VersionedRunSpec) -> bool {
         let (app, wanted) = (definition.spec.id(), definition.spec.instances());
         let Some(mut planned) = self.moves.of(app).cloned() else {

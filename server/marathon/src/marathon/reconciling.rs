@@ -47,8 +47,8 @@ impl Marathon {
             (deployment.staged.get(app), original, target, is_current)
         {
             let (mix, observed) = (Mix::of(upgrade.stage.split, old, new), self.observe(app));
-            // Count only the new instances, so that old ones that are slow to drain or stop cannot make the stage time
-            // out.
+            // Count only the new instances. Otherwise old instances that are slow to drain or stop could make the stage
+            // time out.
             let ready = observed.values().filter(|it| it.version == new.version && it.is_ready());
             let is_ready = ready.count() >= mix.new;
             let moves = self.evacuate_stage(new, mix).filter(|_| is_ready);
@@ -119,8 +119,8 @@ impl Marathon {
         }
     }
 
-    /// Returns the app's previous definition if the instance must be launched with it, because the deployment is not
-    /// yet allowed to upgrade the instance.
+    /// Returns the app's previous definition if the instance must be launched with that definition. That is the case
+    /// while the deployment is not yet allowed to upgrade the instance.
     pub(super) fn held_definition(&self, instance: &Instance) -> Option<&Arc<VersionedRunSpec>> {
         let deployment = self.state.deployment_of(&instance.app)?;
         let is_held =

@@ -1,6 +1,6 @@
 //! Rebuilds the core from the records that the last leader stored.
 //!
-//! Changes that were not stored are lost with that leader. Instances that were only waiting to be launched have no
+//! Any changes that the last leader did not store are lost. Instances that were only waiting to be launched have no
 //! record; the first reconciliation schedules them again.
 
 mod extensions;
@@ -57,7 +57,8 @@ impl Marathon {
     pub fn new(start: Start) -> Self {
         let state = Snapshot {
             tree: Tree::new(start.settings.service_ports.clone()),
-            // Start from a random revision, so that load balancers do not confuse it with the previous leader's.
+            // Start from a random revision, so that load balancers do not confuse this leader's revisions with the
+            // previous leader's.
             traffic_revision: Entropy::new(!start.seed).below(1 << 52),
             clock: WallClock::new(start.now, start.wall),
             ..Snapshot::default()

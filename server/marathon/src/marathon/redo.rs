@@ -33,8 +33,8 @@ impl Marathon {
         self.drop_uncommitted_versions(records);
     }
 
-    /// Drops deployments that a forced change superseded. A crash can leave their records behind, because the forced
-    /// change writes its own record before deleting theirs.
+    /// Drops deployments that were superseded by a forced change. A crash can leave their records behind, because the
+    /// forced change writes its own record before it deletes the superseded records.
     fn drop_superseded(&mut self, records: &mut Records) {
         let mut taken = BTreeSet::new();
         let mut dropped = Vec::new();

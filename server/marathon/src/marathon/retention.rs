@@ -1,7 +1,7 @@
 //! Deletes the change records and app versions that are no longer needed.
 //!
-//! Invariant: as long as a change record is kept, so are the definitions that every app had just before and just after
-//! that change.
+//! Invariant: while a change record is kept, every app's definitions from just before and just after that change are
+//! kept too.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::deployment::Intent;
 use crate::records::{self, Path, extensions};
 
 impl Marathon {
-    /// Keeps only the newest change records, counting scaling changes separately from the others.
+    /// Keeps only the newest change records. Scaling changes and other changes are counted separately.
     pub(super) fn prune_changes(&mut self) {
         let limit = self.settings.kept_changes;
         let (mut scalings, mut others) = (0, 0);
@@ -25,8 +25,8 @@ impl Marathon {
             } else {
                 others += 1
             }
-            // Past states are rebuilt by undoing changes, newest first. That cannot continue past an expired
-            // non-scaling change, so all older records expire with it.
+            // Past states are rebuilt by undoing changes, newest first. Undoing cannot continue past a non-scaling
+            // change that has expired, so all older records expire together with that change.
             if others > limit || (is_scaling && scalings > limit) {
                 expired.push(change.version);
             }
@@ -46,13 +46,13 @@ impl Marathon {
             self.delete_unused_versions(app, earlier);
         }
         extensions::delete_change(&change).for_each(|write| self.persist(write));
-        // Queue the apps that this change removed for reconciliation, which deletes their versions.
+        // If this change removed any apps, queue them for reconciliation. Reconciliation deletes their versions.
         for (app, _) in change.apps.iter().filter(|(_, app)| app.after.is_none()) {
             self.pending.touch(app);
         }
     }
 
-    /// Deletes old versions, except those that an instance runs or a rollback may need.
+    /// Deletes old versions, except those that an instance is running or that a rollback may need.
     pub(super) fn prune_versions(&mut self, intent: &Intent) {
         let (app, original) = (&intent.app, intent.versions().before);
         let Some(versions) = self.state.versions.get(app) else { return };

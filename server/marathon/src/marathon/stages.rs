@@ -15,7 +15,7 @@ use crate::run_spec::VersionedRunSpec;
 use crate::strategy::{Phase, StagedUpgrade, Strategy};
 use crate::timers::Timer;
 
-/// Maximum number of characters of a task's status message that are quoted in a rollback reason.
+/// When a rollback reason quotes a task's status message, it includes at most this many characters.
 const MAX_MESSAGE: usize = 500;
 
 impl Marathon {
@@ -36,7 +36,7 @@ impl Marathon {
         }
     }
 
-    /// Prepares the first stage for each app in a new plan that uses a canary or blue/green strategy.
+    /// Prepares the first stage for each app in a new plan, if that app uses a canary or blue/green strategy.
     pub(super) fn stage_upgrades(
         &mut self,
         plan: &DeploymentPlan,

@@ -1,4 +1,4 @@
-//! Status updates: applies the task states that Mesos reports to the instances.
+//! Status updates: Mesos reports task states, and this module applies them to the instances.
 
 use std::sync::Arc;
 
@@ -82,7 +82,7 @@ impl Marathon {
         let is_repeat = !is_event && !is_new_health;
         match progress {
             TaskProgress::Ended(condition) => self.task_ended(instance, update, condition),
-            // Handle repeated reports too, because the unreachable time-out may have expired since.
+            // Handle repeated reports too, because the unreachable time-out may have expired since the previous report.
             TaskProgress::Unreachable => self.became_unreachable(instance, update),
             TaskProgress::Alive(condition) if is_repeat && instance.condition == condition => {
                 if has_new_details {
@@ -110,8 +110,8 @@ impl Marathon {
     }
 
     fn task_ended(&mut self, mut instance: Instance, update: &StatusUpdate, condition: Condition) {
-        // If a task that should be running was killed without our request, assume that the agent killed it for failing
-        // a health check.
+        // If a task should be running and we did not ask for the kill, assume that the agent killed the task for
+        // failing a health check.
         let is_killed_by_agent = condition == Condition::Killed
             && instance.goal == Goal::Running
             && !self.is_being_killed(&instance);
@@ -239,8 +239,9 @@ enum TaskProgress {
 }
 
 impl TaskProgress {
-    /// Compat: the original ignores all further updates for a task that has ended. Here a task presumed dead without
-    /// confirmation from its executor is reinstated if it turns out to be alive; otherwise it would run twice.
+    /// Compat: the original ignores all further updates for a task that has ended. Here, if a task was only presumed
+    /// dead (its executor never confirmed it) and turns out to be alive, it is reinstated. Otherwise it would run
+    /// twice.
     fn of(current: Condition, reported: Condition) -> Self {
         if current.is_terminal() {
             let is_presumed =
@@ -301,7 +302,8 @@ fn never_started(previous: Condition, update: &StatusUpdate) -> bool {
     }
 }
 
-/// Whether an agent drain caused the update. A drain with `mark_gone` reports ordinary kills as TASK_GONE_BY_OPERATOR.
+/// Whether an agent drain caused the update. If the drain has `mark_gone` set, ordinary kills are reported as
+/// TASK_GONE_BY_OPERATOR.
 fn is_from_drain(update: &StatusUpdate) -> bool {
     matches!(update.reason.as_deref(), Some("REASON_AGENT_DRAINING" | "REASON_SLAVE_DRAINING"))
 }

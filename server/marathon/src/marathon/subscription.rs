@@ -155,7 +155,8 @@ impl Marathon {
         self.timers.arm(self.now + delay, Timer::Reconcile);
     }
 
-    /// Repeats the reconcile request for tasks that got no reply because their agents have not reconnected yet.
+    /// Repeats the reconcile request for tasks that are still unconfirmed. A task gets no reply until its agent has
+    /// reconnected.
     pub(super) fn confirm_tasks(&mut self) {
         self.timers.disarm(&Timer::Confirm);
         if !self.subscription.is_connected || self.subscription.unconfirmed.is_empty() {

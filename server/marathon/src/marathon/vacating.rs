@@ -1,7 +1,8 @@
 //! Tracks the agents that instances have to leave, because of a drain or a maintenance window.
 //!
-//! An inverse offer is accepted only once its agent is empty. Until then it is left unanswered, because an Apache Mesos
-//! master rescinds only outstanding inverse offers, and the rescind tells us that the drain or window has ended.
+//! An inverse offer is not accepted until its agent is empty. In the meantime it is left unanswered, because an Apache
+//! Mesos master rescinds only outstanding inverse offers. We rely on the rescind to learn that the drain or window has
+//! ended.
 //!
 //! The set of agents is stored, because a new leader reconciles its apps before it receives any inverse offers. Without
 //! the stored set, it would kill the replacement instances as surplus.
@@ -21,7 +22,8 @@ use crate::offer::{InverseOffer, Offer};
 use crate::records::extensions::{self, Path};
 use crate::timers::Timer;
 
-/// How long after subscribing we wait for the master to resend an inverse offer. The agent may have to register first.
+/// How long we wait, after subscribing, for the master to resend an inverse offer. The agent may have to register
+/// first.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
@@ -86,8 +88,8 @@ impl Marathon {
         self.review_vacating();
     }
 
-    /// Stops vacating unconfirmed agents that are offered again outside a maintenance window. Such an offer means that
-    /// the drain or window was cancelled while we were not subscribed.
+    /// Stops vacating an unconfirmed agent if we get an offer for it outside a maintenance window. Such an offer means
+    /// that the drain or window was cancelled while we were not subscribed.
     pub(super) fn stop_vacating_offered(&mut self, offers: &[Offer]) {
         for offer in offers {
             if !self.is_in_maintenance(offer) && self.vacating.unconfirmed.remove(&offer.agent) {
@@ -146,7 +148,7 @@ impl Marathon {
         self.persist(Path::Vacating(agent.clone()).delete());
     }
 
-    /// Removes `app` from the list of remaining apps of each vacating agent on which it no longer runs.
+    /// For each vacating agent that no longer runs `app`, removes the app from the agent's list of remaining apps.
     pub(super) fn update_vacating(&mut self, app: &AppId) {
         if !self.vacating.concerns(app) {
             return;

@@ -1,8 +1,8 @@
 //! Orders a command's durable writes so that the stored state is consistent even if a crash interrupts them.
 //!
-//! Writing the deployment record commits a change. Definitions are written before the commit and have no effect without
-//! it. Follow-up writes come after the commit, and recovery can redo them. A change may therefore span several log
-//! entries.
+//! A change is committed by writing its deployment record. Definitions are written before the commit and have no effect
+//! without it. Follow-up writes come after the commit, and recovery can redo them. A change may therefore span several
+//! log entries.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +45,7 @@ impl Writes {
         self.parts.contains_key(deployment)
     }
 
-    /// Drains the writes in the order in which they must be performed.
+    /// Drains the pending writes, in the order in which they must be performed.
     pub(super) fn take(&mut self) -> Vec<RecordWrite> {
         let mut writes = std::mem::take(&mut self.queued);
         // The sort is stable, so writes within a stage keep the order in which they were queued.
@@ -69,12 +69,12 @@ impl Marathon {
         records::extensions::put_change(change).for_each(|write| self.persist_ahead(write));
     }
 
-    /// Writes a record before the change that it belongs to is committed.
+    /// Writes one of a change's records before the change is committed.
     pub(super) fn persist_ahead(&mut self, write: RecordWrite) {
         self.writes.queued.push((Stage::Definition, write));
     }
 
-    /// Stores the progress of a deployment and, the first time, the deployment itself.
+    /// Stores a deployment's progress. The first call also stores the deployment itself.
     pub(super) fn persist_deployment(&mut self, deployment: &Deployment) {
         let id = &deployment.plan.id;
         let parts = self.writes.parts.get(id).copied().unwrap_or_else(|| {

@@ -31,7 +31,7 @@ pub(super) fn is_counted(instance: &Instance, configuration: Timestamp) -> bool 
     is_placed && instance.version >= configuration
 }
 
-/// Whether the constraints allow another instance on the offer's agent, given those in `placed`.
+/// Whether the constraints allow another instance on the offer's agent, given the instances in `placed`.
 pub(super) fn are_met<'a>(
     definition: &VersionedRunSpec,
     offer: &Offer,

@@ -23,8 +23,8 @@ enum Wanted {
 /// Chooses a host port for each declared port. A fixed port keeps its number, a dynamic port is taken from `offered`,
 /// and a port that needs no host port gets 0.
 ///
-/// Ports are taken in sequence from a random starting point, so that a port just released is not reused immediately.
-/// Returns `None` if the offer lacks a fixed port or has too few ports.
+/// Ports are taken in sequence from a random starting point, so that a recently released port is not reused
+/// immediately. Returns `None` if the offer lacks a fixed port or has too few ports.
 pub(super) fn choose(
     networking: &Networking,
     offered: &Ranges,
@@ -69,7 +69,7 @@ fn wanted(networking: &Networking) -> Vec<Wanted> {
     }
 }
 
-/// Returns the port at which the task is reachable for each declared port (the values of `$PORT0` and so on).
+/// For each declared port, returns the port at which the task is reachable (the values of `$PORT0` and so on).
 ///
 /// This is the host port if there is one, else the container port, else a number derived from the task's id.
 pub(crate) fn effective(networking: &Networking, task: &Task) -> Vec<u16> {

@@ -89,7 +89,7 @@ fn a_placement_takes_its_resources_and_a_port_from_the_offer() {
     assert_eq!(placed.left.ports().len(), 1);
 }
 
-/// The host ports that an app with these mappings gets from an offer; 0 for none.
+/// The host ports that an app with these mappings gets from an offer. 0 means no host port.
 fn host_ports(network: Value, mappings: Value, offered: &str) -> Option<Vec<u16>> {
     let container = json!({"docker": {"image": "x"}, "portMappings": mappings});
     let definition = definition(json!({"networks": [network], "container": container}));
@@ -370,7 +370,8 @@ proptest::proptest! {
             proptest::prop_assert!(satisfies(operator, number, &values), "{} {}: {:?}", operator, number, values);
         }
         if operator == "GROUP_BY" && values.len() == instances as usize {
-            // All instances are placed: they use as many groups as they can, and each has its share or one more.
+            // All instances are placed. They use as many groups as possible, and each group has its share of instances
+            // or one more.
             let of = |group: u8| values.iter().filter(|v| **v == format!("r{group}")).count();
             let counts: Vec<usize> = (0..5).map(of).filter(|count| *count > 0).collect();
             let (smallest, largest) = (counts.iter().min().unwrap(), counts.iter().max().unwrap());

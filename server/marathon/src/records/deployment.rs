@@ -1,4 +1,4 @@
-//! A deployment is stored as a head record, plus part records that list the apps it changes.
+//! A deployment is stored as one head record plus part records. The parts list the apps that the deployment changes.
 //!
 //! Each part holds a limited number of apps, so record sizes are bounded. The parts are written once, before the head.
 //! The head holds the part count and the current step; a part without a head has no effect. The old format had
@@ -55,7 +55,7 @@ pub(crate) struct PartOfApp {
     /// The app's version before the deployment.
     original: Option<Timestamp>,
     target: Option<Timestamp>,
-    /// The 1-based number and the action name of each step that involves the app.
+    /// For each step that involves the app: the step's 1-based number and the action's name.
     actions: Vec<(usize, String)>,
 }
 

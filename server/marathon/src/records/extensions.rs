@@ -26,7 +26,7 @@ pub const PREFIX: &str = "/marathon-extensions";
 /// Maximum size of a stored group, most of which is its dependency list.
 pub(crate) const MAX_GROUP_BYTES: usize = 15_000;
 /// Maximum number of groups in one part of a change record. This limit and `APPS_PER_PART` keep each part below the
-/// record size limit. Both are part of the storage format and must not change.
+/// record size limit. Both constants belong to the storage format and must not change.
 const GROUPS_PER_PART: usize = 30;
 const APPS_PER_PART: usize = 256;
 
@@ -180,7 +180,7 @@ fn read_strategy(path: &str, json: &str) -> Result<Strategy, DamagedRecord> {
 #[derive(Default)]
 pub(crate) struct Extensions {
     pub(crate) groups: BTreeMap<PathId, Group>,
-    /// The changes, without their apps and groups, which are kept in `parts`.
+    /// The changes. Their apps and groups are kept separately, in `parts`.
     pub(crate) changes: BTreeMap<Timestamp, Change>,
     pub(crate) parts: Vec<(Timestamp, usize, Part)>,
     pub(crate) strategies: OrdMap<AppId, Strategy>,

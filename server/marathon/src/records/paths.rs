@@ -9,7 +9,8 @@ use crate::identity::DeploymentId;
 /// The folder of the records of apps, instances and deployments.
 pub const PREFIX: &str = "/marathon";
 
-/// Identifies a record. In its path, the segments of an app id are joined with `_`, which segments cannot contain.
+/// Identifies a record. In a record's path, the segments of an app id are joined with `_`, because a segment cannot
+/// contain that character.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Path {
     Framework,

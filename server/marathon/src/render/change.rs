@@ -14,7 +14,7 @@ use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::Snapshot;
 use crate::tree::{Group, within};
 
-/// The changes that touched `scope`, newest first. Each lists only the apps and groups within it.
+/// The changes that touched `scope`, newest first. Each change lists only the apps and groups within `scope`.
 pub fn changes(snapshot: &Snapshot, scope: &PathId) -> json::Changes {
     let found = snapshot.changes.values().rev().filter(|change| change.touches(scope));
     json::Changes { changes: found.map(|change| summary(change, scope)).collect() }

@@ -14,7 +14,7 @@ use crate::run_spec::{
     Command, Constraint, Networking, RunSpec, UnreachableStrategy, VersionedRunSpec,
 };
 
-/// A definition in canonical form, without version and runtime fields.
+/// A definition in canonical form, without the version fields or the runtime fields.
 pub fn definition(spec: &RunSpec) -> App {
     let (cmd, args) = match spec.command() {
         Command::Shell(shell) => (Some(shell.clone()), Vec::new()),
@@ -87,7 +87,7 @@ fn fetch(fetch: &crate::run_spec::Fetch) -> wire::marathon::Fetch {
     }
 }
 
-/// A stored definition with its version, without runtime fields, as in events and the queue.
+/// A stored definition as it appears in events and in the queue: with its version, but without runtime fields.
 pub fn app(versioned: &VersionedRunSpec) -> App {
     App {
         version: Some(versioned.version.to_rfc3339_millis()),

@@ -10,7 +10,7 @@ use crate::change::Subtree;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::{App, Snapshot};
 
-/// What the response for a group includes besides its own fields.
+/// What a group response includes in addition to the group's own fields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GroupEmbed {
     /// Whether to include the apps directly in the group.
@@ -40,7 +40,7 @@ impl GroupEmbed {
     }
 }
 
-/// The group with this id, with its apps converted by `render`. The root always exists.
+/// Renders the group `id`, using `render` to convert its apps. The root group always exists.
 pub fn group<A>(
     snapshot: &Snapshot,
     id: &PathId,

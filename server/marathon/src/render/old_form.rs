@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 use wire::marathon::App;
 
-/// Fields that Marathon 1.4 always wrote, with the value that meant "not set".
+/// Fields that Marathon 1.4 always wrote, each paired with the value that meant "not set".
 const ALWAYS: [(&str, Absent); 16] = [
     ("acceptedResourceRoles", Absent::Null),
     ("args", Absent::Null),

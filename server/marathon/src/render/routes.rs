@@ -51,7 +51,7 @@ fn protocols(spec: &RunSpec) -> Vec<Protocol> {
 fn health_check(spec: &RunSpec, index: usize) -> Option<String> {
     let check = spec.health_checks().iter().find(|check| match endpoint::port_of(check) {
         Some(CheckPort::Index(checked)) => checked as usize == index,
-        // Compat: marathon-lb applies a check with a port number to every port.
+        // Compat: if a check specifies a port number, marathon-lb applies the check to every port.
         Some(CheckPort::Number(_)) => true,
         None => false,
     });
@@ -72,8 +72,8 @@ fn target(
     Some(Target { task: task.id.to_string(), host, port, weight: to.weight })
 }
 
-/// Returns the position of the service port `routed[index]` in `launched`, the service ports that a task was launched
-/// with. A port that kept its position but got a new number counts as the same port.
+/// Returns the position of the service port `routed[index]` in `launched`, which lists the task's service ports at
+/// launch time. If a port kept its position but got a new number, it counts as the same port.
 fn same_port(routed: &[u16], index: usize, launched: &[u16]) -> Option<usize> {
     let wanted = routed.get(index)?;
     let is_renumbered = || launched.get(index).is_some_and(|old| !routed.contains(old));

@@ -13,7 +13,7 @@ use crate::snapshot::{App, Snapshot};
 
 /// The instance's current or last task; `None` before its first launch.
 ///
-/// A task that has ended and waits to be relaunched is still shown, without times, version and ports.
+/// A task that has ended and is waiting to be relaunched is still shown, but without its times, version and ports.
 pub fn task(instance: &Instance) -> Option<Task> {
     let task = instance.task.as_ref()?;
     let is_active = instance.condition.is_active();
@@ -39,7 +39,7 @@ pub fn task(instance: &Instance) -> Option<Task> {
     })
 }
 
-/// The health check results, in the order of the definition; checks without a result are left out.
+/// The health check results, in the order in which the checks are defined. Checks that have no result are left out.
 fn health_check_results(instance: &Instance) -> Vec<HealthCheckResult> {
     let time = |at: Option<model::Timestamp>| at.map(|at| at.to_rfc3339_millis());
     let known = instance.checks.results.iter().flatten();

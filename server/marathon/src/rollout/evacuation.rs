@@ -4,11 +4,13 @@ use super::{NextActions, capacity_for};
 use crate::instance::{Condition, Goal, Instance};
 use crate::run_spec::VersionedRunSpec;
 
-/// Decides the next step towards running `wanted` instances, with none on an agent that is being vacated.
+/// Decides the next step towards the goal: `wanted` instances are running, and none of them is on an agent that is
+/// being vacated.
 ///
-/// A replacement must run on another agent, so stopping the old instance first frees no resources for it (unlike in an
-/// upgrade). A serving instance therefore keeps running until its replacement is ready. The exception is an upgrade
-/// strategy that allows no extra instance: then up to `max_stopped_early` instances are stopped first.
+/// A replacement must run on another agent, so stopping the old instance first would not free any resources for the
+/// replacement (as it would in an upgrade). A serving instance therefore keeps running until its replacement is ready.
+/// The exception is when the upgrade strategy allows no extra instance. In that case, up to `max_stopped_early`
+/// instances are stopped first.
 pub(crate) fn evacuate(
     definition: &VersionedRunSpec,
     wanted: usize,
@@ -35,14 +37,14 @@ pub(crate) fn evacuate(
 
     let used = all().filter(|it| it.is_wanted() || it.condition.is_active()).count();
     let schedule = wanted.saturating_sub(staying.len()).min(cap.saturating_sub(used));
-    // The deployment does not wait for an instance to move if no other agent has room for it.
+    // If no other agent has room for an instance, the deployment does not wait for that instance to move.
     let is_done = decommission.is_empty()
         && all().all(|it| it.goal == Goal::Running)
         && all().filter(|it| it.has_settled()).count() >= wanted;
     NextActions { decommission, schedule, schedule_old: 0, is_done }
 }
 
-/// How many of the app's available instances the upgrade strategy allows to be stopped.
+/// How many of the app's available instances may be stopped under the upgrade strategy.
 pub(crate) fn spare<'a>(
     definition: &VersionedRunSpec,
     instances: impl Iterator<Item = &'a Instance>,

@@ -8,9 +8,9 @@ use crate::run_spec::{KillSelection, Operator, VersionedRunSpec};
 
 /// Sorts instances so that those to be killed first are at the front.
 ///
-/// Compat: the original kills waiting instances last, so scaling down an app with an unplaceable instance kills a
-/// running one. Here waiting instances go first. Among instances in the same state, those with an older configuration
-/// go first.
+/// Compat: the original kills waiting instances last. If an app has an unplaceable instance, scaling down therefore
+/// kills a running instance. Here, waiting instances are killed first. Among instances in the same state, those with an
+/// older configuration are killed first.
 pub(super) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
     let current = definition.info.last_config_change_at;
     let youngest_first = definition.spec.kill_selection() == KillSelection::YoungestFirst;
@@ -23,8 +23,8 @@ pub(super) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
     });
 }
 
-/// Chooses the `surplus` instances to kill: waiting ones first, then those in the largest groups of each
-/// `GROUP_BY`, so that the rest is spread as evenly as possible.
+/// Chooses `surplus` instances to kill. Waiting instances are chosen first. Next come the instances in the largest
+/// groups of each `GROUP_BY`, so that the remaining instances are spread as evenly as possible.
 ///
 /// Compat: scaling down considers no other constraint.
 pub(super) fn choose<'a>(
@@ -57,7 +57,8 @@ pub(super) fn choose<'a>(
     chosen
 }
 
-/// Counts the instances in `all` that have the same value as `instance` for each `GROUP_BY` field, and sums the counts.
+/// For each `GROUP_BY` field, counts the instances in `all` that have the same value as `instance`. Returns the sum of
+/// these counts.
 fn group_size(instance: &Instance, all: &[&Instance], fields: &[&str]) -> u32 {
     let value = |instance: &Instance, field: &str| {
         let task = instance.task.as_ref()?;

@@ -68,8 +68,8 @@ fn numbers(ids: &[InstanceId]) -> Vec<usize> {
 
 #[test]
 fn a_restart_kills_and_starts_as_many_instances_as_marathon() {
-    // Columns: instance count, `minimumHealthCapacity`, `maximumOverCapacity`, running old instances; then the expected
-    // numbers of instances killed and started immediately.
+    // Input columns: instance count, `minimumHealthCapacity`, `maximumOverCapacity`, running old instances. Expected
+    // columns: how many instances are killed immediately, and how many are started immediately.
     let table = [
         (10, 1.0, 1.0, 10, 0, 10),
         (10, 0.1, 1.0, 10, 9, 10),
@@ -105,7 +105,7 @@ fn one_old_instance_is_killed_for_each_ready_new_instance() {
     assert_eq!(done, NextActions { is_done: true, ..NextActions::default() });
 }
 
-/// Running instances of an app with a health check, from groups of `(count, version, healthy)`.
+/// Builds running instances from `(count, version, healthy)` groups, for an app that has a health check.
 fn checked(groups: &[(usize, Timestamp, bool)]) -> Instances {
     let mut all = Instances::new();
     for (count, version, healthy) in groups {
@@ -123,8 +123,8 @@ fn checked(groups: &[(usize, Timestamp, bool)]) -> Instances {
 
 #[test]
 fn unhealthy_old_instances_add_no_capacity_and_are_killed_first() {
-    // Columns: instance count, `minimumHealthCapacity`, `maximumOverCapacity`, (old healthy, old unhealthy, new
-    // healthy); then the expected (killed, unhealthy among the killed) and started.
+    // Input columns: instance count, `minimumHealthCapacity`, `maximumOverCapacity`, (old healthy, old unhealthy, new
+    // healthy). Expected columns: (instances killed, how many of them were unhealthy), instances started.
     let table = [
         (3, 0.5, 0.0, (2, 1, 0), (1, 1), 0),
         (3, 0.3, 1.0, (2, 1, 0), (1, 1), 3),

@@ -18,8 +18,8 @@ pub struct Constraint {
 pub enum Operator {
     /// No two instances may share a value of the field.
     Unique,
-    /// The field must equal the given value. Without a value, it must be the same as on the agent of the first placed
-    /// instance.
+    /// The field must equal the given value. If no value is given, the agent of the first placed instance determines
+    /// the value.
     Cluster(Option<String>),
     /// Spreads instances evenly across the field's values. The optional number says how many values to expect.
     GroupBy(Option<u32>),

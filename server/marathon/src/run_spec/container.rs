@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// An app's container settings. With the agent's built-in containerizer there is no image, only volumes.
+/// An app's container settings. An app that uses the agent's built-in containerizer has no image, only volumes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Container {
     /// The Docker image and options; `None` for type MESOS, where the agent runs the command without Docker.
@@ -35,7 +35,7 @@ pub struct Parameter {
     pub value: String,
 }
 
-/// A file or folder of the agent that a container or a command can access.
+/// A file or folder on the agent, made accessible to a container or a command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Volume {
     /// Path in the container; relative paths start from the sandbox.
@@ -76,7 +76,7 @@ pub enum Networking {
     Container {
         /// The network.
         network: ContainerNetwork,
-        /// Declared mappings; a task gets a host port for each one that asks for it.
+        /// Declared mappings; a task gets a host port for each mapping that requests a host port.
         port_mappings: Vec<PortMapping>,
     },
 }

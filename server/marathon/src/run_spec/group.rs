@@ -1,7 +1,7 @@
 //! Converts a posted group into a change to the group tree.
 //!
-//! Invariant: in the result all ids are absolute, and every app and group is listed exactly once, by its direct parent.
-//! The core relies on this.
+//! Invariant: in the result, all ids are absolute, and every app and group is listed exactly once, under its direct
+//! parent. The core relies on this.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,7 +46,7 @@ pub fn parse_group(
     Ok((id, change))
 }
 
-/// The change that `scaleBy` or `version` asks for; `current` is the version of the group, if it exists.
+/// The change that `scaleBy` or `version` asks for. `current` is the group's version, if the group exists.
 fn scaling_or_version(
     posted: &PostedGroup,
     current: Option<Timestamp>,
@@ -160,8 +160,8 @@ impl Parser<'_> {
             let at = format!("{at}/groups({index})");
             let Some(id) = self.child(group.id.as_deref(), parent, &at, listed) else { continue };
             self.check_group(&group, &id, &at);
-            // Tolerate `version` in nested groups, as in apps: clients that post a group back strip only the top-level
-            // `version`.
+            // Tolerate `version` in nested groups, just as in apps, because clients that post a group back strip only
+            // the top-level `version`.
             let error = "not allowed in a nested group; send it to the path of that group";
             self.rules.forbid(group.scale_by.is_some(), format!("{at}/scaleBy"), error);
             let update = self.contents(group, &id, &at);
@@ -170,7 +170,7 @@ impl Parser<'_> {
         updates
     }
 
-    /// The absolute id of a member of `group`; `None` if it is refused.
+    /// The absolute id of a member of `group`; `None` if the id is refused.
     fn child(
         &mut self,
         text: Option<&str>,

@@ -7,7 +7,7 @@ use std::time::Duration;
 pub struct HealthCheck {
     /// What to probe, and whether Marathon or the agent runs the probe.
     pub probe: Probe,
-    /// How long failures are ignored at the start; the first success ends this period early.
+    /// The initial period during which failures are ignored. The first success ends this period early.
     pub grace_period: Duration,
     /// Time between two probes.
     pub interval: Duration,

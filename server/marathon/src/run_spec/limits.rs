@@ -1,4 +1,4 @@
-//! Limits of file systems and of the Linux kernel that no task can exceed.
+//! Hard limits that file systems and the Linux kernel impose on every task.
 //!
 //! A definition that exceeds them would fail at every launch, so it is refused when it is submitted. Stored definitions
 //! are exempt, because an older Ekiden release may have accepted them.
@@ -12,11 +12,11 @@ const MAX_FILE_NAME: usize = 255;
 const TASK_NAME: usize = ".instance-".len() + 36 + "._app.".len() + 10;
 /// Longest app id in bytes, without the leading slash.
 pub(super) const MAX_ID: usize = MAX_FILE_NAME - TASK_NAME;
-/// Longest program argument, and longest environment variable as `NAME=value`, in bytes (`MAX_ARG_STRLEN` without
-/// the terminating zero byte).
+/// Maximum length in bytes of a program argument, or of an environment variable written as `NAME=value`. This is
+/// `MAX_ARG_STRLEN` minus the terminating zero byte.
 pub(super) const MAX_ARGUMENT: usize = (128 << 10) - 1;
 
-/// Reports an id that is too long for the file names derived from it.
+/// Reports an id that would make the file names derived from it too long.
 pub(super) fn check_id(spec: &RunSpec, errors: &mut Violations) {
     let length = spec.id().as_str().trim_start_matches('/').len();
     let error = format!("must have at most {MAX_ID} characters, got {length}");

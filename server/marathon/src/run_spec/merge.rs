@@ -1,4 +1,4 @@
-//! Partial updates: fields that a PUT leaves out keep their values.
+//! Partial updates: if a PUT omits a field, the field keeps its value.
 
 use wire::marathon::PostedApp;
 

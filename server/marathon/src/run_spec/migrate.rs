@@ -62,7 +62,7 @@ fn take_ip_address(
     errors.forbid(mode.is_some_and(|mode| mode != "container"), "/", error);
     let definitions = posted.port_definitions.iter().flatten().count();
     let has_ports = posted.ports.iter().flatten().count() + definitions > 0;
-    // Allow `ports` and `portDefinitions` if `docker.network` is set, because they then merely repeat the service ports
+    // Allow `ports` and `portDefinitions` if `docker.network` is set. In that case they merely repeat the service ports
     // of the port mappings.
     let error = "cannot specify both an IP address and port";
     errors.forbid(has_ports && network.is_none(), "/", error);
@@ -88,7 +88,7 @@ fn use_old_network(posted: &mut PostedApp, old: &PostedNetwork, errors: &mut Vio
         }
         Some(_) | None => posted.networks = Some(vec![old.clone()]),
     }
-    // Compat: in the old format, port mappings with host networking are silently dropped.
+    // Compat: in the old format, port mappings are silently dropped if the app uses host networking.
     if mode_of(old) == "host"
         && let Some(container) = &mut posted.container
     {
@@ -143,7 +143,7 @@ pub(super) fn mode_of(network: &PostedNetwork) -> String {
     network.mode.as_deref().unwrap_or("container").to_ascii_lowercase()
 }
 
-/// Adds port mappings without port numbers until there are `count`.
+/// Pads the list of port mappings to `count` entries. The added mappings have no port numbers.
 fn pad_port_mappings(posted: &mut PostedApp, count: usize) {
     let Some(container) = posted.container.as_mut().filter(|_| count > 0) else { return };
     let mappings = container.port_mappings.get_or_insert_with(|| vec![default_port_mapping()]);

@@ -68,7 +68,7 @@ impl RunSpec {
     }
 }
 
-/// Builds a best-effort run spec, and records a violation wherever it departs from the client's input.
+/// Builds a best-effort run spec, and records a violation wherever the spec departs from the client's input.
 fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
     let id = id_of(posted, errors);
     let command = command_of(posted, errors);

@@ -83,7 +83,8 @@ fn message_of(error: &str) -> Message {
     Message::explained(key, format!("must be {wanted}, got {}", value_in(actual)))
 }
 
-/// The unexpected value in a serde error, as the client wrote it: `1` in "invalid type: integer `1`, ".
+/// Extracts the unexpected value from a serde error, in the form that the client wrote. For example, returns `1` for
+/// "invalid type: integer `1`, ".
 fn value_in(actual: &str) -> &str {
     let actual =
         actual.split_once(": ").map_or(actual, |(_, actual)| actual).trim_end_matches(", ");
@@ -97,7 +98,8 @@ fn value_in(actual: &str) -> &str {
     }
 }
 
-/// Removes the field at `path` so that the rest can be parsed; a list is truncated there.
+/// Removes the field at `path` so that the rest can be parsed. If `path` points to a list element, the list is
+/// truncated at that element.
 fn remove_field(value: &mut Value, path: &Path) -> bool {
     let segments: Vec<_> = path
         .iter()

@@ -1,7 +1,7 @@
 //! An app definition is stored as its canonical JSON.
 //!
-//! Fields that are missing from an older record get their defaults. The JSON needs no format version of its own,
-//! because the enclosing record has one.
+//! If an older record lacks a field, the field gets its default. The JSON needs no format version of its own, because
+//! the enclosing record has one.
 
 use super::{Refusal, RunSpec, read};
 use crate::render;

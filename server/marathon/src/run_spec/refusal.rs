@@ -78,8 +78,8 @@ impl Violations {
             self.0.push(Violation { path, ..Violation::default() });
         }
         let Violation { errors, explanations, .. } = &mut self.0[index];
-        // `explanations` is either empty or has one entry per error. An error without an explanation uses its own text
-        // as the entry.
+        // `explanations` is either empty or has one entry per error. If an error has no explanation, its entry is the
+        // error text itself.
         if explanation.is_some() && explanations.is_empty() {
             explanations.clone_from(errors);
         }

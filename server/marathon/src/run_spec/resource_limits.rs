@@ -3,7 +3,7 @@
 use model::Scalar;
 use serde_json::Value;
 
-/// The limits of one instance; for resources without one, the agent's default applies.
+/// The resource limits of one instance. If a resource has no limit here, the agent's default applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ResourceLimits {
     /// CPU time.

@@ -1,7 +1,7 @@
 //! Schema rules for single fields: ranges, lengths, patterns, enumerations.
 //!
-//! The original refuses a definition that violates them as "Invalid JSON", before it checks any other rule.
-//! Source: d2iq-archive/marathon: docs/docs/rest-api/public/api/v2/types/*.raml.
+//! The original checks these rules before any others, and reports a violation as "Invalid JSON". Source:
+//! d2iq-archive/marathon: docs/docs/rest-api/public/api/v2/types/*.raml.
 
 mod check;
 mod health;
@@ -16,7 +16,7 @@ use wire::marathon::{
 
 use super::{KillSelection, Message, Protocol, Refusal, Violations};
 
-/// The rules for single fields as a JSON Schema for clients. Tests keep it in step with the parser.
+/// The rules for single fields, published to clients as a JSON Schema. Tests keep the schema in sync with the parser.
 pub const APP_SCHEMA: &str = include_str!("schema/app.json");
 
 /// The minimum value of `cpus`.

@@ -9,13 +9,13 @@ use super::{Networking, RunSpec};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("All ports in the range [{}-{}) are already in use", range.start(), range.end())]
 pub struct ServicePortsExhausted {
-    /// The range of `--local_port_min` and `--local_port_max`.
+    /// The range from `--local_port_min` to `--local_port_max`.
     pub range: RangeInclusive<u16>,
 }
 
 impl RunSpec {
-    /// Allocates a number for every service port that is 0. First reuses those ports of `old` that are in `range` and
-    /// that this definition does not list explicitly, then takes ports from `free` in order.
+    /// Allocates a number for every service port that is 0. The ports of `old` are reused first, provided that they are
+    /// in `range` and this definition does not list them explicitly. After that, ports are taken from `free` in order.
     ///
     /// Explicit numbers are kept, even if another app uses them.
     ///
@@ -51,7 +51,7 @@ impl RunSpec {
         Ok(self)
     }
 
-    /// Resets service ports that are already taken to 0, so that new ports are allocated in their place.
+    /// If a service port is already taken, resets it to 0 so that a new port is allocated in its place.
     pub(crate) fn without_service_ports(mut self, is_taken: impl Fn(u16) -> bool) -> Self {
         let ports =
             self.service_ports().into_iter().map(|port| if is_taken(port) { 0 } else { port });

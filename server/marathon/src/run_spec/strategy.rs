@@ -21,7 +21,7 @@ impl Default for Backoff {
     }
 }
 
-/// Capacity limits during a restart, each a fraction of the instance count in [0, 1].
+/// Capacity limits during a restart. Each is a fraction of the instance count, between 0 and 1 inclusive.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct UpgradeStrategy {
     /// Fraction that must stay healthy; the number of instances is rounded up.
@@ -41,7 +41,8 @@ impl Default for UpgradeStrategy {
 pub enum UnreachableStrategy {
     /// Wait forever.
     Disabled,
-    /// Replace the instance after `inactive_after`, and remove it after `expunge_after`, which is at least as long.
+    /// Replace the instance after `inactive_after`, and remove it after `expunge_after`. `expunge_after` is never
+    /// shorter than `inactive_after`.
     Window {
         /// Time until a replacement starts.
         inactive_after: Duration,

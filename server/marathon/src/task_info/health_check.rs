@@ -7,7 +7,7 @@ use crate::endpoint;
 use crate::instance::Task;
 use crate::run_spec::{HealthCheck, IpProtocol, Probe, Prober, RunSpec};
 
-/// The first health check that Mesos runs; `None` if there is none.
+/// The first of the app's Mesos-run health checks; `None` if there is none.
 pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::HealthCheck> {
     let check = spec.health_checks().iter().find(|check| check.prober() == Prober::Mesos)?;
     let port = endpoint::port_of(check);

@@ -58,8 +58,8 @@ impl PendingKills {
         self.kills.contains_key(task)
     }
 
-    /// Returns the kills to send at `now`: those that have gone unanswered for the duration `retry`, plus new ones as
-    /// long as no more than `max_in_flight` are in flight.
+    /// Returns the kills to send at `now`. These are the kills that have gone unanswered for the duration `retry`, plus
+    /// as many new kills as the limit `max_in_flight` allows.
     pub(crate) fn take_due(
         &mut self,
         now: Instant,

@@ -1,7 +1,8 @@
-//! Restores change records, groups, strategies and documents, after the apps and deployments.
+//! Restores change records, groups, strategies and documents. This runs after the apps and deployments have been
+//! restored.
 //!
-//! These records may be newer than the app records after a crash, or stale if the previous leader ran an older Ekiden
-//! release. In a conflict, the app and deployment records take precedence.
+//! These records may be newer than the app records (after a crash), or stale (if the previous leader ran an older
+//! Ekiden release). In a conflict, the app and deployment records take precedence.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -65,13 +66,15 @@ impl Marathon {
         for (version, mut change) in changes {
             if !is_complete || version > root {
                 // Delete the record before any other write. A change record counts as committed once the root version
-                // reaches its version, so the next change would otherwise make an uncommitted record look committed.
+                // reaches the record's version. So if an uncommitted record were left in place, the next change would
+                // make it look committed.
                 extensions::delete_change(&change).for_each(|write| self.persist_ahead(write));
                 continue;
             }
             let is_running = self.state.deployments.contains_key(&change.deployment);
-            // A change's outcome is written before its deployment is deleted. If both exist, the last leader crashed
-            // between the two writes and the deployment will resume, so discard the outcome.
+            // A change's outcome is written before its deployment is deleted. If both the outcome and the deployment
+            // exist, the last leader crashed between the two writes. The deployment will resume, so discard the
+            // outcome.
             if change.end.take_if(|_| is_running).is_some() {
                 self.persist_ahead(extensions::put_change_head(&change));
             }

@@ -61,7 +61,7 @@ fn the_newest_ten_versions_and_those_in_use_are_kept() {
         world.core.snapshot().versions[&id("/a")].keys().copied().collect()
     };
     assert_eq!((versions(&world).len(), versions(&world)[0]), (11, first));
-    // Once the instance has been recreated, nothing runs the first version any more.
+    // Once the instance has been recreated, the first version is no longer in use.
     let recreate =
         json!({"upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}});
     let spec = Box::new(app("/a", 1, recreate));

@@ -1,4 +1,4 @@
-//! Tests that documents support conditional writes and survive a leader change.
+//! Tests of documents: they support conditional writes and survive a leader change.
 
 use super::world::{World, world};
 use crate::Command;

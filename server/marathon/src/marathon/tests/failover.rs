@@ -1,4 +1,5 @@
-//! Tests that groups, change records and upgrade stages survive a failover, even to a leader on an older release.
+//! Tests that groups, change records and upgrade stages survive a failover, even if the new leader runs an older
+//! release.
 
 use model::TaskState;
 
@@ -28,7 +29,8 @@ fn change_with_retry(world: &mut World, group: &str, change: &GroupChange) {
     world.wait(3);
 }
 
-/// The scenario: groups are created, one canary fails, a second is paused and promoted, then all is rolled back.
+/// The scenario: groups are created, one canary fails, a second canary is paused and promoted, and then everything is
+/// rolled back.
 fn scenario(world: &mut World) {
     change_with_retry(world, "/s", &GroupChange::Create(shop('a')));
     let created = world.core.state.root_version;

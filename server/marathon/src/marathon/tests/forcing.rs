@@ -32,7 +32,8 @@ fn env(world: &World) -> String {
     world.core.snapshot().apps[&id("/nginx")].definition.spec.env()["A"].clone()
 }
 
-/// Runs `act` on a stuck upgrade repeatedly, crashing after a different effect each time, and once without a crash.
+/// Runs `act` on a stuck upgrade several times. Each run crashes after a different effect, except for the last run,
+/// which does not crash.
 fn with_crash_at_each_effect(act: impl Fn(&mut World, &Deploying), verify: impl Fn(&World, &str)) {
     for count in 0.. {
         let (mut world, upgrade) = stuck_upgrade();

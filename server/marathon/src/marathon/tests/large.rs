@@ -1,4 +1,5 @@
-//! Tests that changes to many apps keep record sizes bounded, and resume after a restart just like small changes.
+//! Tests of changes that affect many apps: record sizes stay bounded, and the change resumes after a restart just as a
+//! small one does.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -150,7 +150,8 @@ impl World {
         self.core.state.definition_of(instance).unwrap().spec.env()["MARK"].parse().unwrap()
     }
 
-    /// The one-letter configuration marks of the app's instances that have a task, in alphabetical order.
+    /// The one-letter configuration marks of the app's instances, in alphabetical order. Instances that have no task
+    /// are skipped.
     pub(super) fn marks(&self, app: &str) -> String {
         let active = self.instances(app).into_iter().filter(|it| it.condition.is_active());
         let mut marks: Vec<_> = active.map(|it| self.mark_of(&it)).collect();

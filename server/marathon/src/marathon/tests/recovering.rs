@@ -12,7 +12,7 @@ use crate::instance::Condition;
 use crate::run_spec::RunSpec;
 use crate::{Command, Snapshot};
 
-/// The scenario: create, scale up, upgrade and scale down an app; add and delete a second; change two apps at once.
+/// The scenario: create, scale up, upgrade and scale down an app; add and delete a second app; change two apps at once.
 fn scenario(world: &mut World) {
     let unique = |label: &str| json!({"constraints": [["hostname", "UNIQUE"]], "labels": {"a": label}, "instances": 2});
     let put = |spec: RunSpec| AppChange::Put { spec: Box::new(spec), based_on: None };
@@ -36,7 +36,7 @@ fn scenario(world: &mut World) {
     }
 }
 
-/// Asserts that a change that got no reply was applied either to all of its apps or to none.
+/// Asserts that an unanswered change was applied either to all of its apps or to none.
 fn assert_all_or_nothing(world: &World, before: &Snapshot, changes: &[AppChange]) {
     let after = world.core.snapshot();
     let version =

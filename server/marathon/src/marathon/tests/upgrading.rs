@@ -24,7 +24,8 @@ fn large() -> World {
     world_of(&["cpus:40;mem:10240;ports:[31000-31099]"; 2])
 }
 
-/// Upgrades from `before` to `after` instances; new tasks come up one by one in the order of `picks`.
+/// Upgrades an app that has `before` instances to a version that has `after` instances. New tasks come up one by one,
+/// in the order given by `picks`.
 fn upgrade(
     before: u32,
     after: u32,

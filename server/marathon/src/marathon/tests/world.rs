@@ -579,7 +579,8 @@ impl World {
         live.map(|(id, _)| id.clone()).collect()
     }
 
-    /// Drains the events and summarizes each as its type, its task state or its instance's new condition.
+    /// Drains the events and returns a summary of each: the task state for a status update, the new condition for an
+    /// instance change, and the event type otherwise.
     pub(super) fn take_events(&mut self) -> Vec<String> {
         let events = std::mem::take(&mut self.events);
         events

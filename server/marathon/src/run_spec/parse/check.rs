@@ -1,4 +1,4 @@
-//! Validates an app's `check` field, which needs exactly one kind of probe and must refer to a declared port.
+//! Validates an app's `check` field, which must have exactly one kind of probe and must refer to a declared port.
 
 use std::time::Duration;
 
@@ -55,7 +55,7 @@ fn action(given: &PostedCheck, ports: &Ports<'_>, errors: &mut Violations) -> Op
     }
 }
 
-/// The port to check. Without a number or an index it is the first declared port, as with health checks.
+/// The port to check. If neither a number nor an index is given, the first declared port is used, as for health checks.
 fn port(
     number: Option<i64>,
     index: Option<i64>,

@@ -1,6 +1,6 @@
 //! Validates placement constraints.
 //!
-//! Compat: an empty third value of UNIQUE, CLUSTER and GROUP_BY counts as absent, because tutorials written for
+//! Compat: for UNIQUE, CLUSTER and GROUP_BY, an empty third value counts as absent, because tutorials written for
 //! Marathon 1.4 use `["hostname", "UNIQUE", ""]`.
 
 use crate::run_spec::{Constraint, Operator, Pattern, Violations};

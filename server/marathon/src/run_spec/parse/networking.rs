@@ -15,7 +15,7 @@ const DEFAULT_PORT: &str = "default";
 /// Parses the network mode and the ports; adds any violations to `errors`.
 pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Networking {
     let Some(networks) = &posted.networks else {
-        // Compat: the port mappings of a definition without networks are silently dropped.
+        // Compat: if a definition has no networks, its port mappings are silently dropped.
         return host(posted, errors);
     };
     check_networks(networks, errors);
@@ -124,7 +124,7 @@ fn port_mappings(
     port_mappings
 }
 
-/// Checks that the networks named by a port mapping exist; a Docker container has at most one.
+/// Checks that each network named in a port mapping exists. A Docker container has at most one network.
 fn check_network_names(
     posted: &PostedApp,
     index: usize,

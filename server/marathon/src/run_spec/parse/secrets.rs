@@ -10,8 +10,8 @@ use super::is_blank;
 use crate::run_spec::{SecretSource, SecretUse, Secrets, Violations};
 use crate::secret::SecretPath;
 
-/// Maximum number of secret references per app. Each adds a copy of the value to the task, and all tasks launched on an
-/// offer must fit into one call to the master.
+/// Maximum number of secret references per app. Each reference adds a copy of the secret's value to the task, and all
+/// tasks launched on one offer must fit into a single call to the master.
 const MAX_USES: usize = 50;
 
 /// Parses the secrets of `app`, which is `None` if its id is invalid; adds any violations to `errors`.

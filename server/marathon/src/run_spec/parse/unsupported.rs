@@ -1,4 +1,5 @@
-//! App fields that are not supported yet. Setting one to a non-blank value causes an error that names the field.
+//! App fields that are not supported yet. Setting such a field to a non-blank value causes an error that names the
+//! field.
 //!
 //! Silently accepting these fields would suggest that they take effect. Where the original Marathon also rejects the
 //! input, its error message is used.

@@ -91,7 +91,7 @@ fn a_shell_task_has_no_container_and_uses_host_networking() {
         "unreachableStrategy": {"inactiveAfterSeconds": 0, "expungeAfterSeconds": 0}, "role": "*",
     });
     let mut actual = rendered(&app);
-    // It does not matter here whether an app without constraints shows an empty list.
+    // For an app without constraints, it does not matter here whether the response shows an empty list.
     actual.as_object_mut().unwrap().entry("constraints").or_insert_with(|| json!([]));
     assert_eq!(actual, wanted);
     assert_eq!(spec(&app).container(), None);

@@ -114,8 +114,8 @@ fn the_schema_and_the_parser_agree_on_types_bounds_patterns_and_enums() {
         rendered(example);
     }
     let mut differences = BTreeSet::new();
-    // A value that the schema allows may still break a cross-field rule, so the parser only has to accept it in one of
-    // the examples.
+    // A value may satisfy the schema but still break a cross-field rule. It is therefore enough if the parser accepts
+    // the value in at least one example.
     let mut accepted = BTreeMap::<String, bool>::new();
     for field in fields(&schema) {
         for value in samples(field.rule) {

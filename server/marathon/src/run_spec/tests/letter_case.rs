@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{nginx, rendered, spec, with};
 
-/// Definitions that together use every field with a fixed set of values.
+/// Definitions that together cover every field that has a fixed set of values.
 fn definitions() -> [Value; 3] {
     [
         with(

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{refused, rendered, spec, with};
 use crate::run_spec::{RunSpec, Volume};
 
-/// An app with a command and a container of type MESOS that has the fields of `more`.
+/// An app with a command and a MESOS container. The container gets the fields in `more`.
 fn command(more: Value) -> Value {
     let container = with(json!({"type": "MESOS"}), more);
     json!({"id": "/basic", "cmd": "sleep 1", "container": container})

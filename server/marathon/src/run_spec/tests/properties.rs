@@ -45,7 +45,7 @@ fn check() -> impl Strategy<Value = Value> {
     })
 }
 
-/// Generates an app with two ports whose command runs without Docker.
+/// Generates an app that has two ports and runs its command without Docker.
 fn command_without_docker() -> impl Strategy<Value = Value> {
     let volume = (word(), word(), "RO|RW").prop_map(|(source, target, mode)| {
         json!({"containerPath": target, "hostPath": format!("/{source}"), "mode": mode})
