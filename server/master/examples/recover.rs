@@ -1,8 +1,8 @@
 //! Measures how long a leader change takes in a cluster of a given size, and how long individual events take.
 //!
 //! Usage: `recover [AGENTS] [TASKS_PER_AGENT] [FRAMEWORKS]`. Prints one line per measurement. A snapshot is taken after
-//! each command, as the driver does after each batch, so the results include the cost of copying state that is shared
-//! with snapshots.
+//! each command, just as the driver takes one after each batch. The results therefore include the cost of copying state
+//! that is shared with snapshots.
 #![expect(
     clippy::disallowed_methods,
     clippy::print_stdout,

@@ -78,7 +78,7 @@ impl Agent {
         self.description.address.port
     }
 
-    /// Returns the IP address of its HTTP API, or its host name if it reports none.
+    /// Returns the IP address of the agent's HTTP API, or the agent's host name if it reports no IP address.
     pub fn ip(&self) -> &str {
         self.description.address.ip.as_deref().unwrap_or(&self.description.info.hostname)
     }
@@ -140,7 +140,7 @@ pub(crate) struct Liveness {
     sequence: u64,
 }
 
-/// A kill deferred until the agent that may have the task reconnects.
+/// A deferred kill. It waits for the reconnection of the agent that may have the task.
 #[derive(Debug)]
 pub(crate) struct WaitingKill {
     /// The agent specified in the KILL call, if any.
@@ -233,7 +233,8 @@ impl Agents {
         }
     }
 
-    /// Indexes the agent by its nonce. Agents restored after the registry was lost have an empty nonce and are skipped.
+    /// Indexes the agent by its nonce. An agent is skipped if its nonce is empty, which is the case if it was restored
+    /// after a loss of the registry.
     fn index_nonce(&mut self, nonce: &Bytes, id: &AgentId) {
         if !nonce.is_empty() {
             self.by_nonce.insert(nonce.clone(), id.clone());

@@ -74,7 +74,7 @@ impl Master {
                     call.decline_inverse_offers.unwrap_or_default();
                 self.answer_inverse_offers(id, &inverse_offer_ids, filters.as_ref(), false);
             }
-            // This master sends no operation status that needs an acknowledgement.
+            // This master never sends an operation status that needs an acknowledgement.
             call::Type::AcknowledgeOperationStatus => {}
             call::Type::UpdateFramework => {
                 reply = self.update_framework(id, call.update_framework.unwrap_or_default());

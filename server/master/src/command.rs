@@ -123,7 +123,7 @@ pub enum Timer {
         /// The agent that the inverse offers refer to.
         agent: AgentId,
     },
-    /// The deadline for frameworks to move their tasks off a draining agent has passed.
+    /// Frameworks have run out of time to move their tasks off a draining agent.
     DrainDeadline {
         /// The agent's link.
         link: LinkId,

@@ -44,9 +44,10 @@ pub struct Config {
     pub weights: BTreeMap<Role, Weight>,
     /// How long an offer may stay unanswered; `None` means for ever.
     pub offer_timeout: Option<Duration>,
-    /// Shortest time between two agents being marked unreachable.
+    /// Minimum interval between marking one agent unreachable and marking the next.
     pub removal_interval: Option<Duration>,
-    /// How long frameworks that move their own tasks may take to leave a draining agent.
+    /// How long a framework gets to move its tasks off a draining agent. Applies to frameworks that move their own
+    /// tasks.
     pub drain_timeout: Duration,
     /// The allocator's settings.
     pub allocator: allocator::Settings,

@@ -1,6 +1,6 @@
 //! SHUTDOWN and MESSAGE: calls from a framework to the executors of its tasks.
 //!
-//! Every task is run by one of the agent's built-in executors, which has the same id as the task.
+//! Every task is run by one of the agent's built-in executors. The executor has the same id as the task.
 
 use model::{AgentId, FrameworkId, TaskId};
 use tracing::{debug, info};

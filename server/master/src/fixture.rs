@@ -112,7 +112,8 @@ impl Cluster {
         }
     }
 
-    /// Starts a new master with the same records one second later. Its id is `n`, then `nn` and so on.
+    /// Starts a new master one second later, from the same records. The first new master has the id `n`, the next `nn`,
+    /// and so on.
     pub(crate) fn fail_over(self) -> Self {
         let now = self.now + Duration::from_secs(1);
         let records: Vec<_> = self.records.iter().map(|(p, v)| (p.as_str(), v.as_ref())).collect();
@@ -127,7 +128,7 @@ impl Cluster {
         next
     }
 
-    /// Starts over with another configuration and a master elected `millis` after the start.
+    /// Starts over with another configuration. The master is elected `millis` after the start.
     pub(crate) fn restart(&mut self, config: Config, millis: u64) {
         let now = Instant::from_millis(millis);
         *self = Self::with_master(Master::new(config, now, wall(now)), now);
@@ -159,7 +160,7 @@ impl Cluster {
         self.apply(Command::AgentFrame { link, frame })
     }
 
-    /// Re-registers an agent on a new link, with these tasks of `m-0000`.
+    /// Re-registers an agent on a new link. The agent reports the given tasks, which belong to framework `m-0000`.
     pub(crate) fn reregister(
         &mut self,
         agent: &str,

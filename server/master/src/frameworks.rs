@@ -131,7 +131,7 @@ impl Framework {
         self.has_label(PROGRESS_LABEL)
     }
 
-    /// Whether the framework has the label declaring that it moves its own tasks off draining agents.
+    /// Whether the framework declares, through a label, that it moves its own tasks off draining agents.
     pub fn moves_tasks(&self) -> bool {
         self.has_label(MOVES_TASKS_LABEL)
     }
@@ -159,7 +159,7 @@ impl Framework {
         matches!(self.connection, Connection::Recovered(_))
     }
 
-    /// How long it may stay disconnected before it is removed and its tasks are killed.
+    /// How long the framework may stay disconnected before it is removed and its tasks are killed.
     pub fn failover_timeout(&self) -> Duration {
         let seconds = self.info.failover_timeout.unwrap_or(0.0);
         Duration::try_from_secs_f64(seconds).unwrap_or(Duration::ZERO)

@@ -13,7 +13,7 @@ use crate::fixture::{Cluster, cluster, framework_info, resources, task, uuid};
 use crate::switches::tests::{answer, drain, moves_tasks, no_schedule, node, schedule, weights};
 use crate::{Command, Effect, Machine, Reply, StreamId, Switch};
 
-/// Each agent's total resources. Half of the frameworks have the role that may use the reserved resources.
+/// Each agent's total resources. Some are reserved for a role that half of the frameworks have.
 const TOTAL: &str = "cpus:4;cpus(web):2;mem:100;ports:[1-40];ports(web):[41-50]";
 
 /// Returns the info of framework `m-000n`.

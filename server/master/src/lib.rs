@@ -1,7 +1,7 @@
 //! The Mesos master as a state machine: agents, frameworks, offers, tasks.
 //!
-//! [`Master::apply`] takes a [`Command`] and the time, and returns the [`Effect`]s to perform, in order: a durable
-//! write comes before everything that depends on it. Nothing here does I/O, reads a clock or uses randomness.
+//! [`Master::apply`] takes a [`Command`] and the time, and returns the [`Effect`]s to perform. The effects are ordered:
+//! a durable write comes before everything that depends on it. Nothing here does I/O, reads a clock or uses randomness.
 //!
 //! Only agents, frameworks and operator settings (switches) are stored, as small records ([`record`]). Tasks, offers
 //! and executors are rebuilt from what agents report when they re-register.

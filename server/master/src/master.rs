@@ -46,7 +46,7 @@ pub struct Master {
     pub(crate) offers: OrdMap<OfferId, Arc<Offer>>,
     pub(crate) switches: Switches,
     pub(crate) notices: InverseOfferNotices,
-    /// Agents whose drain or inverse offers the current command may have affected.
+    /// Agents that the current command may have affected, by changing their drain or their inverse offers.
     pub(crate) to_review: BTreeSet<AgentId>,
     pub(crate) allocator: Allocator,
     pub(crate) counters: Counters,
@@ -208,8 +208,8 @@ impl Master {
         }
     }
 
-    /// Arms an allocation cycle that runs after the commands already waiting, and another one for when
-    /// offer filters expire.
+    /// Schedules two allocation cycles, as needed: one runs after the commands that are already queued, and the other
+    /// runs when an offer filter expires.
     fn arm_allocation(&mut self) {
         if self.allocator.is_due() && !self.is_allocation_armed {
             self.is_allocation_armed = true;

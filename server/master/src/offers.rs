@@ -1,5 +1,5 @@
-//! Resource offers. The allocator creates an offer, which stays outstanding until it is answered or rescinded, or its
-//! agent or framework is lost.
+//! Resource offers. The allocator creates them. An offer stays outstanding until it is answered or rescinded, or until
+//! its agent or framework is lost.
 //!
 //! Each offer is listed in three places: `Master::offers`, `Framework::offers` and `Agent::offers`. It is always in all
 //! three or in none.

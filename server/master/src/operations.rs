@@ -1,4 +1,4 @@
-//! Offer operations other than launches. None of them is implemented yet, so no operation is ever known.
+//! Offer operations other than launches. None of them is implemented yet, so the master never tracks an operation.
 
 use model::AgentId;
 use wire::mesos::v1::scheduler::call;
@@ -7,8 +7,8 @@ use wire::mesos::v1::{OperationState, OperationStatus};
 use crate::master::Master;
 
 impl Master {
-    /// Handles RECONCILE_OPERATIONS. No operation is ever known, so each reported state depends only on the agent's
-    /// state.
+    /// Handles RECONCILE_OPERATIONS. The master tracks no operations, so the state that it reports for an operation
+    /// depends only on the agent's state.
     pub(crate) fn reconcile_operations(
         &self,
         call: &call::ReconcileOperations,

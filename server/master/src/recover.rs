@@ -24,7 +24,7 @@ impl Master {
     /// unknown and reconciliation requests for them get no reply.
     ///
     /// # Errors
-    /// When a record cannot be read, since becoming leader without it could lose tasks.
+    /// If a record cannot be read. A master that became leader without the record could lose tasks.
     pub fn recover<'a>(
         config: Config,
         now: Instant,

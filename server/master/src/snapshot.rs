@@ -65,7 +65,7 @@ impl Snapshot {
         self.frameworks.values().flat_map(|framework| framework.tasks.values())
     }
 
-    /// Hides the frameworks that `is_shown` rejects, with their tasks and offers.
+    /// Hides each framework that `is_shown` rejects, along with its tasks and offers.
     pub fn retain_frameworks(&mut self, is_shown: impl Fn(&FrameworkInfo) -> bool) {
         self.frameworks = filtered(&self.frameworks, |_, framework| is_shown(&framework.info));
         self.completed_frameworks =
@@ -95,7 +95,7 @@ impl Snapshot {
         self.completed_frameworks = self.completed_frameworks.iter().map(reduce).collect();
     }
 
-    /// Hides the roles that `is_shown` rejects, with their weights.
+    /// Hides each role that `is_shown` rejects, along with its weight.
     pub fn retain_roles(&mut self, is_shown: impl Fn(&str) -> bool) {
         for role in role_names(self).into_iter().filter(|role| !is_shown(role)) {
             self.switches.weights.remove(&Role::from(role.as_str()));

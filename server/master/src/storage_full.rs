@@ -1,10 +1,10 @@
 //! Postpones work that needs a durable write while the replicated log is out of disk space.
 //!
-//! A command that needs a write would block all later commands, including status updates, acknowledgements and pings,
-//! until space is available. To avoid that, an agent whose admission must be stored is asked to retry later, and the
-//! removal of timed-out agents and frameworks is postponed, as is the completion of drains. Everything else continues,
-//! and an agent whose stored record is unchanged can re-register. The HTTP layer rejects changes requested by clients
-//! before they reach the core.
+//! A command that needs a write would block all later commands until space is available. That includes status updates,
+//! acknowledgements and pings. To avoid this, the master postpones the removal of timed-out agents and frameworks, and
+//! the completion of drains. If admitting an agent needs a write, the agent is asked to retry later. Everything else
+//! continues, and an agent can re-register if its stored record is unchanged. Changes that clients request never reach
+//! the core, because the HTTP layer rejects them.
 //!
 //! Marathon's core, by contrast, postpones nothing. It must store that a task has ended before it acknowledges the
 //! status update, and all later work depends on that write.
@@ -85,7 +85,8 @@ impl Master {
         true
     }
 
-    /// Whether the agent is stored as admitted with the same description, so that nothing has to be written.
+    /// Whether the stored record already lists the agent as admitted and has the same description. If so, nothing has
+    /// to be written.
     fn matches_stored_record(&self, id: &AgentId, description: &AgentDescription) -> bool {
         if self.agents.gone.contains_key(id) {
             return true; // A gone agent is refused permanently, which needs no write.

@@ -1,6 +1,6 @@
 //! Subscribers of the operator API's event stream, and the changes that they are sent.
 //!
-//! A subscriber first gets the whole state and then every later change, in order. Changes are only constructed while
+//! A subscriber first gets the whole state and then every later change, in order. `Change` values are built only while
 //! there are subscribers. The state and tasks are passed by reference and rendered elsewhere, so that rendering does
 //! not block the core.
 
@@ -125,7 +125,8 @@ impl Master {
         self.publish(|master| master.task_update(task));
     }
 
-    /// Publishes the task's latest status if it has new information but the task's state is the same as `before`.
+    /// Publishes the task's latest status if the status has new information but the task's state has not changed since
+    /// `before`.
     pub(crate) fn publish_task_status(&mut self, before: Option<&Arc<Task>>) {
         self.publish(|master| {
             let before = before?;

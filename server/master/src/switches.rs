@@ -60,7 +60,8 @@ pub enum Switch {
 pub struct Switches {
     /// Weights that have been set; all other roles have weight 1.
     pub weights: OrdMap<Role, Weight>,
-    /// The deactivated agents, each with its drain, if any. They may be registered, recovered or unreachable.
+    /// The deactivated agents, each paired with its drain if it has one. These agents may be registered, recovered or
+    /// unreachable.
     pub deactivated: OrdMap<AgentId, Option<Drain>>,
     /// The maintenance schedule and the machines that are down.
     pub maintenance: Arc<Maintenance>,
@@ -116,7 +117,7 @@ impl Master {
         }
     }
 
-    /// Advances the drains and updates the inverse offers of the agents that the current command has affected.
+    /// For each agent affected by the current command, advances its drain and updates its inverse offers.
     pub(crate) fn review_agents(&mut self) {
         while let Some(agent) = self.to_review.pop_first() {
             self.finish_drain(&agent);
@@ -124,7 +125,7 @@ impl Master {
         }
     }
 
-    /// Queues a changed agent for `review_agents` if a drain or maintenance may be affected.
+    /// Queues a changed agent for `review_agents` if the change may affect a drain or maintenance.
     pub(crate) fn review_later(&mut self, agent: &AgentId) {
         if self.switches.is_deactivated(agent) || self.notices.windows.contains_key(agent) {
             self.to_review.insert(agent.clone());

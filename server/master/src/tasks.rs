@@ -33,7 +33,7 @@ pub struct Task {
     pub description: Arc<pb::Task>,
     /// Status history, oldest first and without `data`; consecutive updates of the same state count as one.
     pub statuses: Vec<Arc<TaskStatus>>,
-    /// Latest update from its agent, with `data`, until the framework acknowledges it.
+    /// The latest update from the task's agent, including `data`. Kept until the framework acknowledges it.
     pub(crate) pending: Option<Arc<TaskStatus>>,
     /// A kill that waits for the agent to reconnect.
     pub(crate) waiting_kill: Option<Option<pb::KillPolicy>>,
@@ -120,7 +120,7 @@ impl Task {
         &self.description.name
     }
 
-    /// Adds a status to the history, replacing the last one if its state is the same.
+    /// Adds a status to the history. If the previous status has the same state, the new status replaces it.
     pub(crate) fn record_status(&mut self, mut status: TaskStatus) {
         // Compat: the Mesos master also drops `data`, which for Docker tasks is the full `docker inspect` output.
         status.data = None;

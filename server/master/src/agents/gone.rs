@@ -23,7 +23,7 @@ impl Master {
         Ok(())
     }
 
-    /// Stores that an agent is gone, then shuts it down and ends its tasks.
+    /// Persists an agent's gone status, then shuts the agent down and ends its tasks.
     pub(crate) fn store_gone(&mut self, id: &AgentId) {
         let admission = Admission::Gone(self.wall);
         let registered = self.agents.get(id).map(|agent| agent.record(admission));
@@ -55,7 +55,8 @@ impl Master {
         }
     }
 
-    /// Forgets agents that have been gone for `max_age` milliseconds, and the oldest if there are too many.
+    /// Forgets agents that have been gone for `max_age` milliseconds. If too many gone agents remain, also forgets the
+    /// oldest ones.
     pub(super) fn forget_gone(&mut self, max_age: i64) {
         let mut gone: Vec<_> = self.agents.gone.iter().map(|(id, at)| (*at, id.clone())).collect();
         gone.sort();

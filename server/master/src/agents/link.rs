@@ -59,7 +59,7 @@ impl Master {
         self.arm(at, Timer::Ping { agent: id.clone(), link });
     }
 
-    /// Sends the next ping, or marks the agent unreachable if too many were not answered.
+    /// Sends the next ping, or marks the agent unreachable if it has missed too many pings.
     pub(crate) fn ping_due(&mut self, id: &AgentId, link: LinkId) {
         if self.agents.get(id).is_none_or(|agent| agent.link != Some(link)) {
             return; // The agent has disconnected or reconnected since.
@@ -69,8 +69,8 @@ impl Master {
             let missed = liveness.unanswered;
             warn!(agent.id = %id, missed_pings = missed, "agent `{id}` missed {missed} pings");
             self.effects.push(Effect::CloseLink { link });
-            // Marking the agent unreachable requires a write. If the replicated log is full, leave that to the agent's
-            // reconnect timer, which is postponed until space is available.
+            // Marking the agent unreachable requires a write. If the replicated log is full, let the agent's reconnect
+            // timer mark it instead. That timer is postponed until space is available.
             if !self.is_storage_full {
                 self.schedule_unreachable(id);
             }

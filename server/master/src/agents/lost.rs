@@ -20,8 +20,8 @@ impl Master {
     /// Marks a disconnected agent unreachable unless it has come back in time.
     pub(crate) fn agent_deadline(&mut self, id: &AgentId, link: LinkId) {
         let is_still_disconnected = self.agents.get(id).is_some_and(|agent| {
-            // Ignore this timer if the agent has reconnected since. If the newer link was closed as well, it has its
-            // own timer.
+            // Ignore this timer if the agent has reconnected since the timer was armed. If the newer link was closed as
+            // well, that link has its own timer.
             agent.link.is_none() && self.agents.last_link(id) == Some(link)
         });
         if is_still_disconnected {

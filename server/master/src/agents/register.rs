@@ -21,7 +21,7 @@ use crate::switches::Machine;
 use model::v1::resources_from_v1;
 
 impl Master {
-    /// Admits a new agent, or one that missed the answer to its first registration.
+    /// Admits a new agent, or an agent that missed the reply to its first registration.
     pub(crate) fn register(&mut self, link: LinkId, register: Register) {
         self.counters.messages_register_slave += 1;
         let Some(total) = self.check_agent(link, &register.agent) else { return };
@@ -76,9 +76,9 @@ impl Master {
         }
         let Some(total) = self.check_agent(link, &reregister.agent) else { return };
         if !self.agents.is_known(&id) {
-            // An unknown agent means that the registry was lost, so restore the framework records from the agent's
-            // report. If the agent is known, the registry is intact. Any framework missing from it was then removed on
-            // purpose, so the agent must kill that framework's tasks.
+            // If the agent is unknown, the registry was lost, so restore the framework records from the agent's report.
+            // If the agent is known, the registry is intact. In that case, any framework that is not in the registry
+            // was removed on purpose, so the agent must kill that framework's tasks.
             self.restore_frameworks(&reregister.frameworks);
         }
         self.admit(link, id, reregister.agent, total, Some(&reregister.tasks));

@@ -1,5 +1,5 @@
-//! Limits how fast silent agents are marked unreachable, so that a network partition does not make frameworks
-//! replace all their tasks at once. An agent that comes back while it waits for its turn is not marked.
+//! Limits how fast silent agents are marked unreachable, so that a network partition does not make frameworks replace
+//! all their tasks at once. If an agent comes back while it is still queued, it is not marked.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::master::Master;
 pub(super) struct Removals {
     queue: BTreeMap<u64, AgentId>,
     positions: BTreeMap<AgentId, u64>,
-    /// Whether the rate limit is currently blocking removals. If so, a timer is armed for when the next one is allowed.
+    /// Whether the rate limit is currently blocking removals. If so, a timer fires when the next removal is allowed.
     is_throttled: bool,
 }
 

@@ -298,7 +298,7 @@ fn the_number_of_unreachable_agents_is_capped() {
     assert!(!cluster.records.contains_key("/master/agents/m-S0"));
 }
 
-/// Loses two agents in turn while only one unreachable task is kept, so that the task `new` evicts the task `old`.
+/// Loses two agents, one after the other. The master keeps only one unreachable task, so task `new` evicts task `old`.
 fn with_a_forgotten_task() -> Cluster {
     let cluster = cluster().agent(TOTAL).agent(TOTAL).framework("F");
     let mut cluster = cluster.running("old", "cpus:1").running("new@m-S1", "cpus:1");

@@ -15,7 +15,7 @@ use wire::mesos::v1::{OfferId, TaskStatus};
 use crate::command::StreamId;
 use crate::master::Master;
 
-/// With at most this many framework/role pairs, the allocator's metrics are sampled after every batch. With more, they
+/// Up to this many framework/role pairs, the allocator's metrics are sampled after every batch. Above that, the metrics
 /// are sampled once per [`SAMPLE_INTERVAL`].
 const FEW_SHARES: usize = 8;
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
@@ -56,7 +56,7 @@ impl Details {
         *Arc::make_mut(counts).entry(counter).or_default() += count;
     }
 
-    /// Counts why a task has ended. Does nothing for a status that is not terminal or gives no reason.
+    /// Counts the reason why a task has ended. Does nothing if the status is not terminal or gives no reason.
     pub(crate) fn count_reason(&mut self, status: &TaskStatus) {
         let state = TaskState::from_number(status.state).filter(|state| state.is_terminal());
         let reason = status.reason.and_then(|reason| Reason::try_from(reason).ok());

@@ -76,7 +76,7 @@ impl OfferConstraints {
     /// Parses the constraints of a framework that has the given roles.
     ///
     /// # Errors
-    /// When they name a role that the framework does not have, or contain an invalid constraint.
+    /// If the constraints name a role that the framework does not have, or if any constraint is invalid.
     pub(crate) fn read(
         message: pb::OfferConstraints,
         roles: &[Role],

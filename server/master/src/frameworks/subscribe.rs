@@ -234,7 +234,7 @@ impl Master {
     }
 }
 
-/// Replaces the `FrameworkInfo`, except for user and checkpointing, which cannot change.
+/// Replaces the `FrameworkInfo`. Its user and its checkpointing flag cannot change, so they keep their values.
 fn set_info(framework: &mut Framework, mut info: FrameworkInfo) {
     if framework.info.user != info.user || framework.info.checkpoint() != info.checkpoint() {
         warn!(framework.id = %framework.id, "keeping the old user and checkpoint setting of a framework, because neither can be changed");

@@ -1,4 +1,5 @@
-//! Removal of a framework: on its own request, by an operator, or because it stayed disconnected for too long.
+//! Removes a framework, either because the framework or an operator asked for it, or because the framework stayed
+//! disconnected for too long.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -89,7 +90,7 @@ impl Master {
         self.send_frame(link, body);
     }
 
-    /// Adds frameworks that have tasks on an agent but are unknown to this leader.
+    /// Adds frameworks that are unknown to this leader but have tasks on an agent.
     ///
     /// Their records are missing only if the registry was lost. Like Mesos, the master then trusts the agents.
     pub(crate) fn restore_frameworks(&mut self, infos: &[FrameworkInfo]) {

@@ -1,4 +1,5 @@
-//! Checks that applying every event to the state in SUBSCRIBED yields the state that GET_STATE returns.
+//! Checks that the event stream is complete: applying every event to the initial state from SUBSCRIBED must yield the
+//! same state as GET_STATE.
 
 use wire::mesos::v1::master::Event;
 use wire::mesos::v1::master::response::{GetState, get_agents, get_frameworks};

@@ -1,7 +1,7 @@
 //! ACCEPT: launches tasks on the offered resources and releases the rest.
 //!
-//! The offers are validated together first. Then each task is validated in order against the remaining resources. A
-//! refused task does not block later ones.
+//! First the offers are validated as a set. Then the tasks are validated in order, each against the resources that
+//! remain. A refused task does not block later tasks.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -16,7 +16,7 @@ use crate::offers::Offer;
 use crate::update::events;
 
 impl Master {
-    /// Offers free resources. Each framework gets its offers of this cycle in one event.
+    /// Offers free resources. Each framework gets all its offers from this cycle in a single event.
     pub(crate) fn allocate(&mut self) {
         self.counters.allocation_runs += 1;
         let mut events: BTreeMap<FrameworkId, Vec<pb::Offer>> = BTreeMap::new();

@@ -12,8 +12,8 @@ use wire::mesos::v1::scheduler::call;
 use crate::master::Master;
 
 impl Master {
-    /// Handles DECLINE: the framework is not offered these resources again until its filter expires, and for at least
-    /// one allocation interval.
+    /// Handles DECLINE. The framework is not offered these resources again until its filter expires. The filter lasts
+    /// at least one allocation interval.
     pub(crate) fn decline(&mut self, framework: &FrameworkId, decline: &call::Decline) {
         self.counters.messages_decline_offers += 1;
         let refuse = self.filter_for_unused_offer(refusal_of(decline.filters.as_ref()));
@@ -32,8 +32,8 @@ impl Master {
 
     /// Returns the filter duration for a completely unused offer: `refuse`, but at least one allocation interval.
     ///
-    /// Compat: in Mesos, declined resources wait for the next allocation cycle. Without this minimum, a framework that
-    /// refuses them for 0 seconds would get the same offer again as fast as the network allows.
+    /// Compat: in Mesos, declined resources wait for the next allocation cycle. Without the minimum filter duration, a
+    /// framework that refuses resources for 0 seconds would get the same offer again as fast as the network allows.
     pub(crate) fn filter_for_unused_offer(&self, refuse: Duration) -> Duration {
         refuse.max(self.config.allocator.interval)
     }

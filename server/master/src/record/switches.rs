@@ -26,7 +26,8 @@ const DEACTIVATED: &str = "/master-switches/deactivated/";
 pub enum SwitchRecord {
     /// All role weights. They share one record, because some role names are not valid in a record path.
     Weights(OrdMap<Role, Weight>),
-    /// The schedule and the machines that are down, which must change together.
+    /// The maintenance schedule and the list of machines that are down. They share one record, because they must change
+    /// together.
     Maintenance(Arc<Maintenance>),
     /// A deactivated agent, whose resources are not offered.
     Deactivated(AgentId, Option<Drain>),

@@ -18,7 +18,8 @@ fn watched() -> Cluster {
     cluster
 }
 
-/// Drains the published events and returns their type names. TASK_UPDATED is shown as the state in its status instead.
+/// Drains the published events and returns their type names. For a TASK_UPDATED event, returns the state from its
+/// status instead.
 fn published(cluster: &mut Cluster) -> Vec<&'static str> {
     let events = cluster.published.drain(..).map(|change| v1::event(&change));
     events

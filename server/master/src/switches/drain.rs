@@ -121,7 +121,8 @@ impl Master {
         }
     }
 
-    /// Tells a connected agent to drain and kills its tasks, except those whose framework still has time to move them.
+    /// Tells a connected agent to drain, and kills its tasks. A task is spared if its framework still has time to move
+    /// it.
     pub(crate) fn resume_drain(&mut self, id: &AgentId) {
         self.review_later(id);
         let Some(drain) = self.switches.drain(id) else { return };
@@ -201,7 +202,7 @@ impl Master {
         Some(KillPolicy { grace_period: Some(pb::DurationInfo { nanoseconds }) })
     }
 
-    /// Sets the update's reason to the drain if the task was killed on a draining agent.
+    /// If the task was killed on a draining agent, sets the drain as the update's reason.
     ///
     /// Compat: in Mesos, the agent does this rather than the master.
     pub(crate) fn attribute_to_drain(&self, agent: &AgentId, update: &mut UpdateStatus) {

@@ -1,9 +1,10 @@
 //! Inverse offers, which ask a framework to leave an agent.
 //!
-//! A framework gets an inverse offer if it has tasks or offers on an agent with a maintenance window, and again when
-//! the filter in its reply expires. A framework can declare, with a label, that it moves its own tasks; it then also
-//! gets an inverse offer for every draining agent. Such a framework's inverse offers stay outstanding until the drain
-//! or maintenance ends, so that it always receives the rescind event.
+//! A framework gets an inverse offer if it has tasks or offers on an agent that has a maintenance window. It gets
+//! another inverse offer when the filter in its reply expires. A framework can also set a label to declare that it
+//! moves its own tasks. It then gets an inverse offer for every draining agent as well. Such a framework's inverse
+//! offers stay outstanding until the drain or maintenance ends, so that the framework always receives the rescind
+//! event.
 //!
 //! A framework has at most one inverse offer per agent, and none while it is disconnected. Nothing here is stored.
 

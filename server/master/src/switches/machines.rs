@@ -87,7 +87,7 @@ impl Maintenance {
         Ok(Self { schedule, windows, down })
     }
 
-    /// Returns the schedule as the operator sent it, without the machines that have been brought up since.
+    /// Returns the schedule as the operator sent it, minus any machines that have since been brought up.
     pub const fn schedule(&self) -> &Schedule {
         &self.schedule
     }

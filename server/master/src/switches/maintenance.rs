@@ -63,7 +63,7 @@ impl Master {
     }
 
     /// Updates a registered agent's maintenance window. If the window has changed, the agent's offers are rescinded and
-    /// its resources are offered again, ignoring existing filters.
+    /// its resources are offered again, regardless of existing filters.
     pub(crate) fn track_window(&mut self, id: &AgentId) {
         let Some(agent) = self.agents.get(id).cloned() else { return };
         let window = self.switches.maintenance.window_of(&agent.description);
@@ -80,8 +80,8 @@ impl Master {
 }
 
 impl Snapshot {
-    /// Returns the machines that are down, and the other scheduled machines with the frameworks' inverse offer
-    /// responses.
+    /// Returns the machines that are down and the other scheduled machines. Each of the latter comes with the
+    /// frameworks' responses to its inverse offers.
     pub fn maintenance_status(&self) -> ClusterStatus {
         let mut statuses: BTreeMap<Machine, Vec<InverseOfferStatus>> = BTreeMap::new();
         for ((agent, framework), answer) in &self.inverse_offer_answers {

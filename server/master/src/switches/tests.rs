@@ -103,7 +103,7 @@ pub(crate) fn no_schedule() -> Switch {
     Switch::UpdateSchedule(Schedule::default())
 }
 
-/// Answers an inverse offer with a filter of 10 seconds.
+/// Answers an inverse offer and sets a 10-second filter.
 pub(crate) fn answer(offer: &pb::InverseOffer, is_accepted: bool) -> Call {
     let inverse_offer_ids = vec![offer.id.clone()];
     let filters = Some(pb::Filters { refuse_seconds: Some(10.0) });

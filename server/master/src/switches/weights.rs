@@ -23,8 +23,8 @@ impl Master {
         check_size("weights", write.value.as_ref().map_or(0, |value| value.len()))?;
         self.effects.push(Effect::Persist(write));
         self.set_weights(weights);
-        // Outstanding offers were allocated using the old weights, so rescind them all if the change affects a role of
-        // any framework.
+        // Outstanding offers were allocated using the old weights, so rescind them all if the change affects any role
+        // that a framework has.
         let roles: Vec<Role> = self.frameworks.known.values().flat_map(|f| f.roles()).collect();
         if roles.iter().any(|role| updated.iter().any(|updated| role.is_within(updated))) {
             let offers = self.offers.clone();

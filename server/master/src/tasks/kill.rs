@@ -28,7 +28,7 @@ impl Master {
         self.request_kill(framework, &task_id, kill.kill_policy);
     }
 
-    /// Sends the kill of a known task to its agent, now or when the agent reconnects.
+    /// Sends a kill for a known task to the task's agent, either now or when the agent reconnects.
     pub(crate) fn request_kill(
         &mut self,
         framework: &FrameworkId,

@@ -56,7 +56,7 @@ impl Master {
         self.send_master_update(framework, id, Some(&task.agent), unreachable);
     }
 
-    /// Ends a task of an unreachable agent that will not come back, and tells its framework.
+    /// Ends a task whose unreachable agent will not come back, and tells the task's framework.
     pub(crate) fn end_unreachable_task(
         &mut self,
         framework: &FrameworkId,
@@ -96,7 +96,7 @@ impl Master {
         }
     }
 
-    /// Ends a task that its agent did not report when re-registering.
+    /// Ends a task because its agent re-registered without reporting it.
     pub(crate) fn lose_task(
         &mut self,
         framework: &FrameworkId,

@@ -30,7 +30,7 @@ impl Master {
         }
     }
 
-    /// Reconciles one task, following the first of Mesos' six reconciliation rules that applies.
+    /// Reconciles one task. Mesos has six reconciliation rules, and the first matching rule is used.
     pub(crate) fn reconcile_task(&mut self, framework: &FrameworkId, query: &reconcile::Task) {
         let id = TaskId::from(query.task_id.value.as_str());
         let Some(known) = self.frameworks.get(framework).cloned() else { return };
@@ -73,8 +73,8 @@ impl Master {
     }
 }
 
-/// Builds a reconciliation status. The state is that of the last forwarded update, or the task's current state if none
-/// was forwarded. The details come from the latest status.
+/// Builds a reconciliation status. Its state comes from the last forwarded update. If no update was forwarded, the
+/// task's current state is used. The details come from the latest status.
 fn latest_status(task: &Task, wall: Timestamp) -> TaskStatus {
     let state = task.forwarded.as_ref().map_or(task.state, |(state, _)| *state);
     let last = task.statuses.last();

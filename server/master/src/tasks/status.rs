@@ -24,7 +24,7 @@ impl Master {
         let Some(agent) = self.agents.of_link(link).map(|agent| agent.id.clone()) else { return };
         let Some(framework) = self.frameworks.get(&framework_id).cloned() else {
             self.counters.invalid_status_updates += 1;
-            // The framework has been removed, so tell the agent to kill its tasks and drop their updates.
+            // The framework has been removed, so tell the agent to kill the framework's tasks and drop their updates.
             self.shut_down_framework(link, &framework_id);
             return;
         };
@@ -70,8 +70,8 @@ impl Master {
     /// Records the progress of a task's launch, such as the pull of its image.
     ///
     /// Compat: Mesos sends no update between the launch and TASK_STARTING, so frameworks do not expect progress
-    /// updates. The master therefore acknowledges them itself, and forwards them, without a uuid, only to frameworks
-    /// that have opted in.
+    /// updates. The master therefore acknowledges these updates itself. It forwards them only to frameworks that have
+    /// opted in, and omits the uuid.
     fn record_progress(&mut self, link: LinkId, framework: &Framework, update: UpdateStatus) {
         let UpdateStatus { framework_id, mut status, .. } = update;
         let task_id = status.task_id.clone();
@@ -90,7 +90,8 @@ impl Master {
         }
     }
 
-    /// Resends every update that a resubscribed framework has not acknowledged, since it may have missed them.
+    /// Resends all unacknowledged updates to a framework that has resubscribed, since the framework may have missed
+    /// them.
     pub(crate) fn resend_updates(&mut self, framework: &FrameworkId) {
         let Some(framework) = self.frameworks.get(framework).cloned() else { return };
         let Some(stream) = framework.stream() else { return };
@@ -197,7 +198,7 @@ impl Master {
         Some(())
     }
 
-    /// Sends a framework an update made by the master, if the framework is connected.
+    /// Sends a master-generated update to a framework, if the framework is connected.
     pub(crate) fn send_master_update(
         &mut self,
         framework: &FrameworkId,

@@ -1,7 +1,7 @@
 //! Renders `/state` and `/frameworks` as JSON fragments, most of which can be reused for the next response.
 //!
-//! Snapshots share unchanged values through `Arc`s and never modify them. The cache keeps the `Arc` that each fragment
-//! was rendered from, so an equal pointer in a later snapshot means that the fragment is still valid. The concatenated
+//! Snapshots share unchanged values through `Arc`s and never modify them. For each fragment, the cache keeps the `Arc`
+//! that it was rendered from. If a later snapshot has the same pointer, the fragment is still valid. The concatenated
 //! fragments match the uncached response byte for byte, regardless of which snapshots were rendered earlier.
 
 mod list;
@@ -21,7 +21,7 @@ use super::{Facts, agents, frameworks, state, tasks};
 use crate::record::AgentRecord;
 use crate::{Agent, Drain, Framework, Offer, Snapshot, Task};
 
-/// A piece of JSON text whose clones share their bytes.
+/// A piece of JSON text. Clones share the same bytes.
 pub trait Fragment: Clone + Default + From<Vec<u8>> + AsRef<[u8]> {}
 
 impl<F: Clone + Default + From<Vec<u8>> + AsRef<[u8]>> Fragment for F {}
@@ -110,8 +110,8 @@ impl<F: Fragment> CachedFramework<F> {
     }
 }
 
-/// Renders `outline` as JSON, and fills its empty arrays from `lists`, matching them by field name. `lists` must be in
-/// the same order as the fields.
+/// Renders `outline` as JSON, and fills each of its empty arrays from the entry in `lists` that has the same field
+/// name. `lists` must be in the same order as the fields.
 fn fill<F: Fragment>(
     outline: &impl Serialize,
     lists: impl IntoIterator<Item = (&'static str, Vec<F>)>,

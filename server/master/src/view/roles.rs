@@ -17,19 +17,19 @@ struct RoleUsage<'a> {
     offered: Sum,
     allocated_or_offered: Sum,
     reserved: Sum,
-    /// All reserved resources (in use or not), plus the unreserved resources that tasks use.
+    /// The sum of all reserved resources (in use or not) and the unreserved resources that are in use by tasks.
     consumed: Sum,
 }
 
-/// Response of `/roles`: every role that is listed in `--roles` or has a weight, a framework or resources, and all
-/// parent roles.
+/// Response of `/roles`. It lists every role that is named in `--roles`, and every role that has a weight, a framework
+/// or resources. Their parent roles are listed too.
 pub fn roles(snapshot: &Snapshot) -> Value {
     let list: Vec<_> =
         known(snapshot).iter().map(|(name, role)| role_json(name, role, snapshot)).collect();
     json!({ "roles": list })
 }
 
-/// For each role, the largest fraction that it holds of any resource, divided by its weight.
+/// Each role's dominant share: the largest fraction of any resource that the role holds, divided by the role's weight.
 pub(super) fn dominant_shares(snapshot: &Snapshot) -> BTreeMap<String, f64> {
     let mut totals = Sum::of(snapshot.agents.values().map(|agent| &agent.total)).scalars();
     totals.retain(|_, total| *total > 0.0);

@@ -109,8 +109,8 @@ fn embedded<T: Serialize>(message: Option<&T>) -> Option<Value> {
     message.and_then(|message| serde_json::to_value(message).ok())
 }
 
-/// Whether API responses show this status. Compat: in Mesos a staging task has no status, so the status that holds the
-/// launch progress is omitted.
+/// Whether API responses show this status. Compat: in Mesos, a staging task has no status, so we omit the status that
+/// holds the launch progress.
 pub(super) fn is_listed(status: &pb::TaskStatus) -> bool {
     status.state != model::TaskState::Staging.number()
 }

@@ -1,5 +1,5 @@
-//! Compares complete responses with those of Mesos, for one agent and one framework with a running and a
-//! finished task.
+//! Compares complete responses with those of Mesos. The cluster has one agent and one framework, and the framework has
+//! one running task and one finished task.
 
 use bytes::Bytes;
 use model::{Instant, TaskState};

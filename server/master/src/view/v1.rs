@@ -35,7 +35,8 @@ pub fn state(snapshot: &Snapshot) -> GetState {
     }
 }
 
-/// Response of GET_EXECUTORS. It is empty, because all executors are built in and Mesos does not list those either.
+/// Response of GET_EXECUTORS. It is empty, because all executors are built in, and Mesos does not list built-in
+/// executors either.
 pub fn executors() -> GetExecutors {
     GetExecutors::default()
 }
@@ -154,7 +155,7 @@ fn by_role<'a>(held: impl Iterator<Item = (&'a Role, &'a Resources)>) -> Vec<pb:
     roles.into_iter().flat_map(|(role, resources)| list(&resources, Some(role))).collect()
 }
 
-/// Lists resources in the form that both older and newer clients read.
+/// Lists resources in a form that both older and newer clients can read.
 pub(super) fn list(resources: &Resources, allocated_to: Option<&Role>) -> Vec<pb::Resource> {
     write_resources(resources, Form { allocated_to, reservations: ReservedBy::Both })
 }
