@@ -1,4 +1,4 @@
-//! A hash map that cannot be iterated, for frequent look-ups in the deterministic state machines.
+//! A hash map for frequent look-ups in the deterministic state machines. It cannot be iterated.
 //!
 //! The iteration order of a hash map is unspecified, so iterating would make a state machine's output
 //! non-deterministic.

@@ -97,13 +97,13 @@ impl PathId {
                 .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     }
 
-    /// The segments joined by `_`, the prefix of instance and task ids: `/a/b` gives `a_b`.
+    /// The segments joined by `_`: `/a/b` gives `a_b`. Instance ids and task ids use this as their prefix.
     pub fn safe_path(&self) -> String {
         self.segments().collect::<Vec<_>>().join("_")
     }
 
-    /// The segments in reverse order joined by dots, used for Mesos task names and service discovery: `/a/b` gives
-    /// `b.a`.
+    /// The segments in reverse order, joined by dots: `/a/b` gives `b.a`. Used for Mesos task names and service
+    /// discovery.
     pub fn hostname(&self) -> String {
         self.segments().rev().collect::<Vec<_>>().join(".")
     }

@@ -96,7 +96,7 @@ impl Ranges {
         Self::from_pairs(self.pairs().chain(other.pairs()))
     }
 
-    /// The set without `other`; `None` when `other` has a number that this set does not have.
+    /// This set minus `other`; `None` if `other` is not a subset of this set.
     pub fn checked_sub(&self, other: &Self) -> Option<Self> {
         self.contains_all(other).then(|| self.without(other))
     }

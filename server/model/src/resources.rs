@@ -333,8 +333,8 @@ impl Resources {
         Some(Self(Arc::new(sum)))
     }
 
-    /// Adds resources for reporting, and never fails: ports and items present in both count once, and any other amounts
-    /// that cannot be added are skipped.
+    /// Adds two sets of resources for reporting. This never fails: a port or item that is in both sets counts once, and
+    /// any other amounts that cannot be added are skipped.
     #[must_use]
     pub fn reported_with(&self, other: &Self) -> Self {
         self.checked_add(other).unwrap_or_else(|| {

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// A scalar resource quantity in thousandths of its unit; never negative, and at most 9e12 units.
+/// A scalar resource quantity, stored in thousandths of a unit. It is never negative, and at most 9e12 units.
 ///
 /// `cpus` counts CPUs, `mem` and `disk` count MiB, `gpus` counts devices.
 /// Three decimals are all that Mesos keeps (apache/mesos: src/common/values.cpp).
@@ -84,7 +84,7 @@ impl Scalar {
         Self::from_thousandths(self.0 + other.0)
     }
 
-    /// The sum, or the largest quantity when it is over 9e12 units.
+    /// The sum, capped at 9e12 units.
     pub const fn saturating_add(self, other: Self) -> Self {
         match self.checked_add(other) {
             Some(sum) => sum,

@@ -23,7 +23,7 @@ pub enum TaskState {
     Killed,
     /// The task description was invalid.
     Error,
-    /// Reported instead of the five states below to frameworks that are not partition-aware.
+    /// Frameworks that are not partition-aware receive this state in place of the five states below.
     Lost,
     /// Never launched, because of a temporary problem.
     Dropped,

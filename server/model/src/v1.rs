@@ -62,7 +62,7 @@ fn unsupported(resource: &v1::Resource) -> Option<&'static str> {
 
 /// Converts resources to a list; `allocated_to`, if given, is set on every entry.
 ///
-/// Reserved resources name their role in the older field `role`, which every version of Mesos reads.
+/// The role of a reserved resource is written to the older `role` field, which every version of Mesos reads.
 pub fn resources_to_v1(resources: &Resources, allocated_to: Option<&Role>) -> Vec<v1::Resource> {
     let allocation_info = allocated_to
         .map(|role| v1::resource::AllocationInfo { role: Some(role.as_str().to_owned()) });

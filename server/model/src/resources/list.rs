@@ -1,4 +1,4 @@
-//! Lists of resources as found in messages and files, with one entry for each amount and reservation.
+//! Lists of resources as found in messages and files. Each entry holds one amount and its reservation.
 
 use crate::{InvalidRole, InvalidScalar, Quantity, Ranges, Resources, Role, Scalar};
 
