@@ -3,7 +3,8 @@
 //! The next batches are applied in the meantime. If a write fails, the driver drops the pipeline, and with it all state
 //! that was not durable.
 //!
-//! Invariant: batches are released in order, and none before its own writes and all earlier ones are durable.
+//! Invariant: batches are released in order, and a batch is released only after its own writes and all earlier writes
+//! are durable.
 
 #[cfg(test)]
 mod tests;
@@ -36,7 +37,7 @@ pub struct Pipeline<C: Core> {
 pub struct Released<S, E> {
     /// The state after the batch.
     pub snapshot: S,
-    /// The effects to carry out, without writes and timers.
+    /// The effects to carry out, other than writes and timers.
     pub effects: Vec<E>,
 }
 
