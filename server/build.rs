@@ -1,8 +1,8 @@
 //! Embeds the web consoles' browser assets, and records when, by whom and from which commit the program was built.
 //!
-//! `EKIDEN_BUNDLE_DIR` names the folder in which `cargo xtask` has built the assets. If it is unset, as in `cargo
-//! install`, an optimised build generates the assets itself. Other builds omit them, and the consoles then work without
-//! JavaScript.
+//! `EKIDEN_BUNDLE_DIR` names the folder in which `cargo xtask` has built the assets. If the variable is unset, as in
+//! `cargo install`, an optimised build generates the assets itself. An unoptimised build then omits them, and the
+//! consoles work without JavaScript.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -26,7 +26,8 @@ fn main() -> io::Result<()> {
 }
 
 /// Records the build time, user and commit. The commit is taken from `EKIDEN_GIT_SHA`, and any change to that variable
-/// triggers recompilation. Only `cargo xtask up` sets it, so other builds do not recompile after every commit.
+/// triggers recompilation. Only `cargo xtask up` sets the variable, so other builds do not recompile after every
+/// commit.
 fn emit_build_info() {
     println!("cargo::rerun-if-env-changed=EKIDEN_GIT_SHA");
     let of_environment = |name| env::var(name).unwrap_or_default();
@@ -101,8 +102,8 @@ fn build_bundle(scratch: &Path) -> io::Result<PathBuf> {
         build.env_remove(name);
     }
     // Hydration needs the same `erase_components` setting on the server and in the browser. The repository's compiler
-    // flags enable it, but `cargo install --git` ignores them. If the server is being built without the setting, build
-    // the browser's code without those flags too.
+    // flags enable that setting, but `cargo install --git` ignores those flags. So if the server is being built without
+    // the setting, drop the flags from the browser build too.
     if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_none() {
         build.env("RUSTFLAGS", "");
     }

@@ -217,7 +217,7 @@ fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resourc
     }
 }
 
-/// The process containerizer of the agent with this work directory.
+/// Returns the process containerizer for the agent that uses this work directory.
 pub(crate) fn processes(work_dir: &Path, identity: &str) -> Result<Process, containerizer::Error> {
     Process::open(&ProcessConfig {
         folder: work_dir.join("meta").join("commands"),
@@ -301,8 +301,8 @@ fn engines(
     engines
 }
 
-/// A Docker client with default settings, for images, checks and usage. The agent's own settings matter only when
-/// creating containers.
+/// A Docker client with default settings, used for images, checks and resource usage. The agent's own settings matter
+/// only when creating containers.
 fn plain_docker(config: &AgentConfig) -> Docker {
     let socket = config.docker_socket.clone();
     Docker::new(DockerConfig { socket, ..DockerConfig::default() })
@@ -315,7 +315,7 @@ fn images(config: &AgentConfig, work_dir: &WorkDir) -> Option<Images> {
         .then(|| Images::open(plain_docker(config), meta.join("pulled-images.json")))
 }
 
-/// Creates the backend that checks use to run commands in a task and to reach its network.
+/// Creates the backend through which checks run commands in a task and reach the task's network.
 fn task_access(config: &AgentConfig, process: Option<Process>) -> Arc<dyn TaskAccess> {
     let process = process.map(|process| Arc::new(process) as Arc<dyn TaskAccess>);
     match config.engine {

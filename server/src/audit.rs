@@ -3,7 +3,7 @@
 //! [`record`] opens a draft entry. The authentication layer adds the caller, and handlers add a [`Note`]. The draft is
 //! stored on drop, so a client cannot evade auditing by disconnecting. New routes are recorded automatically.
 //!
-//! Invariant: no text from a body, header or query gets into an entry, except the names in a note.
+//! Invariant: apart from the names in a note, an entry never contains text from a body, header or query.
 
 mod draft;
 mod layer;

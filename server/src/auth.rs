@@ -1,7 +1,8 @@
 //! Authentication and authorization.
 //!
 //! Each port's [`Gate`] attaches a [`Caller`] to every request that it admits. Masters check credentials against their
-//! replica of the [`Accounts`], and agents ask the leading master. [`Login`] holds the credentials that a client sends.
+//! replica of the [`Accounts`]; agents ask the leading master to check them. [`Login`] holds the credentials that a
+//! client sends.
 
 mod accounts;
 mod agents;

@@ -4,7 +4,7 @@ use model::Timestamp;
 use wire::mesos::v0::Version;
 use wire::mesos::v1::VersionInfo;
 
-/// The Mesos version that clients see and compare. Our own version is in the `Server` header of the master.
+/// The Mesos version that clients see and compare. Our own version is in the master's `Server` header.
 pub(crate) const MESOS_VERSION: &str = "1.11.0";
 
 /// Time of the build in milliseconds since 1970, set by the build script.

@@ -1,5 +1,5 @@
-//! Certificate code shared by Marathon's API and the balancers: the PEM format, the names of the stored records, and
-//! the encryption of private keys with the cluster secret.
+//! Certificate code that is shared by Marathon's API and the balancers: the PEM format, the names of the stored
+//! records, and the use of the cluster secret to encrypt private keys.
 
 #[cfg(test)]
 pub(crate) mod fixtures;

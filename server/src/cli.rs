@@ -1,7 +1,7 @@
-//! The HTTP client of all commands that manage a running cluster.
+//! The HTTP client used by all commands that manage a running cluster.
 //!
-//! Invariant: a request goes to a second server only if the first one redirects it. It is never retried after a
-//! failure, so no change is made twice.
+//! Invariant: a request goes to a second server only if the first server redirects it. A failed request is never
+//! retried, so no change is made twice.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -26,11 +26,11 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 const MAX_REDIRECTS: usize = 3;
 
-/// Sends requests to the first of several servers that is available.
+/// Sends requests to the first available server in a list.
 #[derive(Debug)]
 pub(crate) struct Client {
     addresses: Vec<String>,
-    /// The path used to probe servers. A server that cannot reach a leader fails requests for this path.
+    /// The path used to probe servers. Requests for this path fail on a server that cannot reach a leader.
     probe: &'static str,
     login: Login,
 }
@@ -68,7 +68,8 @@ impl Client {
         self.call(method, path, serde_json::to_vec(body)?).await
     }
 
-    /// Returns the body of a successful response. Any other response becomes an error with the server's message.
+    /// Returns the body of a successful response. Any other response becomes an error that contains the server's
+    /// message.
     pub(crate) async fn call(&self, method: Method, path: &str, json: Vec<u8>) -> Result<Bytes> {
         let request = self.request(method, path, json)?;
         let mut address = self.available().await?.to_owned();

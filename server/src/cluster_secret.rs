@@ -1,6 +1,6 @@
 //! The cluster's shared secret, and the mutual authentication based on it.
 //!
-//! Each side sends a nonce, and then an HMAC over both nonces as its proof. The secret itself is never sent, and a
+//! Each side sends a nonce, and then sends its proof: an HMAC over both nonces. The secret itself is never sent, and a
 //! proof is valid only for one side of one connection. This authenticates the peer; it does not encrypt the traffic.
 
 use std::fmt;
@@ -15,7 +15,7 @@ use subtle::ConstantTimeEq as _;
 
 use crate::durable;
 
-/// Length of a secret; its file holds exactly these bytes.
+/// Length of a secret in bytes. A secret's file contains the secret and nothing else.
 const SECRET_BYTES: usize = 32;
 /// Length of a proof.
 pub(crate) const PROOF_BYTES: usize = 32;
@@ -161,7 +161,7 @@ impl ClusterSecret {
     /// Reads the secret from `path`, or creates one there. The folder must exist.
     ///
     /// # Errors
-    /// As for [`Self::read`], and if the file cannot be created.
+    /// In the same cases as [`Self::read`], and also if the file cannot be created.
     pub(crate) fn read_or_create(path: &Path) -> Result<Self, SecretError> {
         if !path.exists() {
             let secret: [u8; SECRET_BYTES] = rand::random();

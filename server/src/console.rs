@@ -44,7 +44,7 @@ pub(crate) struct ConsoleConfig {
     pub(crate) cluster_port: u16,
     /// Port of the application console.
     pub(crate) apps_port: u16,
-    /// How long rendering waits for data before the page is sent without it.
+    /// How long rendering waits for data. After that, the page is sent without the data.
     pub(crate) deadline: Duration,
     /// The wall clock, in milliseconds since the Unix epoch.
     pub(crate) wall_ms: Arc<dyn Fn() -> u64 + Send + Sync>,
@@ -52,11 +52,11 @@ pub(crate) struct ConsoleConfig {
     pub(crate) stop: CancellationToken,
     /// CSRF token required in every form. All masters share it, so that an open form survives a failover.
     pub(crate) form_token: Arc<str>,
-    /// Marathon's public API, which the forms of the application console call; `None` on the cluster console.
+    /// Marathon's public API, called by the application console's forms; `None` on the cluster console.
     pub(crate) marathon: Option<Router>,
     /// The master to which the cluster console's forms send operator actions; `None` on the application console.
     pub(crate) master: Option<crate::master::MasterHandle>,
-    /// Decides whether the start pages warn that the cluster is open to everybody.
+    /// Decides whether the start pages show a warning that the cluster is open to everybody.
     pub(crate) exposure: crate::auth::Exposure,
 }
 

@@ -1,4 +1,4 @@
-//! Finds and announces daemons through the ZooKeeper at a `zk://` URL, using the same znodes as Mesos and Marathon.
+//! Uses the ZooKeeper at a `zk://` URL to find and announce daemons. The znodes are the same as in Mesos and Marathon.
 //!
 //! Invariant: the ZooKeeper at that URL stores only addresses. State, epochs and master elections stay in our own
 //! replicated log, so running masters and agents do not depend on that ZooKeeper.
@@ -36,8 +36,8 @@ impl ZooKeeper {
         Self { url, tracker: tracker.clone() }
     }
 
-    /// Retries `work` with a new session until it succeeds. Ephemeral nodes are deleted with their session, so a failed
-    /// attempt needs no cleanup.
+    /// Retries `work` until it succeeds, each time in a new session. Ephemeral nodes are deleted with their session, so
+    /// a failed attempt needs no cleanup.
     async fn retry<T, F>(&self, purpose: &str, work: impl Fn(Connection) -> F) -> T
     where
         F: Future<Output = anyhow::Result<T>>,

@@ -1,7 +1,7 @@
 //! `ekiden dns`: serves the same names as Mesos-DNS, over UDP, TCP and HTTP.
 //!
 //! `names` derives a task's records, `zone` stores them, and `answer` builds the response to a query; these three
-//! modules do no I/O. `follow` keeps the zone up to date, and `sockets`, `forward` and `http` serve it.
+//! modules do no I/O. `follow` keeps the zone up to date. `sockets`, `forward` and `http` serve the zone.
 //!
 //! Invariant: a query never waits for a master, and is forwarded only to resolvers that the operator has configured.
 

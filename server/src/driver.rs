@@ -1,5 +1,5 @@
-//! The tokio loop around a leader's [`Pipeline`]: it feeds in commands, proposes each batch's writes, and carries out
-//! the batch's effects once it commits.
+//! The tokio loop around a leader's [`Pipeline`]. It feeds commands to the pipeline, proposes each batch's writes, and
+//! carries out a batch's effects once that batch has committed.
 //!
 //! Invariant: while the leader lease is not held, the driver neither applies commands nor releases effects, but it
 //! keeps its core. If a write fails, the driver exits and drops the core with its uncommitted state.
@@ -64,10 +64,12 @@ pub(crate) trait Journal: Send + Sync + 'static {
     /// Resolves to the outcome of one proposal.
     type Pending: Future<Output = Result<Zxid, WriteError>> + Send + 'static;
 
-    /// Proposes writes that commit atomically. Returns once the journal has accepted them, which fixes their order.
+    /// Proposes a set of writes, to be committed atomically. Returns once the journal has accepted them; from then on,
+    /// their order is fixed.
     fn propose(&self, writes: Vec<RecordWrite>) -> impl Future<Output = Self::Pending> + Send;
 
-    /// The lease that the writer must hold to act. The default, for journals without an election, is always held.
+    /// The lease that the writer must hold to act. The default is a lease that is always held, for journals without an
+    /// election.
     fn lease(&self) -> Lease {
         Lease::always()
     }
@@ -145,8 +147,8 @@ impl<C: Core> Handle<C> {
         self.commands.send(command).await.map_err(|_| Busy::Stopped)
     }
 
-    /// The leader lease. Check that it is held before answering from the state or sending effects that the driver has
-    /// released.
+    /// The leader lease. Check that it is held before you answer from the state, and before you send effects that the
+    /// driver has released.
     pub(crate) fn lease(&self) -> &Lease {
         &self.lease
     }

@@ -14,7 +14,7 @@ pub(crate) const PRIVATE: u32 = 0o600;
 /// Permissions of any other file, before the umask is applied.
 pub(crate) const SHARED: u32 = 0o666;
 
-/// Replaces the content of a file, which need not exist, and returns the new file, open for writing. `mode` sets its
+/// Creates a file or replaces its content, and returns the new file, open for writing. `mode` sets the file's
 /// permissions.
 ///
 /// # Errors
@@ -38,7 +38,7 @@ pub(crate) fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<File
     Ok(file)
 }
 
-/// Syncs a folder, making file creations, renames and removals durable.
+/// Syncs a folder, so that the creation, renaming and removal of its files are durable.
 pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }

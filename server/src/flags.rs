@@ -1,9 +1,9 @@
 //! Flags of every subcommand, with the names they have in Mesos and Marathon.
 //!
 //! `ekiden master` and `ekiden agent` accept every flag of the Mesos master, the Mesos agent and Marathon. One table
-//! defines whether each flag is supported, is ignored with a warning, or prevents startup. `--help`, validation,
-//! `/flags` and the manual page `server/docs/flags.md` are all derived from that table. Values are read before any port
-//! is bound, and nothing reads the environment afterwards.
+//! defines whether each flag is supported, is ignored with a warning, or prevents startup. That table is the source for
+//! `--help`, validation, `/flags` and the manual page `server/docs/flags.md`. Values are read before any port is bound,
+//! and nothing reads the environment afterwards.
 
 mod address;
 mod agent;
@@ -92,7 +92,7 @@ pub(crate) enum Command {
     /// Runs an agent, which starts containers on this machine for a master.
     #[command(disable_help_flag = true)]
     Agent(RawArgs),
-    /// Runs a name server for the cluster's tasks, with the names of Mesos-DNS.
+    /// Runs a name server for the cluster's tasks. It serves the same names as Mesos-DNS.
     #[command(disable_help_flag = true)]
     Dns(RawArgs),
     /// Runs Marathon alone, as a framework of the master that `--master` names.
@@ -114,7 +114,7 @@ pub(crate) enum Command {
         /// The shell that reads the script.
         shell: clap_complete::Shell,
     },
-    /// Writes a manual page for each command into a directory, for packages.
+    /// Writes a manual page for each command into a directory. Used for packaging.
     #[command(hide = true)]
     ManualPages {
         /// An existing directory.
@@ -217,7 +217,7 @@ pub(crate) struct Read<T> {
 }
 
 impl<T> Read<T> {
-    /// Logs the effective values, each with its source, and one warning for each flag that has no effect.
+    /// Logs each effective value and its source. Also logs one warning for each flag that has no effect.
     pub(crate) fn log(&self) {
         for line in &self.effective_values {
             info!("{line}");

@@ -1,5 +1,5 @@
-//! Records the history from the snapshots and events that the leading master and Marathon publish, and serves queries
-//! about it.
+//! Records the history and serves queries about it. The history is built from the snapshots and events that the leading
+//! master and Marathon publish.
 //!
 //! Recording does not delay commands: background tasks watch what the drivers publish and pass records to `store`,
 //! which never blocks. The master and Marathon also work without a history.

@@ -1,8 +1,8 @@
 //! `ekiden lb`: a load balancer that keeps HAProxy in sync with Marathon's apps.
 //!
-//! `feed` fetches routes and sends reports to Marathon. `labels`, `plan`, `config` and `servers` do no I/O: they turn
-//! routes into a configuration, or into commands for the running HAProxy worker. `balancer` applies these through
-//! `haproxy`.
+//! `feed` fetches routes from Marathon and sends reports to it. `labels`, `plan`, `config` and `servers` do no I/O:
+//! they turn routes into a configuration, or into commands for the running HAProxy worker. `balancer` applies the
+//! configuration or the commands through `haproxy`.
 //!
 //! Invariant: a task is reported as drained only if no worker has a connection to it or would choose it for a request.
 
@@ -78,8 +78,8 @@ pub(crate) async fn run(flags: LbFlags) -> anyhow::Result<()> {
         control: control.clone(),
         reload: Arc::clone(&reload),
     };
-    // If `::` is listed, bind only that address: unlike HAProxy's sockets, the admin socket then accepts IPv4
-    // connections too.
+    // If `::` is listed, bind only that address. An admin socket bound to `::` also accepts IPv4 connections, unlike
+    // HAProxy's sockets.
     let wildcard = [IpAddr::from(Ipv6Addr::UNSPECIFIED)];
     let ips: &[IpAddr] =
         if settings.ips.contains(&wildcard[0]) { &wildcard } else { &settings.ips };
@@ -104,7 +104,8 @@ pub(crate) async fn run(flags: LbFlags) -> anyhow::Result<()> {
             cause.map(|cause| info!("the load balancer is stopping because of {cause}")).map_err(Into::into)
         }
     };
-    // Stop HAProxy before deregistering, so that Marathon waits for this balancer until its last request has ended.
+    // Stop HAProxy before deregistering, so that Marathon keeps waiting for this balancer until the last request has
+    // ended.
     balancer.stop().await;
     shutdown::drain(&stop, &tracker).await;
     outcome

@@ -1,4 +1,4 @@
-//! The life cycle shared by the elected services, the Mesos master and Marathon: campaign, load, run, resign.
+//! The life cycle that both elected services (the Mesos master and Marathon) share: campaign, load, run, resign.
 
 mod announce;
 mod forward;
@@ -15,7 +15,7 @@ pub(crate) use self::announce::announce;
 pub(crate) use self::forward::Forwarder;
 use self::unreadable::Unreadable;
 
-/// Pause before the next campaign, unless the stored state could not be read.
+/// Pause before the next campaign. A different pause applies if the stored state could not be read.
 const PAUSE: Duration = Duration::from_millis(250);
 
 /// A service that runs on the one master that wins its election.

@@ -1,9 +1,9 @@
 //! `ekiden local`: a whole cluster on this machine, with each node as a child process on its own loopback address.
 //!
 //! Nodes use the standard ports in one /24 of 127.0.0.0/8. Master addresses start at .1 and agent addresses at .11.
-//! Data, logs and the control socket are in one folder. A node that exits on its own is reported but not restarted; use
-//! `ekiden local start NODE` for that. When this process ends, for whatever reason, its nodes end too, because they
-//! watch a pipe on their standard input. Containers keep running, and the next start finds them again.
+//! Data, logs and the control socket are in one folder. A node that exits on its own is reported but not restarted;
+//! restart it with `ekiden local start NODE`. When this process ends, for whatever reason, its nodes end too, because
+//! they watch a pipe on their standard input. Containers keep running, and the next start finds them again.
 
 mod certificates;
 mod containers;
@@ -57,7 +57,7 @@ fn print_line(line: &str) {
 
 /// A running cluster.
 struct Cluster {
-    /// Path of the executable used to start nodes. After an upgrade it points to the new version.
+    /// Path of the executable that is used to start nodes. After an upgrade, this path points to the new version.
     program: PathBuf,
     flags: LocalFlags,
     data: DataFolder,

@@ -1,7 +1,7 @@
 //! The log of a process: standard error, and the files in `--log_dir`.
 //!
-//! The files are named as in Mesos: `mesos-master.HOST.USER.log.INFO.DATE-TIME.PID`, with a link `mesos-master.INFO` to
-//! the newest. There is one file per level, with the messages of that level and above.
+//! The files are named as in Mesos: `mesos-master.HOST.USER.log.INFO.DATE-TIME.PID`. The link `mesos-master.INFO`
+//! points to the newest file. There is one file per level, which holds the messages of that level and above.
 
 mod levels;
 

@@ -150,7 +150,7 @@ async fn manage(command: flags::ClusterCommand) -> ExitCode {
     }
 }
 
-/// Reads the certificates that the flags name, before any socket is opened.
+/// Reads the certificates that the flags name. Runs before any socket is opened.
 fn install_tls(task: &Task) -> anyhow::Result<()> {
     match task {
         Task::Master(read) => read.tls.install_with_marathon(Role::Master, &read.flags.marathon),

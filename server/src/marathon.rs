@@ -1,7 +1,8 @@
 //! Marathon's side of the process: leader election, driver, scheduler client, event stream and HTTP API (port 8080).
 //!
-//! `marathon_core` makes the decisions. This module campaigns for leadership, loads the stored records, runs the core
-//! while this process leads, sends its calls to the Mesos master and delivers its events to readers.
+//! `marathon_core` makes the decisions. This module campaigns for leadership, loads the stored records, and runs the
+//! core while this process leads. It sends the core's calls to the Mesos master and delivers the core's events to
+//! readers.
 
 mod config;
 mod core;
@@ -47,8 +48,8 @@ pub(crate) struct Service {
     pub(crate) handle: Handle,
 }
 
-/// Starts Marathon, which campaigns for leadership until `stop` is cancelled. The caller serves the router, which also
-/// contains the routes for the app history in `history`.
+/// Starts Marathon, which campaigns for leadership until `stop` is cancelled. The caller serves the router. The router
+/// includes the routes for the app history, which read from `history`.
 pub(crate) fn start(
     session: Session,
     config: MarathonConfig,

@@ -1,7 +1,7 @@
 //! The Mesos master of this process (port 5050): election, driver, scheduler streams, agent links, HTTP.
 //!
 //! [`start`] campaigns for leadership and starts serving immediately. While this process is not the leader, endpoints
-//! that need the leader redirect to it or report that there is none. In each leadership term, a new
+//! that need the leader either redirect to the leader or report that there is no leader. In each leadership term, a new
 //! `master_core::Master` is recovered from the stored records. It is dropped when the term ends, and the process
 //! campaigns again.
 
@@ -72,7 +72,7 @@ pub(crate) struct Shared {
     pub(crate) stop: CancellationToken,
     /// When the process started.
     pub(crate) started_at: model::Timestamp,
-    /// `MasterInfo` of the leading master as JSON, whichever process leads.
+    /// The leading master's `MasterInfo` as JSON, whichever process is the leader.
     pub(crate) leader: watch::Receiver<Option<bytes::Bytes>>,
     pub(crate) meters: Arc<meters::Meters>,
     /// Reports whether there is enough disk space to store changes.

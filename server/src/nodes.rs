@@ -71,7 +71,7 @@ impl Process {
     }
 }
 
-/// Logs a warning whenever other machines can use a listener without credentials.
+/// Logs a warning whenever a listener is reachable from other machines and requires no credentials.
 async fn warn_when_open(address: SocketAddr, gate: Arc<Gate>) {
     if address.ip().is_loopback() {
         return;

@@ -1,7 +1,7 @@
 //! Sends one HTTP, HTTPS or TCP request to a task, for Marathon's health checks and the agent's checks.
 //!
 //! The caller opens the connection, sets the time limit and evaluates the response. As in Mesos and Marathon,
-//! certificates are not verified: a check tests a task's availability, not its identity.
+//! certificates are not verified, because the purpose is to test a task's availability, not its identity.
 
 mod tls;
 

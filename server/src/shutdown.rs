@@ -17,8 +17,8 @@ const DRAIN: Duration = Duration::from_secs(10);
 
 /// Returns when SIGTERM or SIGINT arrives or, with `follow_stdin`, when standard input closes.
 ///
-/// `ekiden local` connects a pipe to each node's standard input. The pipes close when it exits, even if it is killed,
-/// so the nodes always exit with it.
+/// `ekiden local` connects a pipe to each node's standard input. The pipes close when `ekiden local` exits or is
+/// killed, so the nodes never outlive it.
 pub(crate) async fn requested(follow_stdin: bool) -> std::io::Result<&'static str> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;

@@ -80,7 +80,8 @@ pub(crate) async fn connect(address: &str) -> io::Result<Stream> {
     connect_with(cluster(), address, Role::Master).await
 }
 
-/// Connects to a server whose certificate must grant at least `role`. Uses plain TCP if `endpoint` is `None`.
+/// Connects to a server and requires that its certificate grants at least `role`. Uses plain TCP if `endpoint` is
+/// `None`.
 pub(crate) async fn connect_with(
     endpoint: Option<Arc<Endpoint>>,
     address: &str,

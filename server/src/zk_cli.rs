@@ -47,7 +47,7 @@ fn run(flags: &ZkFlags) -> Result<()> {
         }
     });
     runtime.block_on(sessions.closed());
-    // Do not wait for a read of standard input that may never return.
+    // Do not wait for a pending read from standard input, because it may never return.
     runtime.shutdown_background();
     outcome
 }
@@ -79,7 +79,7 @@ async fn perform(flags: &ZkFlags, sessions: &mut Sessions) -> Result<()> {
             let (source, path) = flags.source(source)?;
             let from = sessions.open(&source).await.context("the source")?;
             // Use the source's credentials at the destination too. Imported nodes keep their ACLs, so a repeated import
-            // could not read them otherwise.
+            // needs those credentials to read them.
             ensemble.digests.extend(source.digests);
             let client = sessions.open(&ensemble).await.context("the destination")?;
             let to = import::Destination::new(client, !ensemble.digests.is_empty());

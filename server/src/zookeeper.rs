@@ -1,7 +1,7 @@
 //! The port for ZooKeeper clients, 2181 by default.
 //!
-//! `zookeeper_core::sessions` implements the protocol. It runs on a dedicated thread and may use at most half of the
-//! file descriptors, so that its clients cannot starve Mesos or Marathon.
+//! `zookeeper_core::sessions` implements the protocol. The server runs on a dedicated thread and may use at most half
+//! of the file descriptors, so that its clients cannot starve Mesos or Marathon.
 
 mod host;
 
@@ -88,8 +88,8 @@ async fn accept(listener: TcpListener, clients: Arc<Clients>) {
                 let clients = Arc::clone(&clients);
                 // The task ends with this thread's runtime.
                 tokio::spawn(async move { clients.serve(stream, peer).await });
-                // Let the new task check the connection limits before accepting more, so that a flood of connections
-                // cannot exhaust the file descriptors.
+                // Before accepting more connections, let the new task check the connection limits. Otherwise a flood of
+                // connections could exhaust the file descriptors.
                 tokio::task::yield_now().await;
             }
             Err(error) => {

@@ -18,7 +18,7 @@ use crate::flags::ZkUrl;
 /// Configuration of an agent.
 #[derive(Debug, Clone)]
 pub(crate) struct AgentConfig {
-    /// Address of this machine; host ports of containers are published on it.
+    /// Address of this machine. Containers publish their host ports on this address.
     pub(crate) ip: IpAddr,
     /// Advertised address of the agent; behind NAT, the router's address.
     pub(crate) advertised_ip: IpAddr,
@@ -38,7 +38,7 @@ pub(crate) struct AgentConfig {
     pub(crate) callers: MasterCheck,
     /// Folder that holds the sandboxes and the journal.
     pub(crate) work_dir: PathBuf,
-    /// Resources given by the operator; all others are detected.
+    /// Resources specified by the operator. The agent detects all other resources.
     pub(crate) resources: Resources,
     /// Attributes of the machine.
     pub(crate) attributes: Attributes,
@@ -154,7 +154,8 @@ pub(crate) enum Engine {
 pub(crate) struct UnknownContainerizer(String);
 
 impl Engine {
-    /// Reads `--containerizers`. Only `docker` and `noop` run containers; the first of them in the list is used.
+    /// Reads `--containerizers`. Only `docker` and `noop` run containers; if both are listed, the one that comes first
+    /// is used.
     pub(crate) fn of_flag(containerizers: &[String]) -> Result<Self, UnknownContainerizer> {
         let mut engine = Engine::None;
         for name in containerizers {

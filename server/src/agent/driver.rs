@@ -61,7 +61,7 @@ impl Driver {
         let mut records =
             self.pipeline.begin_with(records.chain(self.pipeline.core().start()).collect());
         let clock = self.clock;
-        // If the agent is stopped before a batch is journalled, none of its effects may begin.
+        // If the agent is stopped before a batch is journalled, none of the batch's effects may begin.
         while self.write_records(&records).await? {
             self.pipeline.committed();
             self.compact_journal().await?;
@@ -82,7 +82,7 @@ impl Driver {
         Ok(())
     }
 
-    /// Returns a command that notifies the core if the disk has become full or has space again. The core must handle
+    /// If the disk has become full or has space again, returns a command that tells the core so. The core must handle
     /// this command before the rest of the batch.
     fn check_disk_space(&mut self) -> Option<Command> {
         let has_space = self.journal.has_space();

@@ -45,13 +45,13 @@ const RETRY: Duration = Duration::from_secs(2);
 /// Maximum number of pull attempts when the image keeps being removed before the container is created.
 const MAX_PULL_ATTEMPTS: u32 = 3;
 
-/// How long to wait for the last output of an exited container before its end is reported.
+/// How long to wait for an exited container's last output before reporting that the container has ended.
 const LAST_OUTPUT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Interval between two progress reports of a pull.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Pause before retrying to copy output into a sandbox.
+/// Pause before another attempt to copy output into a sandbox.
 const COPY_RETRY: Duration = Duration::from_secs(5);
 
 /// The containers of this agent.
@@ -108,7 +108,7 @@ impl Containers {
         }
     }
 
-    /// Creates the sandbox, pulls the image, creates and starts the container, and reports its details.
+    /// Creates the sandbox, pulls the image, creates and starts the container, and reports the container's details.
     pub(super) fn launch(&self, launch: Launch) {
         let cancel = CancellationToken::new();
         self.launches().insert(launch.container.clone(), cancel.clone());
@@ -162,7 +162,7 @@ impl Containers {
         });
     }
 
-    /// Copies a container's output into its sandbox and reports its end.
+    /// Copies a container's output into its sandbox, and reports when the container ends.
     pub(super) fn watch(&self, watched: Watched) {
         let this = self.clone();
         self.spawn(async move {
@@ -224,8 +224,8 @@ impl Containers {
     pub(super) fn discard(&self, task: TaskKey, container: ContainerId, name: String) {
         let this = self.clone();
         self.spawn(async move {
-            // A timed-out start request cannot bring the container back: by the time the engine answers the removal, it
-            // has completed or rejected any earlier start request.
+            // A start request that has timed out cannot bring the container back: by the time the engine answers the
+            // removal request, it has completed or rejected any earlier start request.
             let mut removed = this.engine.remove(&name).await;
             if removed.as_ref().is_err_and(Error::is_retryable) {
                 this.report(Command::DiscardDelayed(task.clone(), container.clone())).await;
@@ -283,7 +283,7 @@ impl Containers {
     ) -> Result<agent_core::container::Inspection, LaunchFailure> {
         let spec = &launch.spec;
         create_sandbox(&spec.sandbox, spec.sandbox_owner.as_deref()).await?;
-        // Fetch before the pull, because the files may include the registry's credentials.
+        // Fetch the files before pulling the image, because they may include the registry's credentials.
         let fetching = FetchJob {
             task: &launch.task,
             container: &launch.container,
@@ -319,7 +319,7 @@ impl Containers {
             secret_files::write(&launch.secret_files).await?;
             match self.engine.create(&launch.spec).await {
                 Ok(()) => return Ok(permit),
-                // A user or another agent sharing this engine removed the image after the pull.
+                // The image was removed after the pull, by a user or by another agent that shares this engine.
                 Err(error) if error.is_missing_image() && pulls < MAX_PULL_ATTEMPTS => {
                     debug!(
                         "the image of `{}` has disappeared; pulling it again: {error}",
@@ -361,7 +361,7 @@ impl Containers {
         Ok(())
     }
 
-    /// Reports the progress of a pull periodically; never returns.
+    /// Periodically reports the progress of a pull; never returns.
     async fn report_progress(
         &self,
         launch: &Launch,
@@ -399,7 +399,8 @@ impl Containers {
         }
     }
 
-    /// Builds the launch failure for the framework, and also writes its message to the sandbox, where users look first.
+    /// Builds the launch failure for the framework. Also writes the failure's message to the sandbox, where users look
+    /// first.
     fn failed(&self, launch: &Launch, error: &Error) -> LaunchFailure {
         let message = self.note_failure(&launch.task, &launch.spec.sandbox, error.to_string());
         if error.is_engine_response() {
@@ -457,7 +458,7 @@ impl Containers {
     }
 }
 
-/// Creates a sandbox owned by `owner`, or by the agent's own user if absent.
+/// Creates a sandbox owned by `owner`, or by the agent's own user if `owner` is `None`.
 async fn create_sandbox(sandbox: &str, owner: Option<&str>) -> Result<(), LaunchFailure> {
     let failed = |error: &dyn std::fmt::Display| LaunchFailure::Failed(error.to_string());
     let owner = match owner {
@@ -473,7 +474,7 @@ async fn create_sandbox(sandbox: &str, owner: Option<&str>) -> Result<(), Launch
     created.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))
 }
 
-/// Retries a call until the engine answers, even if the answer is an error.
+/// Retries a call until the engine answers. An error from the engine counts as an answer.
 async fn until_answered<'a, T>(
     call: impl Fn() -> BoxFuture<'a, Result<T, Error>>,
 ) -> Result<T, Error> {

@@ -1,8 +1,8 @@
 //! The agent's HTTP API on port 5051, used by tools, the consoles and the master's sandbox links.
 //!
-//! Every path is served under `/` and under `/slave(1)/`, with the parentheses percent-encoded or not, and with or
-//! without a trailing slash. The old `.json` names are aliases. All responses are built from the latest snapshot,
-//! without waiting for the driver. Each view takes the snapshot as a parameter, and shows only the tasks in it.
+//! Every path is served under both `/` and `/slave(1)/`. The parentheses may be percent-encoded, and a trailing slash
+//! is optional. The old `.json` names are aliases. All responses are built from the latest snapshot, without waiting
+//! for the driver. Each view takes the snapshot as a parameter, and shows only the tasks in that snapshot.
 
 mod access;
 mod calls;
@@ -46,7 +46,7 @@ const MAX_WAITING: usize = 256;
 /// Maximum number of concurrent searches through files; further ones wait for a permit.
 const MAX_SEARCHING: usize = 2;
 
-/// Maximum number of clients that wait for a container or follow its output; further ones are refused.
+/// Maximum number of clients that may wait for a container or follow its output; further clients are refused.
 const MAX_FOLLOWING: usize = 256;
 
 /// Sources of the metrics that the core's snapshot does not contain.
@@ -76,8 +76,8 @@ struct Shared {
     searching: Arc<Semaphore>,
     /// Limits the clients that follow a container.
     following: Arc<Semaphore>,
-    /// Locked while measuring usage. With a mutex instead of a background task, the measuring is done by the request
-    /// handlers, whose threads have a low priority.
+    /// Locked while measuring usage. This is a mutex rather than a background task so that the measuring is done by the
+    /// request handlers, whose threads have a low priority.
     sampler: Mutex<Sampler>,
     activity: Activity,
     fetcher: Arc<Fetcher>,

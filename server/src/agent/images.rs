@@ -2,9 +2,9 @@
 //! used images are removed first.
 //!
 //! An image is tracked only if this agent pulled it and it has no additional tags. Images that a user pulled, built or
-//! tagged are kept. The engine refuses to remove an image that another image or any container (even an exited one)
-//! still needs. If an image disappears between the pull and container creation, the agent pulls it again, so agents
-//! that share an engine need no coordination.
+//! tagged are kept. The engine refuses to remove an image that is still needed by another image or by any container,
+//! even an exited one. Agents that share an engine need no coordination: if an image disappears between the pull and
+//! container creation, the agent pulls it again.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,8 @@ use super::sandboxes;
 use crate::clock::Clock;
 use crate::durable;
 
-/// Maximum number of tracked images. Beyond this, the least recently used are forgotten and never removed.
+/// Maximum number of tracked images. Beyond this limit, the agent forgets the least recently used images, and never
+/// removes them.
 const MAX_IMAGES: usize = 10_000;
 
 /// The images of this agent; cheap to clone.
@@ -215,7 +216,8 @@ fn forget_oldest(pulled: &mut BTreeMap<String, Image>) {
     }
 }
 
-/// Used fraction of the disk that holds `folder`; 0 if the engine is remote, so that its disk cannot be measured.
+/// How full the disk that holds `folder` is, as a fraction. Returns 0 if the engine is remote, because its disk cannot
+/// be measured.
 async fn disk_usage(folder: &Path) -> f64 {
     let folder = folder.to_owned();
     tokio::task::spawn_blocking(move || sandboxes::usage(&folder)).await.unwrap_or(0.0)

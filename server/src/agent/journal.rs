@@ -2,8 +2,8 @@
 //!
 //! The `format` module defines the file format and how torn and damaged files are handled. Records are written through
 //! the page cache without fsync, because a power loss ends the tasks too; only records that identify the agent are
-//! synced. When the agent starts, and when the journal has grown long, it is compacted: the shortest equivalent journal
-//! is written and synced as a new file.
+//! synced. The journal is compacted when the agent starts and whenever the file has grown long. Compaction writes the
+//! shortest equivalent journal to a new file and syncs it.
 //!
 //! The file reserves disk space after its last record, so that existing tasks can still be journalled on a full
 //! disk. New tasks are accepted only while the reserve is intact ([`Journal::has_space`]).
@@ -101,7 +101,7 @@ impl Journal {
         Ok(Self { path: path.to_owned(), file, length, base: length, reserve })
     }
 
-    /// Opens the existing journal for appending, for when there is no space to write a new one.
+    /// Opens the existing journal for appending. Used when there is no space to write a new journal.
     ///
     /// Returns `None` if there is no journal in the current format.
     pub(crate) async fn resume(path: &Path) -> Result<Option<Self>, Error> {
@@ -169,7 +169,7 @@ impl Journal {
     }
 
     /// Atomically replaces the whole journal with `records`. If the disk is full, the journal is left unchanged, and
-    /// compaction is next due when its length has doubled.
+    /// the next compaction is due once the journal has doubled in length.
     pub(crate) async fn rewrite(&mut self, records: &[Record]) -> Result<(), Error> {
         self.base = self.length;
         *self = Self::begin(&self.path, records).await?;

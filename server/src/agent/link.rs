@@ -2,9 +2,9 @@
 //! when the link breaks.
 //!
 //! There is one connection at a time. Connections are numbered, and frames for an older connection are dropped. The
-//! state machine decides what to send and what a frame means. If an established link breaks, it is reopened at once;
-//! failed attempts are retried after 100 ms, doubling to 2 s, with jitter. When a newer leader is reported, the current
-//! link, connection attempt or back-off is abandoned immediately.
+//! state machine decides what to send and what a frame means. If an established link breaks, it is reopened at once.
+//! Failed attempts are retried after a jittered delay that doubles from 100 ms up to 2 s. When a newer leader is
+//! reported, the current link, connection attempt or back-off is abandoned immediately.
 
 mod detector;
 
@@ -41,8 +41,8 @@ use crate::tls;
 /// The capacity is large because all tasks send their unacknowledged updates in a single burst when a link opens.
 const QUEUE: usize = 262_144;
 
-/// How many bytes are encoded ahead of writing. Further frames stay unencoded to save memory: an unencoded frame shares
-/// its data with the agent's state.
+/// How many bytes are encoded ahead of the writer. To save memory, the remaining frames stay unencoded: an unencoded
+/// frame shares its data with the agent's state.
 const MAX_ENCODED_BYTES: usize = 1 << 20;
 
 /// How long the master may stop reading from the link before the connection is dropped.
@@ -135,7 +135,7 @@ impl Link {
         self.enqueue(connection, LinkCommand::Send(connection, frame));
     }
 
-    /// Closes a connection. If `retry_after` is given, the next one is opened only after that time.
+    /// Closes a connection. If `retry_after` is given, the next connection is opened only after that delay.
     pub(super) fn close(&self, connection: ConnectionId, retry_after: Option<Duration>) {
         self.enqueue(connection, LinkCommand::Close(connection, retry_after));
     }
@@ -154,7 +154,8 @@ impl Link {
 /// Resolves once a command for this connection has been lost.
 async fn command_is_lost(losses: &mut watch::Receiver<ConnectionId>, connection: ConnectionId) {
     if losses.wait_for(|newest| *newest >= connection).await.is_err() {
-        // The driver has ended. Never resolve: its command queue has closed too, and that ends the connection.
+        // The driver has ended, so never resolve. The driver's command queue has closed too, and that ends the
+        // connection.
         std::future::pending::<()>().await;
     }
 }
@@ -211,8 +212,8 @@ impl Client {
         }
     }
 
-    /// Runs one connection until it ends. Returns `None` if the driver has ended; otherwise, the reconnect delay that
-    /// the master requested, if any.
+    /// Runs one connection until it ends. Returns `None` if the driver has ended. Otherwise returns the reconnect delay
+    /// that the master requested, if any.
     async fn run_connection(
         &mut self,
         address: &str,
@@ -255,7 +256,7 @@ impl Client {
         };
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-        // This task drives the HTTP connection until the upgrade takes it over or fails.
+        // This task drives the HTTP connection until the upgrade either takes over the connection or fails.
         let connection_task = self.tracker.spawn(connection.with_upgrades());
         let mut request = http::Request::get(PATH)
             .header(header::HOST, address)
@@ -396,7 +397,8 @@ async fn write_or_flush(
     }
 }
 
-/// Verifies the master's proof of the cluster secret in the response headers. On success, returns the agent's proof.
+/// Verifies the proof in the response headers that the master knows the cluster secret. On success, returns the agent's
+/// own proof.
 fn verify_and_prove(secret: &ClusterSecret, agent: Nonce, headers: &HeaderMap) -> Option<Proof> {
     let text = |name: &str| headers.get(name)?.to_str().ok();
     let nonces = Nonces { agent, master: Nonce::from_hex(text(NONCE)?)? };
@@ -419,7 +421,8 @@ impl Outgoing {
         Self { connection, waiting: VecDeque::new(), ready: BytesMut::new(), deadline }
     }
 
-    /// Queues the frames for this connection. Returns the close command, if any, and drops the frames after it.
+    /// Queues the frames that are meant for this connection. If there is a close command, returns it and drops the
+    /// frames that follow it.
     fn take(&mut self, commands: &mut Vec<LinkCommand>) -> Option<Option<Duration>> {
         let mut closing = None;
         for command in commands.drain(..) {

@@ -30,8 +30,8 @@ pub(crate) enum Error {
 
 /// The resources to offer: those that the operator specified, plus auto-detected values for the rest.
 ///
-/// Compat: as in Mesos, 1 GB of memory (half if there is less than 2 GB) and 5 GB of disk (half if there is less than
-/// 10 GB) are left for the operating system.
+/// Compat: as in Mesos, some resources are left for the operating system: 1 GB of memory and 5 GB of disk. If the
+/// machine has less than 2 GB of memory or 10 GB of disk, half of that resource is left instead.
 pub(crate) fn resources(specified: &Resources, work_dir: &Path) -> Result<Resources, Error> {
     let mut all = specified.clone();
     if !specified.has("cpus") {

@@ -1,11 +1,11 @@
 //! Runs the checks of the agent's tasks: commands in the container, and HTTP and TCP requests in the task's network.
 //!
-//! If the task has its own network namespace, a short-lived thread enters it to connect. If that is not permitted, the
-//! prober connects to the container's address instead. A check that cannot run because the engine is unresponsive does
-//! not count against the task.
+//! If the task has its own network namespace, a short-lived thread enters that namespace to connect. If entering is not
+//! permitted, the prober connects to the container's address instead. If a check cannot run because the engine is
+//! unresponsive, that does not count against the task.
 //!
-//! A probe is one run of a check. Every probe must report exactly one result, because the core waits for it before
-//! sending the check's next probe. Each check therefore has at most one probe queued or running.
+//! A probe is one run of a check. Every probe must report exactly one result, because the core waits for that result
+//! before it sends the check's next probe. Each check therefore has at most one probe queued or running.
 //!
 //! Semaphores limit the number of concurrent probes, and a probe's time limit starts only when it gets its permit.
 //! After [`PERMIT_HOLD_TIME`], a probe releases its permit and keeps running, so that unresponsive tasks do not hold
@@ -40,7 +40,7 @@ const MAX_CONCURRENT_COMMANDS: usize = 64;
 const PERMIT_HOLD_TIME: Duration = Duration::from_secs(2);
 /// Maximum number of redirects to follow, as in curl.
 const MAX_REDIRECTS: usize = 50;
-/// Connect time-out of checks that set no time limit.
+/// Connect time-out for checks that have no time limit.
 const DEFAULT_CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs the checks of this agent's tasks.
@@ -158,8 +158,8 @@ async fn probe_network(network: &TaskNetwork, port: u16, is_v6: bool, probe: &Pr
     }
 }
 
-/// Turns an error into an outcome. An engine that does not answer, or has lost the container, does not make the task
-/// unhealthy.
+/// Turns an error into an outcome. The task does not become unhealthy just because the engine does not answer or has
+/// lost the container.
 fn error_outcome(error: &containerizer::Error) -> Outcome {
     match error {
         containerizer::Error::Refused { .. } | containerizer::Error::Exec { .. } => {

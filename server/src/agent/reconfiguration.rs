@@ -1,8 +1,8 @@
-//! Compares the resources and attributes that an agent offers with those from its previous start.
+//! Compares the resources and attributes that an agent offers now with those it offered at its previous start.
 //!
 //! Mesos refuses to start an agent whose resources or attributes have changed, so operators wipe the work directory and
-//! lose their tasks. Here the agent keeps its id and its tasks, and the master accepts the new values, unless the
-//! operator selects one of the Mesos policies.
+//! lose their tasks. Here, by default, the agent keeps its id and its tasks, and the master accepts the new values. The
+//! operator can select one of the Mesos policies instead.
 
 use std::fs;
 use std::path::Path;
@@ -91,7 +91,7 @@ impl Offered {
     /// Compares the offered values with those stored in `file`, and stores the new ones.
     ///
     /// # Errors
-    /// If the policy does not allow the change, or the file cannot be written for any reason but a full disk.
+    /// If the policy does not allow the change, or if the file cannot be written. A full disk is not an error.
     pub(super) fn reconcile(&self, file: &Path, agent: &str, policy: Policy) -> Result<(), Error> {
         let text = fs::read(file).unwrap_or_default();
         // An agent admitted by an earlier version has no stored values to compare with.

@@ -1,9 +1,10 @@
-//! Garbage collection of the sandboxes of ended tasks. The fuller the disk, the sooner they are removed.
+//! Garbage-collects the sandboxes of ended tasks. The fuller the disk, the sooner they are removed.
 //!
 //! The collector is stateless: every run scans all sandboxes, so none is missed after a restart. A sandbox is never
-//! removed while its task is alive or the framework has yet to acknowledge the task's end. Age is counted from the end
-//! time in the agent's records, which a task cannot tamper with. If the task is no longer in the records, age is
-//! counted from the modification time of the sandbox folder, which the agent sets when the task ends.
+//! removed while its task is alive, or before the framework has acknowledged the task's end. A sandbox's age is counted
+//! from the task's end time in the agent's records, which a task cannot tamper with. If the task is no longer in the
+//! records, the age is counted from the modification time of the sandbox folder. The agent sets that time when the task
+//! ends.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -47,7 +48,7 @@ pub(super) async fn collect(
     }
 }
 
-/// Removes all sandboxes that are eligible when the disk is full, and returns their count.
+/// Removes all sandboxes that are old enough to be removed from a full disk, and returns their count.
 pub(super) async fn free_space(
     work_dir: &Path,
     retention: Retention,
@@ -81,7 +82,8 @@ fn known(snapshot: &Snapshot) -> BTreeMap<PathBuf, Known> {
 
 /// Maximum sandbox age at the given disk usage.
 ///
-/// Compat: as in Mesos, `gc_delay × max(0, 1 − gc_disk_headroom − usage)`, but not less than [`MIN_AGE`].
+/// Compat: as in Mesos, the age is `gc_delay × max(0, 1 − gc_disk_headroom − usage)`. Here it is never less than
+/// [`MIN_AGE`].
 pub(super) fn allowed_age(retention: Retention, usage: f64) -> Duration {
     let age = retention.delay.mul_f64((1.0 - retention.disk_headroom - usage).clamp(0.0, 1.0));
     age.max(MIN_AGE.min(retention.delay))

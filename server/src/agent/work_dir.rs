@@ -1,8 +1,8 @@
 //! The agent's work directory: its identity, its journal and the sandboxes of its tasks.
 //!
 //! The parts that users and tools rely on follow the Mesos layout: `slaves/<agent>/frameworks/…/runs/<container>` with
-//! `latest` links, and `meta/slaves/latest`. Removing the latter makes the agent register as a new one, a fix that
-//! deployment guides commonly recommend.
+//! `latest` links, and `meta/slaves/latest`. If `meta/slaves/latest` is removed, the agent registers as a new agent.
+//! Deployment guides commonly recommend this as a fix.
 //!
 //! ```text
 //! meta/identity            random identity of the folder, set as a label on every container
@@ -75,8 +75,9 @@ impl Address {
 
     /// Whether an agent that was admitted at address `self` keeps its identity when its address changes to `now`.
     fn is_same_agent(&self, now: &Self) -> bool {
-        // Compat: earlier versions registered 0.0.0.0 when listening on all addresses. They also listened on loopback
-        // regardless of `--hostname`. An agent admitted with either address keeps its identity when it gets a real one.
+        // Compat: earlier versions registered the address 0.0.0.0 when listening on all addresses. They also listened
+        // on loopback regardless of `--hostname`. An agent that was admitted with 0.0.0.0 or a loopback address keeps
+        // its identity when it gets a real address.
         let is_loopback = |address: &Self| address.ip().is_some_and(|ip| ip.is_loopback());
         let was_unspecified = self.ip().is_some_and(|ip| ip.is_unspecified());
         let had_no_address = was_unspecified || (is_loopback(self) && !is_loopback(now));
@@ -151,7 +152,7 @@ impl WorkDir {
         self.path.join("meta").join("journal")
     }
 
-    /// Reads the journal. Returns no records if the agent must register as a new one.
+    /// Reads the journal. Returns no records if the agent must register as a new agent.
     pub(crate) async fn read_journal(
         &mut self,
         config: &AgentConfig,
@@ -234,7 +235,8 @@ impl WorkDir {
     }
 }
 
-/// Creates a task's sandbox, an absolute path ending in `runs/<container>`, and points `runs/latest` to it.
+/// Creates a task's sandbox and points `runs/latest` to it. `sandbox` is an absolute path that ends in
+/// `runs/<container>`.
 pub(crate) fn create_sandbox(sandbox: &Path) -> Result<(), Error> {
     fs::create_dir_all(sandbox).map_err(failed("create", sandbox))?;
     for stream in ["stdout", "stderr"] {
@@ -258,7 +260,7 @@ pub(crate) fn chown_sandbox(sandbox: &Path, (user, group): (u32, u32)) -> Result
     Ok(())
 }
 
-/// Looks up the user and group id of an account on this machine, by name or by number.
+/// Looks up an account on this machine by name or by number, and returns its user id and group id.
 pub(crate) async fn ids(name: &str) -> Result<(u32, u32), Error> {
     match containerizer::account::find(name).await {
         Ok(Some(account)) => Ok((account.user, account.group)),
@@ -267,8 +269,8 @@ pub(crate) async fn ids(name: &str) -> Result<(u32, u32), Error> {
     }
 }
 
-/// Sets a sandbox's modification time to now, so that its age counts from the end of its task, even if the task had
-/// written nothing for a long time.
+/// Sets a sandbox's modification time to now. The sandbox's age then counts from the end of its task, even if the task
+/// had written nothing for a long time.
 ///
 /// Source: apache/mesos: src/slave/slave.cpp, `removeExecutor` (`os::utime` before the collection is scheduled).
 pub(crate) fn touch_sandbox(sandbox: &Path) -> std::io::Result<()> {
@@ -291,7 +293,7 @@ fn point_latest(folder: &Path, name: &str) -> Result<(), Error> {
     durable::remove_if_exists(&new).map_err(failed("remove", &new))?;
     symlink(name, &new).map_err(failed("create", &new))?;
     fs::rename(&new, folder.join("latest")).map_err(failed("rename", &new))?;
-    // Sync the folder, or after a power loss the journal could refer to an agent whose folder is gone.
+    // Sync the folder. Otherwise, after a power loss, the journal could refer to an agent whose folder is gone.
     durable::sync_folder(folder).map_err(failed("sync", folder))
 }
 

@@ -14,11 +14,11 @@ use super::{Note, Trail};
 use crate::auth::Identity;
 use crate::web::relay::Relayed;
 
-/// In a forwarded request, this header carries the id of the audit entry. In a response, it shows that the leader has
-/// handled the entry.
+/// In a forwarded request, this header carries the id of the audit entry. In a response, the header shows that the
+/// leader has handled the entry.
 pub(super) const ENTRY: HeaderName = HeaderName::from_static("ekiden-audit-entry");
-/// Maximum number of subjects (apps, agents and so on) in one entry, and of the Marathon change records that it refers
-/// to.
+/// Maximum number of subjects (apps, agents and so on) in one entry. Also the maximum number of Marathon change records
+/// that one entry refers to.
 const MAX_LISTED: usize = 100;
 /// Maximum number of subjects for a failed anonymous request, whose entry must stay small.
 const MAX_ATTEMPTED: usize = 5;
@@ -32,7 +32,7 @@ tokio::task_local! {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AuditMode {
     Always,
-    /// Only requests whose handler adds a note with an action, and requests that authentication does not admit.
+    /// Only requests that fail authentication, and requests whose handler adds a note that names an action.
     IfNoted,
     Never,
 }
@@ -118,8 +118,8 @@ pub(crate) fn note(note: Note) {
     edit_current(|draft| draft.add(note));
 }
 
-/// Records the client's address and whether another master forwarded the request. A forwarded request keeps its entry
-/// id, so there is only one audit entry even if the leader's response is lost.
+/// Records the client's address, and whether the request was forwarded by another master. A forwarded request keeps its
+/// entry id, so there is only one audit entry even if the leader's response is lost.
 pub(crate) fn arrived(head: &mut Parts) {
     edit_current(|draft| {
         let record = &mut draft.record;
@@ -143,7 +143,7 @@ pub(crate) fn admitted(identity: &Identity) {
     });
 }
 
-/// Wraps `work` so that it can add to the current audit entry while running in another tokio task.
+/// Wraps `work` so that it can still add notes to the current audit entry when it runs in another tokio task.
 pub(crate) fn carry<F: Future>(work: F) -> impl Future<Output = F::Output> {
     CURRENT.scope(current(), work)
 }

@@ -16,7 +16,8 @@ use super::{Note, Trail, mesos};
 use crate::auth::{CHECK_PATH, is_below_endpoint};
 use crate::web::query::Query;
 
-/// Query parameters that are recorded when set to true. No others are recorded, because they may contain passwords.
+/// Query parameters that are recorded when set to true. Other parameters are never recorded, because they may contain
+/// passwords.
 const SWITCHES: [&str; 5] = ["force", "scale", "wipe", "dryRun", "open_cluster"];
 
 /// Middleware that records a request in the audit trail.

@@ -4,9 +4,9 @@ use wire::audit::Outcome;
 
 /// What a request has changed, or has tried to change. A note contains only names, never values.
 ///
-/// Attach it to the response, as in `(Extension(Note::new("DRAIN_AGENT").about(host)), response)`, or pass it to
-/// [`super::note()`] before making the change, so that it is recorded even if the client disconnects. Multiple notes
-/// are merged.
+/// Attach the note to the response, as in `(Extension(Note::new("DRAIN_AGENT").with_subject(host)), response)`.
+/// Alternatively, pass it to [`super::note()`] before making the change; it is then recorded even if the client
+/// disconnects. Multiple notes are merged.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Note {
     pub(super) action: Option<String>,

@@ -25,10 +25,10 @@ use crate::clock::Clock;
 use crate::cluster_secret::ClusterSecret;
 use crate::durable;
 
-/// The file in a master's work directory that holds a token with full access.
+/// The name of the file that holds a full-access token. The file is in a master's work directory.
 pub(crate) const OPERATOR_TOKEN_FILE: &str = "operator_token";
-/// Response header with the revision of an account change. Each master that relays the response first waits for its own
-/// replica to reach that revision.
+/// Response header that carries the revision of an account change. Before a master relays the response, it waits for
+/// its own replica to reach that revision.
 pub(super) const REVISION: HeaderName = HeaderName::from_static("ekiden-accounts-revision");
 const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(1);
@@ -44,7 +44,8 @@ struct Shared {
     session: Session,
     masters_key: Arc<ClusterSecret>,
     records: watch::Sender<Arc<Records>>,
-    /// Held from reading the records until the change commits. Account changes are rare, so a simple lock is enough.
+    /// Held from the time the records are read until the change commits. Account changes are rare, so a simple lock is
+    /// enough.
     writing: Arc<Mutex<()>>,
     passwords: Passwords,
     throttle: Throttle,

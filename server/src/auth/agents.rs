@@ -1,7 +1,7 @@
 //! Authentication on agents, which store no accounts.
 //!
-//! The master tells each agent over its link whether any accounts exist. The agent records this in its work directory,
-//! and asks the master to verify each caller. While no master is reachable, it admits no users.
+//! The master tells each agent, over the agent link, whether any accounts exist. The agent records this in its work
+//! directory, and asks the master to verify each caller. While no master is reachable, the agent admits no users.
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -110,7 +110,7 @@ async fn answer(
     if !accounts.is_signed("agent", &pass) {
         return Json(Verdict::Denied(Denied::Unavailable));
     }
-    // A ticket shows that the master's console is reading on a user's behalf. Accept it only if the master
+    // A ticket shows that the master's console is reading on a user's behalf. Accept a ticket only if the master
     // authenticates reads; otherwise anyone could use that console to bypass an agent's authentication.
     if (locks_reads || accounts.records().has_accounts()) && has_ticket(&accounts, &query) {
         return Json(Verdict::Cluster);

@@ -1,4 +1,5 @@
-//! `ekiden user`. Passwords come from the terminal or standard input, because others can see a command's arguments.
+//! `ekiden user`. Passwords are read from the terminal or standard input, because other users can see a command's
+//! arguments.
 
 use std::io::{IsTerminal as _, stdin};
 

@@ -25,7 +25,7 @@ impl Redacted {
         Self(URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>()))
     }
 
-    /// A fast hash of the secret. It is safe to store only for random secrets such as tokens, not for passwords.
+    /// A fast hash of the secret. Storing this hash is safe only for random secrets such as tokens, not for passwords.
     pub(super) fn digest(&self) -> String {
         URL_SAFE_NO_PAD.encode(Sha256::digest(self.0.as_bytes()))
     }
@@ -44,7 +44,7 @@ pub(crate) struct Credential {
 }
 
 impl Credential {
-    /// Parses Mesos' JSON, `NAME PASSWORD` or `NAME:PASSWORD`.
+    /// Parses a credential in one of three formats: Mesos' JSON format, `NAME PASSWORD` or `NAME:PASSWORD`.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let credential = if text.starts_with('{') {
             serde_json::from_str(text).ok()?

@@ -1,5 +1,5 @@
-//! Middleware that identifies the sender of a request, and rejects the request if required credentials are missing or
-//! wrong.
+//! Middleware that identifies the sender of a request. If the request needs credentials and they are missing or wrong,
+//! it is rejected.
 //!
 //! A forwarded request keeps its credentials, and the leader checks them again.
 
@@ -30,9 +30,9 @@ use super::{
 use crate::audit::{self, Note};
 use crate::clock::Clock;
 
-/// Maximum time to delay the response to an account change while waiting for this master's replica to catch up.
+/// How long the response to an account change may be delayed while this master's replica catches up.
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
-/// How often the session of an open stream is checked for expiry.
+/// How often to check whether the session of an open stream has expired.
 const EXPIRY_CHECK: Duration = Duration::from_secs(60);
 
 /// Authentication for one port.
@@ -91,7 +91,7 @@ impl Gate {
             || (self.rules.service == Service::Master && is_open(Realm::Frameworks))
     }
 
-    /// Waits until at least one account exists or, if `exist` is false, until none does.
+    /// Waits until at least one account exists. If `exist` is false, waits until no account exists.
     pub(crate) async fn wait_for_accounts(&self, exist: bool) {
         match &self.source {
             Source::Replica(accounts) => {
@@ -173,7 +173,7 @@ impl Gate {
     }
 }
 
-/// Resolves when the credentials become invalid or the user's role changes. A role change must end open streams,
+/// Resolves when the credentials become invalid or the user's role changes. A role change must end any open streams,
 /// because they still filter by the old role.
 async fn revoked(accounts: Accounts, basis: Basis, admitted: Identity) {
     let is_revoked = |records: &Records| {

@@ -21,8 +21,8 @@ pub(crate) enum Login {
     File(PathBuf),
     /// The credentials that a master uses to call another master.
     Master(Accounts),
-    /// The credentials that a master uses to read from an agent: a ticket (a short-lived token) that the agent cannot
-    /// reuse for a different request.
+    /// The credentials that a master uses to read from an agent. They consist of a ticket: a short-lived token that the
+    /// agent cannot reuse for a different request.
     Ticket(Accounts),
 }
 
@@ -37,7 +37,7 @@ impl Login {
         header("Bearer", token).filter(|_| is_token).map(Self::Fixed)
     }
 
-    /// Reads a file with a token, or with a name and a password.
+    /// Reads a file that contains either a token, or a name and a password.
     pub(crate) fn read(path: &Path) -> anyhow::Result<Self> {
         let text = std::fs::read_to_string(path)
             .with_context(|| format!("cannot read the credentials in {}", path.display()))?;

@@ -71,15 +71,16 @@ impl Caller {
         }
     }
 
-    /// Checks an action of a master or agent. `object` is the role, user, principal or path that it concerns.
+    /// Checks whether the caller may perform an action on a master or agent. `object` is the role, user, principal or
+    /// path that the action concerns.
     pub(crate) fn check(&self, action: Action, object: Option<&str>) -> Result<(), Forbidden> {
         if !action.is_open_to_all_roles() {
             self.check_operator()?;
         }
         let Some(acls) = self.applicable_acls() else { return Ok(()) };
         let by_default = match action {
-            // Unless a rule allows it, deny callers that have no account. Otherwise they could create an account for
-            // themselves and so escape the ACLs that restrict them.
+            // Deny callers that have no account, unless an ACL rule allows the action. Otherwise they could create an
+            // account for themselves and so escape the ACLs that restrict them.
             Action::Administer => self.role().is_some(),
             _ => acls.is_permissive,
         };
@@ -93,7 +94,7 @@ impl Caller {
             && self.applicable_acls().is_none_or(|acls| acls.allows_all(action, self.name()))
     }
 
-    /// Checks an action whose object is not known, so it must be allowed on every object.
+    /// Checks an action whose object is not known. The check passes only if the action is allowed on every object.
     pub(crate) fn check_on_all(&self, action: Action) -> Result<(), Forbidden> {
         self.check(action, None)?;
         if self.may_on_all(action) { Ok(()) } else { Err(Forbidden::ByAcls(action)) }

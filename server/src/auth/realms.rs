@@ -128,7 +128,7 @@ impl Rules {
     }
 }
 
-/// Whether `path` is `endpoint` or below it, in any of the spellings that the master accepts.
+/// Whether `path` is `endpoint` or lies below it, in any of the spellings that the master accepts.
 pub(crate) fn is_below_endpoint(path: &str, endpoint: &str) -> bool {
     let path = percent_decode_str(path).decode_utf8_lossy();
     let path = path.trim_matches('/');

@@ -15,7 +15,7 @@ use super::{Failure, Identity, Redacted, Role, failure};
 pub(super) const PREFIX: &str = "/accounts";
 pub(super) const SESSION_SECONDS: i64 = 12 * 60 * 60;
 const MAX_USERS: usize = 1_000;
-/// Per-user limit on tokens and, separately, on sessions.
+/// Maximum number of tokens per user. The same limit applies separately to sessions.
 const MAX_PER_USER: usize = 32;
 
 pub(super) type Writes = Result<Vec<RecordWrite>, Failure>;
@@ -50,8 +50,9 @@ struct SignIn {
     expires_ms: i64,
 }
 
-/// Proof of a successful password check, valid while the account still has this hash. Hashes are salted, so setting the
-/// password again or recreating the account invalidates the proof, even if the password is the same.
+/// Proof of a successful password check. It is valid as long as the account still has this password hash. Hashes are
+/// salted, so setting the password again or recreating the account invalidates the proof, even if the password is the
+/// same.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Checked {
     pub(super) name: String,

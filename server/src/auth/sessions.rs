@@ -1,8 +1,8 @@
 //! Signing in and out, and the session cookie.
 //!
 //! Browsers send a cookie to every port of its host, and `SameSite` ignores ports, so a page served from another port
-//! could send requests with the user's cookie. When a request comes from another origin, the cookie is therefore
-//! accepted only for reads whose response the browser hides from the requesting page.
+//! could send requests with the user's cookie. For a request from another origin, the cookie is therefore accepted only
+//! if the request is a read and the browser hides the response from the requesting page.
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Redirect, Response};
@@ -38,7 +38,7 @@ const MAX_FORM: usize = 16 << 10;
 /// The accounts, and the election whose leader stores the changes.
 pub(super) type Server = State<(Accounts, Election)>;
 
-/// Routes for both consoles. They must be forwarded to the leader of `election`.
+/// Routes for both consoles. Requests to these routes must be forwarded to the leader of `election`.
 pub(crate) fn routes(accounts: Accounts, election: Election) -> Router {
     Router::new()
         .route(SIGN_IN, post(sign_in))
@@ -78,7 +78,8 @@ async fn sign_in(
         form.get("name").unwrap_or_default(),
         form.get("password").unwrap_or_default(),
     );
-    // Audit the name only if it is a known user: an unknown name may be a password typed into the wrong field.
+    // Record the name in the audit trail only if it belongs to a known user: an unknown name may be a password typed
+    // into the wrong field.
     let known = accounts.records().users.contains_key(&given.principal).then_some(&given.principal);
     audit::note(Note::new("SIGN_IN").with_subjects(known));
     let password = match accounts
@@ -144,7 +145,7 @@ pub(super) fn cookie(head: &Parts, realm: Realm) -> Option<Redacted> {
 }
 
 fn sent_cookie(headers: &HeaderMap) -> Option<Redacted> {
-    // Parse bytes, because cookies set by other programs on this host may not be valid text.
+    // Parse the header as bytes, because other programs on this host may set cookies that are not valid text.
     let mut pairs = headers
         .get_all(COOKIE)
         .into_iter()
@@ -153,7 +154,7 @@ fn sent_cookie(headers: &HeaderMap) -> Option<Redacted> {
     Some(Redacted(String::from_utf8_lossy(value).into_owned()))
 }
 
-/// The properties of a request that determine which session-related security headers its response needs.
+/// The request properties that determine which session-related security headers the response needs.
 pub(super) struct Protection {
     has_cookie: bool,
     /// Whether the browser uses HTTPS, directly or through a proxy. Always false if another master relayed the request,

@@ -1,4 +1,4 @@
-//! Requests through the gate of a master with a real replicated log.
+//! Sends requests through the gate of a master that has a real replicated log.
 
 use std::convert::Infallible;
 use std::sync::Arc;

@@ -78,7 +78,7 @@ impl Throttle {
     }
 }
 
-/// The address to throttle by. IPv6 addresses are grouped by /64, because a host can choose any address in it.
+/// The address to throttle by. IPv6 addresses are grouped by /64, because a host can choose any address in its /64.
 fn network(client: IpAddr) -> IpAddr {
     match client.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into(),

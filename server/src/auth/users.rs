@@ -85,7 +85,7 @@ pub(super) struct NewToken {
 
 type Done = Result<(StatusCode, Stored), Failure>;
 
-/// These routes must be forwarded to the leader of `election`.
+/// Requests to these routes must be forwarded to the leader of `election`.
 pub(crate) fn routes(accounts: Accounts, election: Election) -> Router {
     Router::new()
         .route(PATH, get(list).post(add))
@@ -112,7 +112,8 @@ async fn authorize(Extension(caller): Extension<Caller>, request: Request, next:
     next.run(request).await
 }
 
-/// Whether the caller owns the account `name`. A principal of the same name from a credentials flag does not.
+/// Whether the caller owns the account `name`. A principal from a credentials flag never owns an account, even if the
+/// names match.
 fn is_user(caller: &Caller, name: &str) -> bool {
     caller.role().is_some() && caller.name() == Some(name)
 }
@@ -145,8 +146,8 @@ async fn add(
     Ok((StatusCode::CREATED, stored))
 }
 
-/// Stores a change unless the caller has lost access since the request began; a request body can take minutes to
-/// arrive.
+/// Stores a change, unless the caller has lost access since the request began. That can happen because a request body
+/// can take minutes to arrive.
 async fn change(
     accounts: &Accounts,
     election: Election,

@@ -1,5 +1,5 @@
-//! Names of the records in the certificate store. A prefix identifies the kind of record. Uploaded certificates have no
-//! prefix, so they cannot overwrite other kinds.
+//! Names of the records in the certificate store. A prefix identifies the kind of record. The names of uploaded
+//! certificates have no prefix, so an upload cannot overwrite a record of another kind.
 
 use wire::certificates::{Certificate, Source};
 
@@ -24,8 +24,8 @@ fn is_plain(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_')
 }
 
-/// Record name for a certificate loaded from a file. It is derived from the certificate's host names, because file
-/// paths differ between machines.
+/// Record name for a certificate loaded from a file. The name is derived from the certificate's host names, because
+/// file paths differ between machines.
 pub(crate) fn of_file(certificate: &Certificate) -> String {
     let first = certificate.hosts.first().map_or("", String::as_str);
     let first = first.replace(|c| !is_plain(c), "_");

@@ -1,8 +1,9 @@
-//! Validates PEM text that contains a certificate, its issuers and its key, and puts them in the order that HAProxy
-//! expects.
+//! Validates PEM text that contains a certificate, its issuers and its key. Also puts these parts in the order that
+//! HAProxy expects.
 //!
-//! A file that HAProxy rejects would replace a working certificate on every load balancer, so the checks include
-//! OpenSSL's minimum key and signature strength. Error messages never quote the text, since it contains a private key.
+//! The checks include OpenSSL's minimum strength for keys and signatures, because otherwise a file that HAProxy rejects
+//! could replace a working certificate on every load balancer. Error messages never quote the text, since it contains a
+//! private key.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ use x509_parser::public_key::PublicKey;
 /// Maximum size of the PEM text in bytes.
 pub(crate) const MAX_BYTES: usize = 64 << 10;
 
-/// Object ids of RSA with MD5, and of RSA, ECDSA and DSA with SHA-1.
+/// Object ids of the weak signature algorithms: MD5 with RSA, and SHA-1 with RSA, ECDSA or DSA.
 const WEAK_SIGNATURES: [&str; 4] =
     ["1.2.840.113549.1.1.4", "1.2.840.113549.1.1.5", "1.2.840.10045.4.1", "1.2.840.10040.4.3"];
 
@@ -63,7 +64,7 @@ pub(crate) fn parse(bytes: &[u8]) -> Result<Certificate, Invalid> {
     if bytes.len() > MAX_BYTES {
         return Err(Invalid::TooLong);
     }
-    // Concatenated files may each start with a byte order mark, or lack the final line break.
+    // The text may be several files concatenated. Each may start with a byte order mark, or lack its final line break.
     let text = String::from_utf8_lossy(bytes).replace("-----BEGIN ", "\n-----BEGIN ");
     let text = text.replace('\u{feff}', "").lines().map(str::trim).collect::<Vec<_>>().join("\n");
     let key = private_key(&text)?;

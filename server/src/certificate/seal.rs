@@ -1,7 +1,8 @@
-//! Encrypts and authenticates values with a key derived from the cluster secret.
+//! Uses a key derived from the cluster secret to encrypt and authenticate values.
 //!
-//! Marathon's API may be unauthenticated and backups can be downloaded, so private keys and app secrets are encrypted
-//! ("sealed"). The format is a random nonce followed by JSON encrypted with ChaCha20-Poly1305.
+//! Private keys and app secrets are encrypted ("sealed"), because Marathon's API may be unauthenticated and backups can
+//! be downloaded. A sealed value is a random nonce followed by the value's JSON, which is encrypted with
+//! ChaCha20-Poly1305.
 
 use std::sync::Arc;
 
@@ -13,8 +14,8 @@ use wire::certificates::Sealed;
 
 use crate::cluster_secret::ClusterSecret;
 
-/// What a sealed value is for. A value decrypts only for the purpose it was sealed for, so an attacker cannot download
-/// sealed state and replay it as a write request.
+/// What a sealed value is for. A value can be decrypted only for the purpose that it was sealed for, so an attacker
+/// cannot download sealed state and replay it as a write request.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Purpose<'a> {
     /// The stored record of this name.

@@ -161,7 +161,7 @@ pub(super) fn apps_routes() -> Router {
         .route("/app/review", post(review))
 }
 
-/// Downloads of whole files or byte ranges, on both consoles.
+/// Routes for downloading whole files or byte ranges, on both consoles.
 pub(super) fn download_routes() -> Router {
     type Shared = Extension<Arc<dyn Download>>;
     let download = |backend: Shared,

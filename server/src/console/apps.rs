@@ -49,7 +49,7 @@ pub(crate) use sandbox::MasterFiles;
 pub(crate) trait Marathon: Send + Sync + 'static {
     /// Latest stored state; `None` while this process is not the leader.
     fn snapshot(&self) -> Option<Arc<Snapshot>>;
-    /// Current monotonic time, on the clock that snapshots use.
+    /// Current monotonic time, read from the same clock that snapshots use.
     fn now(&self) -> Instant;
     /// Marathon's settings.
     fn settings(&self) -> Settings {
@@ -87,7 +87,7 @@ impl Marathon for Handle {
     }
 }
 
-/// Backend of the application console; it has data only while this process leads.
+/// Backend of the application console; it has data only while this process is the leader.
 #[derive(Clone)]
 pub(crate) struct AppsConsole {
     marathon: Arc<dyn Marathon>,
@@ -139,7 +139,7 @@ impl AppsConsole {
         Ok((view.unwrap_or(snapshot), self.marathon.now()))
     }
 
-    /// Adds the last output of failed tasks to the problems shown for their applications.
+    /// Adds each failed task's last output to the problem that is shown for the task's application.
     async fn add_output(&self, snapshot: &Snapshot, rows: &mut [AppRow]) {
         let mut places = Vec::new();
         let mut troubles = Vec::new();

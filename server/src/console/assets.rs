@@ -112,7 +112,7 @@ impl Asset {
     }
 }
 
-/// Style sheet concatenated from the sources, for a server that was built without a bundle.
+/// A style sheet made by concatenating the source files, for a server that was built without a bundle.
 fn fallback_style() -> (String, Asset) {
     static STYLE: OnceLock<String> = OnceLock::new();
     let text = STYLE.get_or_init(|| STYLES.concat());

@@ -32,7 +32,7 @@ use crate::auth::policy::Action;
 use crate::auth::{Caller, Exposure, Login};
 use crate::history::EarlierTasks;
 
-/// Snapshots that the master publishes; `None` while this process does not lead.
+/// Snapshots that the master publishes; `None` while this process is not the leader.
 pub(crate) type Published = watch::Receiver<Option<Arc<Snapshot>>>;
 
 /// Information about this process (not the cluster) for the home page.
@@ -124,7 +124,7 @@ impl ClusterConsole {
     where
         T: Send + 'static,
     {
-        // Hold the borrow only while cloning: it blocks the sender.
+        // Hold the borrow only while cloning, because a borrow blocks the sender.
         let snapshot = self.published.borrow().clone();
         let answer = match snapshot {
             Some(snapshot) => build(&access::visible(&self.caller, &snapshot)),
@@ -293,7 +293,8 @@ pub(crate) async fn mark_changes(mut published: Published, feed: ChangeFeed) {
     }
 }
 
-/// Marks the task topic whenever the history shown by the console changes, until the history is closed.
+/// Marks the task topic as changed each time there is a change in the history that the console shows. Runs until the
+/// history is closed.
 pub(crate) async fn mark_history_changes(mut history_view: HistoryView, feed: ChangeFeed) {
     loop {
         let changed = tokio::select! {

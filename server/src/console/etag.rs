@@ -13,7 +13,7 @@ use axum::http::{HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
-/// Adds the `ETag`, and omits the body if the client already has it.
+/// Adds the `ETag`, and omits the body if the client already has that body.
 pub(super) async fn tag(request: Request, next: Next) -> Response {
     let is_read = request.method() == Method::GET;
     let known = request.headers().get(IF_NONE_MATCH).cloned();
@@ -22,7 +22,7 @@ pub(super) async fn tag(request: Request, next: Next) -> Response {
         return response;
     }
     let (mut parts, body) = response.into_parts();
-    // Reading without a limit is safe: the answer is one page of a list and already in memory.
+    // Reading without a limit is safe: the response is one page of a list, and is already in memory.
     let Ok(body) = to_bytes(body, usize::MAX).await else {
         return StatusCode::INTERNAL_SERVER_ERROR.into_response();
     };
@@ -42,7 +42,7 @@ pub(super) async fn tag(request: Request, next: Next) -> Response {
     Response::from_parts(parts, Body::from(body))
 }
 
-/// Strips the weak prefix `W/` from an ETag. A cache or a compressing proxy may have added it.
+/// Strips the weak prefix `W/` from an ETag. A cache or a compressing proxy may have added the prefix.
 fn strip_weak_prefix(tag: &str) -> &str {
     let tag = tag.trim();
     tag.strip_prefix("W/").unwrap_or(tag)

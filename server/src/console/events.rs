@@ -1,8 +1,8 @@
 //! `/ui/api/v1/events`: notifies browsers that something has changed.
 //!
-//! Every component that publishes a snapshot marks the topics that differ. A stream sends each marked topic once,
-//! however often it was marked in the meantime, and at most once per [`SPACING`]. A slow reader therefore misses only
-//! intermediate states.
+//! Every component that publishes a snapshot marks the topics that have changed. A stream sends one event for each
+//! marked topic, no matter how often the topic was marked in the meantime, and sends it at most once per [`SPACING`]. A
+//! slow reader therefore misses only intermediate states.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -30,8 +30,8 @@ const RECONNECT: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct ChangeCounters {
     /// Increases with every change. It starts at the current time in milliseconds, so it also increases across
-    /// restarts. Otherwise a reconnecting browser's revision from before the restart could equal the current one, and
-    /// the browser would not be told to reload.
+    /// restarts. Otherwise a browser that reconnects after a restart could send an old revision that happens to equal
+    /// the current one, and would not be told to reload.
     revision: u64,
     topics: [u64; Topic::ALL.len()],
 }
@@ -44,7 +44,7 @@ pub(crate) struct ChangeFeed(watch::Sender<ChangeCounters>);
 pub(crate) type Changes = watch::Receiver<ChangeCounters>;
 
 impl ChangeFeed {
-    /// Creates a feed with nothing marked, and its read side.
+    /// Creates a feed in which no topic is marked, and returns it along with its read side.
     pub(crate) fn new() -> (Self, Changes) {
         let revision = u64::try_from(Clock.wall().as_millis()).unwrap_or_default();
         let (sender, receiver) =

@@ -4,7 +4,7 @@
 //! on a master (`/ui/api/v1/agents/{id}/files/…`). The same client therefore works for the cluster console, which calls
 //! agents, and for the application console, which calls the master; only the base URL differs.
 //!
-//! Parts of files are read with a range request to `download`, because the text returned by `read` does not preserve
+//! To read part of a file, we send a range request to `download`, because the text returned by `read` does not preserve
 //! byte offsets.
 
 pub(crate) mod folder;

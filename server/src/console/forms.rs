@@ -95,7 +95,8 @@ impl Fields {
         }
     }
 
-    /// URL of the page that redisplays a strategy form with the user's input and an error beside each invalid field.
+    /// URL of the page that shows a strategy form again. That page keeps the user's input and puts an error beside each
+    /// invalid field.
     fn strategy_page(&self) -> Option<String> {
         let typed = StrategyForm::from_pairs(&self.0)?.to_query();
         Some(format!("/ui/apps{}/-/strategy?{typed}", self.app().ok()?))
@@ -233,7 +234,7 @@ pub(super) async fn post(
         Ok(outcome) => Redirect::to(&redirect_target(&change, &outcome)).into_response(),
         Err(refusal) => {
             let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
-            // If a deployment blocks the change, the user can resubmit with force, which stops that deployment.
+            // If a deployment blocks the change, the user can force the change, which stops that deployment.
             let is_locked = !refusal.locked_by.is_empty();
             let message = refusal_text(refusal);
             refuse(

@@ -10,7 +10,7 @@ use wire::console::{
 pub(crate) trait Listed {
     /// Column that sorts the list when the query names none.
     const DEFAULT_COLUMN: &'static str;
-    /// Row states in the order of their filter chips. Unlisted states come last.
+    /// Row states, in the order in which their filter chips appear. States that are not listed here come last.
     const STATES: &'static [&'static str];
 
     /// The strings that the filter searches.

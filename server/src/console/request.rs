@@ -87,7 +87,7 @@ fn authority(header: &str) -> String {
     }
 }
 
-/// `GET /ui/preferences?lang=&theme=&back=`: stores a preference in a cookie and redirects back, for pages without
+/// `GET /ui/preferences?lang=&theme=&back=`: stores a preference in a cookie and redirects back. Used by pages without
 /// JavaScript.
 pub(super) async fn preferences(RawQuery(query): RawQuery) -> Response {
     let (mut cookies, mut back) = (Vec::new(), "/ui/".to_owned());
@@ -115,7 +115,7 @@ pub(super) async fn preferences(RawQuery(query): RawQuery) -> Response {
     response
 }
 
-/// Whether `path` is same-origin, so that no browser can interpret it as another host.
+/// Whether `path` is a same-origin path that no browser could interpret as a URL on another host.
 fn is_own_path(path: &str) -> bool {
     let mut chars = path.chars();
     let has_single_leading_slash =

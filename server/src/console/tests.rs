@@ -1,4 +1,4 @@
-//! Whole requests to the consoles, answered from the sample cluster.
+//! Tests that send complete requests to the consoles, which answer from the sample cluster.
 
 mod audit;
 

@@ -140,7 +140,7 @@ fn children(tree: &Tree, node: &Znode, query: &ZnodeQuery) -> Page<ZnodeRow> {
     Page { rows: rows.collect(), total, matching, page, size, states: Vec::new() }
 }
 
-/// The names of the children that contain the lowercase `needle`, ignoring ASCII case.
+/// The child names that contain `needle`, ignoring ASCII case. `needle` must be lowercase.
 fn names<'a>(node: &'a Znode, needle: &'a str) -> impl DoubleEndedIterator<Item = &'a str> {
     let mut lowercase = String::new();
     node.children.iter().map(|name| &**name).filter(move |name| {

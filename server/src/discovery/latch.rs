@@ -76,8 +76,8 @@ impl Latch {
 }
 
 impl Held {
-    /// Resolves when the election node is deleted or, as in Curator, when the connection breaks, because the session
-    /// could then expire without this process noticing.
+    /// Resolves when the election node is deleted. As in Curator, it also resolves when the connection breaks, because
+    /// the session could then expire without this process noticing.
     pub(crate) async fn lost(&mut self) {
         tokio::select! {
             _ = self.connection.deleted(&self.node) => {}

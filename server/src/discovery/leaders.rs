@@ -7,7 +7,7 @@ use super::ZooKeeper;
 use super::connection::{Role, found, in_order};
 
 impl ZooKeeper {
-    /// Maintains an election node containing `content` until the future is dropped.
+    /// Maintains an election node that contains `content`, until the future is dropped.
     ///
     /// Returns early if the URL points to this cluster's built-in ZooKeeper, where the leader already has a znode. That
     /// case is detected by checking whether the session `node_session` owns the leader's znode. Comparing host names

@@ -1,4 +1,5 @@
-//! Discovery for masters that are not listed in the configuration: each adds its peer address to one persistent znode.
+//! Discovery for masters that are not listed in the configuration. Each master adds its peer address to a list in a
+//! shared persistent znode.
 //!
 //! Invariant: the list is append-only, every write checks the znode's version, and the first write sets the number of
 //! founding masters. All founders therefore start with the same list and form a single cluster.
@@ -84,12 +85,12 @@ impl Roster {
 }
 
 impl ZooKeeper {
-    /// Registers a master and waits for all founding masters to register. Meanwhile, reports the reason for the wait to
-    /// `waiting`.
+    /// Registers a master and waits for all founding masters to register. Meanwhile, it tells `waiting` why it is
+    /// waiting.
     ///
     /// # Errors
-    /// If the master is refused or ZooKeeper fails. There is no retry, because it might never succeed: the URL may be a
-    /// misconfigured list of masters rather than the address of a ZooKeeper.
+    /// Fails if the master is refused or a ZooKeeper request fails. There is no retry, because it might never succeed:
+    /// by mistake, the URL may list masters instead of ZooKeeper servers.
     pub(crate) async fn register(
         &self,
         applicant: &Applicant,
@@ -110,8 +111,8 @@ async fn register(
     let path = child(&connection.make_folder(Role::Master).await?, NODE);
     loop {
         // Check for a leader before reading the list. In the other order, we could read an incomplete list and then see
-        // a leader that was elected after the list became complete. `admit` would mistake it for the leader of another
-        // cluster.
+        // a leader that was elected after the list became complete. `admit` would then wrongly conclude that this
+        // leader belongs to another cluster.
         let has_leader = !connection.candidates(Role::Master).await?.is_empty();
         let stored = found(client.get_data(&path).await)?;
         let mut roster = match &stored {

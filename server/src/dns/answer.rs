@@ -40,7 +40,8 @@ pub(super) struct Forward {
     pub(super) failure: Vec<u8>,
 }
 
-/// Decides how to handle a packet; `None` if it is not a query. `rotation` selects the first record, for round-robin.
+/// Decides how to handle a packet; `None` if it is not a query. `rotation` selects which record comes first, for
+/// round-robin.
 pub(super) fn decide(
     zone: &Zone,
     settings: &Settings,
@@ -48,7 +49,7 @@ pub(super) fn decide(
     transport: Transport,
     rotation: usize,
 ) -> Option<Decision> {
-    // Answering a response could make two servers answer each other forever.
+    // Ignore packets that are responses. Otherwise two servers could answer each other forever.
     let header =
         Header::from_bytes(packet).ok().filter(|it| it.message_type == MessageType::Query)?;
     let mut response = Message::response(header.id, header.op_code);
@@ -96,8 +97,8 @@ fn refusal(request: &Message, query: &Query) -> Option<ResponseCode> {
     }
 }
 
-/// Writes as many answers as fit. Additional records are optional, so they are dropped first, without setting the
-/// truncation flag.
+/// Writes as many answers as fit. Additional records are optional, so they are dropped first. Dropping them does not
+/// set the truncation flag.
 fn encode(mut response: Message, limit: u16) -> Option<Vec<u8>> {
     let mut packet = Vec::new();
     let mut encoder = BinEncoder::new(&mut packet);

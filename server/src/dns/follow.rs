@@ -1,5 +1,5 @@
-//! Keeps the zone up to date: streams the leading master's directory of agents, frameworks and tasks, and resolves the
-//! host names of masters and schedulers.
+//! Keeps the zone up to date. Reads the directory of agents, frameworks and tasks as a stream from the leading master,
+//! and resolves the host names of masters and schedulers.
 //!
 //! While no master is reachable, the zone is left unchanged.
 
@@ -118,7 +118,7 @@ impl Follower<'_> {
     }
 }
 
-/// Applies `edit` to a copy of the zone and publishes it. All callers run in one task, so no change is lost.
+/// Applies `edit` to a copy of the zone and publishes the copy. All callers run in one task, so no change is lost.
 fn change(server: &Server, edit: impl FnOnce(&mut Zone, u32)) {
     let mut zone = Zone::clone(&server.zone.load());
     edit(&mut zone, u32::try_from(Clock.wall().as_millis() / 1_000).unwrap_or(0));

@@ -142,8 +142,8 @@ impl<'a> Records<'a> {
 /// The agent's address if the task's ports are published on the agent or the task has no IP of its own; otherwise the
 /// container's addresses.
 ///
-/// Compat: Mesos-DNS always prefers the container's address, even in combination with a host port, although nothing
-/// listens at that endpoint.
+/// Compat: Mesos-DNS always prefers the container's address. It even pairs that address with a host port, although
+/// nothing listens there.
 fn reachable_at(task: &Task) -> &[IpAddr] {
     let is_published = !task.host_ports.is_empty()
         && task.discovery_ports.iter().all(|port| task.host_ports.contains(&port.number));
@@ -154,7 +154,8 @@ fn reachable_at(task: &Task) -> &[IpAddr] {
     }
 }
 
-/// A unique name for a task: `name`, 25 bits of the task id's SHA-1 in z-base-32, and the agent's number.
+/// A unique name for a task, built from three parts: `name`, 25 bits of the task id's SHA-1 (in z-base-32), and the
+/// agent's number.
 fn instance(task: &Task, name: &str) -> String {
     const DIGITS: &[u8; 32] = b"ybndrfg8ejkmcpqxot1uwisza345h769";
     let hash = Sha1::digest(task.id.as_bytes());

@@ -15,7 +15,8 @@ use super::Server;
 use super::answer::{self, Decision, Transport};
 use super::forward::forward;
 
-/// Beyond this limit a new connection closes the oldest, so that idle clients cannot lock others out.
+/// Maximum number of TCP connections. At this limit, accepting a connection closes the oldest one, so that idle clients
+/// cannot lock out other clients.
 const MAX_CONNECTIONS: usize = 512;
 /// How long a client may take to send its next query, or to accept an answer.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -49,7 +50,7 @@ pub(crate) async fn serve_udp(server: Arc<Server>, socket: UdpSocket) {
     }
 }
 
-/// Serves TCP connections until the future is dropped, which closes them.
+/// Serves TCP connections until the future is dropped. Dropping it closes the connections.
 pub(crate) async fn serve_tcp(server: Arc<Server>, listener: TcpListener) {
     let mut connections = VecDeque::new();
     loop {

@@ -1,4 +1,5 @@
-//! Names, answers and failovers, from the master's updates to the packets that a client gets.
+//! Tests of names, answers and failovers. They cover the path from the master's updates to the packets that a client
+//! receives.
 
 use std::sync::Arc;
 use std::time::Duration;

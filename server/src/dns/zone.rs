@@ -17,7 +17,8 @@ use super::names::{Data, NAME_SERVER, Records};
 pub(super) struct Zone {
     domain: Domain,
     entries: OrdMap<Key, Arc<Entry>>,
-    /// Entries received on an earlier connection to a master, which the current stream has not yet confirmed.
+    /// Entries that were received on an earlier connection to a master and that the current stream has not yet
+    /// confirmed.
     unconfirmed: OrdSet<Key>,
     /// The records of masters and schedulers, whose host names had to be looked up.
     hosts: Arc<BTreeSet<(String, Data)>>,

@@ -1,4 +1,4 @@
-//! Tests of the driver with a core that adds numbers, on a real node with one voter.
+//! Tests of the driver. They run a core that adds numbers, on a real node in a single-voter cluster.
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -144,8 +144,8 @@ struct Running {
 }
 
 impl Running {
-    /// Waits until the driver has done all it can without further input. Only then does a missing effect prove that the
-    /// driver holds it back.
+    /// Waits until the driver has done all it can without further input. Until then, a missing effect does not prove
+    /// that the driver is holding it back.
     async fn settle(&self) {
         let (done, is_done) = oneshot::channel();
         self.polls.send(done).expect("the driver has ended");
@@ -153,12 +153,12 @@ impl Running {
     }
 }
 
-/// Runs `driver`, and polls it once more for each request in `polls` before confirming that request.
+/// Runs `driver`. For each request in `polls`, it polls the driver once more and then confirms the request.
 async fn poll_on_request(
     driver: impl Future<Output = Ended>,
     mut polls: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
 ) -> Ended {
-    // Without tokio's budget, the driver is pending only when it has nothing left to do.
+    // With tokio's cooperative budget disabled, the driver is pending only when it has nothing left to do.
     let mut driver = Box::pin(tokio::task::coop::unconstrained(driver));
     loop {
         let done = tokio::select! {
@@ -278,7 +278,7 @@ async fn effects_and_snapshots_wait_for_all_earlier_writes_to_commit() {
     let mut running = run_adder(gate);
     let first = add(&running.handle, Add::Durably).await;
     wait_for_proposals(&proposed, 1).await;
-    // This command needs no write, but it depends on the first one and must not overtake it.
+    // This command needs no write, but it depends on the first command and must not overtake it.
     let mut second = add(&running.handle, Add::InMemory).await;
     running.settle().await;
     assert!(second.try_recv().is_err());
@@ -415,7 +415,7 @@ async fn batches_are_capped_in_size_and_each_is_a_single_proposal() {
     assert_eq!(running.await.unwrap(), Ended::Stopped);
 }
 
-/// A boot-time clock that can jump ahead one second per read, so that every lease expires.
+/// A boot-time clock that can jump ahead by one second each time it is read, so that every lease expires.
 #[derive(Debug, Default)]
 struct RacingClock {
     millis: AtomicU64,
@@ -439,7 +439,8 @@ async fn a_driver_pauses_without_its_lease_and_resumes_with_the_same_core() {
     open.add_permits(1);
     assert_eq!(add(&running.handle, Add::Durably).await.await.unwrap(), 1);
     assert_eq!(running.answers.recv().await, Some(1));
-    // The driver learns of this write's commit only after the lease has expired. The next command waits behind it.
+    // The driver learns that this write has committed only after the lease has expired. The next command waits behind
+    // the write.
     let mut second = add(&running.handle, Add::Durably).await;
     until("the second write", || cluster.stored_sum().as_deref() == Some("2")).await;
     clock.is_racing.store(true, Ordering::SeqCst);

@@ -56,7 +56,7 @@ impl fmt::Display for Server {
     }
 }
 
-/// `zk://HOST:PORT,HOST:PORT/PATH`, which names the machines of the masters or another ZooKeeper.
+/// `zk://HOST:PORT,HOST:PORT/PATH`, which names either the masters' machines or an external ZooKeeper.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ZkUrl {
     /// The servers as they were written.
@@ -132,7 +132,7 @@ impl fmt::Display for ZkUrl {
 
 /// Splits what follows `zk://` into the credentials, if there are any, and the rest.
 ///
-/// A password may contain `@`, so the credentials end at the last one.
+/// A password may contain `@`, so the credentials end at the last `@`.
 /// Source: apache/mesos: src/zookeeper/url.hpp (`URL::parse`).
 pub(crate) fn split_credentials(rest: &str) -> (Option<&str>, &str) {
     match rest.rsplit_once('@') {

@@ -28,22 +28,22 @@ flags! {
         /// The masters: `HOST:PORT,HOST:PORT`, or `zk://HOST:2181,HOST:2181/mesos`. With a `zk://` URL, the agent first
         /// tries port 5050 on those hosts; if no master answers there, it looks up the masters in that ZooKeeper.
         master: MasterAddress;
-        /// Address to listen on; host ports of containers are published on it too. By default the agent listens on all
-        /// addresses if `--hostname` names an address of this machine that other machines can reach, and on 127.0.0.1
-        /// otherwise.
+        /// Address to listen on. Containers' host ports are published on this address too. The default depends on
+        /// `--hostname`: if it names one of this machine's addresses and other machines can reach that address, the
+        /// agent listens on all addresses. Otherwise it listens on 127.0.0.1.
         ip: Option<IpAddr> => variables(&["LIBPROCESS_IP"]);
         /// Command that prints the address to listen on; an alternative to `--ip`.
         ip_discovery_command: Option<String> => free_text();
         /// Port to listen on.
         port: u16 = "5051" => variables(&["LIBPROCESS_PORT"]);
-        /// Address that is announced to the master, if it differs from the one to listen on.
+        /// Address that is announced to the master, if it differs from the listen address.
         advertise_ip: Option<IpAddr> => variables(&["LIBPROCESS_ADVERTISE_IP"]);
-        /// Port that is announced to the master, if it differs from the one to listen on.
+        /// Port that is announced to the master, if it differs from the listen port.
         advertise_port: Option<u16> => variables(&["LIBPROCESS_ADVERTISE_PORT"]);
         /// Name of this machine in offers and consoles; its address by default.
         hostname: Option<String>;
         /// Resolves the address of this machine to a host name if `--hostname` is not set.
-        // Compat: on by default in Mesos, whose clients then need a DNS server that knows every machine.
+        // Compat: on by default in Mesos, so its clients need a DNS server that knows every machine.
         hostname_lookup: bool = "false";
         /// Rules for what each principal may do, as JSON or the path of a file.
         acls: Option<WithText<Acls>>;
@@ -51,21 +51,23 @@ flags! {
         authenticate_http_readonly: bool = "false";
         /// Requires credentials for changes and for the operator API, even if there are no accounts.
         authenticate_http_readwrite: bool = "false";
-        /// Principals and their passwords, as JSON, as lines of `NAME PASSWORD`, or the path of such a file.
+        /// Principals and their passwords, as JSON or as lines of `NAME PASSWORD`. Can also be the path of a file in
+        /// either format.
         http_credentials: Option<Credentials> => secret(), free_text();
-        /// The principal and password for a master with `--authenticate_agents`, as JSON or the path of a file.
+        /// The principal and password to send to a master that runs with `--authenticate_agents`. Takes JSON or the
+        /// path of a file.
         credential: Option<Credential> => secret(), free_text();
         /// Additional names under which browsers and clients reach this machine, such as `ekiden.example.com` or
-        /// `*.example.com`, separated by commas; `*` accepts any name. Addresses, names without a dot, private domains
-        /// such as `.internal` and the machine's own names always work.
+        /// `*.example.com`, separated by commas; `*` accepts any name. These always work: IP addresses, the machine's
+        /// own names, names without a dot, and private domains such as `.internal`.
         allowed_hosts: List<AllowedHost> = "";
         /// Origins that may read this agent's responses (CORS), such as `https://dashboard.example.com`, separated
         /// by commas; `*` allows all origins.
         access_control_allow_origin: List<AllowedOrigin> = "";
         /// Directory for the sandboxes and the agent's journal.
         work_dir: PathBuf = "/var/lib/ekiden/agent";
-        /// Resources to offer, such as `cpus:4;cpus(web):2;mem:8192;ports:[31000-32000]`, a JSON array of resources, or
-        /// the path of a file that contains one. Resources that are not listed are detected.
+        /// Resources to offer. Takes text such as `cpus:4;cpus(web):2;mem:8192;ports:[31000-32000]`, a JSON array of
+        /// resources, or the path of a file that contains such an array. Resources that are not listed are detected.
         resources: WithText<Resources> = "";
         /// Attributes of this machine, such as `rack:a;zone:west`.
         attributes: WithText<Attributes> = "";
@@ -74,7 +76,8 @@ flags! {
         domain: Option<WithText<DomainInfo>>;
         /// Which changes to resources and attributes are allowed when a registered agent restarts: none (`equal`),
         /// additions only (`additive`), or any (`any`). The agent keeps its id and its tasks.
-        // Compat: the default in Mesos is `equal`, and the only remedy there was to empty the work directory.
+        // Compat: the default in Mesos is `equal`, and the only way past a refused change there was to empty the work
+        // directory.
         reconfiguration_policy: WithText<Policy> = "any";
         /// Containerizers to use: `docker` for Docker containers, `mesos` for commands without a container.
         containerizers: WithText<Containerizers> = "docker,mesos";
@@ -85,14 +88,14 @@ flags! {
         /// Runs commands as the user that the task or its framework specifies; only root can switch users.
         switch_user: bool = "true";
         /// Maximum number of processes and threads of a command without a container; 0 means no limit.
-        // Compat: `cgroups/pids` of Mesos sets no limit. This one is far above what servers need, and a fork bomb in
-        // one task leaves the machine usable.
+        // Compat: in Mesos, `cgroups/pids` sets no limit. The default here is far above what servers need, yet keeps
+        // the machine usable if a task runs a fork bomb.
         max_processes_per_task: u64 = "4096";
-        /// Environment variables for every command, as a JSON object such as `{"LANG": "C.UTF-8"}` or the path of a
-        /// file that contains one.
+        /// Environment variables for every command. Takes a JSON object such as `{"LANG": "C.UTF-8"}`, or the path of a
+        /// file that contains such an object.
         executor_environment_variables: Option<WithText<EnvironmentVariables>> => secret();
-        /// How long the Docker Engine may take to create or start a container before the launch fails, not counting
-        /// image pulls.
+        /// How long the Docker Engine may take to create or start a container before the launch fails. Time spent
+        /// pulling images does not count.
         executor_registration_timeout: FlagDuration = "1mins";
         /// Socket of the Docker Engine.
         docker_socket: PathBuf = "/var/run/docker.sock";
@@ -105,10 +108,11 @@ flags! {
         fetcher_stall_timeout: FlagDuration = "1mins";
         /// Maximum size of the files that one task fetches, including unpacked files.
         fetcher_size_limit: FlagBytes = "10GB";
-        /// Base directory for fetched files with a relative path; without it, such paths are refused.
+        /// Base directory for fetching files that are specified by a relative path. Without this flag, relative paths
+        /// are refused.
         frameworks_home: Option<PathBuf>;
         /// Credentials for registries: the text of a Docker `config.json`, or the path of such a file. Credentials in a
-        /// task's sandbox take precedence; those of the user that the agent runs as are used last.
+        /// task's sandbox take precedence over this flag. The credentials of the agent's own user are used last.
         docker_config: Option<WithText<DockerConfigFile>> => secret();
         /// File with the cluster secret, the same 32 bytes as on the master; required if the master is on another
         /// machine.
@@ -122,10 +126,10 @@ flags! {
         docker_stop_timeout: FlagDuration = "0ns";
         /// Path of the sandbox inside a Docker container.
         sandbox_directory: WithText<ContainerPath> = "/mnt/mesos/sandbox";
-        /// DNS settings for Docker containers, per network, listed before the task's own settings. Takes a JSON object
-        /// such as `{"docker": [{"network_mode": "BRIDGE", "dns": {"nameservers": ["10.0.0.2"], "search": ["corp"],
-        /// "options": ["ndots:2"]}}]}`, or the path of a file that contains one. Modes are `HOST`, `BRIDGE` and `USER`,
-        /// the last with or without a `network_name`.
+        /// DNS settings for Docker containers, per network. They are listed before the task's own settings. Takes a
+        /// JSON object such as `{"docker": [{"network_mode": "BRIDGE", "dns": {"nameservers": ["10.0.0.2"], "search":
+        /// ["corp"], "options": ["ndots:2"]}}]}`, or the path of a file that contains such an object. Modes are `HOST`,
+        /// `BRIDGE` and `USER`; `USER` takes an optional `network_name`.
         default_container_dns: Option<FlagContainerDns>;
         /// Size at which `stdout` in the sandbox of a Docker container is rotated to `stdout.1`; 0B means no limit.
         container_logger_max_stdout_size: FlagBytes = "0B";
@@ -143,10 +147,10 @@ flags! {
         gc_disk_headroom: f64 = "0.1";
         /// Interval between checks for old sandboxes.
         disk_watch_interval: FlagDuration = "1mins";
-        /// When to remove unused images that this agent has pulled; the least recently used go first. Takes a JSON
-        /// object such as `{"image_disk_headroom": 0.1, "image_disk_watch_interval": {"nanoseconds": 300000000000},
-        /// "excluded_images": []}`, the path of a file that contains one, or `off`.
-        // Compat: Mesos removes nothing without this flag, and supports it only for images of the Mesos containerizer.
+        /// When to remove unused images that this agent has pulled. The least recently used images go first. Takes
+        /// `off`, a JSON object, or the path of a JSON file. Example: `{"image_disk_headroom": 0.1,
+        /// "image_disk_watch_interval": {"nanoseconds": 300000000000}, "excluded_images": []}`.
+        // Compat: Mesos removes images only if this flag is set, and only those of the Mesos containerizer.
         image_gc_config: FlagImageGc = "{}";
         /// Directory for log files, which are named as in Mesos: `mesos-slave.INFO` links to the newest.
         log_dir: Option<PathBuf>;

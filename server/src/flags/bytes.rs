@@ -25,7 +25,7 @@ impl FromStr for FlagBytes {
 }
 
 impl fmt::Display for FlagBytes {
-    /// Prints the largest unit that gives a whole number, as Mesos does.
+    /// Prints the size in the largest unit that gives a whole number, as Mesos does.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let fits = |(_, size): &&(&str, u64)| self.0 > 0 && self.0.is_multiple_of(*size);
         let (unit, size) = UNITS.iter().find(fits).unwrap_or(&("B", 1));

@@ -12,10 +12,10 @@ use crate::tls::{self, Role, Settings};
 #[derive(Debug, Args)]
 #[command(rename_all = "snake_case", group(ArgGroup::new("work").required(true).multiple(true)))]
 pub(crate) struct CaFlags {
-    /// Directory of the authority, which is created on first use.
+    /// Directory of the certificate authority. It is created on first use.
     #[arg(long, default_value = "ekiden-ca")]
     pub(crate) dir: PathBuf,
-    /// Masters, separated by spaces; each with its host names and IP addresses, separated by commas.
+    /// Masters, separated by spaces. Write each master as a comma-separated list of its host names and IP addresses.
     #[arg(long, group = "work", num_args = 1.., value_name = "NAME,IP")]
     #[arg(value_parser = |text: &str| Holder::parse(Role::Master, text))]
     pub(crate) master: Vec<Holder>,
@@ -38,7 +38,7 @@ pub(crate) struct CaFlags {
 // TLS options with which a CLI command connects. Not a doc comment, because clap would show it as the command's help.
 #[derive(Debug, Args)]
 pub(crate) struct ClientTls {
-    /// Connects with TLS, using this folder from `ekiden ca`.
+    /// Connects with TLS, using this folder, which `ekiden ca` has created.
     #[arg(long = "ssl_dir", global = true, env = "EKIDEN_SSL_DIR")]
     ssl_dir: Option<PathBuf>,
     /// Connects with TLS, trusting the authority in this PEM file.

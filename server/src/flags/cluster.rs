@@ -85,7 +85,7 @@ fn master_number(text: &str) -> Result<u8, String> {
 // The cluster that a command is for. Not a doc comment, because clap would show it as the command's help.
 #[derive(Debug, Args)]
 pub(crate) struct Target {
-    /// Masters to ask: `HOST:PORT,…` or `zk://…`. By default those in /etc/mesos/zk, or else 127.0.0.1:5050.
+    /// Masters to ask: `HOST:PORT,…` or `zk://…`. Defaults to the masters in /etc/mesos/zk, or else to 127.0.0.1:5050.
     #[arg(long, global = true, env = "MESOS_MASTER", hide_env_values = true, value_parser = MasterAddress::parse)]
     master: Option<MasterAddress>,
     #[command(flatten)]

@@ -1,7 +1,8 @@
-//! The command line: `--name=value`, `--name value`, and for switches `--name` and `--no-name`.
+//! Parses the command line. A value is given as `--name=value` or `--name value`, and a switch as `--name` or
+//! `--no-name`.
 //!
-//! Source: apache/mesos: 3rdparty/stout/include/stout/flags/flags.hpp (names in any case, `no-`). Marathon
-//! takes the value from the next argument and turns a switch off with `disable_`.
+//! Source: apache/mesos: 3rdparty/stout/include/stout/flags/flags.hpp (case-insensitive names, `no-`). Marathon takes
+//! the value from the next argument and turns a switch off with `disable_`.
 
 use super::flag::{Flag, Program};
 
@@ -72,7 +73,8 @@ fn unknown(program: &Program, name: &str) -> String {
     format!("`--{name}` is not a flag of `{}`{}", program.name, nearest.unwrap_or_default())
 }
 
-/// The error for a repeated flag. If another flag group has a flag of the same name, suggests its prefixed form.
+/// The error for a repeated flag. If another flag group has a flag of the same name, the error suggests that flag,
+/// written with its group's prefix.
 fn given_twice(program: &Program, group: usize, flag: &Flag) -> String {
     let name = flag.name;
     let mut others = program.groups.iter().enumerate().filter(|(at, _)| *at != group);

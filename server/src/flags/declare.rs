@@ -15,7 +15,7 @@ pub(crate) trait FlagSet: Sized {
     /// Reads all flags. Returns `None` if any is invalid; the errors are recorded in `reader`.
     fn read(reader: &mut Reader<'_>) -> Option<Self>;
 
-    /// The effective values, without secrets and hidden flags.
+    /// The effective values, excluding secrets and hidden flags.
     fn shown(&self) -> BTreeMap<String, String>;
 }
 

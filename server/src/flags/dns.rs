@@ -41,8 +41,8 @@ flags! {
         domain: Domain = "mesos";
         /// Seconds for which clients may cache an answer, including a negative one.
         ttl: u16 = "5";
-        /// Upstream name servers for names outside the domain, as `IP` or `IP:PORT` separated by commas; `DOMAIN=IP`
-        /// applies to one domain only. Queries that match no resolver are refused.
+        /// Upstream name servers for names outside the domain: a comma-separated list of `IP` or `IP:PORT`. An entry
+        /// written `DOMAIN=IP` applies only to that domain. Queries that match no resolver are refused.
         resolvers: List<Resolver> = "";
         /// How long to wait for a resolver before asking the next.
         timeout: FlagDuration = "2secs";
@@ -50,7 +50,8 @@ flags! {
         allowed_hosts: List<AllowedHost> = "";
         /// Directory to use in place of `/` when looking for files with settings.
         config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
-        /// A file with a token or `NAME:PASSWORD` for the masters. It can be replaced without a restart.
+        /// A file that contains a token or `NAME:PASSWORD`, used to log in to the masters. It can be replaced without a
+        /// restart.
         credentials_file: Option<PathBuf>;
         /// Stops when standard input closes.
         follow_stdin: bool = "false" => hidden();

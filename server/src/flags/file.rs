@@ -1,7 +1,7 @@
-//! Reads the value of a flag from a file, which may contain comments.
+//! Reads the value of a flag from a file. The file may contain comments.
 //!
-//! A comment may be on its own line or follow the value, as it does in common Mesos installation guides. Line endings
-//! and blank lines are ignored.
+//! A comment may be on its own line, or may follow the value, which is common in Mesos installation guides. Line
+//! endings and blank lines are ignored.
 
 use std::path::Path;
 
@@ -19,7 +19,7 @@ pub(super) fn value(path: &Path, flag: &Flag) -> Result<String, String> {
     Ok(lines.join("\n"))
 }
 
-/// The text of a file, without a byte-order mark and surrounding whitespace.
+/// The text of a file, with any byte-order mark and surrounding whitespace removed.
 pub(super) fn text(path: &Path) -> Result<String, String> {
     let text = std::fs::read_to_string(path)
         .map_err(|error| format!("could not read `{}`: {error}", path.display()))?;

@@ -18,8 +18,8 @@ pub(crate) struct Flag {
     pub(crate) state: State,
     /// What the flag does or, if it is not supported, why not; one string per line.
     pub(crate) text: &'static [&'static str],
-    /// Value when none is given. For an unsupported flag, this is the value that describes what Ekiden actually does,
-    /// and it is accepted without a warning.
+    /// The value used when none is given. For an unsupported flag, this is the value that describes what Ekiden
+    /// actually does. Setting the flag to this value causes no warning.
     pub(crate) default: Option<&'static str>,
     /// Whether `--name` alone means `true`.
     pub(crate) is_switch: bool,
@@ -51,7 +51,8 @@ impl Flag {
         }
     }
 
-    /// A supported flag. Only the `flags!` macro creates one, together with the field that holds its value.
+    /// Declares a supported flag. Only the `flags!` macro calls this; the macro also generates the field that holds the
+    /// flag's value.
     pub(super) const fn working(
         name: &'static str,
         text: &'static [&'static str],
@@ -120,7 +121,8 @@ pub(crate) struct Group {
     pub(crate) folder: &'static str,
     /// Prefixes that turn a switch off.
     pub(crate) negations: &'static [&'static str],
-    /// Optional prefix on the command line, which selects this group when another one has a flag of the same name.
+    /// Optional prefix for a flag name on the command line. It selects this group when another group has a flag of the
+    /// same name.
     pub(crate) qualifier: &'static str,
     pub(crate) flags: &'static [&'static [Flag]],
 }
@@ -147,7 +149,7 @@ pub(crate) struct Program {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
     pub(crate) groups: &'static [Group],
-    /// Name of the flag, in the first flag group, that takes its value from `/etc/mesos/zk`.
+    /// Name of the flag that takes its value from `/etc/mesos/zk`. The flag belongs to the first flag group.
     pub(crate) zk_file_sets: &'static str,
 }
 

@@ -2,7 +2,8 @@
 
 use super::value::FlagValue;
 
-/// Isolators that every command gets if the agent may use cgroups and mounts, whether they are requested or not.
+/// Isolators that every command gets, even if they are not requested, provided that the agent may use cgroups and
+/// mounts.
 const ALWAYS: [&str; 13] = [
     "cgroups/cpu",
     "cgroups/mem",

@@ -11,13 +11,13 @@ use super::flag::{Flag, Group, Program, State};
 use super::value::FlagValue;
 use super::{command_line, file, packaged};
 
-/// Name of the flag that replaces `/` as the root directory for configuration files.
+/// Name of the flag whose value replaces `/` as the root directory for configuration files.
 pub(super) const ROOT_FLAG: &str = "config_root";
 /// Environment variables that set [`ROOT_FLAG`].
 const ROOT_VARIABLES: [&str; 3] =
     ["MESOS_CONFIG_ROOT", "MARATHON_CONFIG_ROOT", "EKIDEN_CONFIG_ROOT"];
-/// Prefix of the variables that Marathon sets for its tasks. If Marathon itself runs as a task, they must not be
-/// reported as misspelt flags.
+/// Prefix of the variables that Marathon sets for its tasks. If Marathon itself runs as a task, these variables must
+/// not be reported as misspelt flags.
 pub(super) const TASK_PREFIX: &str = "MARATHON_APP_";
 
 /// Arguments and environment of a process.
@@ -43,7 +43,7 @@ impl Sources {
 pub(crate) enum Origin {
     File(PathBuf),
     Variable(String),
-    /// On the command line, with the flag's name as the user wrote it. That may be an old name of the flag.
+    /// Set on the command line. Holds the flag's name as the user wrote it, which may be an old name.
     CommandLine(String),
 }
 
@@ -231,7 +231,8 @@ impl Layers {
     }
 }
 
-/// Normalises a switch value from a variable or file. `is_negated` is set for a negated name, which inverts the value.
+/// Normalises a switch value from a variable or file. `is_negated` means that the negated name was used, so the value
+/// is inverted.
 pub(super) fn switch_value(is_negated: bool, value: &str) -> String {
     match value {
         "" | "true" | "1" => (!is_negated).to_string(),

@@ -28,12 +28,13 @@ pub(crate) static LB: Program = Program {
 flags! {
     /// Flags of the load balancer.
     pub(crate) struct LbFlags {
-        /// URLs of Marathon on any of the masters, separated by commas.
+        /// Comma-separated URLs of Marathon. Any of the masters may be listed.
         marathon: CommaSeparated<String> = "http://127.0.0.1:8080";
-        /// Serves the apps whose label `HAPROXY_GROUP` names one of these groups, separated by commas; `*` serves all
-        /// apps.
+        /// Comma-separated list of groups. An app is served if its `HAPROXY_GROUP` label names one of them; `*` serves
+        /// all apps.
         group: CommaSeparated<String> = "external";
-        /// Addresses to listen on, separated by commas; `0.0.0.0` is every IPv4 address, and `::` every address.
+        /// Addresses to listen on, separated by commas; `0.0.0.0` means all IPv4 addresses, and `::` means all
+        /// addresses.
         ip: CommaSeparated<IpAddr> = "127.0.0.1";
         /// Port of the virtual hosts.
         http_port: u16 = "80";
@@ -49,21 +50,23 @@ flags! {
         haproxy: PathBuf = "/usr/sbin/haproxy";
         /// Honours labels that contain HAProxy configuration. Anybody who can post an app then controls HAProxy.
         allow_raw_labels: bool = "false";
-        /// PEM files, each with a certificate chain and its key, separated by commas.
+        /// Comma-separated list of PEM files. Each file contains a certificate chain and its key.
         ssl_certs: CommaSeparated<PathBuf> = "";
         /// Directory URL of the ACME certificate authority that issues certificates for the virtual hosts.
         acme_directory: Option<String>;
         /// Contact address for the ACME account.
         acme_email: Option<String>;
-        /// PEM file with the root certificate of the ACME directory's server, if this machine does not trust it.
+        /// PEM file that contains the root certificate of the ACME server. Needed if this machine does not already
+        /// trust that certificate.
         acme_ca_file: Option<PathBuf>;
         /// File with the cluster secret, which gives access to the certificates that the masters store.
         cluster_secret_file: Option<PathBuf> => variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
         /// Additional names under which the admin port is reached, separated by commas; `*` accepts any name.
         allowed_hosts: List<AllowedHost> = "";
-        /// Directory to use in place of `/` when looking for the files with flags.
+        /// Directory to use in place of `/` when looking for configuration files.
         config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
-        /// A file with a token or `NAME:PASSWORD` for Marathon. It can be replaced without a restart.
+        /// A file that contains a token or `NAME:PASSWORD`, used to log in to Marathon. It can be replaced without a
+        /// restart.
         credentials_file: Option<PathBuf>;
         /// Stops when standard input closes.
         follow_stdin: bool = "false" => hidden();

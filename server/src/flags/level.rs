@@ -32,7 +32,7 @@ impl FlagValue for MesosLevel {
     }
 }
 
-/// Lowest severity of Marathon's messages that is logged, with the names that Marathon uses.
+/// Lowest severity that is logged for Marathon's messages. Uses Marathon's level names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct MarathonLevel(pub(crate) LevelFilter);
 

@@ -12,25 +12,26 @@ use super::value::whole_number;
 #[derive(Debug, Clone, Args)]
 #[command(rename_all = "snake_case", args_conflicts_with_subcommands = true)]
 pub(crate) struct LocalFlags {
-    /// Number of masters; their addresses start at .1. Defaults to the number in the data directory, or one.
+    /// Number of masters; their addresses start at .1. Defaults to the number of masters in the data directory, or else
+    /// 1.
     #[arg(long, value_parser = |text: &str| whole_number(text, 1..=Self::MAX_MASTERS))]
     pub(crate) masters: Option<u8>,
     /// Number of agents; their addresses start at .11.
     #[arg(long, default_value_t = 1, value_parser = |text: &str| whole_number(text, 0..=200_u8))]
     pub(crate) agents: u8,
-    /// Adds a load balancer for all groups, `lb-1`, at the address .221; needs HAProxy.
+    /// Adds a load balancer, `lb-1`, at the address .221. It serves all groups and needs HAProxy.
     #[arg(long)]
     pub(crate) lb: bool,
     /// Adds a name server, `dns-1`, at the address .231.
     #[arg(long)]
     pub(crate) dns: bool,
-    /// Uses mutual TLS everywhere, with an authority in the folder `tls` of the data directory.
+    /// Uses mutual TLS everywhere. The certificate authority is kept in the `tls` folder of the data directory.
     #[arg(long)]
     pub(crate) tls: bool,
     /// Uses the ports 8000, 8443 and 8053 instead of 80, 443 and 53. Always on for users other than root.
     #[arg(long)]
     pub(crate) high_ports: bool,
-    /// Network inside 127.0.0.0/8, a /24, whose addresses the nodes use.
+    /// The /24 network from which the nodes take their addresses. It must be inside 127.0.0.0/8.
     #[arg(long, default_value = "127.0.0.0/24")]
     pub(crate) net: LoopbackNet,
     /// Directory for the cluster's data.

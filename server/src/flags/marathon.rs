@@ -30,11 +30,12 @@ flags! {
         /// Marathon there, and `ekiden marathon` leads only while it holds the latch. The state stays in the work
         /// directory.
         zk: Option<ZkUrl>;
-        /// Name or address under which others reach Marathon; by default that of the Mesos master in the same process,
-        /// or else Marathon's address.
+        /// Name or address under which others reach Marathon. Defaults to the host name of the Mesos master in the same
+        /// process, or else to Marathon's address.
         hostname: Option<String>;
-        /// Address to listen on; by default that of the Mesos master in the same process. `ekiden marathon` listens on
-        /// all addresses if other machines can reach it as `--hostname`, and on 127.0.0.1 otherwise.
+        /// Address to listen on. Defaults to the listen address of the Mesos master in the same process. `ekiden
+        /// marathon` listens on all addresses if other machines can reach it under `--hostname`, and on 127.0.0.1
+        /// otherwise.
         http_address: Option<IpAddr>;
         /// Port of Marathon and its console.
         http_port: u16 = "8080";
@@ -45,7 +46,7 @@ flags! {
         /// Additional port for HTTPS. The default port is opened only if `--ssl_keystore_path`, `--https_address` or
         /// `--disable_http` is set.
         https_port: u16 = "8443";
-        /// Closes `--http_port`, so that only `--https_port` is served. It must be the same on all masters.
+        /// Closes `--http_port`, so that only `--https_port` is served. This flag must be the same on all masters.
         disable_http: bool = "false";
         /// Accepts any host name in the leader's certificate when forwarding requests to its `--https_port`.
         leader_proxy_ssl_ignore_hostname: bool = "false";
@@ -53,7 +54,7 @@ flags! {
         /// all origins. An origin that is listed by name, such as `https://dashboard.example.com`, may also make
         /// changes.
         access_control_allow_origin: List<AllowedOrigin> = "";
-        /// URL of Marathon's console to which Mesos links; built from `--hostname` and `--http_port` by default.
+        /// URL that Mesos uses to link to Marathon's console; built from `--hostname` and `--http_port` by default.
         webui_url: Option<String>;
         /// Name under which Marathon registers with Mesos.
         framework_name: String = "marathon" => free_text();
@@ -61,22 +62,25 @@ flags! {
         http_credentials: Option<Credential> => secret(), free_text(), variables(&["MESOSPHERE_HTTP_CREDENTIALS"]);
         /// Realm that is sent to clients in the HTTP authentication challenge.
         http_realm: String = "Mesosphere";
-        /// Authenticates to the Mesos master as a principal. The built-in Marathon is also accepted without one.
+        /// Authenticates to the Mesos master as a principal. The master accepts the built-in Marathon even without a
+        /// principal.
         mesos_authentication: bool = "false";
         /// The principal for `--mesos_authentication`.
         mesos_authentication_principal: Option<String>;
         /// The password for `--mesos_authentication`.
         mesos_authentication_secret: Option<Redacted> => secret(), free_text();
-        /// A file with the password for `--mesos_authentication`.
+        /// A file that contains the password for `--mesos_authentication`.
         mesos_authentication_secret_file: Option<PathBuf>;
-        /// User that runs the commands of apps that do not specify one.
+        /// User under which an app's command runs if the app specifies no user.
         // Compat: the default in the original is the user that Marathon itself runs as.
         mesos_user: String = "root";
         /// Seconds that tasks keep running without Marathon before Mesos stops them.
         failover_timeout: u64 = "604800";
-        /// Number of events that can wait for a slow reader of `/v2/events` before its stream is closed.
+        /// Maximum number of events to queue for a slow reader of `/v2/events`. Beyond that, the reader's stream is
+        /// closed.
         event_stream_max_outstanding_messages: usize = "1024";
-        /// `http_callback` lets clients of `/v2/eventSubscriptions` register URLs to which every event is posted.
+        /// With the value `http_callback`, clients can register URLs at `/v2/eventSubscriptions`. Every event is posted
+        /// to those URLs.
         event_subscriber: Option<String>;
         /// URLs to which every event is posted, separated by commas.
         http_endpoints: List<CallbackUrl> = "" => secret();
@@ -98,19 +102,20 @@ flags! {
         max_instances_per_offer: usize = "5" => aliases(&["max_tasks_per_offer"]);
         /// How long to decline offers that do not fit any instance.
         decline_offer_duration: u64 = "120000";
-        /// Whether instances leave and avoid agents during their maintenance windows.
+        /// Whether instances move off an agent, and are not placed on it, during its maintenance window.
         maintenance_mode: bool = "true";
-        /// How many seconds before an agent's maintenance window instances start to leave and avoid that agent.
+        /// Lead time before an agent's maintenance window, in seconds. From then on, instances move off that agent and
+        /// are not placed on it.
         draining_seconds: u64 = "0";
-        /// Whether users with the deployer role may use commands outside Docker, host volumes and privileged
-        /// containers.
+        /// Whether users with the deployer role may use host volumes, privileged containers, and commands that run
+        /// outside Docker.
         trust_deployers: bool = "false";
         /// Minimum interval between two calls that revive offers.
-        // Compat: 5 s in the original, which an app then has to wait.
+        // Compat: the default in the original is 5 s, so an app may have to wait that long.
         min_revive_offers_interval: u64 = "200";
         /// Maximum number of deployments that run at the same time.
         max_running_deployments: u32 = "100";
-        /// Network of apps that request a container network without naming one.
+        /// Default network for apps that request a container network without naming it.
         default_network_name: Option<String>;
         /// Prefix of the variables HOST, PORT, PORTS, PORT0 … that tasks get; other variables keep their names.
         env_vars_prefix: Option<VariablePrefix>;
@@ -120,14 +125,14 @@ flags! {
         max_concurrent_marathon_health_checks: usize = "256";
         /// Maximum number of kills that are sent but not yet confirmed.
         kill_chunk_size: usize = "100";
-        /// How long to wait for the confirmation of a kill before sending it again.
+        /// How long to wait for a kill to be confirmed before sending the kill again.
         kill_retry_timeout: u64 = "30000";
-        /// Number of recent versions of each app to keep in the log, in addition to those in use; older ones are in the
-        /// history.
+        /// Number of recent versions of each app to keep in the log, in addition to the versions in use. Older versions
+        /// are kept in the history.
         // Compat: 50 in the original, which has no history.
         zk_max_versions: usize = "10";
-        /// Lowest severity of Marathon's messages that is logged: `off`, `error`, `warn`, `info`, `debug` or `trace`;
-        /// by default that of the Mesos master in the same process, or else `info`.
+        /// Lowest severity that is logged for Marathon's messages: `off`, `error`, `warn`, `info`, `debug` or `trace`.
+        /// Defaults to the level of the Mesos master in the same process, or else to `info`.
         logging_level: Option<MarathonLevel>;
     }
 }

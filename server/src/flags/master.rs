@@ -25,25 +25,26 @@ pub(super) use unsupported::UNSUPPORTED;
 flags! {
     /// Flags of the Mesos master, and of the process that it shares with Marathon.
     pub(crate) struct MasterFlags {
-        /// Address to listen on. By default the master listens on all addresses if `--hostname` names an address of
-        /// this machine that other machines can reach, and on 127.0.0.1 otherwise.
+        /// Address to listen on. The default depends on `--hostname`: if it names one of this machine's addresses and
+        /// other machines can reach that address, the master listens on all addresses. Otherwise it listens on
+        /// 127.0.0.1.
         ip: Option<IpAddr> => variables(&["LIBPROCESS_IP"]);
         /// Command that prints the address to listen on; an alternative to `--ip`.
         ip_discovery_command: Option<String> => free_text();
         /// Port of the Mesos master and its console.
         port: u16 = "5050" => variables(&["LIBPROCESS_PORT"]);
-        /// Address that is announced to agents and clients, if it differs from the one to listen on.
+        /// Address that is announced to agents and clients, if it differs from the listen address.
         advertise_ip: Option<IpAddr> => variables(&["LIBPROCESS_ADVERTISE_IP"]);
-        /// Port that is announced to agents and clients, if it differs from the one to listen on.
+        /// Port that is announced to agents and clients, if it differs from the listen port.
         advertise_port: Option<u16> => variables(&["LIBPROCESS_ADVERTISE_PORT"]);
         /// Name or address under which browsers, clients and agents reach this machine; its address by default.
         hostname: Option<String>;
         /// Resolves the address of this machine to a host name if `--hostname` is not set.
-        // Compat: on by default in Mesos, whose clients then need a DNS server that knows every machine.
+        // Compat: on by default in Mesos, so its clients need a DNS server that knows every machine.
         hostname_lookup: bool = "false";
         /// Hosts of all masters, listed in the same order on every master: `zk://HOST:2181,HOST:2181,HOST:2181/mesos`.
-        /// It may instead name an existing ZooKeeper, in which the leader is then announced; `zk://USER:PASSWORD@…`
-        /// protects the leader's znode. The masters always store the state themselves.
+        /// The URL may instead name an existing ZooKeeper. The leader is then announced there, and credentials in the
+        /// URL (`zk://USER:PASSWORD@…`) protect the leader's znode. The masters always store the state themselves.
         zk: Option<ZkUrl>;
         /// Number of masters that must agree. If given, it must be the smallest majority: 2 of 3, or 3 of 5. If it is
         /// above 1 and `--zk` names only other machines, the masters find each other through that ZooKeeper.
@@ -53,16 +54,16 @@ flags! {
         myid: Option<u8>;
         /// Port on which the masters talk to each other, unless `zoo.cfg` names one.
         peer_port: u16 = "2888";
-        /// Port for ZooKeeper clients, or 0 for none. By default `clientPort` of `zoo.cfg`, else this machine's port in
-        /// `--zk`, else 2181.
+        /// Port for ZooKeeper clients, or 0 for none. Defaults to the first of these that is available: `clientPort` in
+        /// `zoo.cfg`, this machine's port in `--zk`, 2181.
         client_port: Option<u16>;
         /// Memory limit for the ZooKeeper tree. A client whose write would exceed it is disconnected.
         tree_max_bytes: FlagBytes = "1GB";
         /// If the work directory is empty, waits to join an existing cluster instead of creating a new one.
         join: bool = "false";
-        /// How long the masters wait for an unresponsive leader before electing a new one, from 100ms to 10secs; a
-        /// failover takes about twice as long. It must be the same on all masters, and at least ten times the round
-        /// trip between them.
+        /// How long the masters wait for an unresponsive leader before electing a new one, from 100ms to 10secs. A
+        /// failover takes about twice as long. The value must be the same on all masters, and at least ten times the
+        /// round-trip time between them.
         election_timeout: FlagDuration = "400ms";
         /// Rules for what each principal may do, as JSON or the path of a file.
         acls: Option<WithText<Acls>>;
@@ -70,7 +71,8 @@ flags! {
         authenticate_http_readonly: bool = "false";
         /// Requires credentials for changes and for the operator API, even if there are no accounts.
         authenticate_http_readwrite: bool = "false" => aliases(&["authenticate_http"]);
-        /// Principals and their passwords, as JSON, as lines of `NAME PASSWORD`, or the path of such a file.
+        /// Principals and their passwords, as JSON or as lines of `NAME PASSWORD`. Can also be the path of a file in
+        /// either format.
         credentials: Option<Credentials> => secret(), free_text();
         /// Requires a `--credential` from agents, in addition to the cluster secret.
         authenticate_agents: bool = "false" => aliases(&["authenticate_slaves"]);
@@ -79,8 +81,8 @@ flags! {
         /// The same as `--authenticate_http_frameworks`, because all frameworks use HTTP.
         authenticate_frameworks: bool = "false" => aliases(&["authenticate"]);
         /// Additional names under which browsers and clients reach this machine, such as `ekiden.example.com` or
-        /// `*.example.com`, separated by commas; `*` accepts any name. Addresses, names without a dot, private domains
-        /// such as `.internal` and the machine's own names always work.
+        /// `*.example.com`, separated by commas; `*` accepts any name. These always work: IP addresses, the machine's
+        /// own names, names without a dot, and private domains such as `.internal`.
         allowed_hosts: List<AllowedHost> = "";
         /// Services to run, separated by commas; must be the same on all masters. `zookeeper` and `marathon` can be
         /// left out.
@@ -89,20 +91,23 @@ flags! {
         cluster: Option<String> => free_text();
         /// Directory for the replicated log and the history.
         work_dir: PathBuf = "/var/lib/ekiden/master";
-        /// File with 32 random bytes that all masters and agents must know, unless they are on one machine. By default
-        /// `cluster_secret` in the work directory, which the first master creates.
+        /// File that contains the cluster secret: 32 random bytes. All masters and agents must know the secret, unless
+        /// they are on one machine. Defaults to the file `cluster_secret` in the work directory; the first master
+        /// creates that file.
         cluster_secret_file: Option<PathBuf> => variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
         /// Interval between pings of an agent, from 1secs to 15mins.
-        // Compat: 15 s in the original, which notices a lost machine after 75 s.
+        // Compat: 15 s in the original, so Mesos takes 75 s to notice a lost machine.
         agent_ping_timeout: FlagDuration = "3secs" => aliases(&["slave_ping_timeout"]);
         /// Number of consecutive pings that an agent may miss before it is unreachable.
         max_agent_ping_timeouts: u32 = "5" => aliases(&["max_slave_ping_timeouts"]);
-        /// How long agents may take to reregister after a restart of the master before their tasks are unreachable.
+        /// How long agents may take to reregister after the master restarts. If an agent takes longer, its tasks are
+        /// marked unreachable.
         // Compat: at least 10 minutes in the original.
         agent_reregister_timeout: FlagDuration = "1mins" => aliases(&["slave_reregister_timeout"]);
-        /// Limits how fast silent agents are marked unreachable, such as `1/10mins`. There is no limit by default.
+        /// Maximum rate at which unresponsive agents are marked unreachable, such as `1/10mins`. There is no limit by
+        /// default.
         agent_removal_rate_limit: Option<WithText<Rate>> => aliases(&["slave_removal_rate_limit"]);
-        /// How long Marathon may take to move its instances off a draining agent before the master kills them.
+        /// How long Marathon may take to move its instances off a draining agent. After that, the master kills them.
         drain_timeout: FlagDuration = "10mins";
         /// How long to remember agents that are gone or unreachable.
         registry_max_agent_age: FlagDuration = "2weeks";
@@ -118,9 +123,10 @@ flags! {
         max_unreachable_tasks_per_framework: usize = "1000";
         /// Minimum resources that an offer must contain; alternatives are separated by `|`.
         min_allocatable_resources: WithText<MinimumAllocatable> = "cpus:0.01|mem:32";
-        /// How long a framework may leave an offer unanswered before it is rescinded. There is no limit by default.
+        /// How long a framework may leave an offer unanswered before the offer is rescinded. There is no limit by
+        /// default.
         offer_timeout: Option<FlagDuration>;
-        /// The only roles besides `*` that frameworks may use, separated by commas. By default any role is allowed.
+        /// Roles that frameworks may use in addition to `*`, separated by commas. By default any role is allowed.
         roles: Option<WithText<BTreeSet<Role>>>;
         /// Weights of roles, such as `web=2,batch=0.5`. They apply until an operator first changes a weight.
         weights: Option<WithText<BTreeMap<Role, Weight>>>;
@@ -141,8 +147,8 @@ flags! {
         history_max_mb: u32 = "256";
         /// Directory to use in place of `/` when looking for configuration files such as `/etc/mesos/zk`.
         config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
-        /// Exits with status 86 as soon as this many log batches are durable, before any of the waiting writers is
-        /// notified; for crash recovery tests.
+        /// For crash recovery tests: exits with status 86 as soon as this many log batches are durable, before
+        /// notifying any waiting writer.
         exit_after_durable_write: Option<u64> => hidden();
         /// Blocks durable writes to the log while this file exists; for tests of a slow disk.
         stall_durable_writes_for: Option<PathBuf> => hidden();

@@ -26,7 +26,8 @@ const LEFTOVERS: [&str; 9] = [
     "~",
 ];
 
-/// List flags that can be given as a directory of the same name, with one file per item.
+/// Flags whose value is a list. Each can be given as a directory that is named after the flag and contains one file per
+/// item.
 const LISTS: [&str; 2] = ["attributes", "resources"];
 
 /// Reads all of the program's configuration files, starting with the shared `/etc/mesos/zk`.

@@ -1,8 +1,8 @@
 //! Shell completions and manual pages, both generated from the flag table.
 //!
 //! `ekiden master` and `ekiden agent` parse their flags themselves; clap only sees a list of strings. This module
-//! therefore builds a [`Command`] with one argument per supported flag, which is used only for documentation and never
-//! for parsing.
+//! therefore builds a [`Command`] with one argument per supported flag. That command is used only for documentation,
+//! never for parsing.
 
 use std::io;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Flags of `ekiden secret`. None takes the secret's value, because other users can read a program's arguments.
+//! Flags of `ekiden secret`. No flag takes the secret's value, because other users can read a program's arguments.
 
 use std::path::PathBuf;
 
@@ -25,7 +25,7 @@ pub(crate) struct SecretFlags {
 /// What to do with the secrets.
 #[derive(Debug, Subcommand)]
 pub(crate) enum SecretCommand {
-    /// Stores a value. Asks for it, or reads it from standard input without the final newline.
+    /// Stores a value. Prompts for the value, or reads it from standard input and drops the final newline.
     Set {
         /// The secret's path, such as `/team/db`. Apps in `/team` may use that secret.
         #[arg(value_parser = SecretPath::parse)]

@@ -1,4 +1,4 @@
-//! Detects security settings that the flag table does not cover, so that they also prevent startup.
+//! Detects security settings that the flag table does not cover, so that they prevent startup just as refused flags do.
 //!
 //! Error messages never include a setting's value, because it may be a password.
 
@@ -13,8 +13,8 @@ const EXECUTOR_TOKEN: &str = "MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
 /// Where the start scripts of ZooKeeper and Marathon look for Java's options.
 const JAVA_VARIABLES: [&str; 3] = ["JAVA_OPTS", "JVMFLAGS", "SERVER_JVMFLAGS"];
 const JAVA_FILES: [&str; 3] = ["environment", "java.env", "zookeeper-env.sh"];
-/// Environment files below `/etc` that the service manager is expected to load, each with the programs that it
-/// configures.
+/// Environment files below `/etc` that the service manager is expected to load. Each file is paired with the programs
+/// that it configures.
 const VARIABLE_FILES: [(&str, &[&Program]); 7] = [
     ("default/mesos", &[&MASTER, &AGENT]),
     ("default/mesos-master", &[&MASTER]),
@@ -103,7 +103,7 @@ fn is_unknown(program: &Program, name: &str) -> bool {
     has_prefix && !name.starts_with(TASK_PREFIX) && !groups.any(knows)
 }
 
-/// Finds security settings that one variable enables but an alias with higher precedence disables.
+/// Finds security settings that are turned on by one variable and turned off by an alias with higher precedence.
 fn contradictions(program: &Program, variables: &[(String, String)]) -> Vec<String> {
     let find = |wanted: &&str| {
         let (name, value) = variables.iter().find(|(name, _)| name == wanted)?;

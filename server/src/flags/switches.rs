@@ -36,7 +36,7 @@ pub(crate) enum SwitchCommand {
 pub(crate) enum AgentsCommand {
     /// Shows every agent with its state.
     List,
-    /// Stops offering an agent, moves Marathon's instances off it, and kills its other tasks.
+    /// Stops offering an agent's resources, moves Marathon's instances off the agent, and kills its other tasks.
     Drain {
         #[command(flatten)]
         name: AgentName,
@@ -50,7 +50,7 @@ pub(crate) enum AgentsCommand {
         #[arg(long)]
         wait: bool,
     },
-    /// Ends a drain and offers the agent again. Tasks that have left do not move back.
+    /// Ends a drain and offers the agent's resources again. Tasks that have left do not move back.
     CancelDrain(AgentName),
     /// Stops offering an agent. Its tasks keep running.
     Deactivate(AgentName),
@@ -77,7 +77,7 @@ pub(crate) struct AgentName {
 pub(crate) enum MaintenanceCommand {
     /// Shows every machine that has a maintenance window.
     List,
-    /// Adds a maintenance window, and asks frameworks to vacate its machines before it starts.
+    /// Adds a maintenance window, and asks frameworks to vacate the machines before the window starts.
     Add {
         #[command(flatten)]
         names: MachineNames,
@@ -88,17 +88,17 @@ pub(crate) enum MaintenanceCommand {
         #[arg(long)]
         duration: Option<FlagDuration>,
     },
-    /// Removes machines that are not down from the schedule.
+    /// Removes machines from the schedule. The machines must not be down.
     Cancel(MachineNames),
-    /// Shuts down the agents of scheduled machines, which kills their tasks, and keeps them out of the cluster.
+    /// Shuts down the agents on scheduled machines and keeps those agents out of the cluster. This kills their tasks.
     Down(MachineNames),
-    /// Lets the agents of machines join again, and removes the machines from the schedule.
+    /// Lets the agents on the given machines rejoin the cluster, and removes the machines from the schedule.
     Up(MachineNames),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct MachineNames {
-    /// A host name, an IP address, both as `HOST/IP`, or the id of an agent.
+    /// A host name, an IP address, `HOST/IP`, or the id of an agent.
     #[arg(required = true, value_name = "MACHINE")]
     pub(crate) machines: Vec<String>,
 }
@@ -106,7 +106,7 @@ pub(crate) struct MachineNames {
 /// What to do with the roles.
 #[derive(Debug, Subcommand)]
 pub(crate) enum RolesCommand {
-    /// Shows every role with its weight, and with what it uses or is offered.
+    /// Shows every role, its weight, and the resources that it uses or is offered.
     List,
     /// Sets a role's share of the cluster relative to other roles.
     Weight {

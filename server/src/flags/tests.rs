@@ -370,7 +370,7 @@ fn a_file_with_a_negated_name_turns_a_switch_off_unless_it_says_false() {
     }
 }
 
-/// The startup configuration of a machine in the deployment guide, with the files exactly as the guide prints them.
+/// The startup configuration of one of the deployment guide's machines. The files are exactly as printed in the guide.
 fn guide(machine: &str) -> Start {
     let root = tempfile::tempdir().unwrap();
     let printed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../end2end/fixtures/guide");
@@ -535,8 +535,8 @@ fn the_manuals_page_matches_the_flag_table() {
     );
 }
 
-/// Asserts that only `initLimit` and `syncLimit` in the guide's `zoo.cfg` are ignored; `--election_timeout` replaces
-/// them.
+/// Asserts that `initLimit` and `syncLimit` are the only ignored settings in the guide's `zoo.cfg`;
+/// `--election_timeout` replaces them.
 #[track_caller]
 fn assert_only_the_peer_limits_are_ignored(start: &Start) {
     let warnings = start.warnings();

@@ -16,7 +16,8 @@ use crate::tls::{self, ClientCheck, Identity, Role, ServerCheck, Settings};
 flags! {
     /// Flags for TLS.
     pub(crate) struct TlsFlags {
-        /// Turns mutual TLS on, using a folder from `ekiden ca` or any folder with `ca.pem`, `cert.pem` and `key.pem`.
+        /// Turns mutual TLS on, using a folder from `ekiden ca` or any folder that contains `ca.pem`, `cert.pem` and
+        /// `key.pem`.
         ssl_dir: Option<PathBuf>;
         /// Turns TLS on, with the files that the other `--ssl_…` flags name.
         ssl_enabled: Option<bool> => variables(&["LIBPROCESS_SSL_ENABLED", "SSL_ENABLED"]);
@@ -28,11 +29,11 @@ flags! {
         /// Certificate to use if a key is set but `--ssl_cert_file` is not. It is only a fallback, because OpenSSL uses
         /// `SSL_CERT_FILE` for trusted CA certificates.
         ssl_fallback_cert_file: Option<PathBuf> => variables(&["SSL_CERT_FILE"]), hidden();
-        /// PEM file with the key of the certificate, without a passphrase.
+        /// PEM file that contains the certificate's key. The key must not have a passphrase.
         ssl_key_file: Option<PathBuf> => variables(&["LIBPROCESS_SSL_KEY_FILE", "SSL_KEY_FILE"]);
         /// PEM file with the authorities to trust.
         ssl_ca_file: Option<PathBuf> => variables(&["LIBPROCESS_SSL_CA_FILE", "SSL_CA_FILE"]);
-        /// Directory of PEM files with the authorities to trust.
+        /// Directory of PEM files that contain the certificate authorities to trust.
         ssl_ca_dir: Option<PathBuf> => variables(&["LIBPROCESS_SSL_CA_DIR", "SSL_CA_DIR"]);
         /// Verifies server certificates. On by default, except on a master or agent that has no CA configured.
         ssl_verify_server_cert: Option<bool> => aliases(&["ssl_verify_cert"]),
@@ -43,7 +44,8 @@ flags! {
         /// Maximum number of issuer certificates in a peer's certificate chain.
         ssl_verify_depth: usize = "4" => aliases(&["ssl_verification_depth"]),
             variables(&["LIBPROCESS_SSL_VERIFY_DEPTH", "LIBPROCESS_SSL_VERIFICATION_DEPTH", "SSL_VERIFY_DEPTH", "SSL_VERIFICATION_DEPTH"]);
-        /// Ciphers for TLS 1.2, by their names in OpenSSL and separated by colons; ECDHE with AES-GCM or ChaCha20.
+        /// Ciphers for TLS 1.2, as a colon-separated list of OpenSSL names. Only ECDHE ciphers with AES-GCM or ChaCha20
+        /// are supported.
         ssl_ciphers: Option<String> => variables(&["LIBPROCESS_SSL_CIPHERS", "SSL_CIPHERS"]);
         /// Curves for the key exchange, separated by colons: `X25519`, `P-256` or `P-384`.
         ssl_ecdh_curves: String = "auto"
@@ -89,7 +91,8 @@ pub(super) fn installed() -> BTreeMap<String, String> {
 }
 
 impl TlsFlags {
-    /// Turns TLS on for a process in this role, if the flags ask for it or it was given an `https://` address.
+    /// Turns TLS on for a process in this role, if the flags ask for TLS or the process was given an `https://`
+    /// address.
     pub(crate) fn install(&self, role: Role, is_https: bool) -> Result<()> {
         let settings = self.settings(role, is_https)?;
         let effective = Self {

@@ -18,12 +18,12 @@ pub(crate) struct Topology {
     pub(crate) is_numbered: bool,
     /// This master's number, if it was given.
     pub(crate) myid: Option<u8>,
-    /// Set if `--zk` might name an external ZooKeeper rather than the masters. This is decided later, once this
-    /// machine's address is known.
+    /// Set if `--zk` might name an external ZooKeeper rather than the masters. Which of the two it names is decided
+    /// later, once this machine's address is known.
     pub(crate) peer_discovery: Option<PeerDiscovery>,
 }
 
-/// Settings for the case that the masters have to find each other through ZooKeeper.
+/// Settings that apply if the masters have to find each other through ZooKeeper.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PeerDiscovery {
     /// The number of masters that `--quorum` implies.

@@ -34,7 +34,7 @@ pub(crate) enum UserCommand {
         #[arg(long, value_delimiter = ',')]
         groups: Vec<String>,
     },
-    /// Removes a user with all their tokens and sessions.
+    /// Removes a user, including all their tokens and sessions.
     Remove {
         /// The user's name.
         name: String,

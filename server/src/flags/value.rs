@@ -14,7 +14,7 @@ use super::file;
 pub(crate) trait FlagValue: Sized {
     /// Whether the flag can be given without a value, which then means `true`.
     const IS_SWITCH: bool = false;
-    /// Whether the value is a path, so that `file://PATH` means this path and not the content of the file.
+    /// Whether the value is a path. If so, `file://PATH` stands for the path itself, not for the content of the file.
     const IS_PATH: bool = false;
 
     /// Parses a value; the error says what was expected.
@@ -173,7 +173,7 @@ impl<T: FromStr<Err = String> + fmt::Display> FlagValue for List<T> {
     }
 }
 
-/// A parsed value together with its original text, which is used for display.
+/// A parsed value and its original text. The text is used for display.
 #[derive(Clone)]
 pub(crate) struct WithText<T> {
     text: String,
@@ -216,7 +216,7 @@ impl FromText for Attributes {
 
 /// Joins the items of a list that are on separate lines.
 ///
-/// Source: apache/mesos: src/v1/attributes.cpp (a line ending separates items like a semicolon).
+/// Source: apache/mesos: src/v1/attributes.cpp (a line ending separates items, just as a semicolon does).
 fn join_lines(text: &str) -> String {
     if text.starts_with('[') { text.to_owned() } else { text.replace('\n', ";") }
 }
@@ -227,7 +227,7 @@ impl FromText for allocator::MinimumAllocatable {
     }
 }
 
-/// JSON that was given as a flag: the text itself, or the content of the file if the text is an absolute path.
+/// The JSON in a flag's value: the text itself or, if the text is an absolute path, the content of that file.
 ///
 /// Source: apache/mesos: src/common/parse.hpp (structured values also accept a plain path).
 pub(super) fn json(text: &str) -> Result<String, String> {

@@ -19,7 +19,7 @@ const ZK_FILE: &str = "/etc/mesos/zk";
 pub(crate) struct ZkFlags {
     #[command(subcommand)]
     pub(crate) command: ZkCommand,
-    /// Servers to ask: `HOST:PORT,…` or `zk://…`. By default those in /etc/mesos/zk, or else 127.0.0.1:2181.
+    /// Servers to ask: `HOST:PORT,…` or `zk://…`. Defaults to the servers in /etc/mesos/zk, or else to 127.0.0.1:2181.
     #[arg(long, global = true, env = "EKIDEN_ZK_SERVER", hide_env_values = true)]
     server: Option<String>,
     /// Digest credentials, as `USER:PASSWORD`.
@@ -80,7 +80,7 @@ pub(crate) enum ZkCommand {
         #[arg(long = "if_version", short = 'v', value_name = "VERSION", value_parser = data_version)]
         if_version: Option<i32>,
     },
-    /// Prints a line for each change of a node, until it is interrupted.
+    /// Prints a line each time a node changes. Runs until interrupted.
     Watch {
         /// The node, which need not exist yet.
         #[arg(value_parser = node_path)]
@@ -89,7 +89,7 @@ pub(crate) enum ZkCommand {
         #[arg(long, short, short_alias = 'R')]
         recursive: bool,
     },
-    /// Copies a tree with its data and ACLs from another ZooKeeper.
+    /// Copies a tree from another ZooKeeper, including its data and ACLs.
     Import {
         /// The tree to copy: `zk://HOST:PORT,…/PATH`, optionally with `USER:PASSWORD@` before the hosts.
         source: String,
@@ -107,7 +107,7 @@ pub(crate) struct ZkCreate {
     /// Its data, or `-` to read it from standard input.
     #[arg(allow_negative_numbers = true)]
     pub(crate) data: Option<OsString>,
-    /// Creates missing parents, empty and open to everybody.
+    /// Creates missing parent nodes. They are empty and open to everybody.
     #[arg(long, short)]
     pub(crate) parents: bool,
     /// Appends a sequence number to the path.
@@ -206,7 +206,7 @@ fn node_path(text: &str) -> Result<String, &'static str> {
     }
 }
 
-/// Validates a path but keeps a trailing `/`, which gives a sequential node a purely numeric name.
+/// Validates a path, but keeps a trailing `/`. With that slash, a sequential node gets a purely numeric name.
 fn path_as_written(text: &str) -> Result<String, &'static str> {
     node_path(text).map(|_| text.to_owned())
 }

@@ -20,11 +20,11 @@ pub(crate) struct ZooKeeperFiles {
     /// The servers that are marked `:observer`.
     pub(crate) observers: BTreeSet<u8>,
     clients: ClientOptions,
-    /// The client addresses that `server.N` lines name after a semicolon.
+    /// The client addresses that follow the semicolon in `server.N` lines.
     addresses: BTreeMap<u8, ClientOptions>,
 }
 
-/// Reads `etc/zookeeper/conf/zoo.cfg` below `root`, and `myid` in its data directory.
+/// Reads `etc/zookeeper/conf/zoo.cfg` below `root`, and then `myid` in the data directory that `zoo.cfg` names.
 pub(super) fn read(
     root: &Path,
     problems: &mut Vec<String>,
@@ -67,8 +67,8 @@ pub(super) fn read(
             .push(format!("{} lists only observers; add the servers that vote", path.display()));
     }
     files.clients.check(problems, warnings);
-    // Read `myid` only if there are `server.N` lines. It is meaningless otherwise, and packages install a placeholder
-    // file without a number.
+    // Read `myid` only if there are `server.N` lines. Without them it is meaningless, and packages install a
+    // placeholder `myid` that contains no number.
     files.myid = folder.filter(|_| !files.servers.is_empty()).and_then(|folder| {
         let myid = root.join(folder.strip_prefix("/").unwrap_or(&folder)).join("myid");
         own_number(&myid, &path, &files.servers, problems)
@@ -101,7 +101,7 @@ impl ZooKeeperFiles {
 
 pub(super) const NO_TLS_OR_SASL: &str = "the ZooKeeper port has neither TLS nor SASL; remove the setting, and protect the port with a firewall or close it with --client_port=0; --ssl_dir encrypts the traffic between masters";
 
-/// Returns the reason to reject a setting that requests an unsupported security feature; otherwise `None`.
+/// If a setting requests an unsupported security feature, returns the reason for rejecting it; otherwise `None`.
 pub(super) fn refusal(name: &str, value: &str) -> Option<&'static str> {
     const DIGESTS: &str = "the scheme `digest` is always on, and uses SHA-1; remove the setting";
     const LIMITS: &str =

@@ -162,7 +162,7 @@ impl Changes {
         }
     }
 
-    /// Remembers a change's caller, and requeues any versions that were recorded without one.
+    /// Remembers a change's caller, and requeues any versions that were recorded without a caller.
     fn note_caller(&mut self, post: &ApiPost) {
         let version = post.app_definition.version.as_deref();
         let Some(changed_at) = version.and_then(|text| Timestamp::parse(text).ok()) else { return };
@@ -193,8 +193,8 @@ impl Changes {
                 let ended = at(&done.timestamp);
                 self.deployment(&done.plan, Outcome::Succeeded, None, ended, now)
             }
-            // Skip changes that were refused because of a deployment lock: they publish this event too, but their
-            // deployment never started.
+            // Skip changes that were refused because of a deployment lock. This event is published for them too, but
+            // their deployment never started.
             Event::DeploymentFailed(failed)
                 if failed.reason != Refusal::Locked(Vec::new()).to_string() =>
             {

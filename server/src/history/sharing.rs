@@ -1,7 +1,7 @@
 //! Replicates the history to every master: each master pulls records from the others over the peer port, bypassing
 //! raft.
 //!
-//! If the leader goes down, the other masters lack its last second of records until it returns.
+//! If the leader goes down, the records from its last second are missing on the other masters until it returns.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use tracing::debug;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Serves history records to the other masters and copies theirs, until the future is dropped.
+/// Serves history records to the other masters and copies their records to this master, until the future is dropped.
 pub(crate) async fn share(cluster: Cluster, history: History) {
     let (runtime, source) = (tokio::runtime::Handle::current(), history.clone());
     cluster.answer_queries(Arc::new(move |request| {

@@ -1,4 +1,4 @@
-//! Records ended tasks from the leading master's snapshots, and loads tasks recorded by earlier leaders.
+//! Records ended tasks from the leading master's snapshots, and loads the tasks that earlier leaders recorded.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,8 +23,8 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Tasks that ended before the current master was elected, newest first.
 pub(crate) type EarlierTasks = watch::Receiver<Arc<Vec<TaskRow>>>;
 
-/// Records the tasks in `published` as they end, until the master stops publishing. Sends the tasks that were recorded
-/// in earlier leadership terms to `earlier`.
+/// Records each task in `published` when it ends, until the master stops publishing. Also sends `earlier` the tasks
+/// that were recorded in previous leadership terms.
 pub(crate) async fn follow(
     mut published: Published,
     history: History,
@@ -83,7 +83,8 @@ struct Seen {
     last: Option<Arc<Snapshot>>,
     /// The newest recorded task of each framework.
     newest: BTreeMap<FrameworkId, Arc<Task>>,
-    /// How many times the master evicted completed tasks before they were recorded. Each time loses at least one task.
+    /// How many times the master evicted completed tasks before they were recorded. At least one task was lost each
+    /// time.
     missed: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Tests the history with real cores, a real file and the queries of the consoles.
+//! Tests the history, using real cores, a real file and the same queries as the consoles.
 
 use std::time::Duration;
 

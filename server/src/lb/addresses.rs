@@ -1,4 +1,4 @@
-//! Computes the addresses at which a load balancer would serve an app, for the console. Does no I/O.
+//! Computes the addresses at which a load balancer would serve an app, so that the console can show them. Does no I/O.
 //!
 //! Marathon does not know its balancers' flags, so this assumes a balancer that accepts every group, address and label.
 

@@ -22,10 +22,10 @@ use crate::readiness;
 
 /// Retry interval for ports that are in use and for failed changes.
 const RETRY: Duration = Duration::from_secs(2);
-/// Interval at which host names are resolved again, and labels that HAProxy rejected are rechecked.
+/// Interval for resolving host names again and for rechecking the labels that HAProxy rejected.
 const REFRESH: Duration = Duration::from_secs(30);
 const DRAIN_POLL: Duration = Duration::from_millis(100);
-/// Pause before restarting HAProxy, so that the workers of the dead master process can release their ports.
+/// Pause before restarting HAProxy after its master process has died, so that the old workers can release their ports.
 const RESTART_PAUSE: Duration = Duration::from_millis(200);
 
 pub(super) struct Channels {

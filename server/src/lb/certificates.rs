@@ -33,8 +33,8 @@ use super::client::Client;
 use crate::certificate::seal::Seal;
 use crate::cluster_secret::ClusterSecret;
 
-/// How long a challenge request waits for its token to become known. The CA may send the request before this balancer
-/// has read the order.
+/// How long a challenge request waits for this balancer to learn its token. The CA may send the request before this
+/// balancer has read the order.
 const CHALLENGE_WAIT: Duration = Duration::from_secs(4);
 
 /// Where certificates come from.
@@ -63,7 +63,7 @@ pub(crate) struct Certificates {
 }
 
 impl Certificates {
-    /// Loads the given and the cached certificates, and follows changes until `stop` is cancelled.
+    /// Loads the configured certificates and the cached ones, and follows changes until `stop` is cancelled.
     ///
     /// # Errors
     /// If a flag, a file or the folder cannot be used. Marathon and the authority need not be reachable.
@@ -103,7 +103,7 @@ impl Certificates {
         self.vhosts.send_replace(vhosts.into_iter().map(|vhost| policy::host_of(&vhost)).collect());
     }
 
-    /// Answers the HTTP-01 challenges of all balancers' orders.
+    /// Answers HTTP-01 challenges, whichever balancer placed the order.
     pub(crate) fn challenges(&self) -> Router {
         Router::new()
             .route("/.well-known/acme-challenge/{token}", get(challenge))

@@ -17,8 +17,8 @@ use crate::tls::{self, Role, Stream};
 use crate::web;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// Timeout for response headers. It is longer than a long poll, but short enough to try another master before Marathon
-/// considers this balancer dead.
+/// Timeout for response headers. It is longer than a long poll, but short enough that this balancer can try another
+/// master before Marathon considers the balancer dead.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(7);
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -52,8 +52,8 @@ impl Processes {
     }
 
     pub(super) fn workers(self) -> impl Iterator<Item = u32> {
-        // List the current worker last. Old workers hand requests over to it, so a caller that checked it first could
-        // miss a request that is handed over between two checks.
+        // List the current worker last. Old workers hand requests over to it. If a caller checked the current worker
+        // first, it could miss a request that is handed over between two checks.
         self.old.into_iter().chain([self.current])
     }
 }
@@ -120,7 +120,8 @@ impl Control {
     }
 
     async fn connect(&self, socket: &str) -> std::io::Result<UnixStream> {
-        // Connect through `/proc`: socket paths are limited to 107 bytes, which the work directory could exceed.
+        // Connect through `/proc`: socket paths are limited to 107 bytes, and the work directory's path could be
+        // longer.
         UnixStream::connect(format!("/proc/self/fd/{}/{socket}", self.0.as_raw_fd())).await
     }
 

@@ -1,4 +1,4 @@
-//! Fetches routes from Marathon and sends it reports.
+//! Fetches routes from Marathon and sends reports to Marathon.
 //!
 //! The latest routes are cached in a file, so that a balancer can start serving while Marathon is unreachable.
 
@@ -20,7 +20,7 @@ use super::admin::Status;
 use super::client::Client;
 use crate::durable;
 
-/// Interval between reports to Marathon. A new leader does not know this balancer until its next report.
+/// Interval between reports to Marathon. A new leader does not know this balancer until the balancer's next report.
 const HEARTBEAT: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_millis(250);
 /// Shortest pause between two requests for routes.

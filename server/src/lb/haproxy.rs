@@ -50,7 +50,7 @@ impl Haproxy {
         Self { program, folder, control, master: None }
     }
 
-    /// Why HAProxy would refuse this plan; `None` if it accepts it.
+    /// Why HAProxy would refuse this plan; `None` if HAProxy accepts the plan.
     pub(super) async fn rejection_reason(
         &self,
         settings: &Settings,
@@ -146,8 +146,7 @@ impl Haproxy {
     pub(super) async fn stop(&mut self) {
         let Some(mut master) = self.master.take() else { return };
         let _ = timeout(SHUTDOWN_GRACE, async {
-            // Tell the worker to keep serving requests itself, because there will be no newer worker to forward them
-            // to.
+            // Tell the worker to keep serving requests itself, because there will be no newer worker to take them over.
             let _ = self
                 .control
                 .change(&["experimental-mode on;set var proc.leaving int(1)".to_owned()])
@@ -182,8 +181,8 @@ impl Haproxy {
         Ok(())
     }
 
-    /// Makes `file` relative to the work directory, whose path may contain spaces that HAProxy's certificate list
-    /// cannot quote.
+    /// Makes `file` relative to the work directory. The directory's path may contain spaces, and there is no way to
+    /// quote them in HAProxy's certificate list.
     pub(super) fn name_of(&self, file: &std::path::Path) -> String {
         file.strip_prefix(&self.folder).unwrap_or(file).display().to_string()
     }

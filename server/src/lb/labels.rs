@@ -98,7 +98,7 @@ impl Options {
         Ok(true)
     }
 
-    /// A label that only works in HTTP mode, if one is set.
+    /// Returns a label that is set and that works only in HTTP mode, if there is one.
     pub(super) fn needing_http(&self) -> Option<&'static str> {
         let labels = [
             ("VHOST", !self.vhosts.is_empty()),

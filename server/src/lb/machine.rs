@@ -24,9 +24,9 @@ const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
 pub(super) struct Machine {
     hosts: BTreeMap<String, IpAddr>,
     looked_up: BTreeSet<String>,
-    /// Retried lookups of unresolved host names. They run in the background, so slow DNS does not delay route updates.
+    /// Retries of failed host name lookups. They run in the background, so that slow DNS does not delay route updates.
     retries: BTreeMap<String, AbortOnDropHandle<IpAddr>>,
-    /// Services that HAProxy rejected, with its reason, keyed by backend.
+    /// Services that HAProxy rejected, keyed by backend. Each comes with the reason that HAProxy gave.
     refused_services: BTreeMap<String, (Service, String)>,
     refused_certificates: BTreeMap<String, String>,
 }
@@ -37,7 +37,7 @@ impl Machine {
         *self = Self { hosts: std::mem::take(&mut self.hosts), ..Self::default() };
     }
 
-    /// The addresses of the hosts of all targets that this balancer serves.
+    /// Resolves the host name of every target that this balancer serves.
     pub(super) async fn resolve(
         &mut self,
         settings: &Settings,

@@ -45,7 +45,8 @@ pub(super) fn groups(app: &App, index: usize) -> &str {
     own.or_else(|| app.labels.get("HAPROXY_GROUP")).map_or("", String::as_str)
 }
 
-/// Removes addresses that a wildcard address covers, so that the rest can be bound together. `::` implies `0.0.0.0`.
+/// Removes each address that is covered by a wildcard address, so that the remaining addresses can all be bound. `::`
+/// implies `0.0.0.0`.
 pub(super) fn without_overlap(ips: &[IpAddr]) -> Vec<IpAddr> {
     let mut all: BTreeSet<IpAddr> = ips.iter().copied().collect();
     if all.contains(&Ipv6Addr::UNSPECIFIED.into()) {
@@ -142,7 +143,7 @@ impl Plan {
         self.warnings.insert(Warning { subject: service.app.clone(), message });
     }
 
-    /// Host, path prefix and service of each rule for virtual hosts, in the order in which they are tried.
+    /// The virtual host rules, in the order in which they are tried. Each rule is a host, a path prefix and a service.
     pub(super) fn rules(&self) -> Vec<(&str, &str, &Service)> {
         let mut rules = Vec::new();
         for service in &self.services {

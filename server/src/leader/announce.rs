@@ -1,4 +1,4 @@
-//! While this process leads a service, announces it in the ZooKeeper named by `--zk`.
+//! While this process is the leader of a service, announces that leader in the ZooKeeper named by `--zk`.
 
 use std::time::Duration;
 
@@ -55,7 +55,7 @@ pub(crate) async fn announce(
 }
 
 /// Resolves when two consecutive checks find that the lease is not held. A partitioned leader never learns that it was
-/// replaced, so it must remove its own znode, or clients would not find the new leader.
+/// replaced, so it must remove its own znode. Otherwise clients would not find the new leader.
 async fn suspended(is_ready: &(impl Fn() -> bool + Sync)) {
     let mut misses = 0;
     while misses < 2 {

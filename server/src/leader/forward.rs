@@ -31,7 +31,7 @@ use crate::web::{self, client};
 const LEADER_WAIT: Duration = Duration::from_secs(5);
 /// Shortest pause between two attempts.
 const RETRY: Duration = Duration::from_millis(5);
-/// How long to wait for a former leader's response to a request that cannot be retried.
+/// How long to wait for a former leader to respond if the request cannot be retried.
 const FORMER_LEADER_TIMEOUT: Duration = Duration::from_millis(250);
 /// The largest body that any forwarded endpoint takes.
 const MAX_BODY: usize = 40 << 20;
@@ -88,7 +88,8 @@ impl Forwarder {
             .then_some(Remote { epoch: leader.epoch, address })
     }
 
-    /// Resolves once the forwarding target differs from `known`. `None` means that requests are handled locally.
+    /// Resolves once the forwarding target differs from `known`. A target of `None` means that requests are handled
+    /// locally.
     async fn leader_changed(&self, known: Option<&Remote>) {
         let (mut election, mut members) =
             (self.session.election(self.election), self.cluster.members());

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-/// Pause after the first failure; doubles with each further one.
+/// Pause after the first failure; it doubles with each further failure.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 /// The longest pause.
 const MAX_PAUSE: Duration = Duration::from_secs(60);

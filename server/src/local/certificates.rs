@@ -1,4 +1,4 @@
-//! `ekiden local --tls`: an authority in the data folder, and a certificate for each node.
+//! `ekiden local --tls`: creates a certificate authority in the data folder, and a certificate for each node.
 
 use std::path::PathBuf;
 

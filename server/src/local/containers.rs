@@ -1,6 +1,6 @@
 //! Container operations that `ekiden local` uses to simulate a crashed or wiped machine.
 //!
-//! Only containers with the label of this cluster, or of one of its agents, are ever touched.
+//! A container is touched only if it has the label of this cluster or of one of this cluster's agents.
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,9 +12,9 @@ use containerizer::{Containerizer as _, Docker, DockerConfig};
 use super::data::DataFolder;
 use crate::agent;
 
-/// Label of every container: the cluster it belongs to.
+/// Label on every container. Its value is the cluster that the container belongs to.
 const CLUSTER: &str = "ekiden.cluster";
-/// Label of every container: the random identity of its agent's work directory.
+/// Label on every container. Its value is the random identity of the agent's work directory.
 const AGENT_FOLDER: &str = "ekiden.agent-dir";
 
 fn engine(socket: &Path) -> Docker {
@@ -69,8 +69,8 @@ pub(super) async fn kill_commands(work_dir: &Path) -> anyhow::Result<usize> {
 
 /// Simulates a machine crash by killing the containers of the agent in `work_dir`. Returns how many were running.
 ///
-/// The agent's process must have ended. Containers that it has created but not started are removed too, because the
-/// engine may already have received a request to start them.
+/// The agent's process must have ended. If the agent created a container that has not started yet, that container is
+/// removed too, because the engine may already have received a request to start it.
 pub(super) async fn kill_agent(socket: &Path, work_dir: &Path) -> anyhow::Result<usize> {
     let file = work_dir.join("meta/identity");
     let identity = std::fs::read_to_string(&file)

@@ -1,5 +1,5 @@
-//! The control socket of a local cluster. A request is one line (`kill agent-1`), and so is the answer: `ok` or
-//! `failed`, and a message.
+//! The control socket of a local cluster. A request is one line, such as `kill agent-1`. The answer is one line too:
+//! `ok` or `failed`, followed by a message.
 //!
 //! The socket is in the data folder, so only users with write access to that folder can send commands.
 

@@ -14,7 +14,7 @@ use tokio::sync::{mpsc, watch};
 use super::data::DataFolder;
 use crate::flags::{LocalFlags, PEER_PORT};
 
-/// How long a node may take after SIGTERM before it gets SIGKILL.
+/// How long a node may take to exit after SIGTERM before it gets SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 const BALANCER_ADMIN_PORT: u16 = 9090;
 pub(super) const DNS_API_PORT: u16 = 8123;
@@ -162,7 +162,7 @@ pub(super) struct Ended {
     pub(super) status: ExitStatus,
 }
 
-/// A running node. Dropping this closes the node's standard input, which tells it to stop.
+/// A running node. Dropping this value closes the node's standard input, which tells the node to stop.
 #[derive(Debug)]
 pub(super) struct Node {
     plan: Plan,

@@ -1,4 +1,4 @@
-//! Checks before a local cluster starts, and the wait until it is ready.
+//! Runs checks before a local cluster starts, and waits until the cluster is ready.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;

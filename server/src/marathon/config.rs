@@ -11,14 +11,14 @@ use crate::certificate::seal::Seal;
 use crate::discovery::Latch;
 use crate::web::AllowedOrigin;
 
-/// Marathon's configuration; the defaults are those of the original's flags.
+/// Marathon's configuration. The defaults match the flag defaults of the original Marathon.
 #[derive(Debug, Clone)]
 pub(crate) struct MarathonConfig {
     /// `--hostname`: the name by which others reach this process.
     pub(crate) hostname: String,
     /// The advertised port: `--http_port`, or `--https_port` if HTTP is disabled.
     pub(crate) port: u16,
-    /// `--http_port`, which `/v2/info` shows even if it is closed.
+    /// `--http_port`. `/v2/info` shows this port even if the port is closed.
     pub(crate) http_port: u16,
     /// `--https_port`, if it is open.
     pub(crate) https_port: Option<u16>,

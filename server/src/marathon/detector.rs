@@ -16,8 +16,9 @@ use crate::flags::MasterAddress;
 use crate::tls;
 use crate::web::client;
 
-/// A cheap request that the leader answers and the other masters redirect. `/redirect` is not used because even the
-/// leader redirects it, which would replace an address that we know is reachable with one that may not be.
+/// A cheap request. The leader answers it, and the other masters redirect it. `/redirect` is not used, because even the
+/// leader redirects that request. We would then replace a known reachable address with an address that may be
+/// unreachable.
 const PROBE: &str = "/slaves?slave_id=none";
 const POLL: Duration = Duration::from_secs(1);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);

@@ -31,8 +31,8 @@ pub(crate) struct Events {
 /// State that lasts for one leadership.
 #[derive(Debug, Default)]
 struct Term {
-    /// The group trees before and after each running deployment, by deployment id. All events of a deployment share
-    /// them.
+    /// The group trees before and after each running deployment, keyed by deployment id. All events of a deployment
+    /// share these trees.
     trees: BTreeMap<String, Arc<Trees>>,
     tap: Option<mpsc::UnboundedSender<Arc<Published>>>,
 }

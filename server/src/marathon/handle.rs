@@ -75,7 +75,8 @@ impl Handle {
     }
 
     /// `host:port` of the leading Marathon, if it is known and able to respond. `None` if this process holds the
-    /// election node but is suspended (has no lease), is still recovering, or has failed to resign.
+    /// election node but cannot respond, because it is suspended (has no lease), is still recovering, or has failed to
+    /// resign.
     pub(crate) fn leader(&self) -> Option<String> {
         let is_leading = self.0.core.borrow().as_ref().map(|core| core.lease().is_held());
         let leader = self.0.leader.borrow();
@@ -93,7 +94,7 @@ impl Handle {
         core.as_ref().filter(|core| core.lease().is_held()).map(driver::Handle::snapshot)
     }
 
-    /// The core while this process leads, for components that follow its snapshots.
+    /// The core, available while this process leads. Used by components that follow the core's snapshots.
     pub(crate) fn leading(&self) -> watch::Receiver<Option<driver::Handle<Marathon>>> {
         self.0.core.clone()
     }

@@ -1,8 +1,8 @@
 //! Marathon's REST API (`/v2` on port 8080), compatible with clients of the original.
 //!
-//! A handler parses the request, converts it with `marathon_core::run_spec`, sends a command to the core or reads the
-//! latest stored snapshot, and renders the answer. Errors have the same status and body as in the original; no answer
-//! is HTML. Endpoints of the original that are not implemented return 501.
+//! A handler parses the request and converts it with `marathon_core::run_spec`. It then either sends a command to the
+//! core or reads the latest stored snapshot, and renders the answer. Errors have the same status and body as in the
+//! original; no answer is HTML. Endpoints that exist in the original but are not implemented here return 501.
 //!
 //! Invariant: handlers have no state of their own, so two processes would give the same answer.
 
@@ -119,7 +119,7 @@ impl Api {
         Self { history: Some(history), ..self }
     }
 
-    /// Assigns the default network name, if configured, to a posted app's unnamed container networks.
+    /// If a default network name is configured, assigns it to the unnamed container networks of a posted app.
     fn name_networks(&self, posted: &mut PostedApp) {
         if let Some(name) = &self.backend.config().core.default_network_name {
             name_networks(posted, name);
@@ -176,7 +176,8 @@ pub(crate) fn router(api: Api, extra_routes: Router) -> Router {
         .fallback_service(NormalizePath::trim_trailing_slash(all_routes(api, extra_routes)))
 }
 
-/// A new route also needs an entry in `description/openapi.json`, and one in `access.rs` unless it is for operators.
+/// A new route also needs an entry in `description/openapi.json`. Unless the route is only for operators, it needs an
+/// entry in `access.rs` too.
 fn all_routes(api: Api, extra_routes: Router) -> Router {
     Router::new()
         .route("/v2/apps", any(apps::collection))
@@ -197,7 +198,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/deployments/{id}/resume", progress::control(Control::Resume))
         .route("/ekiden/v1/deployments/{id}/promote", progress::control(Control::Promote))
         .route("/ekiden/v1/strategies/{*rest}", any(strategies::member))
-        // Add every route that stores changes above this line, so that the full-disk check covers it.
+        // Routes that store changes must be added above this line, so that the full-disk check covers them.
         .route_layer(middleware::from_fn_with_state(api.clone(), full_disk::refuse::<Api>))
         .route("/ekiden/v1/changes", any(change_records::collection))
         .route("/ekiden/v1/changes/{version}", any(change_records::member))
@@ -228,7 +229,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .with_state(api)
 }
 
-/// First path segments below `/v2` that the original serves and this API does not serve yet.
+/// First path segments below `/v2` of endpoints that exist in the original but are not implemented here yet.
 const NOT_IMPLEMENTED_PREFIXES: [&str; 3] = ["pods", "artifacts", "apps"];
 
 /// Answers any other path.

@@ -129,8 +129,9 @@ impl Candidate {
             &self.stop,
         );
         let abdicated = self.abdication.notified();
-        // Send the wall-clock time as the first command, which makes the core resume the unfinished work in the stored
-        // records. The core also uses it to correct timestamps that were written by a master whose clock is ahead.
+        // Send the wall-clock time as the first command. It makes the core resume the unfinished work in the stored
+        // records. The core also uses this time to correct timestamps that were written by a master whose clock is
+        // ahead.
         if handle.send(Command::WallClockRead(clock.wall())).await.is_err() {
             return;
         }

@@ -1,6 +1,6 @@
-//! Logs what happens to each app for operators, one line per event.
+//! Writes a log for operators of what happens to each app, one line per event.
 //!
-//! The lines are derived from events, which leave the core only after the changes they describe have been stored.
+//! The lines are derived from events. An event leaves the core only after the change that it describes has been stored.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use model::TaskId;
 use tracing::{info, warn};
 use wire::marathon::{DeploymentPlan, Event, InstanceChanged, StatusUpdate};
 
-/// Maximum number of apps that a line names; the others are only counted.
+/// Maximum number of apps to name in one line; any further apps are only counted.
 const MAX_NAMED: usize = 5;
 
 /// Logs an event, unless it is of a kind that is not logged.
@@ -87,8 +87,8 @@ fn of_instance(changed: &InstanceChanged) -> Option<Line<'_>> {
     Some(Line { app: Some(&changed.run_spec_id), is_trouble, text, ..Line::default() })
 }
 
-/// The log line for details found only in status updates: why a task failed, or which earlier run of the same instance
-/// it replaces.
+/// The log line for details that only status updates contain: why a task failed, or which earlier run of the same
+/// instance the task replaces.
 fn of_task(update: &StatusUpdate) -> Option<Line<'_>> {
     let (task, state, host) = (&update.task_id, &update.task_status, &update.host);
     let is_trouble = is_failure(state);

@@ -68,7 +68,7 @@ struct Measured {
     methods: [Timer; 4],
 }
 
-/// A request that counts as active until this is dropped.
+/// Counts a request as active until this value is dropped.
 pub(super) struct ActiveRequest<'a>(&'a Metrics);
 
 impl Drop for ActiveRequest<'_> {

@@ -1,8 +1,8 @@
 //! Client of the scheduler API, with one subscription to the leading Mesos master.
 //!
 //! Both directions use Protobuf. Calls are sent one after the other, so the master receives them in the core's order.
-//! Any failure ends the subscription; the next one starts with a reconciliation, which repairs what was lost. If the
-//! master is too busy for a call, the call is retried and the subscription is kept.
+//! Any failure ends the subscription. The next subscription starts with a reconciliation, which repairs what was lost.
+//! If the master is too busy for a call, the call is retried and the subscription is kept.
 
 mod calls;
 mod connection;
@@ -40,9 +40,9 @@ const MAX_PAUSE: Duration = Duration::from_secs(5);
 const MAX_BUSY_PAUSE: Duration = Duration::from_secs(1);
 /// Number of heartbeats that may be missed.
 const MAX_MISSED_HEARTBEATS: f64 = 5.0;
-/// Heartbeat interval in seconds, until the master has specified one.
+/// Heartbeat interval in seconds. Used until the master specifies an interval.
 const HEARTBEAT_SECONDS: f64 = 15.0;
-/// Error message of the master for a framework id that can no longer be used.
+/// The error message that the master sends when a framework id can no longer be used.
 const REMOVED: &str = "Framework has been removed";
 
 /// Marathon's side of the connection to Mesos.
@@ -105,7 +105,7 @@ impl Scheduler {
     }
 
     /// Subscribes and stays subscribed as long as possible. Returns whether the master accepted the subscription, and
-    /// why it ended.
+    /// why the subscription ended.
     async fn subscribe(&mut self, address: &str) -> (bool, Ended) {
         let framework = self.core.snapshot().framework.clone();
         let call = subscribe_call(&self.config, framework.as_ref());
@@ -204,13 +204,14 @@ async fn read(
             info!(framework.id = %framework, master = %address, "subscribed to the Mesos master `{address}`");
             accepted.send_replace(Some(framework));
         }
-        // Pause reading events while many calls are queued. This cannot deadlock: sending calls waits only for the
-        // first event (SUBSCRIBED), which has already been handled at this point.
+        // Pause reading events while many calls are queued. This cannot deadlock: the only event that the call sender
+        // waits for is the first one (SUBSCRIBED), which has already been handled at this point.
         backlog.wait_for_room().await;
     }
 }
 
-/// Converts an executor's message to an event. It changes no state, so it is published without going through the core.
+/// Converts an executor's message to an event. The message changes no state, so the event is published without going
+/// through the core.
 fn framework_message(message: &v1::scheduler::event::Message) -> Event {
     Event::FrameworkMessage(FrameworkMessage {
         slave_id: message.agent_id.value.clone(),

@@ -1,4 +1,5 @@
-//! Encrypts secrets for storage, and inserts their values into tasks just before these are sent to the Mesos master.
+//! Encrypts secrets for storage, and inserts their values into tasks just before the tasks are sent to the Mesos
+//! master.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;

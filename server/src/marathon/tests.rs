@@ -1,4 +1,4 @@
-//! The whole service against a mock master, over HTTP and with records on disk.
+//! Tests of the whole service against a mock master. They use HTTP and keep the records on disk.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -267,7 +267,8 @@ async fn an_app_is_launched_through_the_scheduler_api_and_survives_a_restart() {
     };
     cluster.until("deployed", done).await;
     let mut first = tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap();
-    // A snapshot is published before its events, so the reader may have subscribed in time for the registration.
+    // A snapshot is published before its events, so the reader may have subscribed early enough to receive the
+    // registration event.
     if first.event_type() == "scheduler_registered_event" {
         first = tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap();
     }

@@ -87,8 +87,8 @@ async fn distribute(
     let mut queues: BTreeMap<CallbackUrl, Queue> = BTreeMap::new();
     stored.mark_changed();
     while let Some(event) = events.recv().await {
-        // Refresh the URLs before each event. The snapshot with a new subscription is published before the subscriber
-        // gets its reply, so the subscriber receives every event that follows that reply.
+        // Refresh the URLs before each event. A snapshot that contains a new subscription is published before the
+        // subscriber gets its reply. The subscriber therefore receives every event that follows the reply.
         if stored.has_changed().unwrap_or(false) {
             let snapshot = Arc::clone(&stored.borrow_and_update());
             let urls = config.urls(&snapshot);

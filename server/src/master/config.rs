@@ -30,7 +30,7 @@ pub(crate) struct MasterConfig {
     pub(crate) cluster_secret: Option<Arc<ClusterSecret>>,
     /// The user accounts. The master tells its agents whether any exist.
     pub(crate) accounts: Option<Accounts>,
-    /// Settings of the core that come from flags; `MasterInfo` and epoch are set for each leadership.
+    /// Core settings that come from flags. `MasterInfo` and the epoch are set anew for each leadership term.
     pub(crate) core: master_core::Config,
 }
 

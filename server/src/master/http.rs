@@ -1,8 +1,8 @@
 //! The master's HTTP API: scheduler calls, agent links, and the classic endpoints.
 //!
-//! In Mesos, the handler with the longest matching path prefix answers. Paths are therefore resolved here
-//! and not by the router: `/master/X` is the same as `/X`, and a trailing slash or anything below a known
-//! path is ignored. `/` and `/ui` belong to the console.
+//! In Mesos, the handler with the longest matching path prefix answers. Paths are therefore resolved here and not by
+//! the router. `/master/X` is the same as `/X`. Whatever follows a known path is ignored, whether it is a trailing
+//! slash or further segments. `/` and `/ui` belong to the console.
 
 mod access;
 mod classic;
@@ -80,8 +80,8 @@ impl StoringApi for Arc<Shared> {
                 Some(Endpoint::Operator) => operator::is_stored(&head.headers, body),
                 Some(Endpoint::Scheduler) => scheduler::is_stored(&head.headers, body),
                 Some(Endpoint::Teardown) => true,
-                // Operator actions such as draining an agent (`Switch`) check the disk space themselves, because the
-                // console can also trigger them without passing through this check.
+                // Operator actions (`Switch`), such as draining an agent, check the disk space themselves. The console
+                // can also trigger them, and its requests do not pass through this check.
                 Some(Endpoint::Control(_) | Endpoint::Classic(_)) | None => false,
             }
     }

@@ -210,7 +210,8 @@ async fn write(
     let mut buffer = BytesMut::new();
     loop {
         tokio::select! {
-            // Send notices first, because a new agent must know whether accounts exist before it gets its first task.
+            // Send notices first, because a new agent must not get its first task until it knows whether user accounts
+            // exist.
             biased;
             notice = notices.changed() => recordio::encode_into(&notice, &mut buffer),
             count = frames.recv_many(&mut waiting, 256) => {

@@ -16,7 +16,7 @@ use crate::driver::Journal;
 
 /// Timer metric for loading the records after an election.
 pub(super) const FETCH: &str = "registrar/state_fetch_ms";
-/// Timer metric for the time from proposing a batch of writes to its commit.
+/// Timer metric for the time between proposing a batch of writes and committing it.
 const STORE: &str = "registrar/state_store_ms";
 /// Timer metric for the duration of one allocation cycle.
 const RUN: &str = "allocator/mesos/allocation_run_ms";

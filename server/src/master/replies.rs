@@ -20,7 +20,8 @@ struct Waiting {
 }
 
 impl Replies {
-    /// Allocates a request id, which stays registered for a reply until the returned value is dropped.
+    /// Allocates a request id and registers it to receive a reply. The id stays registered until the returned value is
+    /// dropped.
     pub(crate) fn expect(&self) -> Expected<'_> {
         let (sender, reply) = oneshot::channel();
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,6 +1,6 @@
 //! Caches the rendered JSON fragments of `/state` and `/frameworks` between requests.
 //!
-//! Each request is answered from the snapshot that it passes in, so a response is never stale. Requests are handled one
+//! Each request supplies the snapshot from which it is answered, so a response is never stale. Requests are handled one
 //! at a time, and those with the same snapshot share one rendering.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

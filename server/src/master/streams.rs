@@ -1,8 +1,8 @@
 //! Event streams of frameworks and operators, with one bounded queue each.
 //!
-//! A client that does not read its events never delays the master: its stream is closed when the queue is full. Queues
-//! are limited in bytes rather than in events, since reconciling all tasks of a large framework sends many small events
-//! at once.
+//! A client that does not read its events never delays the master: its stream is closed when the queue is full. The
+//! queue limit counts bytes rather than events, because a large framework gets many small events at once when it
+//! reconciles all its tasks.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -14,7 +14,7 @@ use wire::mesos::v1::scheduler::Event;
 
 /// Maximum total size of the events queued for a slow reader; enough for 50,000 tasks with several updates each.
 const QUEUE_BYTES: usize = 64 << 20;
-/// Approximate memory that a waiting event takes in addition to its encoded size.
+/// Approximate memory overhead of a queued event, in addition to its encoded size.
 const EVENT_OVERHEAD: usize = 512;
 
 /// The open event streams of one leadership term.
@@ -66,7 +66,7 @@ pub(crate) struct Events<T> {
 }
 
 impl<T> Events<T> {
-    /// Takes up to `limit` events, waiting for the first; returns none once the stream has ended. Dropping
+    /// Waits for an event, then takes up to `limit` events. Returns an empty list once the stream has ended. Dropping
     /// the future loses no events.
     pub(crate) async fn next(&mut self, limit: usize) -> Vec<Arc<T>> {
         self.waiting.recv_many(&mut self.taken, limit).await;

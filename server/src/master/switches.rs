@@ -50,7 +50,8 @@ impl Shared {
     }
 }
 
-/// Describes an operator action for the audit trail, using the name of the matching operator API call if there is one.
+/// Describes an operator action for the audit trail. If the operator API has a matching call, the description uses that
+/// call's name.
 pub(crate) fn note(switch: &Switch) -> Note {
     match switch {
         Switch::UpdateWeights(weights) => {

@@ -1,7 +1,7 @@
 //! Chooses a node's listen address and advertised address.
 //!
-//! A node listens only on loopback unless the operator gives an address: with `--ip`, or with a host name that resolves
-//! to an externally reachable address of this machine. Given such a name, a node listens on all addresses, as Mesos and
+//! A node listens only on loopback unless the operator passes either `--ip` or a host name that resolves to an
+//! externally reachable address of this machine. Given such a name, a node listens on all addresses, as Mesos and
 //! Marathon do.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, ToSocketAddrs as _, UdpSocket};
@@ -20,7 +20,7 @@ pub(super) struct AddressFlags<'a> {
     pub(super) advertised: Option<IpAddr>,
     /// `--hostname`.
     pub(super) hostname: Option<&'a str>,
-    /// Other host names in the flags that may refer to this machine.
+    /// Other host names that appear in the flags and may refer to this machine.
     pub(super) other_names: Vec<&'a str>,
     /// `--hostname_lookup`.
     pub(super) hostname_lookup: bool,
@@ -84,11 +84,12 @@ impl Address {
 }
 
 impl Address {
-    /// Detects that the agent has fallen back to loopback because its host name no longer resolves to this machine.
-    /// Returns `registered`, the address with which the agent last registered, provided that the machine still has it.
+    /// Detects whether the agent has fallen back to loopback because its host name no longer resolves to this machine.
+    /// If so, and if the machine still has the address with which the agent last registered (`registered`), returns
+    /// that address.
     ///
     /// If an address is returned, the agent refuses to start. Without this check, a DNS outage at startup would change
-    /// the agent's address, so it would register as a new agent and stop its containers.
+    /// the agent's address, so the agent would register as a new one and stop its containers.
     pub(super) fn lost_address(
         &self,
         registered: Option<IpAddr>,

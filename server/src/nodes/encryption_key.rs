@@ -1,8 +1,8 @@
 //! Chooses the key with which Marathon encrypts secrets and private keys.
 //!
 //! The key is derived from the cluster secret. A master that listens only on loopback needs no cluster secret for
-//! authentication, but creates one anyway for encryption. If it later listens on the network, it uses the same secret,
-//! so its stored data remains readable.
+//! authentication, but creates one anyway for encryption. If the master later listens on the network, it keeps that
+//! secret, so its stored data remains readable.
 
 use std::path::Path;
 

@@ -1,5 +1,5 @@
-//! Starts a master's coordination node. While the node is waiting for other masters, both HTTP ports respond with the
-//! reason for the wait.
+//! Starts a master's coordination node. While the node is waiting for other masters, both HTTP ports answer requests
+//! with the reason for the wait.
 
 use std::net::SocketAddr;
 use std::os::fd::AsFd as _;
@@ -24,7 +24,7 @@ use crate::flags::MasterNode;
 use crate::web::{Access, Site, listen};
 use crate::{readiness, shutdown};
 
-/// Binds the peer port, which is optional for a single master.
+/// Binds the peer port, which is optional in a cluster with only one master.
 pub(super) async fn bind(
     settings: &MasterNode,
     address: &Address,

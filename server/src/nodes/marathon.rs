@@ -1,5 +1,5 @@
-//! `ekiden marathon`: starts a standalone Marathon with its own replicated log. It registers as a framework with the
-//! master given by `--master`.
+//! `ekiden marathon`: starts a standalone Marathon that has its own replicated log. Marathon registers as a framework
+//! with the master given by `--master`.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;

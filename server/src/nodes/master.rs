@@ -1,4 +1,5 @@
-//! `ekiden master`: starts the ZooKeeper server, the Mesos master, Marathon and their consoles from the flags.
+//! `ekiden master`: starts the ZooKeeper server, the Mesos master, Marathon and their consoles, as configured by the
+//! flags.
 
 use std::iter;
 use std::net::SocketAddr;
@@ -109,8 +110,9 @@ fn choose_address(settings: &MasterNode) -> anyhow::Result<Address> {
     Ok(address)
 }
 
-/// Warns if the built-in Marathon authenticates as a principal that the master does not know. Credentials are not
-/// checked until they are required, so the mistake would otherwise go unnoticed until the first account is added.
+/// Warns if the built-in Marathon authenticates as a principal that the master does not know. Without this warning, the
+/// mistake would go unnoticed until the first account is added, because credentials are checked only once they are
+/// required.
 fn warn_of_unknown_principal(config: &MarathonConfig, rules: &Rules) {
     if let Some(name) = &config.principal
         && rules.principals.credentials.iter().all(|known| known.principal != *name)

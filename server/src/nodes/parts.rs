@@ -30,7 +30,7 @@ use crate::master::{self, MasterConfig};
 use crate::members::{self, Backups};
 use crate::web::{Access, Site, authority};
 
-/// How long rendering waits for data before sending the page anyway.
+/// How long to wait for a page's data before sending the page anyway.
 const PAGE_DEADLINE: Duration = Duration::from_millis(300);
 /// How often the consoles get the masters' status. Updates are throttled because replication lag changes constantly.
 const MASTERS_REFRESH: Duration = Duration::from_secs(1);
@@ -82,8 +82,8 @@ impl<'a> Parts<'a> {
         Self { work_dir, ports, accounts, node, process, history, key, gates, exposure }
     }
 
-    /// Creates an authentication gate for each port from its `rules`. The service on the first port manages the user
-    /// accounts.
+    /// Creates an authentication gate for each port, using the matching entry in `rules`. The service on the first port
+    /// manages the user accounts.
     pub(super) fn guarding(
         mut self,
         ports: &[(TcpListener, Access)],
@@ -124,7 +124,7 @@ impl<'a> Parts<'a> {
             .collect()
     }
 
-    /// The Mesos master and the cluster console: everything on 5050.
+    /// The Mesos master and the cluster console: everything on port 5050.
     pub(super) fn mesos_router(
         &self,
         flags: &MasterFlags,
@@ -184,7 +184,7 @@ impl<'a> Parts<'a> {
             .merge(forwarder.before(console.layer(Extension(history.clone())).merge(accounts)))
     }
 
-    /// Records finished tasks in the history, and provides the console with the tasks recorded by earlier leaders.
+    /// Records finished tasks in the history, and gives the console the tasks that earlier leaders recorded.
     fn record_tasks(
         &self,
         published: &console::cluster::Published,
@@ -203,7 +203,7 @@ impl<'a> Parts<'a> {
         history_view
     }
 
-    /// Marathon and the application console: everything on 8080. The leader is announced in `zk`.
+    /// Marathon and the application console: everything on port 8080. The leader is announced in `zk`.
     pub(super) fn marathon_router(&self, mut config: MarathonConfig, zk: Option<ZkUrl>) -> Router {
         let Self { node, process, history, .. } = self;
         let (address, stop) = (config.address(), process.stop.clone());
@@ -295,7 +295,7 @@ impl<'a> Parts<'a> {
         }
     }
 
-    /// A console's change feed, already subscribed to free disk space and to the masters' status.
+    /// A console's change feed, already subscribed to changes in free disk space and in the masters' status.
     fn change_feed(&self) -> (ChangeFeed, Changes) {
         let (feed, changes) = ChangeFeed::new();
         let (mut storage, cluster, marker) =

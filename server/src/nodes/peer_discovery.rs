@@ -1,4 +1,4 @@
-//! Discovers the other masters through an external ZooKeeper when `--zk` does not list the masters themselves.
+//! Discovers the other masters when `--zk` names an external ZooKeeper rather than the masters themselves.
 //!
 //! The result is cached in the work directory, so that ZooKeeper is needed only for the first start.
 

@@ -1,6 +1,6 @@
 //! `/help`: a list of the endpoints, and a page for each, as Markdown, HTML or JSON.
 //!
-//! The pages come from the text files in `help/`, where blank lines separate them. A page's first line holds the path
+//! The pages come from the text files in `help/` and are separated by blank lines. A page's first line holds the path
 //! and the methods, its second line is a summary, and each further line is a paragraph.
 
 use std::collections::BTreeMap;

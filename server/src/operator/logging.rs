@@ -14,7 +14,7 @@ pub(crate) fn level() -> u32 {
     log::levels().map_or(0, |levels| levels.verbosity())
 }
 
-/// Sets the verbosity of this process, which returns to 0 after `duration`.
+/// Sets the verbosity of this process. The verbosity returns to 0 after `duration`.
 pub(crate) fn set_level(level: u32, duration: Duration) {
     if let Some(levels) = log::levels() {
         levels.set_verbosity(level, duration);

@@ -25,8 +25,8 @@ pub(crate) enum Kind {
     Summary,
 }
 
-/// Output lines, grouped by metric. Samples may be added in any order, but Prometheus requires all lines of a metric to
-/// be adjacent.
+/// Output lines. Samples may be added in any order, and are grouped by metric because Prometheus requires all lines of
+/// a metric to be adjacent.
 #[derive(Debug, Default)]
 pub(crate) struct Exposition(BTreeMap<String, String>);
 

@@ -50,7 +50,7 @@ impl IntoResponse for Rejection {
     }
 }
 
-/// Reads the call in a request whose body may have up to `limit` bytes.
+/// Reads the call from the request body, which may be at most `limit` bytes long.
 pub(crate) async fn read_call<T: DeserializeOwned + Message + Default>(
     head: &Parts,
     body: Body,

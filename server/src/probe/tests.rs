@@ -48,7 +48,7 @@ impl Served {
     }
 }
 
-/// A port that refuses connections until dropped. It stays bound, so nothing else can listen on it.
+/// A port that refuses connections until this value is dropped. The port stays bound, so nothing else can listen on it.
 #[derive(Debug)]
 pub(crate) struct Closed {
     pub(crate) port: u16,

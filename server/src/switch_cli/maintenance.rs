@@ -1,8 +1,8 @@
 //! `ekiden maintenance`.
 //!
 //! The master identifies a machine by both host name and IP address. If the user gives only one, the other is looked
-//! up. Adding a window looks in the agent list. The other commands look in the maintenance schedule, because a machine
-//! that is down has no agents.
+//! up. The command that adds a window searches the agent list. The other commands search the maintenance schedule,
+//! because a machine that is down has no agents.
 
 use std::time::Duration;
 

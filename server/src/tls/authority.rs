@@ -72,7 +72,7 @@ pub(crate) struct Holder {
 }
 
 impl Holder {
-    /// Parses a client's name, or a machine's names and addresses separated by commas.
+    /// Parses either a client's name or a comma-separated list of a machine's names and addresses.
     pub(crate) fn parse(role: Role, text: &str) -> Result<Self, String> {
         if role == Role::Client {
             let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.@".contains(c);
@@ -195,15 +195,15 @@ fn params(
     let now = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_millis(now.as_millis().try_into()?);
     let mut params = CertificateParams::new(hosts)?;
     params.distinguished_name.push(DnType::CommonName, name);
-    // Use a random serial number. The default is derived from the key, so a renewed certificate would repeat it, and
-    // browsers reject repeated serial numbers.
+    // Use a random serial number. The default serial is derived from the key, so a renewed certificate would have the
+    // same serial, and browsers reject duplicates.
     params.serial_number = Some(rand::random::<u64>().into());
     params.not_before = now - CLOCK_SKEW;
     params.not_after = now + lifetime;
     Ok(params)
 }
 
-/// Reads a key, after creating it and its folder if necessary.
+/// Reads a key. Creates the key and its folder first if necessary.
 fn key_in(folder: &Path, name: &str) -> Result<KeyPair> {
     let path = folder.join(name);
     if !path.exists() {

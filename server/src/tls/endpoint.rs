@@ -22,10 +22,10 @@ use crate::clock::Clock;
 /// The first byte that a TLS client sends.
 const HANDSHAKE_RECORD: u8 = 0x16;
 const REFRESH: Duration = Duration::from_secs(1);
-/// The same warning is logged again only after this many checks of the certificate files.
+/// Number of times that the certificate files are checked before the same warning is logged again.
 const QUIET_REFRESHES: u32 = 600;
-/// Maximum number of connection warnings per `QUIET_REFRESHES` checks of the certificate files, so that clients cannot
-/// flood the log.
+/// Limits connection warnings, so that clients cannot flood the log. At most this many are logged in the time that it
+/// takes to check the certificate files `QUIET_REFRESHES` times.
 const MAX_WARNINGS: usize = 100;
 const EXPIRY_NOTICE_MS: i64 = 14 * 24 * 60 * 60 * 1_000;
 /// How long a rejected client is given to read the TLS alert before the connection is closed.
@@ -54,7 +54,7 @@ impl Endpoint {
         Ok(Arc::new(Self { settings, loaded, warnings: Mutex::default() }))
     }
 
-    /// Creates an endpoint that watches its files for changes as long as the current runtime runs.
+    /// Creates an endpoint that watches its files for changes until the current runtime shuts down.
     pub(super) fn watched(settings: Settings) -> anyhow::Result<Arc<Self>> {
         let endpoint = Self::new(settings, Clock.wall())?;
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
@@ -188,7 +188,7 @@ impl Endpoint {
         self.warnings.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the role stated in a verified certificate chain. Fails if the chain is too long.
+    /// Returns the role that a verified certificate chain specifies. Fails if the chain is too long.
     fn role_in(&self, chain: &[CertificateDer<'_>]) -> io::Result<Option<Role>> {
         let (issuers, max) = (chain.len().saturating_sub(1), self.settings.max_issuers);
         if issuers > max {

@@ -10,7 +10,7 @@ pub(super) fn cause(error: &io::Error) -> Option<&Error> {
     error.get_ref()?.downcast_ref()
 }
 
-/// Rewords a TLS error, and leaves others as they are.
+/// Rewords a TLS error. Other errors are returned unchanged.
 pub(super) fn explained(error: io::Error) -> io::Error {
     cause(&error).map(describe).map_or(error, io::Error::other)
 }

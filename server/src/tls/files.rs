@@ -26,8 +26,8 @@ pub(super) struct Loaded {
     pub(super) server: Option<Arc<ServerConfig>>,
     /// When the served certificate expires.
     pub(super) expiry: Option<Timestamp>,
-    /// The role assumed for a peer certificate that states no role. If our own certificate has a role, this is
-    /// `Client`, so that such a peer is not accepted as a master. Otherwise it is `None`.
+    /// The role to assume for a peer whose certificate has no role. If our own certificate has a role, the default is
+    /// `Client`, so that such a peer is not accepted as a master. Otherwise the default is `None`.
     pub(super) default_role: Option<Role>,
     stamps: Vec<Stamp>,
 }
@@ -149,7 +149,7 @@ fn roots(authorities: &[PathBuf]) -> Result<RootCertStore> {
     let mut roots = RootCertStore::empty();
     for path in authorities {
         let found = if path.is_dir() {
-            // Skip files that fail to load, because CA directories contain more than certificates.
+            // Skip files that fail to load, because CA directories also contain files that are not certificates.
             entries(path).iter().filter_map(|file| certificates(file).ok()).flatten().collect()
         } else {
             certificates(path)?

@@ -18,7 +18,7 @@ pub(super) const KEY_FILE: &str = "key.pem";
 const SYSTEM_AUTHORITIES: [&str; 2] =
     ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"];
 
-/// The PEM files with a certificate chain and its key, which may be the same file.
+/// The PEM files that contain a certificate chain and its key. Both may be in the same file.
 #[derive(Debug, Clone)]
 pub(crate) struct Identity {
     pub(crate) certificate: PathBuf,

@@ -1,8 +1,8 @@
-//! Enforces time and size limits on request bodies, and drains unread ones.
+//! Enforces time and size limits on request bodies, and drains unread bodies.
 //!
-//! A handler may respond without reading the whole body. Most clients send the whole body before they read the
-//! response, so the rest of the body is read and discarded. Otherwise the client would get a broken pipe instead of the
-//! response, and the next request on the connection would fail.
+//! A handler may respond without reading the whole body, but most clients finish sending the body before they read the
+//! response. So this module reads and discards the rest of the body. Otherwise the client would get a broken pipe
+//! instead of the response, and the next request on the connection would fail.
 
 use std::error::Error as StdError;
 use std::ops::Deref;
@@ -26,7 +26,8 @@ use tower_http::timeout::{TimeoutBody, TimeoutError};
 
 /// Bodies up to this size are read without a permit from the `LARGE` semaphore.
 const SMALL: usize = 1 << 20;
-/// Limits how many bodies above `SMALL` are processed at once, since parsing takes many times a body's size in memory.
+/// Limits how many bodies above `SMALL` are processed at once, because parsing a body takes far more memory than the
+/// body itself.
 static LARGE: Semaphore = Semaphore::const_new(6);
 /// How long a request with a body above `SMALL` waits for a permit.
 const PERMIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -36,7 +37,7 @@ const PERMIT_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) struct Timeouts {
     /// Longest time without receiving any data.
     pub(super) stall: Duration,
-    /// Longest time for a whole body, so that a client cannot keep it open forever by sending single bytes.
+    /// Time limit for receiving a whole body, so that a client cannot keep the request open forever by trickling bytes.
     pub(super) whole: Duration,
     /// Time limit for draining the rest of a body after responding.
     pub(super) leftover: Duration,
@@ -194,8 +195,8 @@ impl BodyError {
     }
 }
 
-/// A fully read body. A large body holds a permit that other requests may be waiting for, so drop it as soon as it is
-/// parsed.
+/// A fully read body. A large body holds a permit that other requests may be waiting for, so drop the body as soon as
+/// it is parsed.
 #[derive(Debug)]
 pub(crate) struct Received {
     bytes: Bytes,

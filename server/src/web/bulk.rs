@@ -18,7 +18,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::workers;
 
-/// Minimum response size in bytes for moving a connection to the sender threads.
+/// A connection moves to the sender threads if its response has at least this many bytes.
 const LARGE: u64 = 1 << 20;
 /// A sender yields the CPU after this many bytes. Otherwise the kernel may keep even higher-priority threads waiting
 /// until the sender's time slice ends.
@@ -79,7 +79,7 @@ impl HttpBody for Pieces {
 #[derive(Debug, Clone)]
 pub(super) struct Mover(mpsc::UnboundedSender<Move>);
 
-/// Receives move requests for one connection, and moves it between the main and sender threads.
+/// Receives move requests for one connection, and moves the connection between the main threads and the sender threads.
 #[derive(Debug)]
 pub(super) struct Moves(mpsc::UnboundedReceiver<Move>);
 
@@ -89,7 +89,7 @@ struct Move {
     arrived: oneshot::Sender<()>,
 }
 
-/// Creates a connection's channel for move requests. Responses are sequential, so at most one request is pending.
+/// Creates a connection's channel for move requests. Responses are sequential, so at most one move request is pending.
 pub(super) fn mover() -> (Mover, Moves) {
     let (sender, receiver) = mpsc::unbounded_channel();
     (Mover(sender), Moves(receiver))

@@ -44,7 +44,8 @@ impl AsRef<[u8]> for Fragment {
     }
 }
 
-/// Like [`super::json`], for pre-rendered text. It may compress the text, so call it from a thread that may block.
+/// Like [`super::json`], for pre-rendered text. This function may compress the text, so call it from a thread that may
+/// block.
 pub(crate) fn json(query: &Query, request: &HeaderMap, mut body: Vec<Fragment>) -> Response {
     let content_type = match jsonp::function(query) {
         Ok(None) => "application/json",

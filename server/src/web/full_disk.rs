@@ -1,7 +1,7 @@
 //! Middleware that rejects write requests with 503 while there is no disk space for the replicated log.
 //!
-//! Neither the handlers nor the Mesos and Marathon cores check for disk space. A change accepted just before the disk
-//! fills up is treated like any internal write: it uses the log's remaining space, or waits.
+//! Neither the handlers nor the Mesos and Marathon cores check for disk space. If a change is accepted just before the
+//! disk fills up, it is treated like any internal write: it uses the log's remaining space, or waits.
 //!
 //! Invariant: a refused request never reaches its handler, so it has changed nothing.
 

@@ -1,10 +1,11 @@
-//! Filters requests to protect users from cross-site attacks through their browser.
+//! Filters requests to protect browser users from cross-site attacks.
 //!
-//! With or without credentials, a browser can be made to send requests that its user does not know about.
+//! A browser can be made to send requests that its user does not know about, with or without credentials. So these
+//! rules apply:
 //! * Every request must use one of the server's own host names (`names.rs` explains why).
 //! * A request that changes something must come from one of our own pages or from an allowed origin.
-//! * Pages on other sites can read JSONP scripts and event streams without CORS permission. Requests for these must at
-//!   least come from a page inside the operator's network.
+//! * Requests for JSONP scripts and event streams must at least come from a page inside the operator's network, because
+//!   pages on other sites can read these responses without CORS permission.
 //!
 //! A reverse proxy may have rewritten the host name that the browser used. `X-Forwarded-Host` and `Sec-Fetch-Site` then
 //! show the request's origin. Pages cannot forge either header: setting `X-Forwarded-Host` cross-site requires a
@@ -162,8 +163,8 @@ impl Access {
         let Some(page) = origin::page(headers) else {
             return match text(headers, &SEC_FETCH_SITE) {
                 Some("cross-site") => Err(Refusal::CrossSite),
-                // Refuse a browser's JSONP request of unknown origin. It could come from any site: a page can suppress
-                // the Referer header, and over plain HTTP browsers send no `Sec-Fetch-Site`.
+                // Refuse a JSONP request from a browser if the origin is unknown. The request could come from any site:
+                // a page can suppress the Referer header, and browsers send no `Sec-Fetch-Site` over plain HTTP.
                 None if intent == Intent::Script && is_browser(headers) => Err(Refusal::HiddenPage),
                 Some(_) | None => Ok(()),
             };
@@ -228,13 +229,13 @@ fn is_browser(headers: &HeaderMap) -> bool {
     text(headers, &header::USER_AGENT).is_some_and(|agent| agent.starts_with("Mozilla/"))
 }
 
-/// Whether this CORS preflight asks to send a header that only proxies may set.
+/// Whether this CORS preflight asks for permission to send a header that only proxies may set.
 fn asks_to_set_proxy_headers(headers: &HeaderMap) -> bool {
     text(headers, &header::ACCESS_CONTROL_REQUEST_HEADERS)
         .is_some_and(|names| names.to_ascii_lowercase().contains("x-forwarded-"))
 }
 
-/// The first value of a header to which each proxy appends. That value comes from the proxy nearest the browser.
+/// The first value in a header that each proxy appends to. That value comes from the proxy nearest the browser.
 fn first<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     let value = text(headers, name)?.split(',').next()?.trim();
     (!value.is_empty()).then_some(value)

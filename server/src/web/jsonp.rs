@@ -1,4 +1,4 @@
-//! JSON responses, with JSONP support for pages that can only load cross-origin data as a script.
+//! JSON responses. JSONP is supported for pages whose only way to load cross-origin data is as a script.
 
 use axum::http::header::{CONTENT_TYPE, HeaderValue};
 use axum::http::{Response as HttpResponse, StatusCode};

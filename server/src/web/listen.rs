@@ -1,8 +1,8 @@
 //! Serves a [`Site`] on a socket.
 //!
 //! A connection that sends no request for [`IDLE_TIMEOUT`] is closed. Connections beyond [`MAX_CONNECTIONS`] wait in
-//! the kernel's queue. Upgrades are supported, for the agent link, and do not count towards that limit. On `stop` no new
-//! connections are accepted, idle ones are closed, and requests in progress may finish.
+//! the kernel's queue. Upgraded connections (used for the agent link) do not count towards that limit. When `stop` is
+//! cancelled, the server stops accepting connections, closes idle ones, and lets requests in progress finish.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -35,10 +35,10 @@ use crate::tls::{Caller, Role, Stream};
 /// lost.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 const MAX_CONNECTIONS: usize = 16_384;
-/// Length of the listen backlog, capped by `net.core.somaxconn`. It is large because all agents and clients of a failed
-/// master reconnect at once.
+/// Length of the listen backlog, capped by `net.core.somaxconn`. The backlog is large because after a master fails, all
+/// its agents and clients reconnect at once.
 const BACKLOG: u32 = 32_768;
-/// Wait after a failed accept (out of file descriptors), so that the loop does not spin.
+/// How long to pause after a failed accept (out of file descriptors), so that the loop does not spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Request extension that marks a request received over TLS.
@@ -177,15 +177,15 @@ async fn respond(
     request.extensions_mut().insert(ConnectInfo(peer));
     if caller != Caller::Plain {
         request.extensions_mut().insert(Encrypted);
-        // Handlers build URLs from this header. It is also passed on if the request is forwarded to the leader.
+        // Handlers build URLs from this header. If the request is forwarded to the leader, the header is forwarded too.
         request.headers_mut().entry(FORWARDED_PROTO).or_insert(HeaderValue::from_static("https"));
     }
     let response = site.router.oneshot(request).await?;
     Ok(mover.prepare(response).await)
 }
 
-/// With mutual TLS, the role that a client certificate needs for this path or its aliases. Only the endpoints for
-/// agents and frameworks require a role.
+/// The role that a client certificate needs to access this path or its aliases when mutual TLS is enabled. Only the
+/// endpoints for agents and frameworks require a role.
 fn role_for(path: &str) -> Option<Role> {
     if path == wire::link::PATH {
         return Some(Role::Agent);
@@ -214,7 +214,7 @@ mod tests {
 
     #[tokio::test]
     async fn requests_are_served_until_the_server_is_stopped() {
-        // No other test uses this address, so none can take over the port once it is free.
+        // No other test uses this address, so no test can take over the port once it is free.
         let listener = bind("127.0.0.250:0".parse().unwrap()).await.unwrap();
         let address = listener.local_addr().unwrap();
         let router = Router::new().route(
@@ -236,7 +236,7 @@ mod tests {
         assert!(TcpStream::connect(address).await.is_err());
     }
 
-    /// Signals when it is dropped. A response body is dropped once the client stops reading.
+    /// Sends a signal when it is dropped. A response body is dropped once the client stops reading.
     struct Dropped(Option<tokio::sync::oneshot::Sender<()>>);
 
     impl Drop for Dropped {

@@ -1,8 +1,8 @@
 //! The host names that a server accepts in requests.
 //!
 //! A website can point its own name at this machine (DNS rebinding). Browsers then treat that site and this server as
-//! the same origin, so the site's scripts can read and change everything here. The server therefore only accepts host
-//! names that such a site cannot control.
+//! the same origin, so the site's scripts can read and change everything here. The server therefore accepts a host name
+//! only if such a site cannot control it.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -167,9 +167,9 @@ impl Machine {
         for line in lines(&self.hosts) {
             let Some((address, aliases)) = line.split_first() else { continue };
             let Ok(address) = address.parse::<IpAddr>() else { continue };
-            // Ad-blocking lists map third-party names to loopback, and those names must not count as ours. A loopback
-            // line is therefore accepted only if it has our listen address or this machine's host name, as in Debian's
-            // `127.0.1.1 name.domain name`.
+            // Ad-blocking lists map third-party names to loopback, and those names must not count as ours. So a line
+            // with a loopback address is accepted only if it contains our listen address or this machine's host name
+            // (as in Debian's `127.0.1.1 name.domain name`).
             let is_blocked = address.is_loopback() || address.is_unspecified();
             let is_ours = hostname != "localhost" && aliases.contains(&hostname);
             if !is_blocked || is_ours || (address == ip && !address.is_unspecified()) {

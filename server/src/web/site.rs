@@ -30,8 +30,9 @@ const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering")
 /// Present on every event stream of the Mesos API.
 const MESOS_STREAM: HeaderName = HeaderName::from_static("mesos-stream-id");
 
-/// Paths that are handled on the main threads, like event streams, so that they never wait for a busy worker thread.
-/// Load balancers use some of them for health checks, and agents and frameworks hold long-lived connections to others.
+/// Requests to these paths are handled on the main threads, as event streams are, so that they never wait for a busy
+/// worker thread. Some of the paths serve load balancers' health checks. Others serve the long-lived connections of
+/// agents and frameworks.
 const ALWAYS_PROMPT: [&str; 10] = [
     wire::members::LEADER_PATH,
     wire::link::PATH,
@@ -47,7 +48,7 @@ const ALWAYS_PROMPT: [&str; 10] = [
 /// Requests to [`ALWAYS_PROMPT`] paths still go to the worker threads if their body exceeds this size.
 const PROMPT_BODY: u64 = 64 << 10;
 
-/// The routes of one port, behind the layers that protect them. [`super::listen::serve`] accepts nothing else.
+/// The routes of one port, behind the layers that protect them. [`super::listen::serve`] accepts only this type.
 #[derive(Debug, Clone)]
 pub(crate) struct Site {
     pub(super) router: Router,
@@ -84,8 +85,8 @@ impl Site {
     }
 }
 
-/// Decides which responses are compressed: pages and data, but not streams (which must not be delayed) or files (which
-/// must arrive unchanged).
+/// Decides which responses are compressed. Pages and data are compressed. Streams are not, because they must not be
+/// delayed. Neither are files, because they must arrive unchanged.
 #[derive(Debug, Clone, Copy)]
 struct IsWorthCompressing;
 
@@ -127,7 +128,7 @@ fn is_prompt(request: &Request) -> bool {
             && request.body().size_hint().upper().is_some_and(|length| length <= PROMPT_BODY))
 }
 
-/// Handles a request and compresses its answer on a worker thread, unless the request must be answered promptly.
+/// Uses a worker thread to handle a request and compress the response, unless the request must be answered promptly.
 async fn on_a_worker(request: Request, next: Next) -> Response {
     if is_prompt(&request) {
         return next.run(request).await;

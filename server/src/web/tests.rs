@@ -1,4 +1,4 @@
-//! Tests with servers on real sockets, and with requests as real clients send them.
+//! Tests that run servers on real sockets and send requests the way real clients do.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{Shutdown, SocketAddr, TcpStream};
@@ -40,7 +40,7 @@ async fn serve(site: Site) -> SocketAddr {
     address
 }
 
-/// A connection that is used for several requests, as by Python's `http.client`.
+/// A connection that is reused for several requests, as in Python's `http.client`.
 struct Client(BufReader<TcpStream>);
 
 #[derive(Debug)]
@@ -159,7 +159,7 @@ async fn a_body_that_never_ends_times_out() {
     ] {
         let site = Site::with_timeouts(routes(), Access::default(), timeouts);
         let mut client = Client::connect(serve(site).await);
-        // Use a single write, because the server may time out and close the connection before a second one.
+        // Use a single write, because the server may time out and close the connection before a second write.
         client.send(post_head("/length", 10, "") + "abc");
         let answer = client.answer();
         assert_eq!(answer.status, 408);

@@ -1,9 +1,10 @@
 //! The threads that handle requests.
 //!
-//! Parsing ten thousand app definitions or rendering a page with thousands of rows keeps a thread busy for seconds, so
-//! handlers run on a separate runtime with lower-priority worker threads. The main runtime's threads only do network
-//! I/O, keep leases and agent links alive, and handle the requests that must always be answered promptly. Very large
-//! responses are written by a third runtime, whose sender threads have an even lower priority.
+//! Parsing ten thousand app definitions or rendering a page with thousands of rows keeps a thread busy for seconds.
+//! Handlers therefore run on a separate runtime, whose worker threads have a lower priority. The main runtime's threads
+//! are reserved for network I/O, for keeping leases and agent links alive, and for requests that must always be
+//! answered promptly. Very large responses are written by a third runtime, whose sender threads have the lowest
+//! priority.
 
 use std::sync::LazyLock;
 

@@ -13,9 +13,9 @@ use super::{IN_FLIGHT, acl, stdio};
 /// The nodes below one node.
 #[derive(Default)]
 pub(super) struct Descendants {
-    /// Their paths, grouped by depth: first the children, then the grandchildren.
+    /// The descendants' paths, grouped by depth: first the children, then the grandchildren.
     pub(super) levels: Vec<Vec<String>>,
-    /// The nodes whose children we lack permission to list.
+    /// The nodes whose children we are not allowed to list.
     pub(super) denied: Vec<String>,
 }
 

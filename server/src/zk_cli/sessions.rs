@@ -60,7 +60,7 @@ impl Sessions {
     async fn start(&mut self, server: &Server, ensemble: &ZkEnsemble) -> Result<Client, Error> {
         let mut connector = Client::connector()
             .with_session_timeout(SESSION_TIMEOUT)
-            // Makes the client use the create request that every version understands.
+            // Makes the client send the variant of the create request that every server version understands.
             .with_server_version(3, 4, 0)
             .with_fail_eagerly();
         for digest in &ensemble.digests {

@@ -7,7 +7,7 @@ use std::io::{ErrorKind, Write as _};
 use anyhow::{Context as _, Result, ensure};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-/// Input size limit, far above what servers accept. It only prevents endless input from exhausting memory.
+/// Input size limit, far above what servers accept. Its only purpose is to keep endless input from exhausting memory.
 const MAX_INPUT_MIB: u64 = 256;
 
 /// The reader closed the pipe, as `head` does. This ends the command, but is not a failure.
@@ -15,7 +15,7 @@ const MAX_INPUT_MIB: u64 = 256;
 #[error("standard output is closed")]
 pub(super) struct PipeClosed;
 
-/// The bytes of an argument, or those of standard input if it is `-`.
+/// The bytes of an argument, or the content of standard input if the argument is `-`.
 pub(super) async fn data(argument: &OsStr) -> Result<Vec<u8>> {
     if argument != "-" {
         return Ok(argument.as_encoded_bytes().to_vec());

@@ -1,4 +1,5 @@
-//! `set`, `create` and `delete`. No write is repeated after a lost connection, because it may have been applied.
+//! `set`, `create` and `delete`. A write is never retried after a lost connection, because it may already have been
+//! applied.
 
 use anyhow::{Result, bail, ensure};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
@@ -50,7 +51,7 @@ pub(super) async fn create(
     }
 }
 
-/// Creates the missing nodes above `path`, empty and open to everybody.
+/// Creates the missing ancestors of `path`. They are empty and open to everybody.
 pub(super) async fn create_parents(client: &Client, path: &str) -> Result<()> {
     let options = CreateMode::Persistent.with_acls(Acls::anyone_all());
     for parent in path.match_indices('/').skip(1).map(|(at, _)| &path[..at]) {
@@ -72,7 +73,8 @@ pub(super) async fn delete(client: &Client, path: &str, version: Option<i32>) ->
 }
 
 pub(super) async fn delete_tree(client: &Client, root: &str) -> Result<()> {
-    // Reject these paths up front. The server would refuse only after all their descendants had been deleted.
+    // Reject these paths up front. The server would reject them too, but only after all their descendants had been
+    // deleted.
     ensure!(!matches!(root, "/" | "/zookeeper"), "{root} cannot be deleted; name a node below it");
     let found = Descendants::of(client, root).await?;
     found.ensure_complete()?;

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::{Containers, PROGRESS_INTERVAL};
 use crate::agent::work_dir;
 
-/// What to fetch for which task, and where to put it.
+/// What to fetch, for which task, and where to put it.
 pub(super) struct FetchJob<'a> {
     pub(super) task: &'a TaskKey,
     pub(super) container: &'a ContainerId,

@@ -1,8 +1,8 @@
 //! The files that back secret volumes.
 //!
-//! They are stored outside the sandboxes and mounted only inside their container, so the file API cannot read them.
-//! Folder permissions keep other users out. The files themselves are world-readable, because an image may run as any
-//! user.
+//! Secret files are stored outside the sandboxes and mounted only inside their container, so the file API cannot read
+//! them. Folder permissions keep other users out. The files themselves are world-readable, because an image may run as
+//! any user.
 
 use std::fs::{self, DirBuilder, Permissions};
 use std::io::{self, ErrorKind};
@@ -14,12 +14,12 @@ use agent_core::secrets::{FOLDER, SecretFile};
 use agent_core::{LaunchFailure, Phase, Snapshot};
 use tracing::warn;
 
-/// The folder with the secret files of all containers.
+/// The folder that holds the secret files of all containers.
 #[derive(Debug, Clone)]
 pub(in crate::agent) struct SecretFolder(Arc<Path>);
 
 impl SecretFolder {
-    /// Removes the files that an earlier process has left behind for tasks that have ended.
+    /// Removes the files of ended tasks, if an earlier process left any behind.
     pub(in crate::agent) fn open(work_dir: &Path, state: &Snapshot) -> Self {
         let folder = work_dir.join(FOLDER);
         for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
@@ -40,8 +40,8 @@ impl SecretFolder {
 }
 
 /// Writes a launch's secret files. Call this only after reporting `ImageReady`, or the files could be left behind. They
-/// are deleted together with the container, and only after that report is the core certain to request the container's
-/// removal.
+/// are deleted together with the container, and the core is certain to request the container's removal only once it has
+/// that report.
 pub(super) async fn write(files: &[SecretFile]) -> Result<(), LaunchFailure> {
     for file in files {
         let copy = file.clone();

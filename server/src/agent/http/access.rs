@@ -1,4 +1,4 @@
-//! The permissions that the agent's endpoints and calls need.
+//! The permissions that are required for the agent's endpoints and calls.
 //!
 //! Each check returns a snapshot filtered down to what the caller may see. A new endpoint or call does not compile
 //! until it is listed here.

@@ -47,7 +47,8 @@ impl Endpoint {
             "/files/search" => Self::Search,
             "/files/download" => Self::Download,
             _ if path == "/help" || path.starts_with("/help/") => Self::Help,
-            // Compat: Mesos matches the longest prefix. pymesos posts to `/api/v1/operator`, others to `/api/v1/state`.
+            // Compat: Mesos matches the longest prefix. The pymesos client posts to `/api/v1/operator`, and other
+            // clients post to `/api/v1/state`.
             _ if path.starts_with("/api/v1/") => Self::Calls,
             _ => Self::Unknown,
         }

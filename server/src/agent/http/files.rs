@@ -35,10 +35,10 @@ pub(super) const MAX_READ: u64 = 16 * 4_096;
 
 /// The files that a process serves. The master uses these endpoints too, for its log.
 pub(crate) trait Source: Sync {
-    /// The path on disk of the non-sandbox file (the log) that is served as `path`, if there is one.
+    /// If `path` names a served file outside the sandboxes (that is, the log), returns that file's path on disk.
     fn file(&self, path: &str) -> Option<String>;
 
-    /// The work directory and the id of the agent whose sandboxes are served.
+    /// The work directory and the agent id, which together locate the sandboxes to serve.
     fn sandboxes(&self) -> Option<(PathBuf, Option<String>)> {
         None
     }
@@ -105,8 +105,8 @@ pub(crate) async fn browse(api: &impl Source, query: &Query) -> Response {
     }
 }
 
-/// Not in Mesos: paginated listing of a folder of any size, with the same parameters and response format as the console
-/// lists. `offset` and `limit` override `page` and `size`.
+/// Not in Mesos: lists a folder of any size, page by page. The parameters and the response format are the same as for
+/// the console's lists. `offset` and `limit` override `page` and `size`.
 pub(super) async fn list(api: &Api, query: &Query, text: &str) -> Response {
     let page = async {
         let count = |name: &str| match number(query, name)? {
@@ -171,7 +171,7 @@ pub(crate) async fn list_v1(api: &impl Source, path: &str) -> Result<ListFiles, 
     Ok(ListFiles { file_infos })
 }
 
-/// `/files/debug`: maps the served paths of the log and of all known sandboxes to their paths on disk.
+/// `/files/debug`: for the log and for each known sandbox, maps the served path to the path on disk.
 pub(super) fn served(api: &Api, snapshot: &Snapshot) -> BTreeMap<String, String> {
     let sandboxes = snapshot.tasks.iter().flat_map(|(key, task)| {
         let short = format!("/frameworks/{}/executors/{}/runs/latest", key.framework, key.task);
@@ -275,7 +275,8 @@ async fn open(
         if metadata.is_dir() {
             return Err(Refusal::Invalid(directory_error.to_owned()));
         }
-        // Never open a device or a pipe. Check again after opening, because the file may have been replaced.
+        // Never open a device or a pipe. Check the file type again after opening, because the file may have been
+        // replaced.
         let not_regular = || Refusal::Invalid(format!("'{path}' is not a regular file"));
         if !metadata.is_file() {
             return Err(not_regular());

@@ -1,4 +1,4 @@
-//! The agent's metrics: `/metrics/snapshot` with Mesos metric names, and `/metrics` for Prometheus.
+//! The agent's metrics: `/metrics/snapshot`, which uses Mesos's metric names, and `/metrics` for Prometheus.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +14,11 @@ use crate::operator::prometheus::Kind::{self, Counter, Gauge};
 use crate::operator::prometheus::{self, Exposition};
 use crate::operator::{system, timer};
 
-/// Mesos counters that are always zero here: no executor exchanges messages with its framework, the agent writes all
-/// status updates itself, nothing is preempted, and an agent that cannot recover does not start.
+/// Mesos counters that are always zero here:
+/// - Framework messages: no executor exchanges messages with its framework.
+/// - Invalid status updates: the agent writes all status updates itself.
+/// - Preempted executors: nothing is preempted.
+/// - Recovery errors: an agent that cannot recover does not start.
 const ALWAYS_ZERO: [&str; 5] = [
     "slave/valid_framework_messages",
     "slave/invalid_framework_messages",

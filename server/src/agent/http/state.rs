@@ -103,7 +103,7 @@ pub(super) fn live_tasks(snapshot: &Snapshot) -> impl Iterator<Item = &Task> {
     snapshot.tasks.values().map(AsRef::as_ref).filter(|task| task.phase != Phase::Ended)
 }
 
-/// Frameworks with live tasks, and those whose tasks have all ended.
+/// Returns two lists: the frameworks that have live tasks, and the frameworks whose tasks have all ended.
 fn frameworks(snapshot: &Snapshot) -> (Vec<AgentFramework>, Vec<AgentFramework>) {
     snapshot
         .frameworks

@@ -1,7 +1,7 @@
 //! The resource usage of running tasks: `/monitor/statistics`, `/containers` and GET_CONTAINERS.
 //!
-//! All requests share one sample of all containers, so more clients do not mean more measuring. Each view shows only
-//! the tasks of the snapshot that it is given.
+//! All requests share one sample of all containers, so additional clients cause no extra measuring. Each view is given
+//! a snapshot, and shows only the tasks in that snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -68,7 +68,8 @@ impl Sample {
         let memory = requested.scalar("mem").thousandths().saturating_mul(1 << 20) / 1_000;
         let memory = u64::try_from(memory).ok();
         Some(v1::ResourceStatistics {
-            // Compat: clients divide by the limits, so report the requested amount if the kernel enforces no limit.
+            // Compat: clients divide by the limits. If the kernel enforces no limit, report the requested amount
+            // instead.
             cpus_limit: measured.cpus_limit.or(cpus),
             mem_limit_bytes: measured.mem_limit_bytes.or(memory),
             cpus_soft_limit: cpus,

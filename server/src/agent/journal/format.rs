@@ -1,14 +1,14 @@
 //! The format of a journal file, and how a reader handles data that is not a valid record.
 //!
-//! A file starts with a header: [`MAGIC`], the length of the initial records (those written at creation), and a
-//! checksum of both. Each record has a 12-byte header (body length, body checksum, and a checksum of those two fields),
-//! followed by the body. All numbers are little endian.
+//! A file starts with a header: [`MAGIC`], the length of the initial records (those written when the file was created),
+//! and a checksum of both. Each record consists of a 12-byte header followed by the body. The record header holds the
+//! body length, the body checksum, and a checksum of those two fields. All numbers are little endian.
 //!
 //! Header checksums distinguish an interrupted write from corruption. A record is *torn* if it runs past the end of the
 //! file, or if the file ends in the zeros that a power loss leaves behind. Only appended records can be torn, because
 //! the initial ones were synced when the file was created. Any other invalid data counts as damage. A torn record was
-//! never acknowledged, so it is dropped. A damaged record may describe a running container, so the whole file is
-//! rejected instead.
+//! never acknowledged, so it is dropped. A damaged record may describe a running container, so it is not dropped; the
+//! whole file is rejected instead.
 //!
 //! The legacy format has no file header and no header checksums. Such files are read as strictly as their format
 //! allows, and are no longer written.
@@ -22,19 +22,19 @@ pub(super) const MAGIC: &[u8; 8] = b"EkidenJ\x02";
 /// Size of the file header: magic, length of the initial records, checksum.
 const FILE_HEADER: usize = MAGIC.len() + 8 + 4;
 
-/// Size of a record header: length of the body, its checksum, and the checksum of these two.
+/// Size of a record header: the body length, the body checksum, and a checksum of those two fields.
 const RECORD_HEADER: usize = 12;
 
 /// Size of a record header in the legacy format, which has no header checksum.
 const LEGACY_HEADER: usize = 8;
 
-/// The longest valid record; a greater length means damage.
+/// Maximum length of a valid record; a greater length means that the file is damaged.
 const MAX_RECORD: usize = 32 << 20;
 
 /// Disk sector size. After a power loss, unwritten data reads as zeros starting at a sector boundary.
 const SECTOR: usize = 512;
 
-/// This many trailing zeros indicate unwritten data, because no valid record ends that way.
+/// A run of this many trailing zeros indicates unwritten data, because no valid record ends that way.
 const UNWRITTEN: usize = 64;
 
 /// The contents of a file.
@@ -54,7 +54,7 @@ pub(super) enum Refusal {
     Unknown { offset: usize, reason: String },
 }
 
-/// Encodes a whole file with these records, to be written and synced at once.
+/// Encodes a whole file that contains these records, to be written and synced in one go.
 pub(super) fn encode_file(records: &[Record]) -> Vec<u8> {
     let records = encode(records);
     let length = u64::try_from(records.len()).expect("a file fits into 64 bits");

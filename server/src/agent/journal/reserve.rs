@@ -1,7 +1,7 @@
-//! Disk space preallocated past the end of the journal, so that it can still grow on a full disk.
+//! Disk space that is preallocated past the end of the journal, so that the journal can still grow on a full disk.
 //!
-//! The blocks are allocated to the file but do not count towards its length. On a file system that does not support
-//! this there is no reserve, and writes wait while the disk is full.
+//! The blocks are allocated to the file but do not count towards its length. If the file system does not support
+//! preallocation, there is no reserve, and writes wait while the disk is full.
 
 use std::fs::File;
 use std::path::Path;
@@ -62,7 +62,7 @@ pub(super) fn is_free(path: &Path) -> bool {
     statvfs(path).map_or(true, |space| has_space(&space))
 }
 
-/// Blocks that are reserved for root do not count: the tasks of other users cannot write there.
+/// Blocks that are reserved for root do not count, because tasks that run as other users cannot use them.
 fn has_space(space: &StatVfs) -> bool {
     let has_inodes = space.f_files == 0 || space.f_ffree > 16;
     has_inodes && space.f_bavail.saturating_mul(space.f_frsize) >= MIN_FREE_SPACE

@@ -1,10 +1,10 @@
 //! Finds the leading master.
 //!
-//! With several masters, the agent long-polls each of them for a new leader. Until one is reported, it tries the
-//! masters in turn and follows their redirects.
+//! If there are several masters, the agent long-polls each of them to learn of a new leader. Until a leader is
+//! reported, the agent tries the masters in turn and follows their redirects.
 //!
-//! If no host in a `zk://` URL responds as a master, the agent also polls the masters announced in that ZooKeeper.
-//! Epochs always come from the masters, because an external ZooKeeper's zxids are unrelated to our epochs.
+//! If none of the hosts in a `zk://` URL responds as a master, the agent also polls the masters announced in that
+//! ZooKeeper. Epochs always come from the masters, because an external ZooKeeper's zxids are unrelated to our epochs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +26,7 @@ use crate::flags::ZkUrl;
 use crate::tls;
 use crate::web::client;
 
-/// Pause before a master that did not answer is asked again.
+/// Pause before retrying a master that did not answer.
 const RETRY: Duration = Duration::from_millis(500);
 /// How often an agent that has fallen back to ZooKeeper checks whether the fallback is still needed.
 const RECHECK: Duration = Duration::from_secs(5);
@@ -73,7 +73,7 @@ impl Detector {
         }
     }
 
-    /// The next address to try. Every second attempt uses the configured list, in case the reported leader is stale.
+    /// The next address to try. Every other attempt uses the configured list, in case the reported leader is stale.
     pub(crate) fn next_address(&mut self) -> String {
         let newest = self.newest.borrow_and_update();
         let redirect = self.redirect.take().filter(|_| !newest.has_changed());
@@ -167,8 +167,8 @@ async fn any_answers(masters: &[String]) -> bool {
     false
 }
 
-/// Polls every master announced in ZooKeeper. The oldest znode alone is not enough, because it may belong to a crashed
-/// leader whose session has not expired yet.
+/// Polls every master that is announced in ZooKeeper. Using only the oldest znode is not enough, because it may belong
+/// to a crashed leader whose session has not expired yet.
 async fn follow_announced(
     mut announced: watch::Receiver<Vec<String>>,
     report: &watch::Sender<Option<Leader>>,

@@ -139,7 +139,7 @@ impl TaskAccess for Hanging {
     }
 }
 
-/// A prober with few permits, which are held only for a moment.
+/// A prober that has only a few permits, and whose probes hold a permit only briefly.
 fn prober(task_access: impl TaskAccess) -> (Prober, mpsc::Receiver<Command>) {
     let (inbox, commands) = mpsc::channel(64);
     let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
@@ -179,7 +179,7 @@ async fn unresponsive_servers_time_out_without_delaying_other_probes() {
         silent.push((listener, port));
         prober.submit(Probe { number, ..probe(http(port), None) });
     }
-    // Those probes have no time limit and never end, so this one runs only if they give up their permits.
+    // The probes above have no time limit and never end, so this probe runs only if they give up their permits.
     prober.submit(Probe { number: 100, ..probe(http(server.port), None) });
     assert_eq!(next(&mut commands).await, (100, Outcome::Responded(200)));
     // A time limit still applies after the probe has given up its permit.

@@ -40,7 +40,8 @@ impl Running {
         self.router.clone().oneshot(request.body(Body::from(body)).unwrap()).await.unwrap()
     }
 
-    /// Makes a call and returns the decoded response, or the HTTP status and body if it contains no API message.
+    /// Makes a call and returns the decoded response. If the response contains no API message, returns its HTTP status
+    /// and body instead.
     pub(super) async fn call(&self, media: Media, call: &Value) -> Value {
         let response = self.post(media, call).await;
         if response.headers().contains_key("message-content-type") {

@@ -70,7 +70,8 @@ impl World {
         .await;
     }
 
-    /// Lists the leftovers of command tasks: folders, cgroups, and processes whose environment mentions the sandbox.
+    /// Lists what command tasks have left behind: folders, cgroups, and any process whose environment mentions the
+    /// sandbox.
     fn leftovers(&self) -> Vec<String> {
         let mut leftovers = Vec::new();
         let tasks = self.work_dir().join("meta/commands/tasks");
@@ -215,7 +216,7 @@ async fn a_command_that_exited_while_the_agent_was_down_is_reported() {
 async fn a_command_that_ignores_sigterm_is_killed_with_all_its_descendants() {
     let world = World::new().await;
     let (agent, mut connection) = world.admitted().await;
-    // A process that ignores the signal, one with its own session, and one whose parent has exited.
+    // Three processes: one ignores the signal, one has its own session, and one has a parent that has exited.
     let script =
         "trap '' TERM; setsid sleep 1000 & (sleep 1000 &); echo up; while :; do sleep 0.1; done";
     let mut task = shell_task("job.1", script);

@@ -75,8 +75,8 @@ fn page(port: u16) -> Option<String> {
     (!page.is_empty()).then_some(page)
 }
 
-/// A free port among the 200 from `base`. The search starts at a place that depends on the process id, so that
-/// concurrent test runs are unlikely to pick the same port.
+/// Returns a free port among the 200 ports that start at `base`. The search begins at an offset derived from the
+/// process id, so that concurrent test runs are unlikely to pick the same port.
 fn free_port(base: u32) -> u32 {
     let is_free = |port: &u32| {
         std::net::TcpListener::bind(("127.0.0.91", u16::try_from(*port).unwrap())).is_ok()

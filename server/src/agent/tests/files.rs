@@ -133,10 +133,10 @@ async fn get_range(agent: &Running, path: &str, range: &str) -> (StatusCode, Str
     (status, content_range, response.into_body().collect().await.unwrap().to_bytes().to_vec())
 }
 
-/// Checks that `request` waits, then makes `change` and returns the response.
+/// Checks that `request` is kept waiting, then calls `change` and returns the response.
 async fn answered_after<T>(request: impl Future<Output = T>, change: impl FnOnce()) -> T {
     let mut request = Box::pin(request);
-    // One poll would prove nothing, because every request is pending while its file is being opened.
+    // A single poll would prove nothing, because every request is pending while its file is being opened.
     let early = tokio::time::timeout(std::time::Duration::from_millis(200), &mut request).await;
     assert!(early.is_err(), "the request was answered before the file changed");
     change();

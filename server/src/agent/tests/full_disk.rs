@@ -1,4 +1,4 @@
-//! An agent on a full disk, while it runs and when it starts.
+//! Tests an agent whose disk is full, either while it runs or when it starts.
 
 use std::fs::{self, File, FileTimes};
 use std::path::Path;

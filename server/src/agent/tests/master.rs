@@ -1,4 +1,4 @@
-//! A fake master with one agent: it accepts links, and sends what the test tells it to.
+//! A fake master for a single agent. It accepts links, and sends whatever the test tells it to send.
 
 use std::time::Duration;
 
@@ -82,7 +82,7 @@ impl Connection {
         self.try_send(body).await.unwrap();
     }
 
-    /// Like [`Self::send`], but the agent may have closed the link.
+    /// Like [`Self::send`], but for use when the agent may have closed the link.
     pub(super) async fn try_send(&mut self, body: master_frame::Body) -> std::io::Result<()> {
         let frame = MasterFrame { epoch: 1, link: self.number, body: Some(body) };
         self.stream.write_all(&recordio::encode(&frame.encode_to_vec())).await
@@ -146,7 +146,7 @@ impl Connection {
         status
     }
 
-    /// Acknowledges updates until one has this state, and returns that one.
+    /// Acknowledges updates until one arrives in this state, and returns that update.
     pub(super) async fn update_to(&mut self, state: v1::TaskState) -> v1::TaskStatus {
         loop {
             let status = self.update().await;

@@ -1,5 +1,5 @@
-//! Garbage collection of sandboxes while the agent runs: by their age since the end of the task, and sooner when the
-//! disk fills up.
+//! Garbage collection of sandboxes while the agent runs. A sandbox is removed some time after its task has ended, and
+//! sooner if the disk fills up.
 
 use std::fs::{self, File, FileTimes};
 use std::path::{Path, PathBuf};
@@ -71,7 +71,7 @@ async fn sandbox_retention_counts_from_the_task_end_not_from_the_last_write() {
         make_old(sandbox, HOUR);
     }
     end(&mut connection, "silent.1").await;
-    // Create an expired sandbox as a marker: once it is gone, the collector has examined the others too.
+    // Create an expired sandbox as a marker: once it is gone, the collector has examined the other sandboxes too.
     let old = silent.with_file_name("ended-an-hour-ago");
     super::super::work_dir::create_sandbox(&old).unwrap();
     make_old(&old, HOUR);
@@ -107,8 +107,8 @@ async fn sandboxes_of_ended_tasks_are_removed_early_when_the_disk_fills_up() {
     let agent = Running::start(with_gc_delay(on_disk, HOUR * 24 * 7)).await;
     let (mut connection, _) = master.admit().await;
     let running = run(&agent, &mut connection, "lives.1").await;
-    // The sandbox of a task that the agent has forgotten. The delay is a week, so a two-hour-old sandbox is kept while
-    // most of the disk is free.
+    // The sandbox of a task that the agent has forgotten. The retention delay is a week, so a two-hour-old sandbox is
+    // kept as long as most of the disk is free.
     let ended = running.with_file_name("ended-two-hours-ago");
     super::super::work_dir::create_sandbox(&ended).unwrap();
     make_old(&ended, HOUR * 2);

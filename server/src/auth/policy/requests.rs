@@ -9,7 +9,8 @@ use crate::operator::transport::Rejection;
 impl Caller {
     /// Returns the caller that the authentication middleware attached to the request.
     ///
-    /// A request with no caller is unrestricted, so internal requests made for a client must copy the client's caller.
+    /// A request that has no caller is unrestricted. An internal request made on a client's behalf must therefore copy
+    /// the caller from the client's request.
     pub(crate) fn of(extensions: &Extensions) -> Self {
         extensions.get::<Self>().cloned().unwrap_or_default()
     }
@@ -25,8 +26,8 @@ impl Caller {
         if request.uri().query().is_none_or(str::is_empty) {
             return Ok(());
         }
-        // This GET changes state, but the CSRF guard treats every GET as a read, so reject requests from web pages
-        // here.
+        // This GET changes state, but the CSRF guard treats every GET as a read. Requests from web pages must therefore
+        // be rejected here.
         if request.method().is_safe() && may_come_from_a_page(request.headers()) {
             return Err(Forbidden::ToggleFromPage);
         }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{Action, Caller, Identity, Role};
 
-/// Ids of tasks of the apps `/shop/web` and `/shopping`.
+/// Task ids for the apps `/shop/web` and `/shopping`.
 pub(crate) const SHOP: &str = "shop_web.instance-1._app.1";
 pub(crate) const OTHER: &str = "shopping.instance-2._app.1";
 
@@ -24,15 +24,15 @@ pub(crate) fn under(acls: &Value) -> Caller {
     Caller { acls: Some(Arc::new(acls.to_string().parse().unwrap())), ..user(Role::Operator) }
 }
 
-/// An operator whose ACLs forbid `action` on `object`, or on all objects if it is `None`.
+/// An operator whose ACLs forbid `action` on `object`, or on all objects if `object` is `None`.
 pub(crate) fn denied(action: Action, object: Option<&str>) -> Caller {
     let objects = object.map_or_else(|| json!({"type": "ANY"}), |name| json!({"values": [name]}));
     let (key, objects_key) = (action.key(), action.objects_key());
     under(&json!({key: [{"principals": {"type": "NONE"}, objects_key: objects}]}))
 }
 
-/// Returns test callers: one per role, and one per action with an ACL that denies it. Each is paired with whether it
-/// should get 403 for a request that requires the actions in `needs`.
+/// Returns test callers: one for each role, and, for each action, one whose ACL denies that action. Each caller is
+/// paired with a flag: whether it should get 403 for a request that requires the actions in `needs`.
 pub(crate) fn matrix(is_for_operators: bool, needs: &[Action]) -> Vec<(Caller, bool)> {
     let cluster = Caller { identity: Identity::Cluster, ..under(&json!({"permissive": false})) };
     let mut all = vec![

@@ -41,7 +41,8 @@ impl Caller {
         }
     }
 
-    /// Whether the caller may see a task from the history, which does not record the OS user that the task ran as.
+    /// Whether the caller may see a task that is recorded in the history. The history does not record the OS user that
+    /// the task ran as.
     pub(crate) fn may_see_recorded_task(&self, task: &str) -> bool {
         self.may_on_all(Action::ViewFramework)
             && self.check_task(Action::ViewTask, task, None).is_ok()
@@ -50,8 +51,8 @@ impl Caller {
     /// Checks access to a path on an agent. `user_of` returns the OS user of a sandbox, if it is known.
     ///
     /// Only the agent knows which prefix of the path is its work directory, so the path may match the sandbox layout in
-    /// several places. The caller needs access to each of those sandboxes. The agent ensures that the rest of the path
-    /// stays inside the sandbox.
+    /// several places. The caller needs access to the sandbox of every match. The agent ensures that the rest of the
+    /// path stays inside the sandbox.
     pub(crate) fn check_file<'a>(
         &self,
         path: &str,

@@ -30,7 +30,7 @@ impl AppsConsole {
     }
 
     /// Whether the caller may read `path`. Only the agent knows which prefix of `path` is its work directory, so the
-    /// path may match the sandbox layout in several places. The caller needs access to each of those sandboxes.
+    /// path may match the sandbox layout in several places. The caller needs access to the sandbox of every match.
     pub(super) fn may_read(&self, path: &str) -> bool {
         if self.caller.check_file(path, |_| None).is_err() {
             return false;

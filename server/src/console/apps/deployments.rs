@@ -26,7 +26,8 @@ use super::{preview, records, waits};
 const PAGE_SIZE: u32 = 25;
 /// Changes are shown for at most this many applications of a deployment.
 const MAX_CHANGED_APPS: usize = 5;
-/// Retry count and delay for reading the history, which records a deployment shortly after it ends.
+/// Retry count and delay for reading the history. Retries are needed because there is a short gap between the end of a
+/// deployment and its appearance in the history.
 const RETRIES: u32 = 5;
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
@@ -192,8 +193,8 @@ fn steps_of(record: &DeploymentRecord) -> Vec<Vec<(String, String)>> {
         .collect()
 }
 
-/// Overrides a history row with the deployment's change record, if any. The change record distinguishes more outcomes
-/// and survives crashes.
+/// If the deployment has a change record, uses that record to override the history row. The change record distinguishes
+/// more outcomes and survives crashes.
 fn with_change_record(
     snapshot: &Snapshot,
     version: Timestamp,
@@ -257,7 +258,7 @@ async fn ended_row(
     })
 }
 
-/// Definitions of `app` before and after the change at `version_ms`, as far as they are known.
+/// The definitions of `app` before and after the change at `version_ms`, if they are known.
 async fn definitions(
     snapshot: &Snapshot,
     history: &History,

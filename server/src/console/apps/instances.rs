@@ -115,7 +115,7 @@ pub(super) fn present(snapshot: &Snapshot, app: &App, task: &TaskId) -> Option<T
     })
 }
 
-/// Details of a failed run that is known only from the application's last failure.
+/// Details of a failed run that is known only because it is the application's last failure.
 pub(super) fn failed(failure: &TaskFailure) -> TaskDetail {
     TaskDetail {
         row: InstanceRow {

@@ -18,7 +18,7 @@ use wire::console::{
 
 use super::rows::{app_row, command, count, label, status, tally};
 
-/// An application with the values used to filter and sort it.
+/// An application, together with the values by which it is filtered and sorted.
 struct Entry<'a> {
     app: &'a App,
     id: &'a str,
@@ -42,7 +42,7 @@ impl<'a> Entry<'a> {
         }
     }
 
-    /// Whether the id, image, command or a label contains `needle`, which must be in lower case.
+    /// Whether `needle` occurs in the id, the image, the command or a label. `needle` must be in lower case.
     fn mentions(&self, needle: &str) -> bool {
         let has = |text: &str| text.to_lowercase().contains(needle);
         let spec = &self.app.definition.spec;
@@ -169,7 +169,7 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
     }
 }
 
-/// The part of `id` below `group`, which has no trailing slash; the root group is "".
+/// The part of `id` below `group`. `group` must not have a trailing slash, so the root group is "".
 fn below<'a>(id: &'a str, group: &str) -> Option<&'a str> {
     id.strip_prefix(group)?.strip_prefix('/')
 }
@@ -184,7 +184,7 @@ fn sort<T>(rows: &mut [T], query: &AppsQuery, rank: impl Fn(&T) -> Rank<'_>) {
     });
 }
 
-/// Unlike `Iterator::sum`, gives 0 and not -0 for an empty group.
+/// Unlike `Iterator::sum`, returns 0 rather than -0 for an empty group.
 fn sum(amounts: impl Iterator<Item = f64>) -> f64 {
     amounts.fold(0.0, |sum, amount| sum + amount)
 }

@@ -1,4 +1,4 @@
-//! URLs that reach a task's files from the task id alone. The handlers look up the sandbox and redirect to it.
+//! URLs that lead to a task's files, given only the task id. The handlers look up the sandbox and redirect to it.
 
 use std::sync::Arc;
 

@@ -39,7 +39,8 @@ enum Lines {
 pub(super) struct LastLines(Arc<Mutex<VecDeque<(String, Lines)>>>);
 
 impl LastLines {
-    /// Last lines of each of `tasks`, in the same order. Entries are keyed by executor id, which equals the task id.
+    /// The last lines of each task in `tasks`, in the same order. The cache is keyed by executor id, which equals the
+    /// task id.
     pub(super) async fn of(
         &self,
         files: &MasterFiles,
@@ -105,8 +106,8 @@ async fn read_tail(
     Ok(None)
 }
 
-/// Last lines of `text` that are not empty. If `is_cut`, the first line is incomplete and is dropped, unless it is the
-/// only one.
+/// The last non-empty lines of `text`. If `is_cut` is set, the first line is incomplete and is dropped, unless it is
+/// the only line.
 fn last_lines(text: &str, is_cut: bool) -> Option<String> {
     let mut escapes = Escapes::default();
     let shown = text.bytes().filter(|byte| escapes.step(*byte) == Role::Text).collect();

@@ -8,7 +8,8 @@ use super::difference::{change, json};
 use super::records::changed_group;
 use super::rows::count;
 
-/// Maximum number of apps, and of groups, listed by name. The total also includes the unlisted ones.
+/// Maximum number of apps that are listed by name; the same limit applies to groups. The total also includes those that
+/// are not listed.
 const MAX_NAMED: usize = 100;
 
 /// Builds the rollback preview for `query` from the result of the dry run.

@@ -92,7 +92,8 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     }
 }
 
-/// The shell command, or the arguments that override the image's default command; `None` if the default runs.
+/// The shell command, or the arguments that override the image's default command; `None` if the default command is
+/// used.
 pub(super) fn command(spec: &RunSpec) -> Option<Cow<'_, str>> {
     match spec.command() {
         Command::Shell(shell) => Some(shell.into()),

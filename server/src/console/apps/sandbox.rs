@@ -1,4 +1,4 @@
-//! Sandboxes for the application console, read only through the leading master's HTTP API.
+//! Sandboxes for the application console. All reads go through the leading master's HTTP API.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ impl std::fmt::Debug for MasterFiles {
 }
 
 impl MasterFiles {
-    /// Creates a client that calls `master` before each request to find the current leader.
+    /// Creates a client. Before each request, the client calls `master` to find the current leader.
     pub(crate) fn new(master: LeadingMaster) -> Self {
         Self { master, client: AgentHttp::for_role(crate::tls::Role::Master) }
     }
@@ -86,7 +86,7 @@ impl MasterFiles {
         Box::pin(async move { self.client.read(&self.files(&query.agent)?, &query).await })
     }
 
-    /// Nearest match in a file on an agent, or the offset at which to continue.
+    /// The nearest match in a file on an agent, or the offset at which to continue the search.
     pub(super) fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
         Box::pin(async move { self.client.search(&self.files(&query.agent)?, &query).await })
     }

@@ -68,7 +68,7 @@ impl Core {
         }));
     }
 
-    /// Scales an app and returns the new version, in milliseconds.
+    /// Scales an app and returns its new version, as a timestamp in milliseconds.
     fn scale(&self, app: &str, instances: u32) -> i64 {
         let id = AppId::parse(app).unwrap();
         self.apply(Command::ChangeApps(ChangeApps {
@@ -86,7 +86,7 @@ impl Core {
         self.apply(Command::Tick);
     }
 
-    /// Sends the core an offer from `agent`, and reports every task launched on it as running.
+    /// Sends the core an offer from `agent`. For every task launched on that offer, reports that the task is running.
     fn run_on(&self, agent: &str) -> Vec<TaskId> {
         let effects = self.apply(Command::Offers(vec![Offer {
             id: OfferId::new(format!("O-{agent}")),

@@ -12,7 +12,7 @@ use wire::console::{FailureRow, Timeline, TimelineEntry};
 use super::records;
 use super::rows::millis;
 
-/// How many failures are shown, so that a crash loop does not bury the changes.
+/// Maximum number of failures shown, so that a crash loop does not bury the changes.
 const MAX_FAILURES: u32 = 30;
 
 pub(super) async fn of_app(
@@ -72,9 +72,10 @@ async fn recorded(
     Ok(rows.collect())
 }
 
-/// Failures from the live state that the history query may miss. These are unreachable tasks, which have not ended, and
-/// the app's last failure. That failure may not be recorded yet, or may be a kill after failed health checks (the query
-/// skips killed tasks).
+/// Failures that are in the live state but that the history query may miss:
+/// - Unreachable tasks, because they have not ended.
+/// - The app's last failure. It may not be recorded yet, or it may be a kill after failed health checks, and the query
+///   skips killed tasks.
 fn current(snapshot: &Snapshot, app: &AppId) -> Vec<FailureRow> {
     let unreachable = snapshot.instances_of(app).filter_map(|instance| {
         let task = instance.task.as_ref()?;

@@ -1,7 +1,7 @@
 //! Explains why an application is not running properly, in one sentence with a timestamp.
 //!
-//! A failure is shown while its instance is down and for a few minutes after the instance is running again, so that the
-//! reason does not disappear between two crashes.
+//! A failure is shown while its instance is down, and for a few minutes after the instance is running again. This keeps
+//! the reason from disappearing between two crashes.
 
 use marathon_core::Snapshot;
 use marathon_core::health::Health;

@@ -1,4 +1,5 @@
-//! Authorization checks of the cluster console. Agents trust the console, so it decides who may read their files.
+//! Authorization checks for the cluster console. Agents trust the console, so the console decides who may read their
+//! files.
 
 use std::sync::Arc;
 

@@ -206,14 +206,14 @@ pub(crate) fn task_row(snapshot: &Snapshot, task: &Task) -> TaskRow {
     }
 }
 
-/// Progress that the executor reports while a task is being staged, such as that of an image pull.
+/// The progress that the executor reports while a task is being staged, for example during an image pull.
 fn staging_progress(task: &Task) -> Option<String> {
     let last = task.statuses.last().filter(|_| task.state == TaskState::Staging)?;
     last.message.clone().filter(|text| last.reason.is_none() && !text.is_empty())
 }
 
-/// Rows for the tasks that ended under `earlier` leaders and are not in `present`. The two lists can overlap, because
-/// unacknowledged terminal updates are resent after a failover.
+/// Rows for the tasks in `earlier`, which ended under earlier leaders. Tasks that are also in `present` are left out.
+/// The two lists can overlap, because unacknowledged terminal updates are resent after a failover.
 pub(super) fn earlier(
     snapshot: &Snapshot,
     earlier: &[TaskRow],
@@ -388,7 +388,7 @@ pub(super) fn completed_frameworks(snapshot: &Snapshot) -> Vec<FrameworkRow> {
     ended.map(|framework| framework_row(framework, Amount::default(), |_| true)).collect()
 }
 
-/// Row of a framework that counts only the tasks selected by `is_counted`.
+/// Builds a framework's row, counting only the tasks selected by `is_counted`.
 fn framework_row(
     framework: &Framework,
     total: Amount,

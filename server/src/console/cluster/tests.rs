@@ -1,4 +1,4 @@
-//! The cluster console over a real master core that is driven by commands.
+//! Tests the cluster console against a real master core, which the tests drive with commands.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Lists secrets and handles their forms. Both go through Marathon's public API, with the caller's permissions.
+//! Lists secrets and handles their forms. Listing and form handling both call Marathon's public API with the caller's
+//! permissions.
 //!
 //! Invariant: responses never contain a submitted secret value. A rejected form is therefore never offered for
 //! resubmission, because that page would have to include the value.

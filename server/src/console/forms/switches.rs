@@ -23,7 +23,8 @@ use crate::master::MasterHandle;
 use crate::master::switches::note;
 use crate::members::Failure;
 
-/// Handles a form whose origin has already been checked. Forms submitted by JavaScript get JSON instead of a page.
+/// Handles a form whose origin has already been checked. If JavaScript submitted the form, the response is JSON instead
+/// of a page.
 pub(super) async fn post(
     master: &MasterHandle,
     site: Site,

@@ -20,7 +20,7 @@ pub(super) fn excerpt(data: &[u8], format: Option<DataFormat>) -> ZnodeData {
     ZnodeData { format, text, shown: head.len() as u64, length: data.len() as u64, is_lossy }
 }
 
-/// Truncates `data` to `MAX_SHOWN` bytes without splitting a UTF-8 character, which would make text look binary.
+/// Truncates `data` to `MAX_SHOWN` bytes. Never splits a UTF-8 character, because that would make text look binary.
 fn head(data: &[u8]) -> &[u8] {
     if data.len() <= MAX_SHOWN {
         return data;

@@ -1,4 +1,4 @@
-//! Flags of the Mesos agent that are not supported, with the reasons.
+//! Unsupported flags of the Mesos agent, and why each is unsupported.
 
 use crate::flags::Flag;
 use crate::flags::reasons::{

@@ -1,4 +1,4 @@
-//! Flags that Marathon needs only when it does not share the process of a master.
+//! Flags that Marathon needs only when it does not run in the same process as a master.
 
 use std::path::PathBuf;
 
@@ -16,7 +16,8 @@ flags! {
         allowed_hosts: List<AllowedHost> = "";
         /// Directory to use in place of `/` when looking for configuration files such as `/etc/mesos/zk`.
         config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
-        /// A file with a token or `NAME:PASSWORD` for the Mesos master. It can be replaced without a restart.
+        /// A file that contains a token or `NAME:PASSWORD`, used to log in to the Mesos master. It can be replaced
+        /// without a restart.
         credentials_file: Option<PathBuf>;
         /// Stops when standard input closes.
         follow_stdin: bool = "false" => hidden();

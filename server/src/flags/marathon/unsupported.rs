@@ -1,4 +1,4 @@
-//! Flags of Marathon that are not supported, with the reasons.
+//! Unsupported flags of Marathon, and why each is unsupported.
 
 use crate::flags::Flag;
 use crate::flags::reasons::FIXED_ZK_SESSIONS;

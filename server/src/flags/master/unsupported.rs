@@ -1,4 +1,4 @@
-//! Flags of the Mesos master that are not supported, with the reasons.
+//! Unsupported flags of the Mesos master, and why each is unsupported.
 
 use crate::flags::Flag;
 use crate::flags::reasons::{

@@ -78,7 +78,7 @@ fn sample(flag: &Flag) -> &'static str {
     known.or(default).unwrap_or_else(|| panic!("`{}` needs a sample", flag.name))
 }
 
-/// Outcome of a start: the effective values and the warnings, or the problems.
+/// Outcome of a start: on success, the effective values and the warnings; on failure, the problems.
 fn outcome(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>), Vec<String>> {
     let problems = |stop| match stop {
         Stop::Problems(problems) => problems,

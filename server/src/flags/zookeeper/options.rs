@@ -39,7 +39,8 @@ impl ClientOptions {
             "4lw.commands.whitelist" => {
                 settings.words = value.split(',').map(|word| word.trim().to_owned()).collect()
             }
-            // These settings are fixed here. Only the value that matches our behaviour counts as supported.
+            // These settings cannot be changed in Ekiden. Only the value that matches our behaviour counts as
+            // supported.
             "extendedTypesEnabled" => return Ok(value == "true"),
             "reconfigEnabled" | "admin.enableServer" => return Ok(value == "false"),
             "forceSync" => return Ok(value == "yes"),

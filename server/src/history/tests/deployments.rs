@@ -1,4 +1,5 @@
-//! Versions and deployments of a complete Marathon with its records on disk. It has no master, so no task runs.
+//! Tests the history of versions and deployments on a complete Marathon that keeps its records on disk. There is no
+//! master, so no task runs.
 
 use std::net::SocketAddr;
 
@@ -91,7 +92,7 @@ fn outcomes(rows: &[Value]) -> Vec<&str> {
     rows.iter().map(|row| row["outcome"].as_str().unwrap()).collect()
 }
 
-/// Creates /web without instances, scales it to one, which cannot run, and cancels that deployment.
+/// Creates /web with no instances, scales it to one instance, and cancels that deployment. The instance cannot run.
 async fn change(platform: &Platform) {
     let (status, body) = platform.send("POST", "/v2/apps", web(0)).await;
     assert_eq!(status, StatusCode::CREATED, "{body}");

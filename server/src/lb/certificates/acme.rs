@@ -1,8 +1,8 @@
 //! Orders certificates via ACME with HTTP-01 challenges, one host at a time.
 //!
-//! A balancer first takes a lease on the host, with a compare-and-swap on the host's order record. If the lease holder
-//! dies, the lease expires. The record is kept after a successful order, so a balancer that has not yet seen the new
-//! certificate fails the swap instead of ordering a duplicate.
+//! Before ordering, a balancer takes a lease on the host by doing a compare-and-swap on the host's order record. If the
+//! lease holder dies, the lease expires. The record is kept after a successful order. If a balancer has not yet seen
+//! the new certificate, its swap therefore fails, and it does not order a duplicate.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -88,8 +88,8 @@ pub(super) struct Orderer {
 }
 
 impl Orderer {
-    /// Checks for due certificates after each successful read of the shared state from Marathon. Nothing is therefore
-    /// ordered while Marathon is down.
+    /// After each successful read of the shared state from Marathon, checks whether a certificate needs to be ordered.
+    /// Nothing is therefore ordered while Marathon is down.
     pub(super) async fn run(
         self,
         mut states: watch::Receiver<Arc<State>>,
@@ -157,7 +157,8 @@ impl Orderer {
         let chain = order.poll_certificate(&POLLING).await?;
         let issued =
             pem::parse((chain + &key).as_bytes()).context("the authority's answer is unusable")?;
-        // Accepting a certificate that is for another host or already due for renewal would cause endless orders.
+        // Reject a certificate that is for another host or is already due for renewal. Accepting it would cause an
+        // endless series of orders.
         ensure!(
             issued.hosts.iter().any(|name| name == host),
             "the certificate is for {:?}",

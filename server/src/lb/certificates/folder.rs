@@ -1,4 +1,5 @@
-//! The folder with HAProxy's PEM files and an encrypted copy of the shared state. Only its owner can read the files.
+//! The folder that holds HAProxy's PEM files and an encrypted copy of the shared state. The files are readable only by
+//! their owner.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,7 +16,8 @@ use crate::durable;
 
 const STATE: &str = "certificates.sealed";
 const SUFFIX: &str = ".served.pem";
-/// How long an unused file is kept, because HAProxy may still be loading a configuration that refers to it.
+/// How long an unused file is kept. The delay is needed because HAProxy may still be loading a configuration that
+/// refers to the file.
 const GRACE: Duration = Duration::from_secs(600);
 
 /// The folder and its files.

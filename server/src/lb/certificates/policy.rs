@@ -11,8 +11,8 @@ use wire::certificates::{Certificate, Order, Source, State};
 
 use crate::certificate::{names, renewal_ms};
 
-/// Back-off after the first failure. It triples with each further failure, which stays within Let's Encrypt's limit of
-/// five failures an hour.
+/// Back-off after the first failure. It triples with each further failure, so that retries stay within Let's Encrypt's
+/// limit of five failures an hour.
 const FIRST_BACKOFF: Duration = Duration::from_secs(30);
 const MAX_BACKOFF: Duration = Duration::from_secs(6 * 3_600);
 
@@ -49,8 +49,9 @@ pub(super) fn replaces(own: &Certificate, is_edited: bool, stored: Option<&Certi
     })
 }
 
-/// Selects the best certificate for each host, preferring valid to invalid, operator-supplied to ACME, exact name to
-/// wildcard, and then the newest. The rest are omitted, because HAProxy ignores validity dates when it picks one.
+/// Selects the best certificate for each host. The preferences, in order: valid over invalid, operator-supplied over
+/// ACME, exact name over wildcard, and newer over older. The other certificates are omitted, because HAProxy ignores
+/// validity dates when it picks a certificate.
 pub(super) fn served<'a>(
     own: &[&'a Certificate],
     state: &'a State,
@@ -83,7 +84,7 @@ pub(super) fn served<'a>(
     served
 }
 
-/// The host to order a certificate for now. Hosts that keep failing come last.
+/// The host whose certificate should be ordered now. Hosts whose orders keep failing come last.
 pub(super) fn due<'a>(
     hosts: &'a BTreeSet<String>,
     state: &State,

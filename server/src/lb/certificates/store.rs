@@ -35,14 +35,15 @@ impl Store {
         )
     }
 
-    /// Writes a record if it is unchanged since `known`. Returns false if another writer changed it first.
+    /// Writes a record, provided that the stored record has not changed since `known`. Returns false if another writer
+    /// changed it first.
     pub(super) async fn swap(&self, known: &State, name: &str, record: Record) -> Result<bool> {
         let condition =
             known.revisions.get(name).copied().map_or(Condition::Absent, Condition::Revision);
         self.write(&Write { name: name.to_owned(), record: Some(record), condition }).await
     }
 
-    /// Writes or deletes a record, with retries so that an issued certificate is not lost in a failover.
+    /// Writes or deletes a record. Retries on failure, so that an issued certificate is not lost in a failover.
     pub(super) async fn overwrite(&self, name: String, record: Option<Record>) -> Result<()> {
         let write = Write { name, record, condition: Condition::Any };
         let mut last_error = anyhow::anyhow!("Marathon did not answer");

@@ -7,7 +7,8 @@ use wire::marathon::Event;
 
 use super::trees::Trees;
 
-/// Marks the start of the plan object in an event's JSON. It cannot occur inside a string, where quotes are escaped.
+/// Marks the start of the plan object in an event's JSON. This text cannot occur inside a JSON string, because quotes
+/// are escaped there.
 const PLAN: &str = r#""plan":{"#;
 
 /// Options for rendering events as JSON.

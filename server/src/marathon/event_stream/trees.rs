@@ -1,7 +1,7 @@
 //! `original` and `target` of a plan: the root group before and after a change.
 //!
-//! Compat: Marathon up to 1.7 includes all apps in these trees, and later versions include none. Ours contain only the
-//! apps that the change affects and their parent groups, so their size does not depend on the rest of the cluster.
+//! Compat: Marathon up to 1.7 includes all apps in these trees, and later versions include none. Our trees contain only
+//! the affected apps and their parent groups, so the size of a tree does not depend on the rest of the cluster.
 
 use std::sync::{Arc, OnceLock};
 
@@ -40,7 +40,7 @@ impl Trees {
                 add(&mut target, app.after.and_then(|at| snapshot.version_of(id, at)));
             }
         } else if let Some(running) = snapshot.deployments.get(&id) {
-            // The change record may be evicted while the deployment still runs, so fall back to its plan.
+            // The change record may be evicted while the deployment still runs, so fall back to the deployment's plan.
             for intent in &running.plan.intents {
                 add(&mut original, intent.original.as_ref());
                 add(&mut target, intent.target.as_ref());

@@ -24,7 +24,7 @@ use super::error::ApiError;
 use crate::auth::{Caller, Role};
 use crate::marathon::AskError;
 
-/// Routes that every role may read, and through which deployers may change their own groups.
+/// Routes that every role may read. Deployers may also use them to change their own groups.
 const DEPLOYABLE: &[&str] = &[
     "/v2/apps",
     "/v2/apps/{*rest}",
@@ -124,7 +124,7 @@ impl Api {
         self.backend.ask(Box::new(limited)).await
     }
 
-    /// Previews a change. Fails if the caller could not make the change even with `force`.
+    /// Previews a change. Fails if the caller would be unable to make the change, even with `force`.
     pub(super) async fn preview(
         &self,
         id: &PathId,
@@ -138,7 +138,8 @@ impl Api {
     }
 
     /// Checks early that the caller may change `id`. The core checks this too, but some handlers look the resource up
-    /// first, and would report one outside the caller's groups as missing rather than forbidden.
+    /// first. Without this check, they would report a resource outside the caller's groups as missing rather than
+    /// forbidden.
     pub(super) fn check_id(&self, id: &PathId) -> Result<(), Refusal> {
         self.scope.as_ref().map_or(Ok(()), |scope| scope.check_id(id))
     }

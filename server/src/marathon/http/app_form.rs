@@ -18,7 +18,7 @@ pub(super) enum AppJson {
 }
 
 impl Api {
-    /// Renders an app from the group tree with the runtime fields requested by `embed`.
+    /// Renders an app from the group tree, and adds the runtime fields that `embed` requests.
     pub(super) fn show_app(&self, snapshot: &Snapshot, app: &StoredApp, embed: Embed) -> AppJson {
         let mut shown = render::app_with_status(snapshot, app, embed);
         if embed.task_stats {
@@ -36,7 +36,7 @@ impl Api {
         }
     }
 
-    /// Adds the Marathon 1.4 fields, if enabled, to an app's JSON.
+    /// Adds the Marathon 1.4 fields to an app's JSON, if they are enabled.
     pub(super) fn add_legacy_fields(&self, app: &mut Value) {
         if let Value::Object(members) = app
             && self.has_old_form()

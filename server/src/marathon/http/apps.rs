@@ -118,7 +118,7 @@ async fn update_all(api: &Api, request: Request, existing: Existing) -> Result<R
     Err(ApiError::new(StatusCode::CONFLICT, "other requests keep changing these apps; try again"))
 }
 
-/// The ids of the apps in a list, which must be unique.
+/// The ids of the apps in a list. The ids must be unique.
 fn ids(updates: &[PostedApp]) -> Result<Vec<AppId>, ApiError> {
     let mut ids = Vec::with_capacity(updates.len());
     for update in updates {

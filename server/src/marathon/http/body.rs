@@ -18,8 +18,8 @@ pub(super) const MAX_BODY: usize = 40 << 20;
 
 /// Reads a JSON body.
 ///
-/// The content type must be JSON. A missing content type is accepted too, unless a browser sent the request: any web
-/// page can send such a body to any server without a CORS preflight.
+/// The content type must be JSON. A missing content type is accepted too, but not from a browser, because any web page
+/// can send such a body to any server without a CORS preflight.
 pub(super) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, ApiError> {
     check_type(request.headers(), false)?;
     let bytes = web::read(request.into_body(), MAX_BODY).await?;

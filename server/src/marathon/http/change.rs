@@ -47,8 +47,8 @@ impl Api {
         }
     }
 
-    /// Makes a single change in a deployment. The change must not depend on an earlier read of the app, so it cannot
-    /// become outdated.
+    /// Applies a single change as a deployment. The change must not depend on an earlier read of the app; that way it
+    /// cannot become outdated.
     pub(super) async fn deploy(
         &self,
         change: AppChange,

@@ -1,5 +1,5 @@
-//! `/ekiden/v1/changes`: lists recorded changes, shows the diff of each, and rolls back to the state before or after
-//! one.
+//! `/ekiden/v1/changes`: lists recorded changes, shows each change's diff, and rolls back to the state before or after
+//! a change.
 
 use axum::Json;
 use axum::extract::{Path, Request};
@@ -82,7 +82,8 @@ fn parse_scope(text: &str) -> Result<PathId, ApiError> {
     })
 }
 
-/// Refuses unknown parameters, so that a client that guesses `dryRun=true` does not get a real rollback.
+/// Refuses unknown parameters. Otherwise a client that guessed at a parameter such as `dryRun=true` would trigger a
+/// real rollback.
 fn strict_query(uri: &Uri, known: &[&str]) -> Result<Query, ApiError> {
     let query = Query::of(uri);
     if let Some(name) = query.names().find(|name| *name != "pretty" && !known.contains(name)) {

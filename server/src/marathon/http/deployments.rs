@@ -23,7 +23,7 @@ pub(super) async fn collection(api: Api, method: Method) -> Result<Response, Api
     Ok(Json(render::deployments(&snapshot)).into_response())
 }
 
-/// `/v2/deployments/{id}`: `DELETE` rolls the deployment back with a new one; with `force`, it only stops the
+/// `/v2/deployments/{id}`: `DELETE` starts a new deployment that rolls this one back. With `force`, it only stops this
 /// deployment.
 pub(super) async fn member(
     api: Api,

@@ -13,7 +13,7 @@ use super::Api;
 use super::error::ApiError;
 
 const OPENAPI: &str = include_str!("description/openapi.json");
-/// JSON Schema of a group. It refers to itself and to the app schema as `#/definitions/NAME`.
+/// JSON Schema of a group. Its references to itself and to the app schema have the form `#/definitions/NAME`.
 const GROUP_SCHEMA: &str = include_str!("description/group.json");
 const DIALECT: &str = "http://json-schema.org/draft-07/schema#";
 

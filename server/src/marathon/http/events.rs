@@ -41,7 +41,7 @@ struct Reader {
     stop: CancellationToken,
 }
 
-/// Notifies the other readers when this one disconnects.
+/// Notifies the other readers when this reader disconnects.
 struct Attached {
     backend: Arc<dyn Backend>,
     remote: String,
@@ -85,8 +85,8 @@ impl Reader {
 
     fn may_see(&self, event: &Event) -> bool {
         self.scope.as_ref().is_none_or(|scope| match event {
-            // A deployer may see the event for their own connection, because clients wait for it to know that their
-            // stream is open.
+            // A deployer may see the event for their own connection, because clients wait for this event as a sign that
+            // their stream is open.
             Event::EventStreamAttached(it) => it.remote_address == self.attached.remote,
             _ => scope.shows_event(event),
         })

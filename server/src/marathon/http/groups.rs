@@ -125,7 +125,7 @@ async fn parse_change(
     }
 }
 
-/// PATCH sets `enforceRole`. Only its default is supported, so there is nothing to store.
+/// PATCH sets `enforceRole`. Only the default value is supported, so there is nothing to store.
 async fn patch(api: &Api, segments: &[&str], request: Request) -> Result<Response, ApiError> {
     let posted: PostedGroup = body::json(request).await?;
     let id = id_of(segments).ok_or_else(|| missing(segments))?;

@@ -7,7 +7,7 @@ use axum::response::Response;
 
 use super::Api;
 
-/// Adds the address of the leader and headers that forbid caching and framing.
+/// Adds a header with the leader's address, and headers that forbid caching and framing.
 pub(super) async fn add(State(api): State<Api>, request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
     let headers = response.headers_mut();

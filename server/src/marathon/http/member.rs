@@ -146,7 +146,8 @@ pub(super) enum DesiredApp {
 }
 
 impl DesiredApp {
-    /// Interprets a PUT of `update` to `id`: `{"version": …}`, alone or with `id`, restores that version.
+    /// Interprets `update`, the body of a PUT to `id`. A body that contains only `version`, or only `version` and `id`,
+    /// restores that version.
     pub(super) async fn read(
         api: &Api,
         id: &AppId,

@@ -12,7 +12,7 @@ use super::description::require_read_method;
 use super::error::ApiError;
 use crate::marathon::metrics::{REQUEST_BYTES, RESPONSE_BYTES, Report};
 
-/// `/metrics`: JSON, unless the client accepts the versioned text format, as Prometheus does.
+/// `/metrics`: responds with JSON, unless the client accepts the versioned text format. Prometheus accepts that format.
 pub(super) async fn snapshot(
     State(api): State<Api>,
     method: Method,

@@ -1,6 +1,6 @@
 //! Sets, lists and deletes secrets.
 //!
-//! Invariant: a value is encrypted before it reaches the core, and no answer contains it.
+//! Invariant: a secret's value is encrypted before it reaches the core, and no response contains the value.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -85,8 +85,8 @@ async fn set(api: &Api, path: &SecretPath, request: Request) -> Result<Response,
     Ok(response)
 }
 
-/// Builds the changes that restart the apps using the secret. Deployment locks are checked up front, so that a conflict
-/// leaves the secret unchanged.
+/// Builds the changes that restart every app that uses the secret. Deployment locks are checked up front, so that a
+/// conflict leaves the secret unchanged.
 fn restarts(state: &Snapshot, path: &SecretPath, force: bool) -> Result<Vec<AppChange>, Refusal> {
     let specs = state.apps.values().map(|app| &app.definition.spec);
     let users = specs.filter(|spec| spec.secrets().paths().any(|used| used == path));

@@ -162,7 +162,8 @@ fn after_kill(query: &Query) -> Result<AfterKill, ApiError> {
     }
 }
 
-/// Kills the tasks. Returns their state before the kill and, if the app is scaled down, the deployment response.
+/// Kills the tasks. Returns the state that they had before the kill. If the app is scaled down, also returns the
+/// deployment response.
 async fn kill(
     api: &Api,
     tasks: TaskSelection,

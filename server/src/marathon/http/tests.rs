@@ -1,5 +1,5 @@
-//! API tests against a core without a driver or store. They check the responses and the commands that the core
-//! receives.
+//! API tests against a core that has no driver or store. They check the HTTP responses, and also which commands the
+//! core receives.
 
 mod certificates;
 mod change_records;

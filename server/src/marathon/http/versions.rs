@@ -21,7 +21,7 @@ use crate::marathon::MarathonConfig;
 /// Maximum number of versions that are read from the history.
 const FROM_HISTORY: u32 = 50;
 
-/// Maximum number of versions of an app that clients see; `/v2/info` calls it `zk_max_versions`.
+/// Maximum number of versions per app that clients see; `/v2/info` reports it as `zk_max_versions`.
 pub(super) fn max_listed_versions(config: &MarathonConfig) -> usize {
     config.core.kept_versions.max(FROM_HISTORY as usize)
 }

@@ -16,7 +16,7 @@ const QUANTILES: [usize; 6] = [500, 750, 950, 980, 990, 999];
 pub(super) struct Reading {
     pub(super) count: u64,
     pub(super) values: Vec<(&'static str, f64)>,
-    /// Pairs of a quantile in thousandths and its value; empty for a meter.
+    /// Each pair is a quantile (in thousandths) and its value; empty for a meter.
     pub(super) quantiles: Vec<(usize, f64)>,
 }
 

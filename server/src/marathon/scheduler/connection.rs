@@ -1,4 +1,4 @@
-//! HTTP connection to one master: the event stream, and the calls that belong to it.
+//! HTTP connection to one master: the event stream, and the calls that belong to that stream.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 /// Maximum size of an event in bytes; enough for offers from many agents, or a status update with its data.
 const MAX_EVENT: usize = 64 << 20;
-/// Longest part of an error's body that is kept, in bytes.
+/// Maximum number of bytes to keep from the body of an error response.
 const MAX_MESSAGE: usize = 512;
 
 /// Why a subscription or a call failed.
@@ -61,7 +61,7 @@ impl ConnectionError {
     }
 }
 
-/// Connection to one master; all calls share its kept-alive connections.
+/// Client for one master. All calls share its keep-alive connections.
 pub(super) struct Connection {
     client: Client<Connector, Full<Bytes>>,
     address: String,

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::*;
 
-/// A boot-time clock that can jump ahead one second per read, so that every lease expires.
+/// A boot-time clock that can jump ahead by one second each time it is read, so that every lease expires.
 #[derive(Debug, Default)]
 struct RacingClock {
     millis: AtomicU64,

@@ -8,7 +8,7 @@ use reqwest::Url;
 /// Longest URL in bytes, which is also the longest name of a stored document.
 const MAX_LENGTH: usize = 2_048;
 
-/// An `http` or `https` URL. `Display` hides the password, and `Debug` everything but the origin.
+/// An `http` or `https` URL. `Display` hides the password, and `Debug` hides everything but the origin.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct CallbackUrl {
     /// The URL exactly as given, because clients search the subscription list for the string they sent.

@@ -28,7 +28,7 @@ pub(super) fn builder(timeout: Duration) -> ClientBuilder {
     Client::builder().timeout(timeout).redirect(Policy::none()).no_proxy().user_agent("ekiden")
 }
 
-/// A client that trusts this machine's certificate authorities, which it reads from disk.
+/// A client that trusts this machine's certificate authorities. Their certificates are read from disk.
 pub(super) fn client(timeout: Duration) -> reqwest::Result<Client> {
     builder(timeout).build().or_else(|_| {
         warn!("events cannot be posted over https: this machine trusts no certificate authority");
@@ -93,8 +93,8 @@ impl Courier {
             drop(permit);
             let mut outcome = self.post(&url, &body).await;
             for pause in PAUSES {
-                // Do not retry if the previous event failed too: for a receiver that is down, retries would only fill
-                // the queue with stale events.
+                // Do not retry if the previous event failed too. If the receiver is down, retries would only fill the
+                // queue with stale events.
                 if outcome.is_ok() || missed > 0 {
                     break;
                 }

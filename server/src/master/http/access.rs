@@ -1,6 +1,6 @@
-//! The permissions that the master's endpoints and operator calls need.
+//! The permissions that are required for the master's endpoints and for operator API calls.
 //!
-//! A new endpoint or call does not compile until it is listed here, and any other new route is for administrators only.
+//! A new endpoint or call does not compile until it is listed here. Any other new route is open only to administrators.
 
 use axum::extract::{MatchedPath, Request};
 use axum::middleware::Next;
@@ -156,7 +156,7 @@ pub(super) fn check_teardown(
     match snapshot.frameworks.get(&FrameworkId::from(framework)) {
         Some(known) => caller.check(Action::TeardownFramework, known.info.principal.as_deref()),
         // The snapshot lags behind the core, so the framework may exist even though it is not listed. Its principal is
-        // unknown, so require permission to tear down any framework.
+        // unknown, so require permission to tear down all frameworks.
         None => caller.check_on_all(Action::TeardownFramework),
     }
 }

@@ -197,7 +197,7 @@ fn task_query(query: &Query) -> Result<TaskQuery, String> {
     })
 }
 
-/// Returns Ekiden's own version, next to the Mesos version that clients compare.
+/// Returns Ekiden's own version, together with the Mesos version that clients check.
 pub(super) async fn own_version(State(shared): State<Arc<Shared>>) -> Response {
     axum::Json(serde_json::json!({
         "name": "ekiden",

@@ -1,7 +1,7 @@
 //! `GET /ekiden/v1/agent-link`: upgrades a connection to an agent link.
 //!
-//! An agent on another machine must prove that it knows the cluster secret. For a local agent this is optional: if it
-//! sends a nonce, both the agent and the master must prove that they know the secret.
+//! An agent on another machine must prove that it knows the cluster secret. For a local agent the proof is optional. If
+//! that agent does send a nonce, both it and the master must prove that they know the secret.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -101,7 +101,7 @@ impl Challenge {
     }
 }
 
-/// Decides whether the agent must authenticate; the error says why it may not connect at all.
+/// Decides whether the agent must authenticate. If the agent may not connect at all, returns an error that says why.
 fn challenge(
     secret: Option<&Arc<ClusterSecret>>,
     peer: Option<SocketAddr>,

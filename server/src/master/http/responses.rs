@@ -67,7 +67,7 @@ pub(super) fn leader(shared: &Shared) -> Leader {
     }
 }
 
-/// Builds a non-leader's response to a request that only the leader can serve.
+/// Builds the response that a non-leader gives to a request that only the leader can serve.
 pub(super) fn not_leading(shared: &Shared, path_and_query: &str) -> Response {
     match leader(shared) {
         Leader::None => text(StatusCode::SERVICE_UNAVAILABLE, "No leader elected"),
@@ -78,7 +78,7 @@ pub(super) fn not_leading(shared: &Shared, path_and_query: &str) -> Response {
     }
 }
 
-/// Redirects to a scheme-relative URL with status 307.
+/// Returns a 307 redirect to a scheme-relative URL.
 pub(super) fn redirect(location: &str) -> Response {
     let Ok(location) = HeaderValue::try_from(location) else {
         return text(StatusCode::SERVICE_UNAVAILABLE, "No leader elected");

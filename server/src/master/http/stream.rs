@@ -54,7 +54,7 @@ impl<E: Encoder> Drop for OpenStream<E> {
     }
 }
 
-/// Opens a stream and announces it to the core with `command`. Returns the stream id and the streaming response.
+/// Opens a stream and announces it by sending `command` to the core. Returns the stream id and the streaming response.
 pub(super) async fn open<E: Encoder>(
     leading: Arc<Leading>,
     encoder: E,

@@ -79,7 +79,7 @@ fn follower_on(storage: coordination::Storage) -> Cluster {
     let mut config =
         MasterConfig::new("10.0.0.11".parse().unwrap(), 5050, "master1".to_owned(), build);
     config.flags.insert("port".to_owned(), "5050".to_owned());
-    // The fake agents neither skip nor answer pings, so none may be sent during a test.
+    // The fake agents do not expect pings, so the master must not send any during a test.
     config.core.ping_timeout = Duration::from_secs(3_600);
     let (leader, leader_receiver) = watch::channel(None);
     let (_, snapshot) = watch::channel(None);
@@ -98,7 +98,7 @@ fn follower_on(storage: coordination::Storage) -> Cluster {
     Cluster { router: router(Arc::clone(&shared), Router::new()), shared, leader, snapshot, stop }
 }
 
-/// Creates a follower whose log is in `folder` and has one line.
+/// Creates a follower with a one-line log file in `folder`.
 fn follower_with_log(folder: &std::path::Path) -> Cluster {
     std::fs::write(folder.join("newest"), "elected\n").unwrap();
     std::os::unix::fs::symlink("newest", folder.join("mesos-master.INFO")).unwrap();

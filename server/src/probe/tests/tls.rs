@@ -37,7 +37,7 @@ fMkTRsSpDLVI8pYqw+t8w0MBc9ShRANCAAQLTDm3x9IYBiBax/pLoWmVeWZqxGbo\n\
 -----END PRIVATE KEY-----\n\
 ";
 
-/// Starts a web server with TLS that answers 204 if the `Host` header is right, and returns its port.
+/// Starts an HTTPS server and returns its port. The server answers 204 if the `Host` header is right.
 pub(crate) async fn serve(ip: &str) -> u16 {
     let ip: IpAddr = ip.parse().unwrap();
     let certificate = CertificateDer::from_pem_slice(CERTIFICATE.as_bytes()).unwrap();

@@ -1,7 +1,8 @@
 //! Makes new sequential nodes sort after the imported ones.
 //!
 //! A sequence number is the number of children that the parent has ever had. This counter cannot be set directly, so it
-//! is raised by creating and deleting a child. Both happen in one transaction, so no temporary child is left behind.
+//! is raised by creating and deleting a child. Both operations are in one transaction, so no temporary child is left
+//! behind.
 
 use anyhow::Result;
 use zookeeper_client::{Acls, Client, CreateMode, Error, Stat};
@@ -20,13 +21,13 @@ const PAIR_BYTES: usize = 65;
 /// Raising a counter by this much is slow enough to warrant a message to the user.
 const LARGE_GAP: u32 = 100_000;
 
-/// The number that the node's next sequential child gets. `cversion` counts both creates and deletes.
+/// The sequence number of the node's next sequential child. `cversion` counts both creates and deletes.
 pub(super) fn of(stat: &Stat) -> u32 {
     stat.cversion.wrapping_add(stat.num_children).cast_unsigned() / 2
 }
 
-/// The sequence number at the end of a path. Returns `None` unless the number is below the parent's counter, because a
-/// higher number cannot be a sequence number (it may be a timestamp, for example).
+/// The sequence number at the end of a path. Returns `None` if the number is at or above the parent's counter, because
+/// it cannot be a sequence number then (it may be a timestamp, for example).
 pub(super) fn number(path: &str, parent_counter: u32) -> Option<u32> {
     let digits = path.get(path.len().checked_sub(DIGITS)?..)?;
     digits.parse().ok().filter(|number| *number < parent_counter)

@@ -24,7 +24,8 @@ pub(super) enum State {
     Equal,
     /// The data matches, but the node still has the temporary ACL from an earlier import.
     Unfinished,
-    /// The node differs in its data, its ACL or both. The versions are the destination's at the time of the comparison.
+    /// The node differs in its data, its ACL or both. The versions are those that the destination node had at the time
+    /// of the comparison.
     Different {
         data: bool,
         acl: bool,
@@ -63,7 +64,7 @@ impl Destination {
         })
     }
 
-    /// Writes the node's data, with an ACL that lets the importer create its children.
+    /// Writes the node's data, and gives the node an ACL that lets the importer create children.
     pub(super) async fn write(&self, node: &Node, state: State) -> Result<()> {
         let path = &node.path;
         match state {

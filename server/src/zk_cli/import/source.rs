@@ -74,7 +74,7 @@ impl Tree {
         Ok(tree)
     }
 
-    /// Paths whose parents are not copied, and so may be missing at the destination.
+    /// Paths whose parents are not copied. Those parents may be missing at the destination.
     pub(super) fn top_paths(&self) -> impl Iterator<Item = &str> {
         let mut paths = self.nodes.iter().map(|node| node.path.as_str());
         let first = paths.next();
@@ -129,8 +129,8 @@ async fn visit(client: &Client, path: &str) -> Result<Found, Error> {
     Ok(Found::Included { node: is_copied.then_some(node), children, counter: counters::of(&stat) })
 }
 
-/// Removes duplicate ACL entries, which expanding `auth:` can produce. The destination would drop the duplicates, and a
-/// second run would then report a conflict.
+/// Removes duplicate ACL entries, which can arise when `auth:` is expanded. The destination would drop the duplicates,
+/// and a second run would then report a conflict.
 fn distinct(acl: &[Acl]) -> Vec<Acl> {
     let firsts = acl.iter().enumerate().filter(|(at, entry)| !acl[..*at].contains(entry));
     firsts.map(|(_, entry)| entry.clone()).collect()

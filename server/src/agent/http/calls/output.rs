@@ -1,6 +1,7 @@
 //! ATTACH_CONTAINER_OUTPUT: streams what a task writes from now on, until it ends.
 //!
-//! The output is read from the sandbox as fast as the client takes it, so a slow client does not hold up the task.
+//! The output is read from the sandbox only as fast as the client consumes it, so a slow client does not hold up the
+//! task.
 
 use std::io::{self, SeekFrom};
 use std::os::unix::fs::MetadataExt as _;
@@ -95,7 +96,7 @@ impl Output {
     /// Waits for the next records; `None` once the container has ended and all its output is sent.
     async fn advance(mut self) -> io::Result<Option<(Bytes, Self)>> {
         while !self.watch.is_agent_stopping() {
-            // Check before reading, so that the task's final output is not missed.
+            // Check whether the task has ended before reading the output, so that its final output is not missed.
             let has_ended = self.watch.has_ended();
             let mut records = BytesMut::new();
             if self.heartbeat_due <= Instant::now() {
@@ -121,7 +122,7 @@ impl Output {
     }
 }
 
-/// Follows a file that may be created, truncated or rotated meanwhile.
+/// Follows a file that may be created, truncated or rotated while it is being followed.
 struct Tail {
     kind: data::Type,
     path: String,

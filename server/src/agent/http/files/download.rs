@@ -65,7 +65,8 @@ pub(super) async fn send(
     Ok(response)
 }
 
-/// Opens the file and returns it with its size. If the request asks for it, waits until the file has grown.
+/// Opens the file and returns it along with its size. If the request has a `wait` parameter, first waits for the file
+/// to grow.
 async fn open_and_wait(
     api: &Api,
     query: &Query,
@@ -75,8 +76,8 @@ async fn open_and_wait(
     let wait = number(query, "wait")?.and_then(|wait| u64::try_from(wait).ok()).unwrap_or(0);
     let deadline = Instant::now() + Duration::from_secs(wait).min(MAX_WAIT);
     let (mut file, mut size) = reopen().await?;
-    // Wait only if the reader is exactly at the end of the file. A shorter file was truncated or rotated, and the
-    // reader must learn that immediately.
+    // Wait only if the reader is exactly at the end of the file. If the file ends before the reader's position, it was
+    // truncated or rotated, and the reader must learn that immediately.
     let is_at_end = wait > 0 && range_start(headers) == Some(size);
     // If too many readers are waiting already, answer at once.
     let Some(_permit) = is_at_end.then(|| api.shared.waiting.try_acquire().ok()).flatten() else {
@@ -130,7 +131,7 @@ fn range_start(headers: &HeaderMap) -> Option<u64> {
     range_bounds(headers)?.0.parse().ok()
 }
 
-/// The requested range. Several ranges, or an invalid one, mean the whole file.
+/// The requested range. A request with several ranges, or with an invalid range, gets the whole file.
 ///
 /// Compat: Mesos does not support ranges.
 pub(super) fn range(headers: &HeaderMap, size: u64) -> Range {

@@ -17,7 +17,7 @@ use super::{Refusal, names, refused};
 /// Maximum number of entries that `/files/browse` lists. Larger folders can be read page by page.
 const MAX_ENTRIES: usize = 50_000;
 
-/// Maximum number of entries in a folder for paginated listing.
+/// Maximum number of entries that a folder may have and still be listed page by page.
 const MAX_NAMES: usize = 1_000_000;
 
 /// The entries of a folder, sorted by path; empty if `sandbox_file` is not a folder.
@@ -55,7 +55,8 @@ pub(super) struct PageRequest {
     pub(super) offset: Option<usize>,
 }
 
-/// One page of a folder, subfolders first. Reads metadata only for that page, unless sorting needs it for every entry.
+/// Returns one page of a folder listing, with subfolders first. Reads metadata only for the entries on that page,
+/// unless the sort order needs the metadata of every entry.
 pub(super) fn page(
     path: &str,
     sandbox_file: &SandboxFile,
@@ -180,7 +181,8 @@ impl<'a> Folder<'a> {
         let flags = OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC;
         let handle = openat(&self.folder, name, flags, Mode::empty()).ok()?;
         let metadata = fs::File::from(handle).metadata().ok()?;
-        // Compat: Mesos follows every link. Here a link that is broken or leads out of the sandbox is listed as a link.
+        // Compat: Mesos follows every link. Here, if a link is broken or leads out of the sandbox, it is listed as a
+        // link.
         let target = || {
             self.sandbox_file.entry(Path::new(name))?.open_for_metadata("").ok()?.metadata().ok()
         };

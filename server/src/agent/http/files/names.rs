@@ -1,5 +1,5 @@
-//! File names as text. A name may consist of any bytes. Each byte that is not valid UTF-8 is shown as U+FFFD and two
-//! hexadecimal digits, so that no two names look the same and every file can be requested.
+//! File names as text. A name may consist of any bytes. Each byte that is not valid UTF-8 is shown as U+FFFD followed
+//! by two hexadecimal digits, so that no two names look the same and every file can be requested.
 
 use std::ffi::OsString;
 use std::fmt::Write as _;

@@ -1,9 +1,9 @@
 //! Resolves a path to a file in a sandbox, and opens it.
 //!
 //! A sandbox is reachable by three paths: its run directory, the `runs/latest` symlink, and
-//! `/frameworks/<f>/executors/<e>/runs/latest`. All symlinks in a path are resolved first, and the result must still be
-//! inside the sandbox. The file is then opened one component at a time without following symlinks, so a task cannot
-//! escape by inserting a symlink in the meantime.
+//! `/frameworks/<f>/executors/<e>/runs/latest`. First, all symlinks in a path are resolved, and the result must still
+//! be inside the sandbox. The file is then opened one path component at a time, without following symlinks, so a task
+//! cannot escape by inserting a symlink in the meantime.
 
 use std::fs::{self, File};
 use std::os::fd::OwnedFd;
@@ -27,7 +27,7 @@ pub(super) struct SandboxFile {
 }
 
 impl SandboxFile {
-    /// Resolves a path, which must name a sandbox and must not lead out of it.
+    /// Resolves a path, which must name a sandbox and must not lead out of that sandbox.
     pub(super) fn find(work_dir: &Path, agent: Option<&str>, path: &str) -> Result<Self, Refusal> {
         let not_found = || Refusal::NotFound(path.to_owned());
         let (sandbox, inside) = sandbox_of(work_dir, agent, path).ok_or_else(not_found)?;
@@ -45,7 +45,7 @@ impl SandboxFile {
         Ok(Self { sandbox, relative })
     }
 
-    /// A file outside the sandboxes, such as the log, that the agent serves under `path`.
+    /// A file that the agent serves under `path` but that lies outside the sandboxes, such as the log.
     pub(super) fn of_file(file: &Path, path: &str) -> Result<Self, Refusal> {
         let real = fs::canonicalize(file).map_err(|error| refused(path, &error))?;
         Ok(Self { sandbox: real, relative: PathBuf::new() })

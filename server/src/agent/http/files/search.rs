@@ -1,8 +1,8 @@
 //! `/files/search`: finds the next or the previous match in a file. Not in Mesos.
 //!
-//! `text`, `offset` and `back=true` give the text to search for, where to start and the direction; see
-//! `wire::console::search` for the matching rules. Each request searches briefly and returns the offset to resume from,
-//! so the caller can show progress or cancel.
+//! `text` is the text to search for, `offset` is where to start, and `back=true` searches backwards. See
+//! `wire::console::search` for the matching rules. Each request searches only for a short time and returns the offset
+//! to resume from, so the caller can show progress or cancel.
 
 use std::fs::File;
 use std::io::{ErrorKind, Result as IoResult};

@@ -1,4 +1,4 @@
-//! Sandboxes are served, but no other files of the machine.
+//! Tests that sandboxes are served, and that no other files on the machine are.
 
 use std::fs;
 use std::os::unix::fs::symlink;

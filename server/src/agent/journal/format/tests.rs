@@ -27,7 +27,7 @@ fn some_records() -> Vec<Record> {
     ]
 }
 
-/// A file created with the first `initial` records, with the rest appended.
+/// Builds a file that was created with the first `initial` records and then had the remaining records appended.
 fn file(records: &[Record], initial: usize) -> Vec<u8> {
     let mut bytes = encode_file(&records[..initial]);
     bytes.extend_from_slice(&encode(&records[initial..]));

@@ -8,7 +8,7 @@ use wire::console::{AppStatus, GroupRow, Tally};
 
 use super::{Entry, below, sum};
 
-/// Application statuses that show as a warning on the enclosing group, most urgent first.
+/// Application statuses that are shown as a warning on the enclosing group, most urgent first.
 const ALARMS: [AppStatus; 3] = [AppStatus::Delayed, AppStatus::Waiting, AppStatus::Deploying];
 
 /// The group `id`, if it exists. `entries` are the applications below it.

@@ -10,7 +10,8 @@ const MAX_OPTIONS: usize = 20;
 /// Longer labels, such as configuration templates, are not offered.
 const MAX_BYTES: usize = 200;
 
-/// The most common of `labels`, sorted by name. Selected labels are always included, so that they can be deselected.
+/// The labels that occur most often in `labels`, sorted by name. Selected labels are always included, so that they can
+/// be deselected.
 pub(super) fn options(
     labels: impl Iterator<Item = String>,
     selected: &[String],

@@ -1,4 +1,4 @@
-//! The list and the pages show why an application is not running.
+//! Tests that the application list and pages show why an application is not running.
 
 use super::*;
 

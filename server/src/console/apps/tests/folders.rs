@@ -1,4 +1,4 @@
-//! Groups as folders, the label filter, and forms for several applications.
+//! Tests groups shown as folders, the label filter, and forms that act on several applications.
 
 use axum::body::Body;
 use axum::http::{Request, Uri};

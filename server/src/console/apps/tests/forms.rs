@@ -1,4 +1,4 @@
-//! Tests dialog forms as a browser submits them without JavaScript.
+//! Tests dialog forms by submitting them as a browser does when JavaScript is disabled.
 
 use std::sync::{Arc, Mutex};
 
@@ -16,7 +16,7 @@ use crate::console::{ChangeFeed, ConsoleConfig, apps_router};
 /// Requests that Marathon's API received: method, address and body.
 type Requests = Arc<Mutex<Vec<String>>>;
 
-/// A console backed by a fake Marathon API that rejects every request without `force`.
+/// A console backed by a fake Marathon API. That API rejects any request that does not set `force`.
 fn console(requests: &Requests) -> Router {
     let requests = Arc::clone(requests);
     let handler = move |request: Request<Body>| async move {
@@ -70,7 +70,7 @@ async fn a_dialog_form_works_without_javascript() {
         "a refresh would discard what the user has typed"
     );
     let form = format!("token={}&subject=%2Fnginx&typed=3", token_of(&page));
-    // A running deployment blocks the change: the response page offers to force it.
+    // A running deployment blocks the change, so the response page offers to force the change.
     let refused = send(&router, "http://m:8080", form.clone()).await;
     assert_eq!(refused.status(), StatusCode::CONFLICT);
     let refused = text_of(refused).await;

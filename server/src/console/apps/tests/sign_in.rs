@@ -15,7 +15,7 @@ use crate::console::{ChangeFeed, ConsoleConfig, apps_router};
 
 const TOKEN: &str = "token-of-the-forms";
 
-/// A console whose Marathon has one secret, and cannot restart the app that uses it.
+/// A console whose Marathon has one secret and is unable to restart the app that uses the secret.
 fn console(role: Role) -> Router {
     let list =
         || async { Json(json!({"secrets": [{"path": "/shop/db", "used_by": ["/shop/web"]}]})) };

@@ -1,4 +1,4 @@
-//! Uploads of certificates, and the store of the balancers.
+//! Tests of certificate uploads, and of the store that the balancers share.
 
 use axum::Router;
 use axum::body::Body;
@@ -16,7 +16,8 @@ async fn upload(router: &Router, name: &str, text: &str) -> TestResponse {
     raw(router, request.unwrap()).await
 }
 
-/// Stores a failed ACME order, encrypted with the key of `cluster`, unless the order exists. Returns the HTTP status.
+/// Stores a failed ACME order, unless the order already exists. The order is encrypted with the key of `cluster`.
+/// Returns the HTTP status.
 async fn write_order(router: &Router, cluster: u64) -> u16 {
     let order = Order { error: Some("no such host".to_owned()), ..Order::default() };
     let (name, record) = ("order:shop.example".to_owned(), Some(Record::Order(order)));

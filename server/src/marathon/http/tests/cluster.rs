@@ -43,7 +43,7 @@ struct State {
 }
 
 impl Cluster {
-    /// Creates a leading core that is subscribed to Mesos, and its API router.
+    /// Creates a leading core that is subscribed to Mesos. Returns the core and its API router.
     pub(super) fn leading() -> (Arc<Self>, Router) {
         Self::start(true, CancellationToken::new())
     }
@@ -53,7 +53,7 @@ impl Cluster {
         Self::start(false, CancellationToken::new()).1
     }
 
-    /// A leader or a standby whose event streams end when `stop` is cancelled.
+    /// Starts a leader or a standby. Its event streams end when `stop` is cancelled.
     pub(super) fn start(leads: bool, stop: CancellationToken) -> (Arc<Self>, Router) {
         Self::start_with(Settings::default(), leads, stop)
     }

@@ -16,7 +16,7 @@ use super::{Cluster, get, send};
 use crate::history::apps_routes;
 use crate::marathon::http::{Api, all_routes};
 
-/// All routes, over a cluster with the app `/shop/web` and a history that is closed.
+/// A router with all routes. Its cluster has the app `/shop/web`, and its history is closed.
 pub(super) async fn routes() -> Router {
     let folder = tempfile::tempdir().unwrap();
     let (history, _) = store::open(store::Settings::new(folder.path().join("h"), Arc::new(|| 0)));
@@ -26,7 +26,7 @@ pub(super) async fn routes() -> Router {
     routes
 }
 
-/// The OpenAPI document without `whoami`, which is served by the separate accounts router.
+/// The OpenAPI document. `whoami` is left out, because the separate accounts router serves it.
 pub(super) async fn document() -> Value {
     let mut document = get(&Cluster::standby(), "/ekiden/v1/openapi.json").await.json();
     document["paths"].as_object_mut().unwrap().retain(|path, _| path != "/ekiden/v1/whoami");
@@ -63,8 +63,8 @@ async fn each_described_path_serves_exactly_the_described_methods() {
     let document = document().await;
     let mut differences = Vec::new();
     for (template, operations) in document["paths"].as_object().unwrap() {
-        // On a path marked `x-also-an-id`, undocumented methods are served too, because they treat the last segment as
-        // part of an app or group id.
+        // A path marked `x-also-an-id` also serves undocumented methods. For those methods, the last segment is treated
+        // as part of an app or group id.
         let is_ambiguous = operations["x-also-an-id"] == true;
         for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
             let is_described = operations.get(method.to_lowercase()).is_some();

@@ -22,7 +22,7 @@ fn app(instances: u32) -> Value {
     json!({"id": "/team/web", "cmd": "x", "cpus": 0.1, "instances": instances, "secrets": {"db": {"source": "/team/db"}}})
 }
 
-/// The secret that Marathon sends to Mesos for a reference to `/team/db`, when it decrypts with `key`.
+/// The secret that Marathon sends to Mesos when a task refers to `/team/db` and Marathon decrypts with `key`.
 fn sent(cluster: &Cluster, key: u64) -> Secret {
     let variable = json!({"name": "DB", "secret": Secret::of_reference("/team/db".to_owned())});
     let task = json!({"name": "t", "task_id": {"value": "t"}, "agent_id": {"value": "a"},

@@ -1,4 +1,4 @@
-//! `/v2/eventSubscriptions`. Nothing is delivered here.
+//! Tests of `/v2/eventSubscriptions`. They do not cover the delivery of events.
 
 use std::sync::Arc;
 

@@ -30,8 +30,8 @@ pub(super) fn check_roles(caller: &Caller, call: &Call) -> Result<(), String> {
     Ok(())
 }
 
-/// Requires the teardown permission for taking over a framework that has no principal, because a takeover would let the
-/// caller tear that framework down.
+/// Requires the teardown permission from a caller who takes over a framework that has no principal. After the takeover,
+/// the caller could tear that framework down.
 ///
 /// A disconnected framework is exempt, because its own scheduler must be able to reconnect with new credentials.
 pub(super) fn check_takeover(
@@ -49,8 +49,8 @@ pub(super) fn check_takeover(
     outcome.map_err(|reason| format!("Not authorized to take over a connected framework: {reason}"))
 }
 
-/// Returns the Unix users that the tasks in an ACCEPT call ask to run as, keeping only the users that the ACLs allow.
-/// Returns `None` if no ACLs apply to the call.
+/// Returns the Unix users that an ACCEPT call requests for its tasks, except those that the ACLs deny. Returns `None`
+/// if no ACLs apply to the call.
 pub(super) fn allowed_users(
     caller: &Caller,
     call: &Call,

@@ -1,4 +1,4 @@
-//! Checks that a framework's principal matches the credentials that it authenticated with.
+//! Checks that a framework's principal matches the credentials that the framework authenticated with.
 
 use master_core::Snapshot;
 use model::FrameworkId;
@@ -6,8 +6,8 @@ use wire::mesos::v1::scheduler::Call;
 
 /// Checks that the call's framework belongs to the principal `name`, and fills in the principal if it is missing.
 ///
-/// A framework's principal cannot change. If a framework registered without a principal before credentials were
-/// required, none is filled in later.
+/// A framework's principal cannot change. So if a framework registered without a principal before credentials were
+/// required, its principal stays unset.
 pub(super) fn bind(call: &mut Call, name: &str, snapshot: &Snapshot) -> Result<(), String> {
     let id = call.framework_id.as_ref().map(|id| FrameworkId::new(id.value.as_str()));
     let known = id.and_then(|id| snapshot.frameworks.get(&id)).map(|it| &it.info.principal);

@@ -31,7 +31,8 @@ async fn subscribe(cluster: &Cluster, media: &str) -> Events {
     Events { body: response.into_body(), decoder: Decoder::new(1 << 20), is_json: media == JSON }
 }
 
-/// Runs a task that uses all of an agent's resources, so that no further offer is made. Returns the open connections.
+/// Runs a task that uses all of an agent's resources, so that the master makes no further offers. Returns the open
+/// connections.
 pub(super) async fn run_task(cluster: &Cluster) -> (Agent, Events) {
     let mut agent = cluster.agent().await;
     let (stream, mut events) = cluster.subscribe(JSON).await;
@@ -117,7 +118,7 @@ fn redact(value: &mut Value) {
 }
 
 /// Compares `actual` with a golden file. Tests run once with JSON and once with protobuf. Only the JSON run may update
-/// the file, which forces both encodings to give the same result.
+/// the file, so the protobuf run must give the same result.
 pub(super) fn assert_golden(name: &str, media: &str, mut actual: Vec<Value>) {
     actual.iter_mut().for_each(redact);
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/master/http/tests/golden");
