@@ -31,7 +31,7 @@ use crate::world::World;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The scheduler reconciles a task after this long without a status update.
 const RECONCILE_AFTER: Duration = Duration::from_secs(10);
-/// Resources of each task. Agents reserve some for this framework's role.
+/// Resources of each task. Agents reserve some of their resources for this framework's role.
 const RESOURCES: &str = "cpus:0.1;mem:32";
 
 /// A task that has not ended.
@@ -51,7 +51,7 @@ pub(crate) struct Batch {
     subscription: Option<Subscription>,
     launched: u64,
     desired: usize,
-    /// When the scheduler's latest call reaches the master. Used to deliver calls in order.
+    /// The time at which the scheduler's latest call reaches the master. Used to deliver calls in order.
     last_call: Instant,
 }
 

@@ -1,6 +1,6 @@
 //! Bugs that can be switched on in the simulator, to prove that it finds them.
 //!
-//! Each of them breaks a guarantee of the production drivers; the cores are unchanged. Without a bug the
+//! Each bug breaks a guarantee of the production drivers; the cores are unchanged. With no bug switched on, the
 //! simulator behaves like production.
 
 /// An injectable bug that breaks one guarantee.
@@ -26,7 +26,7 @@ pub enum Bug {
     ResourcesNotReported,
     /// The engine restarts a container that has exited, as with a restart policy.
     EngineRestarts,
-    /// A container's name depends on which incarnation of the agent process creates it.
+    /// A container's name depends on the incarnation of the agent process that creates the container.
     ContainerRenamed,
     /// A new leader loads the state before it campaigns, instead of after it wins the election.
     LoadsTooEarly,

@@ -80,8 +80,8 @@ impl Candidacy {
         matches!(self, Self::Leading(leadership, _) if leadership.lease().is_held())
     }
 
-    /// Proposes writes under this leadership's fence. If `unfenced` names an election (an injected bug), the writes use
-    /// the fence of that election's current leader instead.
+    /// Proposes writes under this leadership's fence. To inject a bug, set `unfenced` to an election: the writes then
+    /// use the fence of that election's current leader instead.
     pub(crate) fn propose(
         &mut self,
         masters: &Masters,

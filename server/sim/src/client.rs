@@ -250,7 +250,7 @@ impl World {
         }
     }
 
-    /// Forgets the requests to a process that has crashed or no longer leads; they will never be answered.
+    /// Forgets the requests sent to a process that has crashed or is no longer the leader; they will never be answered.
     pub(crate) fn client_lost(&mut self, node: usize, leadership: Option<u64>) {
         self.client.pending.retain(|_, pending| {
             pending.node != node

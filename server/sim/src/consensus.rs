@@ -1,6 +1,6 @@
-//! Simulates only the masters (three or five), with production timing, frequent faults and membership changes.
+//! Simulates only the masters (three or five), with production timing, membership changes and frequent faults.
 //!
-//! The leader of each election increments a counter with pipelined writes, which is enough to detect a lost write, a
+//! The leader of each election increments a counter by pipelining writes. This is enough to detect a lost write, a
 //! stale read or a broken fence. [`run_with_clients`] adds ZooKeeper clients.
 
 mod clients;

@@ -1,7 +1,7 @@
 //! A simulated operator who drains and reactivates agents while faults occur, and sometimes cancels a drain.
 //!
-//! The operator acts between events and has a separate random number generator, so it does not change what a seed does
-//! in runs that have no operator.
+//! The operator acts between events and has its own random number generator. It therefore does not change how a seed
+//! plays out in runs without an operator.
 
 use std::time::Duration;
 
@@ -50,7 +50,8 @@ pub fn run_with_drains(seed: u64, options: Options) -> Result<usize, Box<Failure
     settle(seed, world).map(|_| finished)
 }
 
-/// The node whose master can accept a drain or a reactivation now, and that master's published state.
+/// Returns the node whose master can currently accept a drain or a reactivation, along with that master's published
+/// state.
 fn reachable_leader(world: &World) -> Option<(usize, Snapshot)> {
     let node = world.leading_master().filter(|node| world.is_responsive(ProcessId::Node(*node)))?;
     let master = world.nodes[node].master.as_ref().filter(|_| !world.nodes[node].disk.is_full)?;

@@ -25,7 +25,7 @@ impl<C: Core> Driver<C> {
         self.writes.is_empty() && !self.pipeline.is_full()
     }
 
-    /// Returns the delay until the next turn, unless no turn is needed or an earlier one is already scheduled.
+    /// Returns the delay until the next turn, or `None` if no turn is needed or an earlier turn is already scheduled.
     pub(crate) fn plan_turn(&mut self, now: Instant, latency: Duration) -> Option<Duration> {
         let at = if self.pipeline.has_commands() {
             now + latency

@@ -152,8 +152,8 @@ pub(crate) enum AgentEvent {
 pub(crate) enum EngineEvent {
     /// A call reaches the container engine; the response goes to the given incarnation of the agent.
     Call { incarnation: u64, job: JobId, call: EngineCall },
-    /// The caller times out on a call that a hanging engine has not answered.
+    /// The caller times out, because the engine is hanging and has not answered the call.
     TimedOut { number: u64 },
-    /// A container's main process exits, because it was stopped or by itself.
+    /// A container's main process exits, either by itself or because it was stopped.
     Exit { name: String, run: u64, status: i64, is_spontaneous: bool },
 }

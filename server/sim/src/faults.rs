@@ -1,4 +1,4 @@
-//! Fault injection. The seed determines which faults occur and when; all of them are healed at the end.
+//! Fault injection. The seed determines which faults occur and when. All faults are healed at the end.
 
 use std::time::Duration;
 
@@ -268,7 +268,8 @@ impl World {
         match process {
             ProcessId::Node(node) if self.nodes[node].is_up => {
                 let paused_until = &mut self.nodes[node].paused_until;
-                // Never shorten a pause: events already postponed to its end would be overtaken by newer ones.
+                // Never shorten a pause: newer events would overtake the events that are already postponed until the
+                // pause ends.
                 *paused_until = (*paused_until).max(Some(until));
                 self.masters.hosts[node].paused_until = paused_until.unwrap_or(until);
             }
@@ -321,8 +322,8 @@ impl World {
         self.trace.note(self.now, || "all faults healed".to_owned());
         self.faults.is_over = true;
         self.faults.loses_calls = false;
-        // Let pauses run out instead of ending them here, so that new events do not overtake those that a pause has
-        // postponed.
+        // Let pauses run out instead of ending them here. Otherwise, new events could overtake the events that a pause
+        // has postponed.
         for node in 0..self.nodes.len() {
             self.nodes[node].crash_countdown = None;
             self.free_disk(node);

@@ -1,9 +1,9 @@
-//! Simulates the whole platform in one thread: the real cores of master, Marathon and agents, with faults
-//! chosen by a seed.
+//! Simulates the whole platform in one thread. It runs the real cores of the master, Marathon and the agents, and
+//! injects faults chosen by a seed.
 //!
 //! The cores, their pipelines, the wire formats and all of `coordination` are production code. Connections, disks,
 //! engines, clocks and clients are simulated. The invariants, one file each, are checked after every step. At the end,
-//! all faults heal and the cluster must converge. [`consensus`] tests only the masters, in more depth.
+//! all faults heal and the cluster must converge. [`consensus`] tests the masters on their own, in more depth.
 //!
 //! The same seed always gives the same run: nothing here depends on clocks, memory addresses or hash order.
 #![forbid(unsafe_code)]

@@ -1,6 +1,6 @@
-//! `sim --seeds A..B` runs many seeds and prints those that fail; `sim --seed N` replays one seed and
-//! prints its trace if it fails. `--bug NAME` before either switches a bug on. With `consensus` as the first
-//! argument, only the masters are simulated; with `zookeeper`, the masters and ZooKeeper clients.
+//! `sim --seeds A..B` runs many seeds and prints those that fail. `sim --seed N` replays one seed and prints its trace
+//! if it fails. To switch a bug on, put `--bug NAME` before either option. If the first argument is `consensus`, only
+//! the masters are simulated. If it is `zookeeper`, the masters and ZooKeeper clients are simulated.
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
 use std::process::ExitCode;

@@ -1,4 +1,4 @@
-//! Real coordination nodes, with openraft, log and snapshots, on simulated machines.
+//! Runs real coordination nodes (including openraft, the log and snapshots) on simulated machines.
 //!
 //! Each process has a single-threaded tokio runtime with a paused clock. All runtimes advance in lockstep, one tick at
 //! a time. A crash drops the runtime, and with it every write that has not reached the disk yet.
@@ -222,7 +222,7 @@ impl Masters {
         self.node(host).map(Node::cluster)
     }
 
-    /// Why the host's process has refused to start, or has stopped by itself.
+    /// Why the host's process refused to start or stopped by itself.
     pub(crate) fn failure(&self, host: usize) -> Option<String> {
         self.hosts[host].process.as_ref()?.failure()
     }
@@ -255,7 +255,7 @@ impl Masters {
         self.newest()?.election(election).borrow().clone()
     }
 
-    /// The host that leads raft, according to the node that has applied the most entries.
+    /// The host that is the raft leader, according to the node that has applied the most entries.
     pub(crate) fn raft_leader(&self) -> Option<usize> {
         let (_, newest) = self.clusters().max_by_key(|(_, cluster)| cluster.applied().index)?;
         newest

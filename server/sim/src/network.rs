@@ -1,9 +1,10 @@
 //! Simulated connections, which deliver messages in order and with a delay. A broken connection loses everything in
 //! transit.
 //!
-//! Messages on different connections are not ordered. A connection ends in one of three ways: one side closes it, and
-//! the other side first reads the remaining data; a process crashes, which the other side sees as a close or as a
-//! break; or the connection breaks, and each side notices after its own delay.
+//! Messages on different connections are not ordered. A connection ends in one of three ways:
+//! - One side closes it. The other side reads the remaining data before it sees the close.
+//! - A process crashes. The other side sees either a close or a break.
+//! - The connection breaks. Each side notices after its own delay.
 
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use crate::world::World;
 /// Purpose of a connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// The link of an agent; `connection` is the agent's own number for it.
+    /// The link of an agent; `connection` is the number that the agent assigned to the link.
     Link { machine: usize, link: LinkId, connection: u64 },
     /// The event stream of Marathon on a node.
     Stream { marathon: usize, leadership: u64, stream: StreamId },
@@ -124,7 +125,7 @@ impl World {
         }
         for (connection, other) in ends {
             if machine_is_gone {
-                // The peer no longer responds, and a side that is not writing takes longer to notice.
+                // The peer no longer responds. A side that is not writing takes longer to notice this.
                 let late = self.random.millis(50, 25_000);
                 self.cut(connection, late, late);
             } else if self.random.percent(50) {

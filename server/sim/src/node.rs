@@ -1,5 +1,5 @@
-//! A master node: one process that runs a coordination node. It also runs the Mesos master and Marathon while it is
-//! their elected leader.
+//! A master node: one process that runs a coordination node. The process also runs the Mesos master and Marathon, each
+//! for as long as it holds that role's leadership.
 
 pub(crate) mod disk;
 pub(crate) mod marathon;
@@ -150,7 +150,8 @@ impl World {
         }
     }
 
-    /// Proposes the writes and releases the effects that are ready, then schedules the driver's next turn.
+    /// Proposes any writes that are ready, releases any effects that are ready, and then schedules the driver's next
+    /// turn.
     pub(crate) fn advance_leader(&mut self, node: usize, role: Election) {
         let Some(leadership) = self.leadership_of(node, role) else { return };
         self.propose_batch(node, role);

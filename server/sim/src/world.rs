@@ -25,7 +25,8 @@ const START_MILLIS: i64 = 1_700_000_000_000;
 /// Maximum number of events. No run needs that many, so reaching it means an endless loop.
 const MAX_EVENTS: u64 = 3_000_000;
 
-/// Raft timing, slower than in production because simulating minutes of heartbeats would dominate the run time.
+/// Raft timing. It is slower than in production, because otherwise simulating minutes of heartbeats would dominate the
+/// run time.
 const TIMING: Timing = Timing { election_timeout: Duration::from_secs(2) };
 
 /// Options of a run.
@@ -205,7 +206,7 @@ impl World {
         self.now = self.now.max(end);
     }
 
-    /// Returns the process that an event is for, and its incarnation if the event names one.
+    /// Returns the target process of an event, and that process's incarnation if the event names one.
     fn recipient(&self, event: &Event) -> Option<(ProcessId, Option<u64>)> {
         match event {
             Event::Node { node, incarnation, .. } => {

@@ -1,4 +1,5 @@
-//! ZooKeeper clients that speak the real protocol to the real servers, and the shared state that the invariants check.
+//! ZooKeeper clients that speak the real protocol to the real servers. Also holds their shared state, which the
+//! invariants check.
 
 mod client;
 mod connection;
@@ -56,7 +57,7 @@ pub(super) struct Tally {
     pub(super) events: u64,
     /// Watch events for changes made while the client was switching servers.
     pub(super) missed_events: u64,
-    /// Connections that ended with writes that were applied but not answered.
+    /// Connections that ended while some of their writes had been applied but not answered.
     pub(super) lost_answers: u64,
     pub(super) expiries: u64,
 }

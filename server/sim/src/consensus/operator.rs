@@ -19,7 +19,7 @@ pub(super) enum Operator {
 }
 
 impl Operator {
-    /// Replaces a master that has lost its data, or removes a running one and adds it again.
+    /// Replaces a master that has lost its data, or removes a running master and adds it again.
     pub(super) fn replace_machine(host: usize, has_lost_data: bool, masters: &mut Masters) -> Self {
         let mut change = MemberChange::Remove(number(host));
         if has_lost_data {
@@ -77,7 +77,7 @@ impl Operator {
                 }
             }
             // The new master may have been rejected by a leaderless peer that has not heard of the replacement yet.
-            // Restart it, as systemd would.
+            // Restart the new master, as systemd would.
             Self::AwaitingJoin(host)
                 if masters
                     .failure(*host)

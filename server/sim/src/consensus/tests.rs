@@ -48,8 +48,8 @@ impl Scenario {
     }
 }
 
-/// Cuts the leader off from one follower, so that only the other follower extends its lease, and then restarts that
-/// other follower.
+/// Cuts the leader off from one follower, so that only the second follower extends the leader's lease. Then restarts
+/// the second follower.
 fn restart_beside_an_isolated_follower(seed: u64, bug: Option<Bug>) -> Outcome {
     let mut scenario = Scenario::new(seed, 3, Options { bug, traces: false });
     let [leader, isolated, restarted] = scenario.roles()?;

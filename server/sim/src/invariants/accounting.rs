@@ -1,4 +1,4 @@
-//! On every agent offered + used + free = total, according to the master's published state.
+//! In the master's published state, the resources of every agent add up: offered + used + free = total.
 //!
 //! Source: the invariants in `server/master/src/lib.rs`.
 

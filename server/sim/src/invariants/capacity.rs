@@ -48,7 +48,7 @@ fn is_restarting(snapshot: &Snapshot, app: &AppId) -> bool {
 }
 
 impl World {
-    /// Compares the state that Marathon has just published with the previous one.
+    /// Compares the state that Marathon has just published with the previous state.
     pub(crate) fn check_capacity(&mut self, node: usize, before: &Snapshot) {
         let Some(marathon) = &self.nodes[node].marathon else { return };
         let current = &marathon.published;

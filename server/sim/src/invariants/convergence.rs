@@ -13,7 +13,7 @@ use crate::event::ProcessId;
 use crate::world::World;
 
 impl World {
-    /// Checks that everything has settled; the error names what has not.
+    /// Checks that everything has settled; the error says what is still unsettled.
     pub(crate) fn check_converged(&self) -> Result<(), String> {
         let nodes = (0..self.nodes.len()).map(ProcessId::Node);
         let mut processes = nodes.chain((0..self.machines.len()).map(ProcessId::Agent));

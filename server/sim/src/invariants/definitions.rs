@@ -16,8 +16,8 @@ fn app_state(snapshot: &Snapshot, app: &AppId) -> AppState {
 }
 
 impl World {
-    /// Checks a client's read. The responding process is the leader or was until just now, so the result must be
-    /// consistent with earlier responses.
+    /// Checks a client's read. The responding process is the leader, or was the leader until just now, so the result
+    /// must be consistent with earlier responses.
     pub(crate) fn check_read(&mut self, node: usize, app: &AppId) {
         let Some(marathon) = &self.nodes[node].marathon else { return };
         let found = app_state(&marathon.published, app);

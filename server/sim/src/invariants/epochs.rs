@@ -1,4 +1,4 @@
-//! An agent never follows a master with a lower epoch than one that it has followed before.
+//! An agent never follows a master whose epoch is lower than that of a master it has followed before.
 
 use std::collections::BTreeMap;
 

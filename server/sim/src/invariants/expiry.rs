@@ -1,5 +1,5 @@
-//! A ZooKeeper session lasts for at least its time-out, and for as long as its client is served. Once the faults have
-//! healed, the sessions of silent clients expire.
+//! A ZooKeeper session lasts for at least its time-out, and never expires while its client is being served. Once the
+//! faults have healed, the sessions of silent clients expire.
 //!
 //! A single successful reply does not guarantee that the session survives, because the raft leader may already have
 //! decided to expire it. A client therefore counts as served only when its writes have succeeded without a break for a
@@ -14,7 +14,7 @@ use zookeeper_core::SessionId;
 use crate::Violation;
 
 const NAME: &str = "expiry";
-/// The time-out of all sessions, which is the shortest that the default settings allow.
+/// The time-out of all sessions. It is the shortest time-out that the default settings allow.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(4);
 /// A gap this long between two acknowledged writes counts as a break in service.
 const SERVICE_GAP: Duration = Duration::from_millis(500);
@@ -50,7 +50,7 @@ impl Expiry {
         }
     }
 
-    /// The client has asked to close the session, which may therefore end at any time.
+    /// The client has asked to close the session, so the session may end at any time.
     pub(crate) fn released(&mut self, session: SessionId) {
         self.sessions.remove(&session);
     }

@@ -1,4 +1,4 @@
-//! No write of a leader is applied after its successor has loaded the state.
+//! Once a leader's successor has loaded the state, none of the old leader's writes are applied.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! A ZooKeeper client's requests take effect in order and at most once, and its reads never go back in time, even if it
-//! switches servers. A read after a sync is at least as new as anything that any client had seen before the sync was
+//! A ZooKeeper client's requests take effect in order and at most once. Its reads never go back in time, even if it
+//! switches servers. A read that follows a sync is at least as new as anything seen by any client before the sync was
 //! sent.
 //!
 //! Each client writes 1, 2, 3 and so on to its own znode, without a version check. Every write also increments the
@@ -56,7 +56,8 @@ impl SessionOrder {
         })
     }
 
-    /// Checks a client's read of its own counter, which must reflect all of its earlier writes and no later ones.
+    /// Checks a client's read of its own counter. The result must reflect all of the client's earlier writes and none
+    /// of its later writes.
     pub(crate) fn read_own(&mut self, count: i32) -> Result<(), Violation> {
         let possible = self.stored..=(if self.is_certain { self.stored } else { self.sent });
         if !std::mem::replace(&mut self.is_certain, true) {

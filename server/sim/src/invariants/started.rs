@@ -3,7 +3,7 @@
 //! An agent that receives a second RunTask for a known id answers with the task's state.
 //!
 //! Containers removed by hand are an exception. If a container ran and was removed while the agent was down, the agent
-//! cannot tell that it ever existed, and creates it again.
+//! cannot tell that the container ever existed, and creates it again.
 
 use std::collections::BTreeMap;
 

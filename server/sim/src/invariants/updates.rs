@@ -18,7 +18,7 @@ struct Sent {
     machine: usize,
 }
 
-/// All updates sent by agents, and those that frameworks have received.
+/// All updates that agents have sent, and which of them frameworks have received.
 #[derive(Debug, Default)]
 pub(crate) struct Updates {
     sent: BTreeMap<TaskId, Vec<Sent>>,
@@ -62,7 +62,7 @@ impl Updates {
     }
 
     /// After a power loss, forgets the machine's updates that no framework has received, since they may have been lost
-    /// with its journal.
+    /// along with the machine's journal.
     pub(crate) fn machine_died(&mut self, machine: usize) {
         let (received, states) = (&self.received, &mut self.states);
         for sent in self.sent.values_mut() {
@@ -95,8 +95,8 @@ impl super::Checks {
 }
 
 impl World {
-    /// Records an update that an agent sends. Updates about tasks that the agent does not hold are sent
-    /// only once and not recorded.
+    /// Records an update that an agent sends. If the agent does not hold the task, the update is sent only once and is
+    /// not recorded.
     pub(crate) fn note_update(&mut self, machine: usize, update: &UpdateStatus) {
         let Some(agent) = &self.machines[machine].agent else { return };
         let key = TaskKey {

@@ -1,7 +1,7 @@
 //! A container engine. It keeps running when the agent process crashes and stops when the machine loses power.
 //!
-//! Calls take effect in the order of their arrival, even if nobody waits for the answer any more, as in a
-//! Docker engine whose client has disconnected.
+//! Calls take effect in the order of their arrival, even if nobody waits for the answer any more. A Docker engine does
+//! the same when its client has disconnected.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -61,7 +61,7 @@ pub(crate) struct Engine {
 }
 
 impl Engine {
-    /// Stops everything that runs, as when the machine loses power.
+    /// Stops everything that is running, as happens when the machine loses power.
     pub(crate) fn power_off(&mut self) {
         self.waiters.clear();
         self.hang = Hang::default();
@@ -181,13 +181,14 @@ impl World {
     }
 
     /// Starts a container. If the caller has timed out (`has_timed_out`), the task may already have been reported as
-    /// failed. That is not a violation, because a call to remove the container is then queued behind this one.
+    /// failed. Starting it anyway is not a violation, because in that case a call to remove the container is queued
+    /// behind this call.
     fn start(&mut self, machine: usize, name: &str, has_timed_out: bool) -> EngineReply {
         let Some(container) = self.machines[machine].engine.containers.get_mut(name) else {
             return EngineReply::Unknown;
         };
-        // The real agent inspects a container first, and does not start it if it has already exited. The simulation
-        // performs the inspection and the start as one atomic step.
+        // The real agent inspects a container before starting it, and does not start a container that has already
+        // exited. The simulation performs the inspection and the start as one atomic step.
         let starts_only_once = self.options.bug != Some(Bug::EngineRestarts);
         if container.is_running() || (starts_only_once && container.state == FoundState::Exited) {
             return EngineReply::Done;
@@ -268,7 +269,7 @@ impl World {
         }
     }
 
-    /// Simulates an operator stopping a container manually.
+    /// Simulates an operator who stops a container by hand.
     pub(crate) fn end_container(&mut self, machine: usize, name: &str, status: i64) {
         let run = self.machines[machine].engine.containers.get(name).map_or(0, |c| c.run);
         self.container_exits(machine, name, run, status);

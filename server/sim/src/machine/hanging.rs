@@ -66,7 +66,7 @@ impl World {
         self.schedule(self.now + length, Event::EngineRecovers(machine));
     }
 
-    /// Ends a hang: carries out the calls and sends the answers that were held back.
+    /// Ends a hang: carries out the held-back calls and sends the held-back answers.
     pub(crate) fn end_hang(&mut self, machine: usize) {
         let hang = std::mem::take(&mut self.machines[machine].engine.hang);
         if hang.kind.is_none() {

@@ -28,7 +28,7 @@ impl World {
         }
     }
 
-    /// Answers a health check that Marathon makes at an address.
+    /// Answers a health check that Marathon sends to an address.
     pub(crate) fn answer_marathon(&self, request: &ProbeRequest) -> health::Outcome {
         let machines = self.machines.iter().enumerate();
         let mut targets = machines.filter(|(number, _)| request.host == format!("host{number}"));

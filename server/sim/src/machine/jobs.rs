@@ -1,6 +1,6 @@
 //! Container jobs of the agent process, with the same steps as `server/src/agent/engine.rs`.
 //!
-//! Jobs end with the process, but the calls they have made are still carried out.
+//! Jobs end when the process ends, but the calls that they have made are still carried out.
 
 use std::time::Duration;
 
@@ -132,7 +132,7 @@ impl World {
         self.schedule(self.now + delay, Event::Engine { machine, boot, what });
     }
 
-    /// Cancels a launch. It has no effect once the container is being started.
+    /// Cancels a launch. Cancelling has no effect once the container is being started.
     pub(crate) fn cancel_launch(&mut self, machine: usize, container: &ContainerId) {
         let Some(agent) = &mut self.machines[machine].agent else { return };
         let found = agent.jobs.iter_mut().find_map(|(id, job)| match job {

@@ -12,7 +12,7 @@ use crate::random::Random;
 pub(crate) struct Journal {
     bytes: Vec<u8>,
     synced: usize,
-    /// The file that the last rewrite replaced, until a sync makes the replacement durable.
+    /// The file that was replaced by the last rewrite. It is kept until a sync makes the replacement durable.
     replaced: Option<Vec<u8>>,
 }
 
@@ -37,7 +37,8 @@ impl Journal {
         Some((record, end))
     }
 
-    /// Appends records. They always survive a process crash, and also survive a power loss if any requires a sync.
+    /// Appends records. They always survive a process crash. They also survive a power loss if any of them requires a
+    /// sync.
     pub(crate) fn append(&mut self, records: &[Record]) {
         self.bytes.extend_from_slice(&encode(records));
         if records.iter().any(Record::is_synced) {

@@ -15,7 +15,8 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 /// State of the agent's link task.
 #[derive(Debug, Default)]
 pub(crate) struct LinkClient {
-    /// The two ids of the current connection: the agent's own number, and the simulated network's id.
+    /// The two ids of the current connection: the number assigned by the agent, and the id assigned by the simulated
+    /// network.
     current: Option<(u64, u64)>,
     last: u64,
     failures: u32,
@@ -122,8 +123,8 @@ impl World {
         self.send(connection, Side::Master, Message::Agent(frame));
     }
 
-    /// Injected bug: returns the epoch that the connected master expects in `frame`, so that its epoch check passes
-    /// even if the agent follows a different master.
+    /// Injected bug: returns the epoch that the connected master expects in `frame`, so that the master's epoch check
+    /// passes even if the agent follows a different master.
     fn expected_epoch(&self, connection: u64, frame: &AgentFrame) -> u64 {
         match frame.body {
             Some(

@@ -29,7 +29,7 @@ pub(super) struct Process {
     port: Arc<Port>,
     /// The boot-time clock in nanoseconds.
     boot_clock: Arc<AtomicU64>,
-    /// The boot-time clock reading that the runtime's own clock has caught up to.
+    /// How far the runtime's own clock has caught up, as a reading of the boot-time clock.
     ran_until: Instant,
     asleep_until: Instant,
     disk: Arc<Notify>,

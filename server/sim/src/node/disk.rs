@@ -1,5 +1,5 @@
-//! Simulates a full disk. Client changes are rejected before they reach a core. Writes that a core initiates itself use
-//! up the remaining space, and then wait.
+//! Simulates a full disk. Changes requested by clients are rejected before they reach a core. A core's own writes use
+//! up the remaining space, and then have to wait.
 
 use model::Instant;
 

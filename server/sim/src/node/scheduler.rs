@@ -29,7 +29,7 @@ const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 /// How long to wait for an answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
-/// The master's error for a framework id that cannot be used any more.
+/// The error that the master returns for a framework id that can no longer be used.
 const REMOVED: &str = "Framework has been removed";
 
 /// State of the client.
@@ -72,7 +72,7 @@ impl World {
         marathon.scheduler.waits_for_master = false;
         let framework = marathon.published.framework.clone();
         let is_open = self.is_responsive(ProcessId::Node(master));
-        // The master must store a subscription before it responds, so subscribing fails on a full disk.
+        // Subscribing fails on a full disk, because the master must store a subscription before it responds.
         let is_open = is_open && !self.nodes[master].disk.is_full;
         let Some(master_leadership) =
             self.leadership_of(master, Election::Mesos).filter(|_| is_open)
@@ -107,7 +107,7 @@ impl World {
         self.schedule_node_event(node, pause, NodeEvent::Subscribe { leadership });
     }
 
-    /// Ends the subscription and opens another one if `is_resumed` is set.
+    /// Ends the subscription. Also opens a new one if `is_resumed` is set.
     pub(crate) fn end_subscription(&mut self, node: usize, is_resumed: bool) {
         let Some(marathon) = &mut self.nodes[node].marathon else { return };
         let leadership = marathon.leadership;
@@ -238,7 +238,8 @@ impl World {
     }
 }
 
-/// Converts a scheduler event to the matching core command, if any. An ERROR event becomes `Err` with its message.
+/// Converts a scheduler event to the matching core command, if any. An ERROR event becomes an `Err` that holds the
+/// event's message.
 fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
     let kind = event.r#type.and_then(|kind| Type::try_from(kind).ok()).unwrap_or(Type::Unknown);
     Ok(match kind {

@@ -1,6 +1,6 @@
 //! Proves that the simulation finds bugs: each broken guarantee is detected within the seeds of the test suite.
 //!
-//! The same seeds pass without the bug (`seeds.rs`), so every violation is caused by it.
+//! The same seeds pass without the injected bug (`seeds.rs`), so the bug is the cause of every violation.
 
 use sim::{Bug, Options, run};
 

@@ -42,8 +42,8 @@ pub(super) fn counter_path(owner: usize) -> String {
 }
 
 impl Request {
-    /// Encodes the opcode and the body. Server bugs are injected here, by altering the request so that the unmodified
-    /// server appears to have the bug.
+    /// Encodes the opcode and the body. This is also where server bugs are injected: the request is altered so that the
+    /// unmodified server appears to have the bug.
     pub(super) fn encode(&self, writer: &mut Writer<'_>, bug: Option<Bug>) {
         match self {
             Self::Create(path) => create(writer, path, false),
