@@ -31,13 +31,15 @@ pub struct AuditRecord {
     /// Versions of the change records that it created.
     #[sqlx(json)]
     pub changes: Vec<String>,
-    /// How many subjects were left out of this record or, in a summary record, how many requests went unrecorded.
+    /// How many subjects were left out of this record. In a summary record, this is instead the number of requests that
+    /// were not recorded.
     pub omitted: u32,
     /// `done`, `refused`, `failed` or `unknown`.
     pub outcome: String,
     /// The HTTP status, if there was an answer.
     pub status: Option<u16>,
-    /// Whether the leader recorded this for a forwarded request. Such a record replaces the forwarding master's record.
+    /// Whether the leader wrote this record for a forwarded request. Such a record replaces the forwarding master's
+    /// record.
     pub is_relayed: bool,
 }
 
@@ -48,7 +50,7 @@ pub struct AuditFilter {
     pub user: Option<String>,
     /// Requests from this address.
     pub client_ip: Option<String>,
-    /// Records with this text in their request, action or subjects, ignoring ASCII case.
+    /// Selects records whose request, action or subjects contain this text, ignoring ASCII case.
     pub text: Option<String>,
     /// Requests with this outcome.
     pub outcome: Option<String>,

@@ -23,8 +23,8 @@ pub struct Bookmark {
     /// The last round has read everything recorded before this time.
     read_ms: i64,
     round: Option<Round>,
-    /// Whether to export audit records. False for an older master, which does not send this field and could not read
-    /// such records.
+    /// Whether to export audit records. This is false if the reader is an older master, which does not send this field
+    /// and cannot read audit records.
     #[serde(default)]
     wants_audit: bool,
 }
@@ -61,7 +61,7 @@ impl Bookmark {
         Self { wants_audit: true, ..self }
     }
 
-    /// Makes the bookmark readable by older masters, by restarting the round if it has reached the audit table.
+    /// Makes the bookmark readable by older masters: if the round has reached the audit table, the round is restarted.
     pub fn for_any_version(self) -> Self {
         Self { round: self.round.filter(|round| round.table != Table::Audit), ..self }
     }
@@ -126,8 +126,8 @@ impl History {
         }
         let round =
             from.round.unwrap_or(Round { stored_ms, table: Table::Versions, after: (0, 0) });
-        // If the clock was set back, `read_ms` may be later than the newest records. Clamp it, so that they are not
-        // skipped.
+        // If the clock was set back, `read_ms` may be later than the newest records. Clamp `read_ms`, so that those
+        // records are not skipped.
         let from = Bookmark { read_ms: from.read_ms.min(round.stored_ms), ..from };
         read(&self.readers()?, from, round).await.map_err(|error| self.failed(error))
     }

@@ -64,8 +64,8 @@ fn code(error: &sqlx::Error) -> Option<u32> {
     code.parse::<u32>().ok()
 }
 
-/// Whether SQLite considers the content of the file corrupt. A value that this version cannot read does not count,
-/// because a newer version may have stored it.
+/// Whether SQLite considers the content of the file corrupt. A value that this version cannot read does not count as
+/// corruption, because a newer version may have stored it.
 pub(crate) fn is_damage(error: &sqlx::Error) -> bool {
     const CORRUPT: u32 = 11;
     const NOT_A_DATABASE: u32 = 26;
@@ -115,8 +115,8 @@ async fn inode(path: &Path) -> Result<u64, FileError> {
 /// while the disk is full kills the whole process with SIGBUS.
 pub(crate) const VFS: &str = "unix-excl";
 
-/// Opens the file at `path`. A damaged file is set aside, under a name that contains `now_ms`, and a new one is
-/// created.
+/// Opens the file at `path`. If the file is damaged, sets it aside under a name that contains `now_ms`, and creates a
+/// new file.
 pub(crate) async fn open(
     path: &Path,
     busy_timeout: Duration,
@@ -161,8 +161,8 @@ async fn try_open(path: &Path, busy_timeout: Duration) -> Result<Open, FileError
     Ok(Open { inode: inode(path).await?, writer, readers })
 }
 
-/// Renames an unusable file, so that a new one can be created and nothing is destroyed. Only the most recent of these
-/// files is kept.
+/// Renames an unusable file, so that a new one can be created without destroying any data. Only the most recently
+/// renamed file is kept.
 pub(crate) async fn set_aside(path: &Path, now_ms: i64, reason: &str) -> Result<(), FileError> {
     let aside = suffixed(path, &format!("{DAMAGED}{now_ms}"));
     let access = |source| FileError::Access { path: path.to_owned(), source };

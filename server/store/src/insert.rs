@@ -1,4 +1,5 @@
-//! Turns records into rows. Reinserting a record only fills in values that were previously unknown.
+//! Turns records into rows. Inserting a record again has no effect except to fill in values that were previously
+//! unknown.
 
 use sqlx::SqliteConnection;
 

@@ -1,11 +1,13 @@
 //! The history database (SQLite): finished tasks, app versions, deployments, and the audit trail.
 //!
 //! One [`Writer`] owns the file and takes records from a bounded queue. All other code uses a [`History`], which
-//! records without ever blocking and reads through separate read-only connections.
+//! submits records without ever blocking, and uses separate read-only connections for reading.
 //!
-//! Invariants: recording never blocks, whatever happens to the file or the disk. Records that cannot be stored are
-//! skipped, counted and reported in [`Status`]. Storing the same record twice results in one row. Running tasks do not
-//! depend on the file, so a damaged file is renamed and a new one is created.
+//! Invariants:
+//! * Recording never blocks, whatever happens to the file or the disk.
+//! * Records that cannot be stored are skipped, counted and reported in [`Status`].
+//! * Storing the same record twice results in one row.
+//! * Tasks that are running do not depend on the file, so a damaged file is renamed and a new one is created.
 #![forbid(unsafe_code)]
 
 mod audit;

@@ -1,4 +1,5 @@
-//! Keeps the file small: deletes rows that are too old, and then the oldest ones until the size is within its limit.
+//! Keeps the file small: deletes rows that are too old, and then keeps deleting the oldest remaining rows until the
+//! file is within its size limit.
 //!
 //! This happens in small steps, so that no single transaction delays new records.
 
@@ -20,8 +21,8 @@ pub(crate) enum Step {
     Done,
 }
 
-/// Deletes some rows recorded before `oldest_ms`. If there are none, deletes the oldest rows while the content exceeds
-/// `max_bytes`.
+/// Deletes some of the rows that were recorded before `oldest_ms`. If there are no such rows and the content exceeds
+/// `max_bytes`, deletes some of the oldest rows.
 pub(crate) async fn step(
     connection: &mut SqliteConnection,
     oldest_ms: i64,

@@ -71,7 +71,7 @@ pub struct TaskFilter {
     pub since_ms: Option<i64>,
     /// Tasks that ended before this time.
     pub until_ms: Option<i64>,
-    /// Tasks recorded under a leader with an earlier epoch.
+    /// Selects tasks that were recorded by a leader whose epoch is lower than this one.
     pub before_epoch: Option<i64>,
 }
 
@@ -149,8 +149,8 @@ impl History {
         self.page(rows, page, |last| format!("{}-{}", last.epoch, last.sequence))
     }
 
-    /// The newest failed tasks of `framework`, meaning those that neither finished nor were killed. Matches only task
-    /// ids that start with `prefix` followed by a letter or a digit.
+    /// The newest failed tasks of `framework`. A task counts as failed if it neither finished nor was killed. Matches
+    /// only task ids that start with `prefix` followed by a letter or a digit.
     ///
     /// # Errors
     /// If the file cannot be read.
@@ -160,7 +160,7 @@ impl History {
         prefix: &str,
         limit: u32,
     ) -> Result<Vec<TaskRecord>, ReadError> {
-        // Unlike LIKE, a range uses the index and gives no special meaning to underscores.
+        // Unlike LIKE, a range condition uses the index and gives no special meaning to underscores.
         sqlx::query_as::<_, TaskRecord>(
             "SELECT * FROM completed_tasks WHERE framework_id = $1 \
              AND task_id >= $2 AND task_id < $2 || '~' \
@@ -246,7 +246,7 @@ impl History {
         self.shared.readers().ok_or(ReadError::Closed)
     }
 
-    /// Converts the error, and tells the writer if the file is damaged.
+    /// Converts the error. If the file is damaged, also notifies the writer.
     pub(crate) fn failed(&self, error: sqlx::Error) -> ReadError {
         if is_damage(&error) {
             self.shared.is_damaged.store(true, Ordering::Relaxed);

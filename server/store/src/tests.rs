@@ -43,7 +43,7 @@ impl Running {
         self.writer.await.unwrap();
     }
 
-    /// Waits until exactly these tasks, newest first, can be read.
+    /// Waits until a read returns exactly these tasks, newest first.
     async fn wait_for_tasks(&self, wanted: &[&str]) {
         self.until(async || {
             let page = self.history.tasks(&TaskFilter::default(), &PageQuery::default()).await;
@@ -300,7 +300,8 @@ async fn a_file_damaged_after_its_first_page_is_set_aside() {
 #[tokio::test]
 async fn an_undecodable_value_fails_its_page_but_the_file_is_kept() {
     let folder = tempfile::tempdir().unwrap();
-    // The writer must outwait this test's own updates, because it closes the file when it finds it locked.
+    // The writer's busy time-out must be longer than this test's own updates take. Otherwise the writer would find the
+    // file locked and close it.
     let running = start(Settings { busy_timeout: TIMEOUT, ..settings(folder.path()) });
     running.history.record(task(1, 0, "a"));
     running.wait_for_tasks(&["a"]).await;
@@ -386,7 +387,7 @@ async fn a_locked_file_skips_records_instead_of_blocking() {
     for sequence in 1..=100 {
         running.history.record(task(1, sequence, &format!("t{sequence}")));
     }
-    // Read the problem before the writer runs again, since it may clear the problem or report another.
+    // Read the problem before the writer runs again, because the writer may clear the problem or report another.
     let problem = running.history.status().borrow().problem.clone().unwrap();
     assert!(problem.contains("8 records are already waiting for the disk"), "{problem}");
     let status = running.status(|status| status.skipped >= 100).await;
@@ -539,7 +540,8 @@ async fn a_malformed_cursor_is_refused() {
     running.stop().await;
 }
 
-/// Records in any order, some of them repeated: epoch, sequence (also used as version) and number of the app.
+/// Generates records in any order, some of them repeated. Each is a tuple of epoch, sequence (also used as the version)
+/// and app number.
 fn records() -> impl Strategy<Value = Vec<(i64, i64, u8)>> {
     prop::collection::vec((0..4_i64, 0..12_i64, 0..4_u8), 0..60)
 }

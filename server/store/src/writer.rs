@@ -76,7 +76,7 @@ impl std::fmt::Debug for Settings {
 /// Whether history is being recorded.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Status {
-    /// Records that could not be stored since the process started.
+    /// Number of records that could not be stored since the process started.
     pub skipped: u64,
     /// Why records are being skipped, in one sentence; `None` while there is no problem.
     pub problem: Option<String>,
@@ -88,7 +88,8 @@ pub(crate) struct Shared {
     readers: watch::Sender<Option<SqlitePool>>,
     /// Set when a reader has found the file damaged.
     pub(crate) is_damaged: AtomicBool,
-    /// The last time that a successfully stored batch left the queue empty. Initially the writer's creation time.
+    /// The last time that the queue was empty after a batch was stored successfully. The initial value is the writer's
+    /// creation time.
     pub(crate) stored_ms: AtomicI64,
     status: watch::Sender<Status>,
     /// Notified whenever the writer has taken records from the queue, and when it has ended.
@@ -160,8 +161,8 @@ impl History {
         }
     }
 
-    /// Waits until the file is open for reading, or the writer has ended. Use a time-out: the file may not be usable for
-    /// a long time.
+    /// Waits until the file is open for reading, or the writer has ended. Callers should apply a time-out, because the
+    /// file may stay unusable for a long time.
     pub async fn opened(&self) {
         let mut readers = self.shared.readers.subscribe();
         tokio::select! {
@@ -194,7 +195,7 @@ pub struct Writer {
     last_batch_failed: bool,
 }
 
-/// Creates the handle and the writer for one file. The file is not opened before [`Writer::run`].
+/// Creates the handle and the writer for one file. The file is not opened until [`Writer::run`] is called.
 pub fn open(settings: Settings) -> (History, Writer) {
     let (sender, queue) = mpsc::channel(settings.queue.max(1));
     let shared = Arc::new(Shared {
@@ -257,8 +258,8 @@ impl Writer {
         }
         match outcome {
             Ok(()) => {
-                // `stored_ms` must change with every batch, because an export takes an unchanged value to mean that
-                // there are no new records.
+                // `stored_ms` must change with every batch. If it is unchanged, an export assumes that there are no new
+                // records.
                 let before = self.shared.stored_ms.load(Ordering::Relaxed);
                 self.shared.stored_ms.store(
                     caught_up_ms.filter(|ms| *ms != before).unwrap_or(before + 1),
@@ -339,7 +340,7 @@ impl Writer {
         }
     }
 
-    /// Runs a few steps of pruning; the rest follows after the next batch.
+    /// Runs a few steps of pruning. Pruning continues after the next batch.
     async fn prune(&mut self) {
         let Some(open) = &mut self.open else { return };
         let max_age = i64::try_from(self.settings.max_age.as_millis()).unwrap_or(i64::MAX);
@@ -368,7 +369,7 @@ impl Writer {
     }
 }
 
-/// Stores a batch in one transaction. After an error the connection must be closed, which rolls back.
+/// Stores a batch in one transaction. After an error, the connection must be closed, which rolls the transaction back.
 async fn write(connection: &mut SqliteConnection, batch: &[Record]) -> Result<(), sqlx::Error> {
     sqlx::query(BEGIN).execute(&mut *connection).await?;
     for record in batch {

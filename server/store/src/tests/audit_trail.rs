@@ -14,7 +14,7 @@ fn entry(id: i64, outcome: &str, is_relayed: bool) -> Record {
     }))
 }
 
-/// Waits until there are `count` entries, of which `newest` is the first.
+/// Waits until there are `count` entries and the first has the id `newest`.
 async fn entries(running: &Running, newest: i64, count: usize) -> Vec<AuditRecord> {
     running
         .until(async || {
