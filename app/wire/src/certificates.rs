@@ -1,6 +1,6 @@
 //! TLS certificates for virtual hosts, under `/ekiden/v1` on port 8080.
 //!
-//! Users see only [`List`]. Load balancers read [`State`] and send [`Write`]. These two messages contain private keys,
+//! Users see only [`List`]. Load balancers read [`State`] and send [`Write`]. `State` and `Write` contain private keys,
 //! so they are always encrypted and wrapped in [`Sealed`].
 
 use std::collections::BTreeMap;
@@ -8,7 +8,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// `GET` on this path returns [`List`]. The subpath `/NAME` supports `GET`, `PUT` with PEM text, and `DELETE`.
+/// `GET` on this path returns [`List`]. The subpath `/NAME` supports `GET`, `DELETE` and `PUT`. The body of a `PUT` is
+/// PEM text.
 pub const PATH: &str = "/ekiden/v1/certificates";
 /// `GET` returns a sealed [`State`], or 204 if the tag in `?known=TAG` is still the current one. `POST` takes a sealed
 /// [`Write`].
@@ -24,7 +25,7 @@ pub struct List {
 /// A certificate's public metadata. Times are in RFC 3339.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Summary {
-    /// The certificate's name, which follows [`PATH`] in its URL.
+    /// The certificate's name. In the certificate's URL, the name comes after [`PATH`].
     pub name: String,
     /// Where the certificate came from.
     pub source: Source,
@@ -72,7 +73,7 @@ impl fmt::Debug for Confidential {
 pub struct Certificate {
     /// The host names that the certificate covers, sorted and in lower case. Never empty.
     pub hosts: Vec<String>,
-    /// Start of its validity, in milliseconds since 1970.
+    /// Start of the certificate's validity period, in milliseconds since 1970.
     pub not_before_ms: i64,
     /// End of its validity, in milliseconds since 1970.
     pub not_after_ms: i64,
@@ -83,8 +84,8 @@ pub struct Certificate {
 /// The state of the ACME certificate order for one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
-    /// No load balancer may start an ACME order before this time, either because one of them holds the lease for this
-    /// order or because of the back-off after a failure.
+    /// No load balancer may start an ACME order before this time. Either a load balancer holds the lease for this
+    /// order, or the order is backing off after a failure.
     pub blocked_until_ms: i64,
     /// Consecutive failures.
     pub failures: u32,

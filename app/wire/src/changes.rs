@@ -27,7 +27,7 @@ pub struct Change {
     /// Path of the request; null for an automatic rollback.
     pub uri: Option<String>,
     pub outcome: Outcome,
-    /// Why the change failed; null for every other outcome.
+    /// Why the change failed; null if it did not fail.
     pub reason: Option<String>,
     /// When the change's deployment ended; null while it is running.
     pub ended_at: Option<String>,
@@ -91,7 +91,7 @@ pub struct Difference {
     pub after: Option<Value>,
 }
 
-/// A group that a change creates or deletes, or whose dependencies it modifies.
+/// A group affected by a change. The change creates the group, deletes it, or modifies its dependencies.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupChange {
     pub id: String,

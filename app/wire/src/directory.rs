@@ -1,4 +1,4 @@
-//! The addresses of a cluster's leader, agents, frameworks and tasks, which the leading master streams to `ekiden dns`.
+//! The addresses of a cluster's leader, agents, frameworks and tasks. The leading master streams them to `ekiden dns`.
 
 use std::net::{IpAddr, SocketAddr};
 

@@ -2,10 +2,10 @@
 //! are served on Marathon's port.
 //!
 //! Every response is a [`HistoryPage`], newest first. Every list accepts `limit` (100 by default, at most 1,000),
-//! `cursor` (the `next` of the previous page), `since_ms` and `until_ms`; each row type documents its further
-//! parameters. As in our other APIs, names are in snake_case and times in milliseconds since the Unix epoch. The status
-//! is 400 for unknown parameters or invalid values, and 503 if the history cannot be read; both responses have a
-//! `message`.
+//! `cursor` (the `next` of the previous page), `since_ms` and `until_ms`. Any further parameters are documented on the
+//! list's row type. As in our other APIs, names are in snake_case and times are in milliseconds since the Unix epoch.
+//! The status is 400 for unknown parameters or invalid values, and 503 if the history cannot be read. Both error
+//! responses have a `message`.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -87,7 +87,8 @@ pub struct PastDeployment {
     /// Ids of the apps that it changes.
     pub affected_apps: Vec<String>,
     pub steps: Vec<DeploymentStep>,
-    /// `running`, `succeeded`, `failed`, or `unseen` if no leading Marathon recorded how the deployment ended.
+    /// One of `running`, `succeeded`, `failed` and `unseen`. `unseen` means that no leading Marathon recorded how the
+    /// deployment ended.
     pub outcome: String,
     /// Why the deployment failed.
     pub reason: Option<String>,

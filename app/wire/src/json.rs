@@ -2,11 +2,14 @@
 //!
 //! In the generated messages, every field has a *shape* ([`Required`], [`Optional`], [`Repeated`], [`Mapped`]) and a
 //! *codec* ([`Text`], [`Number`], [`Flag`], [`Base64`], [`Name`], [`Object`]). Together they follow the rules of Apache
-//! Mesos: 64-bit integers are numbers, bytes are base64, and enums are written as their proto names. When reading,
-//! numbers and booleans may be quoted, `null` means unset, a single value is accepted as a list of one, and an unknown
-//! enum name in an optional field or in a list is ignored. A list in place of a single value, or a number in place of
-//! an enum name, is an error. A `oneof` appears as a single key in its message. If it cannot be parsed, it counts as
-//! unset, and the message then fails validation.
+//! Mesos: 64-bit integers are numbers, bytes are base64, and enums are written as their proto names. When reading:
+//! - Numbers and booleans may be quoted.
+//! - `null` means unset.
+//! - A single value is accepted as a list of one.
+//! - An unknown enum name is ignored if it is in an optional field or in a list.
+//! - It is an error to give a list in place of a single value, or a number in place of an enum name.
+//! - A `oneof` appears as a single key in its message. If the `oneof` cannot be parsed, it counts as unset, and the
+//!   message then fails validation.
 //!
 //! This encoding only works with self-describing formats such as JSON. Persisted records use protobuf instead.
 //!
@@ -125,10 +128,11 @@ pub(crate) struct Number<N>(PhantomData<N>);
 
 /// The protobuf numeric types that the schema uses.
 pub(crate) trait Numeric: Copy + Serialize + std::str::FromStr {
-    /// Converts the number to this type; `None` if it is out of range or not a whole number for an integer type.
+    /// Converts the number to this type. Returns `None` if the number is out of range, or if this is an integer type
+    /// and the number is not whole.
     fn convert(number: AnyNumber) -> Option<Self>;
 
-    /// The string form of a value that a JSON number cannot represent, such as infinity.
+    /// The string form of a value, such as infinity, that cannot be represented as a JSON number.
     fn as_text(self) -> Option<&'static str> {
         None
     }

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 /// The byte order mark that some editors add. It is ignored.
 const BYTE_ORDER_MARK: &str = "\u{FEFF}";
-/// Maximum number of characters of a comment to quote in a message.
+/// When an error message quotes a comment, the maximum number of characters to quote.
 const MAX_QUOTED_CHARS: usize = 40;
 
 /// An error in a JSON text, with its position.
@@ -22,7 +22,7 @@ pub struct Mistake {
     pub kind: MistakeKind,
     /// Line number, starting at 1.
     pub line: usize,
-    /// Position in the line in characters, starting at 1.
+    /// The 1-based position in the line, counted in characters.
     pub column: usize,
 }
 
@@ -48,7 +48,7 @@ pub enum MistakeKind {
         /// The character that JSON expects instead.
         instead: char,
     },
-    /// Any other error, with the parser's message, which includes the position.
+    /// Any other error. Holds the parser's message, which includes the position.
     Syntax(String),
 }
 
@@ -132,7 +132,8 @@ fn without_mistakes(text: &str) -> String {
 
 /// Finds the cause of the parser's error.
 fn explain(body: &[u8], error: &serde_json::Error) -> Mistake {
-    // JSON starts with an ASCII character, so UTF-16 without a byte order mark has a zero in its first two bytes.
+    // JSON starts with an ASCII character. So in UTF-16 text that has no byte order mark, one of the first two bytes is
+    // zero.
     if matches!(body, [0xFF, 0xFE, ..] | [0xFE, 0xFF, ..] | [0, 1..=0xFF, ..] | [1..=0xFF, 0, ..]) {
         return Mistake { kind: MistakeKind::Utf16, line: 1, column: 1 };
     }
@@ -164,7 +165,8 @@ fn mistake_at(text: &str, offset: usize, kind: MistakeKind) -> Mistake {
     }
 }
 
-/// Whether the bytes are valid GBK: ASCII mixed with two-byte characters, which look like `Ê×` when read as Latin-1.
+/// Whether the bytes are valid GBK, which mixes ASCII with two-byte characters. When read as Latin-1, such a character
+/// looks like `Ê×`.
 fn is_gbk(bytes: &[u8]) -> bool {
     let mut rest = bytes;
     loop {
@@ -237,7 +239,8 @@ fn mistakes(text: &str, limit: usize) -> Vec<Found> {
         }
         position += length;
     }
-    // Restore text order: a trailing comma is detected only at the closing bracket, after any comments that follow it.
+    // Sort the findings back into text order. A trailing comma is detected only at the closing bracket, so it is
+    // recorded after any comments that follow the comma.
     found.sort_by_key(|found| found.span.start);
     found
 }

@@ -19,8 +19,9 @@ pub const PROTOCOL: &str = "ekiden-agent-link/1";
 
 /// Header carrying a hex-encoded nonce: the agent's in the request, the master's in the response.
 ///
-/// If the agent sends it, both sides have to prove that they know the cluster's secret. The master sends its proof in
-/// the [`PROOF`] header of the 101 response; the agent then sends its own proof, 32 bytes, before its first message.
+/// If the agent sends this header, both sides have to prove that they know the cluster's secret. The master sends its
+/// proof in the [`PROOF`] header of the 101 response. The agent then sends its own 32-byte proof before its first
+/// message.
 pub const NONCE: &str = "ekiden-nonce";
 
 /// Header carrying the master's hex-encoded proof that it knows the cluster's secret.

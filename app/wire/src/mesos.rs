@@ -7,9 +7,10 @@ pub mod v0;
 pub mod v1;
 
 /// Frameworks that set this label to `true` are informed about the progress of launches: the master sends them
-/// TASK_STAGING updates with a message and without a uuid. This is opt-in because Apache Mesos does not send such
+/// TASK_STAGING updates that have a message but no uuid. This is opt-in because Apache Mesos does not send such
 /// updates, so other frameworks may not expect them.
 pub const PROGRESS_LABEL: &str = "ekiden.launch-progress";
 
-/// A framework sets this label to `true` if it moves its own tasks off a draining agent when it gets an inverse offer.
+/// A framework sets this label to `true` to declare that it responds to an inverse offer by moving its own tasks off
+/// the draining agent.
 pub const MOVES_TASKS_LABEL: &str = "ekiden.moves-tasks";

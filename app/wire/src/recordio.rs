@@ -1,8 +1,8 @@
 //! RecordIO, the framing of the v1 event streams and of the agent link.
 //!
-//! A record consists of its length in bytes as a decimal number, a newline, and the bytes. There is nothing between
-//! records, and their boundaries are independent of HTTP chunks. This module does no I/O: the caller feeds in bytes and
-//! takes out complete records.
+//! A record consists of its length in bytes as a decimal number, a newline, and the payload. There is no separator
+//! between records, and record boundaries are independent of HTTP chunks. This module does no I/O: the caller feeds in
+//! bytes and takes out complete records.
 //!
 //! Source: apache/mesos: 3rdparty/stout/include/stout/recordio.hpp.
 
@@ -12,7 +12,7 @@ use thiserror::Error;
 /// Why a stream is not valid RecordIO. Nothing more can be read from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Malformed {
-    /// The length header is not decimal digits followed by a newline.
+    /// The length header does not have the required form: decimal digits followed by a newline.
     #[error(
         "a record must start with its length in decimal digits and a newline, found byte {found:#04x}"
     )]

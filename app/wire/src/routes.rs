@@ -1,4 +1,5 @@
-//! The JSON that load balancers exchange with Marathon: the routing table, and reports of fully drained tasks.
+//! The JSON that load balancers exchange with Marathon: the routing table, and the balancers' reports that list fully
+//! drained tasks.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// `GET` returns [`Routes`]. With `?after=REVISION` it waits until the revision changes, and returns 204 on timeout.
 pub const ROUTES_PATH: &str = "/ekiden/v1/routes";
-/// A balancer sends its [`Report`] with `PUT` to `/NAME` below this path, and deletes the report when it shuts down.
+/// A balancer uses `PUT` to send its [`Report`] to `/NAME` below this path, and deletes the report when it shuts down.
 pub const BALANCERS_PATH: &str = "/ekiden/v1/balancers";
 
 /// The routing table for all apps.
@@ -61,7 +62,7 @@ pub struct Target {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Report {
-    /// Ids of the draining tasks that have no connection left through this balancer.
+    /// Ids of the draining tasks to which this balancer no longer has any connection.
     #[serde(default)]
     pub drained: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! `/ekiden/v1/strategies/APP`: how an app is upgraded, rebalanced across agents and drained.
+//! `/ekiden/v1/strategies/APP`: how an app is upgraded, how it is rebalanced across agents, and how it is drained.
 
 use serde::{Deserialize, Serialize};
 

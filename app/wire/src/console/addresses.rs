@@ -9,9 +9,9 @@ pub struct Addresses {
     pub ports: Vec<PortAddresses>,
     /// The name that `ekiden dns` gives the app in its default domain.
     pub dns_name: String,
-    /// Number of registered load balancers, whichever groups they serve.
+    /// Number of registered load balancers, regardless of which groups they serve.
     pub balancers: usize,
-    /// Problems that a load balancer would report in the app's labels.
+    /// Problems in the app's labels that a load balancer would report.
     pub warnings: Vec<String>,
 }
 

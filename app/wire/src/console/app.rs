@@ -14,14 +14,14 @@ use crate::strategy::Strategy;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AppPart {
-    /// Everything except the timeline and details of individual tasks.
+    /// Everything except two parts: the timeline, and the details of individual tasks.
     #[default]
     All,
     /// One page of the instances.
     Instances,
     /// The app's upgrade, rebalancing and drain settings.
     Strategy,
-    /// The history of changes to the app and of its failed or lost instances.
+    /// The app's history: changes to the app, and instances that failed or were lost.
     Timeline,
     /// The definition and its versions.
     Configuration,
@@ -95,10 +95,11 @@ pub struct InstanceRow {
     pub state: String,
     /// Marathon's condition: `Running`, `Killing`, `Unreachable` …
     pub condition: String,
-    /// Whether the instance is about to be killed and is waiting for load balancers to finish its in-flight requests.
+    /// Whether the instance is about to be killed, and is waiting for load balancers to finish the requests that are in
+    /// flight to it.
     #[serde(default)]
     pub draining: bool,
-    /// Result of the health checks; `None` if there is none.
+    /// Result of the health checks; `None` if there is no result.
     pub healthy: Option<bool>,
     /// Latest result of the app's `check` (Marathon's general-purpose check, not a health check); `None` if there is
     /// none.
@@ -120,7 +121,7 @@ pub struct InstanceRow {
     pub sick: Option<String>,
 }
 
-/// Result of an app's `check`, which, unlike a health check, is informational only. The value is `None` if the check
+/// Result of an app's `check`. Unlike a health check, a `check` is informational only. The value is `None` if the check
 /// did not complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -163,7 +164,7 @@ pub struct TaskDetail {
     pub message: Option<String>,
     /// The last lines of output before the task failed.
     pub output: Option<String>,
-    /// The latest failure of an earlier attempt of the same instance.
+    /// The latest failure among this instance's earlier attempts.
     pub earlier: Option<Trouble>,
 }
 
@@ -192,7 +193,7 @@ pub struct AppDetail {
     /// Versions of the definition, newest first, at most [`AppDetail::VERSIONS`]. The first entry is the current
     /// version and is always present.
     pub versions: Vec<VersionRow>,
-    /// The history of changes to the app and of its failed or lost instances.
+    /// The app's history: changes to the app, and instances that failed or were lost.
     #[serde(default)]
     pub timeline: Timeline,
     /// When the app was last scaled, in milliseconds since the Unix epoch.

@@ -48,7 +48,8 @@ impl AppStatus {
         }
     }
 
-    /// Parses a status from its [`Self::name`], or from its number in the original Marathon UI's `filterStatus[]`.
+    /// Parses a status from its [`Self::name`], or from the number that the original Marathon UI uses for it in
+    /// `filterStatus[]`.
     pub fn from_name(name: &str) -> Option<Self> {
         let numbered = name.parse::<usize>().ok().and_then(|number| Self::ALL.get(number).copied());
         Self::ALL.into_iter().find(|status| status.name() == name).or(numbered)
@@ -91,14 +92,15 @@ impl AppHealth {
 pub struct AppsQuery {
     /// Search text, order (`name`, `-cpu`) and page.
     pub list: ListQuery,
-    /// Shows only apps with one of these statuses; empty for all.
+    /// Shows only apps that have one of these statuses. An empty list matches all apps.
     pub status: Vec<AppStatus>,
-    /// Shows only apps with one of these health values; empty for all.
+    /// Shows only apps that have one of these health values. An empty list matches all apps.
     pub health: Vec<AppHealth>,
-    /// Shows only apps with one of these labels, written as in [`AppRow::labels`]; empty for all.
+    /// Shows only apps that have one of these labels, which use the format of [`AppRow::labels`]. An empty list matches
+    /// all apps.
     pub labels: Vec<String>,
-    /// Absolute id of a group. Lists the group's direct children or, if other filters are set, matching apps at any
-    /// depth. `None` lists all apps regardless of group.
+    /// Absolute id of the group to list. Without other filters, the result contains the group's direct children. With
+    /// other filters, it contains the matching apps at any depth. `None` lists all apps regardless of group.
     pub group: Option<String>,
 }
 
@@ -182,7 +184,8 @@ impl AppsQuery {
         Self { status: toggled(&self.status, status), list: self.list.at_page(0), ..self.clone() }
     }
 
-    /// Returns this query filtered to a single status, or with no status filter, and reset to page 1.
+    /// Returns a copy of this query, reset to page 1, that filters by a single status. `None` removes the status
+    /// filter.
     #[must_use]
     pub fn only_status(&self, status: Option<AppStatus>) -> Self {
         Self { status: status.into_iter().collect(), list: self.list.at_page(0), ..self.clone() }
@@ -395,7 +398,7 @@ pub struct LabelCount {
 pub struct AppTotals {
     /// Number of apps.
     pub apps: u64,
-    /// Number of groups that contain apps, without the root group.
+    /// Number of groups that contain apps, not counting the root group.
     pub groups: u64,
     /// Total CPUs for all desired instances.
     pub cpus: f64,
@@ -412,9 +415,9 @@ pub struct AppTotals {
 /// `GET /ui/api/v1/apps`: one page of apps.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct AppList {
-    /// The apps. `states` contains the number of apps in each status, among those that match the search text.
+    /// The apps. `states` counts the apps in each status, but only apps that match the search text.
     pub page: Page<AppRow>,
-    /// Number of apps by health, among those that match the search text.
+    /// Number of apps for each health value. Only apps that match the search text are counted.
     pub health: Vec<StateCount>,
     /// Options for the label filter, sorted by name. Contains the most common labels of the apps that match the search
     /// text, plus any labels that are already selected.
@@ -439,7 +442,8 @@ pub struct AppList {
     /// The cluster's masters; empty if there is only one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub masters: Vec<crate::members::Member>,
-    /// An error other than a full disk that prevents writes to the replicated log. Changes are rejected while it lasts.
+    /// An error that prevents writes to the replicated log, unless the cause is a full disk. Changes are rejected while
+    /// the error lasts.
     #[serde(default)]
     pub log_problem: Option<String>,
 }

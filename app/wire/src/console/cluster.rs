@@ -125,7 +125,7 @@ pub struct Overview {
     pub tasks: TaskCounts,
     /// The cluster's total, allocated, offered and idle resources.
     pub resources: ClusterResources,
-    /// Whether the master or its Marathon accepts connections from other machines without credentials.
+    /// Whether the master or its Marathon accepts unauthenticated connections from other machines.
     #[serde(default)]
     pub open_without_credentials: bool,
     /// The error that currently prevents history from being recorded, if any. The console shows it as a warning.
@@ -137,7 +137,8 @@ pub struct Overview {
     /// The cluster's masters; empty if there is only one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub masters: Vec<crate::members::Member>,
-    /// An error other than a full disk that prevents writes to the replicated log. Changes are rejected while it lasts.
+    /// An error that prevents writes to the replicated log, unless the cause is a full disk. Changes are rejected while
+    /// the error lasts.
     #[serde(default)]
     pub log_problem: Option<String>,
 }
@@ -213,7 +214,7 @@ pub struct TaskRow {
 }
 
 impl TaskRow {
-    /// Unique key of the row, which does not depend on the agent.
+    /// Unique key of the row. The key does not depend on the agent.
     pub fn key(&self) -> String {
         format!("{}/{}", self.framework_id, self.id)
     }

@@ -74,7 +74,8 @@ pub struct DeploymentRow {
     pub steps: Vec<Vec<ActionRow>>,
     /// Number of the current step, starting at 1; 0 before the first one has started.
     pub current_step: u32,
-    /// The deployment's apps that are waiting for a matching offer or for their launch back-off to expire.
+    /// The apps in this deployment that are waiting, either for a matching offer or for their launch back-off to
+    /// expire.
     pub stuck: Vec<String>,
     /// The apps that this deployment created, and that a rollback would remove.
     #[serde(default)]
@@ -84,7 +85,8 @@ pub struct DeploymentRow {
     pub changes: Vec<AppChange>,
     #[serde(default)]
     pub is_paused: bool,
-    /// Why apps in the current step are waiting. Waits for an offer or a back-off are reported in `stuck` instead.
+    /// Why apps in the current step are waiting. An app that is waiting for an offer or a back-off is reported in
+    /// `stuck` instead.
     #[serde(default)]
     pub waits: Vec<Wait>,
     /// The reason for the rollback, if this deployment is an automatic rollback.
@@ -111,7 +113,7 @@ impl Wait {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WaitCause {
-    /// The upgrade (canary or blue/green) is in stage `number` of `of`, counted from 1.
+    /// The upgrade (canary or blue/green) is in stage `number`, counted from 1. `of` is the total number of stages.
     Stage { number: u32, of: u32, split: StageSplit, phase: StagePhase },
     /// The load balancers are draining in-flight requests from instances that are about to be killed.
     Draining { instances: u32 },
@@ -152,7 +154,7 @@ pub enum ChangeKind {
     /// The definition was changed.
     #[default]
     Changed,
-    /// The instances were replaced without a change of the definition.
+    /// The instances were replaced, but the definition did not change.
     Restarted,
     /// The app was removed.
     Removed,
@@ -192,7 +194,7 @@ pub struct EndedDeployment {
     pub apps: Vec<String>,
     /// The deployment's distinct action types, such as `ScaleApplication`.
     pub actions: Vec<String>,
-    /// `succeeded`, `failed`, or `unseen` if its end was not recorded.
+    /// One of `succeeded`, `failed` and `unseen`. `unseen` means that the deployment's end was not recorded.
     pub outcome: String,
     /// The version and exact outcome from the deployment's change record, if that record still exists.
     #[serde(default)]
@@ -200,7 +202,7 @@ pub struct EndedDeployment {
     /// The (action type, app) pairs of each step. Only set when a single deployment is requested.
     #[serde(default)]
     pub steps: Vec<Vec<(String, String)>>,
-    /// Why the deployment failed or, if it was an automatic rollback, what triggered it.
+    /// Why the deployment failed. For an automatic rollback, what triggered the rollback.
     pub reason: Option<String>,
     /// When it was requested, in milliseconds since the Unix epoch.
     pub started_ms: u64,

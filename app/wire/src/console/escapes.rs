@@ -31,7 +31,7 @@ enum State {
     Intermediate,
     /// In a control sequence, `ESC [`.
     Control,
-    /// In a control string, which is not displayed, such as one that sets the window title.
+    /// In a control string, such as one that sets the window title. Control strings are not displayed.
     String,
 }
 

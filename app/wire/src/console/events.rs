@@ -1,7 +1,8 @@
 //! The event stream `/ui/api/v1/events` (server-sent events).
 //!
-//! An event only says *that* something in a topic has changed, not what. The page then reloads its data with its own
-//! filter and sort order. As a result, a lost event only delays an update, and all pages can share one stream.
+//! An event says only *that* something in a topic has changed, not what changed. The page then reloads its data, using
+//! its own filter and sort order. As a result, losing an event merely delays an update, and all pages can share one
+//! stream.
 
 use serde::{Deserialize, Serialize};
 

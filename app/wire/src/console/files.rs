@@ -11,7 +11,7 @@ pub const STREAMS: [&str; 2] = ["stdout", "stderr"];
 /// `GET /ui/api/v1/agents/{id}/files/folder?path=&q=&sort=&page=`: one page of a folder's entries.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Folder {
-    /// The entries; by default folders first, then sorted by name.
+    /// The entries. By default, folders come first, and the entries are otherwise sorted by name.
     pub page: Page<FileEntry>,
     /// The files from [`STREAMS`] that exist in the folder, even if they are not on this page of entries.
     pub streams: Vec<String>,
@@ -32,7 +32,8 @@ pub struct PartQuery {
     pub offset: i64,
     /// Maximum length in bytes.
     pub length: u64,
-    /// Long-poll timeout in seconds: if no data appears after `offset` within this time, an empty part is returned.
+    /// Long-poll timeout in seconds. If the file does not grow past `offset` within this time, an empty part is
+    /// returned.
     pub wait: u64,
 }
 
@@ -65,8 +66,9 @@ pub struct Found {
 
 /// A part of a file.
 ///
-/// `offset` plus the length of `data` is always the offset of the next part. This holds for any content, because a
-/// character that would be split is left for the next part, and each invalid byte is replaced by one [`SUBSTITUTE`].
+/// `offset` plus the length of `data` is always the offset of the next part, whatever the file contains. Two rules
+/// ensure this. A character that would be split is left for the next part. Each invalid byte is replaced by one
+/// [`SUBSTITUTE`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FilePart {
     /// Offset of the part in the file.

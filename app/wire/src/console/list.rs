@@ -1,7 +1,7 @@
 //! Requests for lists (filter, sort order, page) and their responses.
 //!
-//! Page URLs, links that work without JavaScript, and requests to `/ui/api/v1` all use the same query parameters, so
-//! parsing and formatting are implemented once, here.
+//! The same query parameters are used in page URLs, in links that work without JavaScript, and in requests to
+//! `/ui/api/v1`. So parsing and formatting are implemented once, here.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
@@ -38,7 +38,7 @@ pub fn query_pairs(query: &str) -> impl Iterator<Item = (String, String)> + '_ {
 pub enum Direction {
     /// Smallest first.
     Asc,
-    /// Largest first; the direction after the first click on a column header.
+    /// Largest first. The first click on a column header selects this direction.
     #[default]
     Desc,
 }
@@ -177,8 +177,8 @@ impl<T> Page<T> {
         self.numbers_of(self.rows.len())
     }
 
-    /// Pagination details for a page that displays `shown` rows. This may be more than `rows` holds: the app list also
-    /// displays groups as rows.
+    /// Pagination details for a page that displays `shown` rows. `shown` may exceed the length of `rows`, because the
+    /// app list also displays groups as rows.
     pub(super) fn numbers_of(&self, shown: usize) -> PageNumbers {
         let pages = self.matching.div_ceil(u64::from(self.size.max(1))).max(1);
         let before = u64::from(self.page.saturating_sub(1)) * u64::from(self.size);

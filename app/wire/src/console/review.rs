@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::marathon::App;
 
-/// `POST /ui/api/v1/app/review?id=`: a dry run that returns an app's definition before and after the update in the
-/// request body.
+/// `POST /ui/api/v1/app/review?id=`: a dry run of the update in the request body. Returns the app's definition before
+/// and after that update.
 ///
 /// `whole=true` corresponds to `partialUpdate=false` in `PUT /v2/apps/{id}`. An invalid update gets the same error
 /// response as it would from that endpoint.

@@ -60,7 +60,8 @@ impl Needle {
         Ok(Self { bytes, borders })
     }
 
-    /// Finds the first match in `window` that starts within `starts`, or the last if `is_backward` is set.
+    /// Searches `window` for matches that start within `starts`. Returns the first match, or the last if `is_backward`
+    /// is set.
     fn find(&self, window: &[u8], starts: &Range<usize>, is_backward: bool) -> Option<usize> {
         let mut found = None;
         let mut escapes = Escapes::default();
@@ -182,9 +183,9 @@ pub struct Search {
 impl Search {
     /// Searches a file of `size` bytes piece by piece.
     ///
-    /// `read` fills a buffer from an offset and returns the number of bytes read, which is smaller at the end of the
-    /// file. After each piece, `should_continue` is called with the total number of bytes searched and decides whether
-    /// to continue in the same request.
+    /// `read` fills a buffer from an offset and returns the number of bytes read. At the end of the file, that may be
+    /// fewer than the buffer holds. After each piece, `should_continue` is called with the total number of bytes
+    /// searched. It decides whether to continue in the same request.
     pub fn run<E>(
         &self,
         size: u64,

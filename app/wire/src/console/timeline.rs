@@ -34,7 +34,8 @@ pub struct ChangesQuery {
     pub scope: String,
     /// Selects a single change by its version; empty to request the list of changes.
     pub version: String,
-    /// Requests a preview of rolling an app or group back to before or after `version`: `before=ID` or `after=ID`.
+    /// Requests a preview of a rollback: `before=ID` or `after=ID`. The rollback would restore that app or group to its
+    /// state just before or just after `version`.
     pub restore: Option<(Side, String)>,
 }
 
@@ -66,7 +67,8 @@ impl ChangesQuery {
 pub struct ChangeList {
     /// The absolute id of the requested app or group.
     pub scope: String,
-    /// The changes, newest first. If the query names a version, only that change is listed, if it is still stored.
+    /// The changes, newest first. If the query names a version, the list contains only that change, or is empty if that
+    /// change is no longer stored.
     pub rows: Vec<ChangeRow>,
     /// Old and new definitions of the first few apps in [`ChangeRow::apps`]. Only set if the query names a version.
     pub definitions: Vec<DefinitionPair>,
@@ -106,7 +108,7 @@ pub enum ChangeState {
 /// A change record, showing only the parts that concern the requested app or group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeRow {
-    /// The root group version that the change created, which also identifies the change.
+    /// The root group version that the change created. This version also identifies the change.
     pub version: String,
     /// Id of the change's deployment; `None` if only groups were changed.
     pub deployment: Option<String>,
@@ -135,7 +137,8 @@ pub struct ChangedGroup {
     pub dependencies: (Vec<String>, Vec<String>),
 }
 
-/// An app's definition before and after a change, as indented JSON; empty where the app does not exist.
+/// An app's definition before and after a change, as indented JSON. A side is empty if the app does not exist at that
+/// point.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DefinitionPair {
     pub before: String,

@@ -61,7 +61,7 @@ pub struct ZnodeLookup {
     pub path: String,
     /// Whether `path` is a valid ZooKeeper path.
     pub is_valid: bool,
-    /// The path itself if the node exists, otherwise that of its closest existing ancestor.
+    /// The requested path if the node exists, otherwise the path of its closest existing ancestor.
     pub closest: String,
     /// `None` if the node does not exist.
     pub node: Option<ZnodeDetail>,
@@ -80,7 +80,7 @@ pub struct ZnodeDetail {
     pub stat: ZnodeStat,
     /// The node's access control list.
     pub acl: Vec<AclRow>,
-    /// The session that holds the node if it is ephemeral.
+    /// If the node is ephemeral, the session that owns it.
     pub owner: Option<ZnodeOwner>,
     /// `None` unless `world:anyone` may read the node.
     pub content: Option<ZnodeContent>,
@@ -111,7 +111,7 @@ pub struct ZnodeStat {
     pub pzxid: String,
     /// When the node was created; `None` for built-in nodes.
     pub created_ms: Option<u64>,
-    /// When the data was last set; `None` for built-in nodes that were never set.
+    /// When the data was last set; `None` for a built-in node whose data was never set.
     pub modified_ms: Option<u64>,
     /// How many times the data was set.
     pub version: i32,

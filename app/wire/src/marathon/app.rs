@@ -79,7 +79,7 @@ pub struct App {
     pub readiness_checks: Vec<ReadinessCheck>,
     /// Whether the ports in the port definitions must be used as the host ports.
     pub require_ports: bool,
-    /// Per-resource limit up to which a task may exceed its requested amount: a number or `unlimited`.
+    /// Upper limit on a task's use of each resource, which may be above the requested amount: a number or `unlimited`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_limits: Option<BTreeMap<String, Value>>,
     /// Time between SIGTERM and SIGKILL.

@@ -1,4 +1,5 @@
-//! Deployment types: the response when one is started, the list of those in progress, and the plan sent in events.
+//! Deployment types: the response to a request that starts a deployment, the list of deployments in progress, and the
+//! plan sent in events.
 
 use serde::{Deserialize, Serialize};
 

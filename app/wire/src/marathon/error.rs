@@ -32,7 +32,7 @@ pub enum ErrorDetails {
 pub struct Violation {
     /// The path, such as `/`, `/container/docker/image` or `/constraints(0)`.
     pub path: String,
-    /// Messages, or keys of messages such as `error.min`.
+    /// Each entry is either a message or a message key such as `error.min`.
     pub errors: Vec<String>,
     /// A readable explanation of each entry in `errors`; omitted if those entries are already full sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

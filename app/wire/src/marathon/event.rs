@@ -316,7 +316,7 @@ pub struct UnhealthyInstanceKill {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupChangeSuccess {
-    /// Id of the changed group, or of the group that contains the changed app.
+    /// Id of the group that changed or, if the change was to an app, of the app's parent group.
     pub group_id: String,
     /// New version of the root group.
     pub version: String,

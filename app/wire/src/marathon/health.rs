@@ -136,7 +136,7 @@ pub struct PostedReadinessCheck {
     /// Timeout of each check in seconds, 10 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub timeout_seconds: Option<i64>,
-    /// Status codes that mean "ready", only 200 by default.
+    /// Status codes that mean "ready". By default, 200 is the only one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub http_status_codes_for_ready: Option<Vec<i64>>,
     /// Whether to keep the last response and show it.
@@ -166,7 +166,8 @@ pub struct ReadinessCheck {
     pub preserve_last_response: bool,
 }
 
-/// Result of a readiness check for one task, in `/v2/deployments` and in apps with `embed=apps.readiness`.
+/// Result of a readiness check for one task. It appears in `/v2/deployments`, and in apps that are requested with
+/// `embed=apps.readiness`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct ReadinessCheckResult {

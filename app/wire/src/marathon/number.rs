@@ -39,7 +39,7 @@ impl Visitor<'_> for WholeNumber {
 
 /// Reads an integer, a float without a fraction, or `null`.
 ///
-/// Compat: Marathon accepts a float for an integer field unless it has a fractional part.
+/// Compat: Marathon accepts a float for an integer field unless the float has a fractional part.
 pub(super) fn whole<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<i64>, D::Error> {
     deserializer.deserialize_any(WholeNumber)
 }

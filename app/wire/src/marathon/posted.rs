@@ -130,7 +130,7 @@ pub struct PostedApp {
     /// Deprecated. Only has an effect for persistent volumes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub residency: Option<Value>,
-    /// CPU and memory limits up to which a task may exceed its requested amounts.
+    /// Upper limits on a task's CPU and memory use, which may be above the requested amounts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_limits: Option<Value>,
     /// Whether to attach a terminal.

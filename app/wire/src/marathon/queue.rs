@@ -18,8 +18,8 @@ pub struct LaunchQueue {
 pub struct QueueItem {
     /// Number of instances that are waiting or provisioned.
     pub count: u32,
-    /// Mesos role. Omitted for the default role, because clients written before roles existed, such as marathon-python,
-    /// reject queue entries that have a `role` member.
+    /// Mesos role; omitted for the default role. Clients that predate roles, such as marathon-python, reject queue
+    /// entries that have a `role` member.
     #[serde(default = "any_role", skip_serializing_if = "is_any_role")]
     pub role: String,
     /// State of the back-off.

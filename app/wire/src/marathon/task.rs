@@ -38,7 +38,7 @@ pub struct Task {
     /// When the task started running; only set for active tasks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub started_at: Option<String>,
-    /// Version of the app that it is running; only set for active tasks.
+    /// Version of the app that the task is running; only set for active tasks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Persistent volumes.

@@ -1,4 +1,5 @@
-//! The fields of a `TaskInfo` that hold secrets. Marathon fills them in; master and agent redact their stored copies.
+//! The fields of a `TaskInfo` that hold secrets. Marathon fills them in. The master and the agent redact them in the
+//! copies that they store.
 
 use bytes::Bytes;
 
@@ -76,8 +77,9 @@ impl TaskInfo {
         self.secret_variables().next().is_some() || sources.any(|source| source.secret.is_some())
     }
 
-    /// Ensures that agents without secret support reject a task that has secrets. Such agents ignore a Docker task's
-    /// secret volumes but reject secret variables, so this adds a dummy secret variable if the task has none.
+    /// Ensures that an agent without secret support rejects a task that has secrets. Such an agent ignores a Docker
+    /// task's secret volumes, but it does reject secret variables. This method therefore adds a dummy secret variable
+    /// if the task has no secret variable yet.
     pub fn require_secret_support(&mut self) {
         if self.has_secrets() && self.secret_variables().next().is_none() {
             let marker =

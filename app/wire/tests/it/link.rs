@@ -33,7 +33,7 @@ fn an_unknown_body_from_a_newer_version_decodes_as_none() {
     assert_eq!((frame.epoch, frame.link, frame.body), (7, 2, None));
 }
 
-/// A re-registration with tasks and frameworks whose names have the given lengths.
+/// A re-registration that lists tasks and frameworks. The arguments give the lengths of their names.
 fn reregistration(tasks: &[usize], frameworks: &[usize]) -> AgentFrame {
     let name = |(number, length): (usize, &usize)| number.to_string() + &"x".repeat(*length);
     let task = |name| HeldTask { task: Task { name, ..Task::default() }, ..HeldTask::default() };

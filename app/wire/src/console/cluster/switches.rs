@@ -77,7 +77,7 @@ pub struct MachineRow {
     pub agents: Vec<String>,
     /// Number of tasks on these agents.
     pub tasks: u64,
-    /// The frameworks that have been asked to vacate the machine, listed once per agent.
+    /// The frameworks that have been asked to vacate the machine. A framework is listed once per agent.
     pub answers: Vec<FrameworkAnswer>,
 }
 
@@ -99,7 +99,8 @@ pub struct MaintenancePlan {
     pub unscheduled: Vec<MachineName>,
     /// Whether `unscheduled` was truncated.
     pub has_more: bool,
-    /// From `--agent_removal_rate_limit`: the shortest time between two agents being marked unreachable.
+    /// After one agent is marked unreachable, the minimum time before the next one can be. Comes from
+    /// `--agent_removal_rate_limit`.
     pub removal_interval_ms: Option<u64>,
 }
 

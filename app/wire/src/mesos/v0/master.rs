@@ -191,7 +191,7 @@ pub struct SlaveFull {
     pub full: SlaveResourcesFull,
 }
 
-/// An agent's resources as lists, each a `Resource` in v1 JSON with `role` always set.
+/// An agent's resources as lists. Each element is a `Resource` in v1 JSON, with `role` always set.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SlaveResourcesFull {
     /// Reserved resources by role.

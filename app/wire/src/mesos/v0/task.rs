@@ -23,7 +23,7 @@ pub struct Task {
     pub state: String,
     /// Resources allocated to the task.
     pub resources: ResourceSummary,
-    /// Upper limits on usage beyond the task's allocated resources; `"Infinity"` means no limit.
+    /// Upper limits on the task's resource usage, which may be above its allocation; `"Infinity"` means no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<BTreeMap<String, Value>>,
     /// Role to which the resources are allocated.
@@ -52,7 +52,7 @@ pub struct Task {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct TaskStatus {
     pub state: String,
-    /// When it was reported, in seconds since the Unix epoch.
+    /// When the state was reported, in seconds since the Unix epoch.
     pub timestamp: f64,
     /// Labels of the status update.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
