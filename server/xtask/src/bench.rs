@@ -1,4 +1,4 @@
-//! `cargo xtask bench`: builds like `up`, then benchmarks the program and the baselines that it is compared with.
+//! `cargo xtask bench`: builds the program as `up` does, then benchmarks it and the baselines for comparison.
 
 use crate::{Result, Workspace, command, images, packages, up, web};
 

@@ -1,4 +1,5 @@
-//! Starts a Docker Engine for the tests if none is running, with its own data and socket, and stops it afterwards.
+//! Starts a Docker Engine for the tests if none is running, and stops it afterwards. That engine has its own data and
+//! socket.
 
 use std::{
     fs,

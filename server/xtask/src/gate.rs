@@ -1,7 +1,7 @@
 //! `cargo xtask test`: runs every check as CI does, and prints how long each step took.
 //!
-//! It changes no file in the checkout. Missing Debian packages are installed, which is reported; Docker and browser
-//! tests are never skipped.
+//! It changes no file in the checkout. It installs missing Debian packages and reports that it did so. Docker and
+//! browser tests are never skipped.
 
 use std::{fs::File, process::Command, thread, time::Duration};
 
@@ -108,8 +108,8 @@ impl Gate<'_> {
         })
     }
 
-    /// Returns a command that runs the already built tests. It builds nothing, so it does not block on the target
-    /// folder lock that the lints hold.
+    /// Returns a command that runs the tests that have already been built. The command builds nothing, so it does not
+    /// have to wait while the lints hold the lock on the target folder.
     fn prebuilt_tests(&self) -> Result<Command> {
         let path = self.workspace.target().join("test-binaries.json");
         let file = File::create(&path).map_err(|error| {
@@ -175,7 +175,7 @@ impl Gate<'_> {
         self.execute(self.workspace.cargo().args(command).args(WORKSPACE))
     }
 
-    /// Runs `command` with this run's environment, limited to the remaining time.
+    /// Runs `command` with this run's environment variables, and with the remaining time as its time-out.
     fn execute(&self, command: &mut Command) -> Result<()> {
         self.execute_under(&[], command)
     }
@@ -184,7 +184,7 @@ impl Gate<'_> {
     fn execute_under(&self, wrapper: &[&str], command: &Command) -> Result<()> {
         let remaining = TIME_LIMIT.saturating_sub(self.total.elapsed()).as_secs().max(1);
         let mut limited = Command::new("timeout");
-        // In the foreground, so that Ctrl-C still reaches the command.
+        // Run in the foreground, so that Ctrl-C still reaches the command.
         limited.args(["--foreground", "--kill-after=30s", &format!("{remaining}s")]);
         limited.args(wrapper).arg(command.get_program()).args(command.get_args());
         for (name, value) in command.get_envs() {
@@ -209,7 +209,7 @@ impl Gate<'_> {
         }
     }
 
-    /// Installs `cargo-nextest`, which runs the tests, if it is missing.
+    /// Installs the test runner `cargo-nextest` if it is missing.
     fn ensure_nextest(&self) -> Result<()> {
         if succeeds(self.workspace.cargo().args(["nextest", "--version"])) {
             return Ok(());

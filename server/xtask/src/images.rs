@@ -3,7 +3,7 @@
 //!
 //! Each image contains the real program from Debian's packages and is created with `docker import`. An image that came
 //! from a registry is never replaced. Downloads and finished root file systems are cached outside the checkout, so that
-//! they can be imported into another Docker engine within seconds.
+//! the images can be imported into another Docker engine within seconds.
 
 use std::{
     env, fs,
@@ -37,12 +37,12 @@ pub(crate) fn run() -> Result<()> {
     make_all(None)
 }
 
-/// Builds missing or outdated images in the Docker engine at `socket`, or in the default engine if `None`.
+/// Builds missing or outdated images in the Docker engine at `socket`, or in the default engine if `socket` is `None`.
 pub(crate) fn make_all(socket: Option<&str>) -> Result<()> {
     recipes::ALL.iter().try_for_each(|recipe| ensure(recipe, &|| docker(socket)))
 }
 
-/// Builds the image of a Debian system in which tests install packages, and returns its name.
+/// Builds the Debian image in which tests install packages, and returns the image's name.
 pub fn make_debian(socket: Option<&str>) -> Result<&'static str> {
     ensure(&recipes::DEBIAN, &|| docker(socket))?;
     Ok(recipes::DEBIAN.image)
@@ -126,7 +126,7 @@ fn make(recipe: &Recipe, cache: &Path, work: &Path, archive: &Path) -> Result<()
     fs::rename(&partial, archive).map_err(|error| Failure::file("write", archive, &error))
 }
 
-/// `$XDG_CACHE_HOME/ekiden/images`, or the same below `~/.cache` if that variable is not set.
+/// `$XDG_CACHE_HOME/ekiden/images`, or `~/.cache/ekiden/images` if that variable is not set.
 fn cache() -> Result<PathBuf> {
     let base = env::var_os("XDG_CACHE_HOME")
         .map(PathBuf::from)

@@ -1,5 +1,5 @@
-//! Provides a Linux kernel for tests that need a different cgroup setup than this machine's. It is unpacked into the
-//! target folder and never installed.
+//! Provides a Linux kernel for tests that need a different cgroup setup than this machine's. The kernel is unpacked
+//! into the target folder and never installed.
 
 use std::{
     fs, io,

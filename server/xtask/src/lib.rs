@@ -1,8 +1,8 @@
 //! Builds, starts, checks and packages Ekiden from a clone: `up`, `test`, `package`, `sim`, `images`, `tidy`, `fix`.
 //!
-//! Uses only the standard library, so that it compiles within seconds in a fresh clone; anything that needs other
-//! crates is in `xtask/bundle`. It is also a library, so that the end-to-end tests can start their clusters with
-//! [`up`], the same code that users run.
+//! This crate uses only the standard library, so that it compiles within seconds in a fresh clone. Anything that needs
+//! other crates is in `xtask/bundle`. The crate is also a library, so that the end-to-end tests can start their
+//! clusters with [`up`], the same code that users run.
 //!
 //! Invariant: each user-fixable failure is printed once, here, as a single sentence that explains the fix.
 

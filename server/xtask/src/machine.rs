@@ -1,4 +1,4 @@
-//! Checks what a machine needs before a build starts, and says how to install what is missing.
+//! Checks this machine's prerequisites before a build starts, and says how to install what is missing.
 
 use std::process::Command;
 

@@ -1,5 +1,5 @@
-//! `cargo xtask package`: packages the program with its systemd units, configuration files and manual, as a Debian
-//! package and as a tar archive.
+//! `cargo xtask package`: creates a Debian package and a tar archive of the program, including its systemd units,
+//! configuration files and manual.
 //!
 //! Both contain the same files. Files that are not generated come from `server/packaging`: `root` mirrors the installed
 //! file tree, and `debian` contains the maintainer scripts.
@@ -84,7 +84,7 @@ pub struct Packed {
     pub archive: PathBuf,
 }
 
-/// Builds the program unless one is given, packs it and prints where the packages are.
+/// Builds the program unless one is given. Then packs the program and prints where the packages are.
 pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
     let program = match &options.program {
         Some(program) => program.clone(),
@@ -115,7 +115,7 @@ pub enum Compression {
     Fast,
 }
 
-/// Packs `program` as this version into the folder `out`.
+/// Packs `program` under the given version number, and writes the packages to the folder `out`.
 pub fn pack(
     workspace: &Workspace,
     program: &Path,

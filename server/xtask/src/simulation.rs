@@ -1,4 +1,4 @@
-//! `cargo xtask sim`: runs more seeds of the simulation than the tests do, or replays one with its trace.
+//! `cargo xtask sim`: runs the simulation with more seeds than the tests use, or replays one seed and shows its trace.
 
 use crate::{Result, Workspace, command};
 

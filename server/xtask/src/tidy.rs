@@ -1,7 +1,7 @@
 //! `cargo xtask tidy`: checks the project's rules that no compiler enforces.
 //!
-//! Each rule is a function of the files in the checkout and has its own tests. It reports every violation, so that one
-//! run shows everything that needs to be fixed.
+//! Each rule is a function that takes the checkout's files as input, and each has its own tests. Rules report every
+//! violation, so that one run shows everything that needs to be fixed.
 
 use std::{fs, process::Command};
 

@@ -1,4 +1,5 @@
-//! `cargo xtask up`: builds and starts a cluster from a fresh clone. The end-to-end tests start theirs the same way.
+//! `cargo xtask up`: builds and starts a cluster from a fresh clone. The end-to-end tests start their clusters the same
+//! way.
 //!
 //! Builds the browser code, embeds it in the server and starts `ekiden local`. Whatever has not changed is not built
 //! again, so a second run takes seconds.
@@ -173,7 +174,8 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
 fn compile_side_by_side(workspace: &Workspace, profile: Profile) -> Result<()> {
     let mut libraries = workspace.cargo();
     libraries.args(["build", "--lib", "--profile", profile.name()]);
-    // `ekiden` has no library, but listing it enables the features it needs in the other crates.
+    // `ekiden` has no library target. It is listed so that cargo enables the features that `ekiden` needs in the other
+    // crates.
     for package in ["ekiden", "app", "containerizer", "coordination", "marathon-core", "store"] {
         libraries.args(["--package", package]);
     }

@@ -67,7 +67,8 @@ fn export(workspace: &Workspace, commit: &str, folder: &Path) -> Result<()> {
     fs::create_dir_all(folder).map_err(|error| Failure::file("create", folder, &error))?;
     let archive = folder.with_extension("tar");
     command::run(git(workspace).args(["archive", "--output"]).arg(&archive).arg(commit))?;
-    // Use the current time as mtime. With the commit's date, cargo could treat another commit's build as up to date.
+    // Use the current time as mtime. If the files had the commit's date, cargo could treat another commit's build as up
+    // to date.
     let mut tar = Command::new("tar");
     command::run(tar.current_dir(folder).args(["--extract", "--touch", "--file"]).arg(&archive))
 }

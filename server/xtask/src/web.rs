@@ -1,4 +1,4 @@
-//! Builds the browser code of the consoles: the wasm with cargo, then the files that the server embeds.
+//! Builds the consoles' browser code: compiles the wasm with cargo, then creates the files that the server embeds.
 
 use std::{
     path::{Path, PathBuf},
@@ -14,7 +14,8 @@ use crate::{
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
-/// Debian's own Rust toolchain, which can build for the browser if rustup cannot download the target.
+/// The packages of Debian's own Rust toolchain. It is used to build for the browser if rustup cannot download the wasm
+/// target.
 const DEBIAN_PACKAGES: [&str; 4] = ["rustc-web", "cargo-web", "rust-web-src", "lld-19"];
 
 /// The toolchain that compiles for the browser.
@@ -25,7 +26,7 @@ enum Compiler {
     Debian,
 }
 
-/// Runs one build command. Test runs use this hook to add a deadline and environment variables.
+/// Runs one build command. `cargo xtask test` uses this hook to add a deadline and environment variables.
 pub(crate) type Runner<'a> = &'a dyn Fn(&mut Command) -> Result<()>;
 
 /// Folder of a profile's bundle.
@@ -36,7 +37,7 @@ pub(crate) fn folder(workspace: &Workspace, profile: Profile) -> PathBuf {
     })
 }
 
-/// Builds the bundle and returns the folder to embed, which is not touched if nothing has changed.
+/// Builds the bundle and returns the folder to embed. The folder is not touched if nothing has changed.
 pub(crate) fn build(workspace: &Workspace, profile: Profile, run: Runner<'_>) -> Result<PathBuf> {
     let wasm = compile(workspace, profile, run)?;
     let folder = folder(workspace, profile);

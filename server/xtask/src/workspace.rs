@@ -17,7 +17,7 @@ pub struct Workspace {
 }
 
 impl Workspace {
-    /// Finds the checkout; the target folder is `CARGO_TARGET_DIR` or `target` inside it.
+    /// Finds the checkout. The target folder is `CARGO_TARGET_DIR`, or else `target` inside the checkout.
     pub fn locate() -> Result<Self> {
         // Cargo passes the folder at run time, both to this tool and to tests. The compile-time path is stale if the
         // checkout has moved.

@@ -76,7 +76,7 @@ impl Assets {
     }
 
     fn manifest(&self) -> String {
-        // The debug format of such names is valid JSON: only quotes and backslashes need escaping.
+        // For these names, the `Debug` output is valid JSON, because only quotes and backslashes need escaping.
         let lines: Vec<String> =
             self.names().map(|(name, hashed)| format!("    {name:?}: {hashed:?}")).collect();
         format!("{{\n  \"files\": {{\n{}\n  }}\n}}\n", lines.join(",\n"))

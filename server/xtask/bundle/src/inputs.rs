@@ -18,7 +18,7 @@ const EDITION: &str = "2";
 pub(crate) struct Inputs {
     /// The style sheet with its imports inlined.
     pub(crate) style: String,
-    /// Static assets by their path below the folder, sorted by name.
+    /// Static assets, each with its path relative to the folder, sorted by name.
     pub(crate) public: Vec<(String, Vec<u8>)>,
     wasm: Vec<u8>,
     settings: String,

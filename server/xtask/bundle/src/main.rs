@@ -1,8 +1,8 @@
 //! Creates the files that browsers load: the wasm with its JavaScript, the style sheet and the static assets.
 //!
-//! File names contain a content hash, so browsers can cache them forever. Each file has a brotli and a gzip copy, so
-//! nothing is compressed at run time. `manifest.json` maps plain names to hashed ones. If no input has changed since
-//! the last run, nothing is written, which avoids rebuilding the server that embeds the folder.
+//! File names contain a content hash, so browsers can cache the files forever. Each file has a brotli and a gzip copy,
+//! so nothing is compressed at run time. `manifest.json` maps plain names to hashed ones. If no input has changed since
+//! the last run, nothing is written. This avoids a rebuild of the server, which embeds the folder.
 
 #![forbid(unsafe_code)]
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]

@@ -32,7 +32,7 @@ fn imported(line: &str) -> Option<&str> {
     rest[1..].split(quote).next().filter(|name| !name.contains("://"))
 }
 
-/// Points `url(…)` at the hashed names of the assets, which are in the same folder as the sheet.
+/// Rewrites each `url(…)` to use the asset's hashed name. The assets are in the same folder as the sheet.
 pub(crate) fn with_hashed_addresses(sheet: &str, assets: &Assets) -> String {
     assets.names().fold(sheet.to_owned(), |sheet, (name, hashed)| {
         ["", "\"", "'"].iter().fold(sheet, |sheet, quote| {

@@ -2,8 +2,8 @@
 //!
 //! Each field gets a shape (`Required`, `Optional`, `Repeated`, `Mapped`) combined with a codec (`Text`, `Number`,
 //! `Flag`, `Base64`, `Name`, `Object`), both from `wire::json`. In addition, each package's enums are registered under
-//! their proto names, and each optional field with a schema default gets a serialiser that emits the default when the
-//! field is unset.
+//! their proto names. If an optional field has a default in the schema, it gets a serialiser that emits the default
+//! when the field is unset.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -16,7 +16,7 @@ use prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto,
 };
 
-/// Optional fields whose default is not emitted: the schema marks them deprecated.
+/// Optional fields whose default is not emitted, because the schema marks these fields as deprecated.
 const SILENT_DEFAULTS: [&str; 2] = [".mesos.v1.FrameworkInfo.role", ".mesos.v1.Resource.role"];
 
 /// Lists that are written as `[]` when they are empty, as in Mesos; all other empty lists are left out.
@@ -202,8 +202,8 @@ impl Package<'_> {
     }
 }
 
-/// Returns a prost path pattern that matches only this item. The leading dot is removed, because with it the pattern
-/// would also match all nested items.
+/// Returns a prost path pattern that matches only this item. The leading dot is removed, because a pattern that starts
+/// with a dot would also match all nested items.
 fn exactly(path: &str) -> &str {
     path.strip_prefix('.').unwrap_or(path)
 }

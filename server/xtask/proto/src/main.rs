@@ -3,8 +3,8 @@
 //! `cargo run --manifest-path server/xtask/proto/Cargo.toml` rewrites the generated files;
 //! with `--check` it changes nothing and fails when they are not up to date.
 //!
-//! The messages of the Mesos packages also get serde attributes, one codec per field (module
-//! [`attributes`]); those of the agent link travel as protobuf only and get none.
+//! The messages of the Mesos packages also get serde attributes, one codec per field (module [`attributes`]). The agent
+//! link's messages get no such attributes, because they are sent only as protobuf.
 
 mod attributes;
 
@@ -17,7 +17,7 @@ use anyhow::{Context, Result, bail, ensure};
 use prost_build::{Config, Module};
 use prost_types::FileDescriptorSet;
 
-/// The files to compile, below the proto folder; files that they import are included.
+/// The files to compile, relative to the proto folder. Their imports are included too.
 const SOURCES: [&str; 9] = [
     "mesos/v1/mesos.proto",
     "mesos/v1/scheduler/scheduler.proto",
@@ -85,7 +85,7 @@ fn main() -> Result<()> {
     Ok(())
 }
 
-/// The Mesos packages: prost messages with the serde attributes of the Mesos JSON rules.
+/// Generates the prost messages of the Mesos packages, with serde attributes that implement the Mesos JSON rules.
 fn mesos(descriptors: &FileDescriptorSet) -> Result<BTreeMap<String, String>> {
     let mut config = config();
     let files = descriptors.file.iter().filter(|file| file.package().starts_with("mesos."));

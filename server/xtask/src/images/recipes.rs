@@ -59,7 +59,7 @@ fn fill_busybox(root: &Root<'_>) -> Result<()> {
     write_users(root)
 }
 
-/// Behaves as users of the registry's image expect: the server runs in the foreground, pages are in
+/// Behaves like the nginx image from the registry: the server runs in the foreground, pages are in
 /// `/usr/share/nginx/html`, and logs go to stdout and stderr.
 const NGINX: Recipe = Recipe {
     name: "nginx",

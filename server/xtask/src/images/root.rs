@@ -1,7 +1,8 @@
 //! Builds a small root file system from unpacked Debian packages.
 //!
-//! Packages are downloaded with all their dependencies and unpacked into a separate folder. Only what an image needs is
-//! copied; the packages' own dynamic loader lists the required shared libraries. Nothing is installed on this machine.
+//! Packages are downloaded with all their dependencies and unpacked into a separate folder. Only the files that an
+//! image needs are copied. The dynamic loader from the packages is used to find the required shared libraries. Nothing
+//! is installed on this machine.
 
 use std::{
     fs,
@@ -62,7 +63,7 @@ fn download(names: &[&str], downloads: &Path, status: &Path) -> Result<()> {
 
 /// File names of the packages that `names` resolve to, including dependencies.
 fn resolve(names: &[&str], downloads: &Path, status: &Path) -> Result<Vec<String>> {
-    // apt lists only what it still has to download. With an empty cache it lists every package.
+    // apt lists only what it still has to download. Give it an empty cache, so that it lists every package.
     let empty = downloads.join("none");
     fs::create_dir_all(empty.join("partial"))
         .map_err(|error| Failure::file("create", &empty, &error))?;
@@ -153,7 +154,7 @@ impl<'a> Root<'a> {
         run(Command::new("cp").args(["--archive", "--no-target-directory", "--"]).arg(from).arg(to))
     }
 
-    /// Adds busybox with a link for each of its commands, which gives `docker exec` a shell.
+    /// Adds busybox and a link for each of its commands, so that `docker exec` can run a shell.
     pub(crate) fn add_busybox(&self) -> Result<()> {
         let busybox = self.packages.0.join("bin/busybox");
         let busybox =

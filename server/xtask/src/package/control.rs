@@ -30,7 +30,7 @@ Description: runs containers and commands on a cluster of machines
     )
 }
 
-/// The file `conffiles`: everything in `/etc`, which an upgrade must not overwrite.
+/// The content of `conffiles`. It lists all packaged files in `/etc`, because an upgrade must not overwrite them.
 pub(super) fn conffiles(files: &[(String, u64)]) -> String {
     let settings = files.iter().filter(|(path, _)| path.starts_with("etc/"));
     settings.map(|(path, _)| format!("/{path}\n")).collect()

@@ -4,7 +4,7 @@ use std::{path::Path, process::Command};
 
 use crate::{Failure, Result, command::capture};
 
-/// The architecture of a program, and the Debian packages with its shared libraries.
+/// A program's architecture, and the Debian packages that contain its shared libraries.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Requirements {
     /// The Debian architecture name.

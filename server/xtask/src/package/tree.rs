@@ -1,4 +1,4 @@
-//! A staging folder with a package's files, laid out as they will be installed under `/`.
+//! A staging folder that contains a package's files, laid out as they will be installed under `/`.
 
 use std::{
     fs,
@@ -100,8 +100,8 @@ impl Tree {
 
     /// Creates an archive to be unpacked with `tar -C / -xzf`.
     ///
-    /// Only empty folders get their own entries, because unpacking a folder entry would change the mode and mtime of an
-    /// existing folder.
+    /// A folder gets its own archive entry only if it is empty, because unpacking such an entry would change the mode
+    /// and mtime of an existing folder.
     pub(super) fn archive(&self, archive: &Path, compression: Compression) -> Result<()> {
         let mut found = Vec::new();
         self.walk(&self.0, &mut found)?;

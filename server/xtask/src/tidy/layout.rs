@@ -71,8 +71,8 @@ fn non_test_lines(text: &str) -> usize {
     count
 }
 
-/// Every module must start with a comment that states its purpose or, if it is generated, its source. `tests.rs` files
-/// are exempt.
+/// Every module must start with a comment that states its purpose. A generated module must state its source instead.
+/// `tests.rs` files are exempt.
 pub(super) fn header(file: &File) -> Option<Finding> {
     if file.path.ends_with("/tests.rs") {
         return None;

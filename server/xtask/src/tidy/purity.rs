@@ -1,5 +1,5 @@
-//! The dependency rule: the pure crates, which hold the decision logic, do no I/O and use no clock, threads or
-//! randomness.
+//! The dependency rule: the pure crates do no I/O and use no clock, threads or randomness. These crates hold the
+//! decision logic.
 
 use super::{File, Finding};
 
@@ -44,7 +44,7 @@ const ALLOWED: [&str; 26] = [
     "tracing",
 ];
 
-/// Text that is banned in pure crates, each with the reason. The ban also applies to test code.
+/// Strings that are banned in pure crates, each with the reason. The ban also applies to test code.
 const BANNED: [(&str, &str); 21] = [
     ("std::fs", "file access"),
     // Addresses are plain values; sockets are not.
@@ -137,7 +137,7 @@ pub(super) fn source(file: &File) -> Vec<Finding> {
     findings
 }
 
-/// Whether `code` contains `word`, other than as the suffix of a longer name.
+/// Whether `code` contains `word`. An occurrence at the end of a longer name does not count.
 fn mentions(code: &str, word: &str) -> bool {
     code.match_indices(word).any(|(at, _)| {
         !code[..at]

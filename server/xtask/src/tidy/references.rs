@@ -18,7 +18,7 @@ struct Repository<'a>(BTreeMap<&'a str, &'a File>);
 impl Repository<'_> {
     fn check(&self, file: &File) -> Vec<Finding> {
         let mut found = Vec::new();
-        // After `owner/name:`, the rest of the paragraph may name files in that project, which are not checked.
+        // After `owner/name:`, the rest of the paragraph may name files in that project. Those names are not checked.
         let mut is_external = false;
         for (at, line) in prose(file) {
             let (text, links) =
@@ -101,8 +101,8 @@ fn is_project(word: &str) -> bool {
     parts.is_some_and(|(owner, name)| is_name(owner) && is_name(name))
 }
 
-/// Extracts the prose from a file: a document's lines except for code examples, or a source file's comments. Lines of
-/// code count as empty.
+/// Extracts the prose from a file. In a source file, that is the comments. In a document, it is everything except code
+/// examples. Lines of code count as empty.
 fn prose(file: &File) -> Vec<(usize, &str)> {
     let lines = file.text().unwrap_or_default().lines().enumerate();
     let mark = match file.path.rsplit('.').next() {
@@ -151,7 +151,8 @@ fn cites_a_section(text: &str) -> bool {
     text.contains('§') || decisions.any(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
 }
 
-/// Whether the text has an ISO date. Sample values, which have a time of day or are quoted as code, do not count.
+/// Whether the text contains an ISO date. A date that has a time of day or is quoted as code is a sample value and does
+/// not count.
 fn has_date(text: &str) -> bool {
     let is_like = |text: &str, form: &str| {
         text.len() >= form.len()
