@@ -18,7 +18,7 @@ const MAX_USERS: usize = 16;
 /// Maximum length of an id in bytes.
 const MAX_ID_BYTES: usize = 512;
 /// Maximum length of an `ip` id in bytes, enough for any IPv6 network. The id is parsed on every ACL check, so padded
-/// ids would slow down applying the log.
+/// ids would make log entries slower to apply.
 const MAX_NETWORK_BYTES: usize = 49;
 
 /// A set of permissions, with ZooKeeper's bits.

@@ -1,4 +1,5 @@
-//! The log format of ZooKeeper client requests, and the reports produced by applying them.
+//! The format of ZooKeeper client requests in the replicated log, and the reports that result from applying those
+//! requests.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -10,11 +11,11 @@ use crate::acl::Identity;
 use crate::mutation::Mutation;
 use crate::{Change, ErrorCode, NodeId, OperationResult, SessionId, Tree, Zxid};
 
-/// Estimated memory cost in bytes of keeping a snapshot of the tree across one write. The write then has to copy some
-/// internal nodes of the persistent map.
+/// Estimated memory, in bytes, that it costs to keep a snapshot of the tree during one write. While a snapshot exists,
+/// the write has to copy some internal nodes of the persistent map.
 const SNAPSHOT_BYTES: usize = 4 << 10;
 
-/// A random number that identifies one client connection in the whole cluster.
+/// A random number that identifies a client connection uniquely across the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConnectionId(pub u64);
 
@@ -132,8 +133,8 @@ pub enum Maintenance {
 pub struct Report {
     pub(crate) changes: Vec<Change>,
     pub(crate) receipts: Vec<Receipt>,
-    /// Size of the entry's batch in bytes. It counts towards the report's memory use, because a report keeps the
-    /// batch's paths and data alive even after they are removed from the tree.
+    /// Size of the entry's batch in bytes. This counts towards the report's memory use, because a report keeps the
+    /// batch's paths and data in memory even after they are removed from the tree.
     pub(crate) batch_bytes: usize,
 }
 

@@ -1,4 +1,4 @@
-//! Leader elections in the client tree, in the layout that tools written for Mesos and Marathon expect.
+//! Leader elections in the client tree. The nodes have the layout that existing Mesos and Marathon tools expect.
 //!
 //! Every candidate owns an ephemeral sequential node, and the owner of the lowest number always leads.
 //! Sources: apache/mesos: src/master/contender/zookeeper.cpp; apache/curator: curator-recipes, LeaderLatch.
@@ -14,9 +14,10 @@ use crate::{SessionId, StateMachine, name};
 /// The leader elections of the Mesos master and Marathon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Election {
-    /// The Mesos master: `/mesos/json.info_%010d` with the `MasterInfo` as JSON.
+    /// The Mesos master: the node is `/mesos/json.info_%010d`, and it contains the `MasterInfo` as JSON.
     Mesos,
-    /// Marathon: `/marathon/leader-curator/_c_<uuid>-latch-%010d` with its host and port.
+    /// Marathon: the node is `/marathon/leader-curator/_c_<uuid>-latch-%010d`, and it contains Marathon's host and
+    /// port.
     Marathon,
 }
 
@@ -45,8 +46,8 @@ impl Election {
         }
     }
 
-    /// The path of a candidate's node without its sequence number. `unique` becomes the UUID in Marathon's latch name,
-    /// which distinguishes the latches of one process.
+    /// The path of a candidate's node without its sequence number. `unique` becomes the UUID in Marathon's latch name.
+    /// The UUID distinguishes latches that belong to the same process.
     pub fn candidate(self, unique: u128) -> String {
         match self {
             Self::Mesos => "/mesos/json.info_".to_owned(),

@@ -11,7 +11,7 @@ use crate::{
 /// One log entry: a command and the wall-clock time of the node that proposed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// Wall-clock time of the proposer. The state machine's time never goes back, even if this value does.
+    /// The proposer's wall-clock time. The state machine's time never goes back, even if this value does.
     pub time: Timestamp,
     /// The command to apply.
     pub command: Command,
@@ -23,11 +23,12 @@ pub const NEWEST_FORMAT: u16 = 3;
 /// The entry format that introduced ZooKeeper clients.
 pub const CLIENTS_FORMAT: u16 = 3;
 
-/// What an entry does. Append new variants at the end and give them a new format, so that older entries stay
-/// readable.
+/// What an entry does. Append new variants at the end and assign them a new entry format number, so that older entries
+/// stay readable.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Opens a session for a cluster member's newly started process, and closes that member's earlier sessions.
+    /// Opens a session for a process that has just started on a cluster member, and closes that member's earlier
+    /// sessions.
     OpenSession {
         /// Id of the new session; must never have been used before.
         session: SessionId,
@@ -45,9 +46,8 @@ pub enum Command {
     Reserved,
     /// Stages records for a later [`Command::WriteStaged`]. Readers do not see them until then.
     Stage(Chunk),
-    /// Completes a write whose records did not fit into one entry. Applies the chunks staged under the
-    /// write's sequence number, in order, followed by the records of the write itself; either all of it
-    /// applies or nothing.
+    /// Completes a write whose records did not fit into one entry. First applies, in order, the chunks that were staged
+    /// under the write's sequence number. Then applies the write's own records. The whole change is atomic.
     WriteStaged {
         /// The write; its own records apply after the staged ones.
         write: Write,
@@ -56,7 +56,7 @@ pub enum Command {
     },
     /// Requests from the ZooKeeper clients of one master.
     Clients(Batch),
-    /// Housekeeping for client sessions and nodes, such as expiry, proposed by the raft leader.
+    /// Housekeeping that the raft leader proposes for client sessions and nodes, such as expiring them.
     Maintain(Maintenance),
 }
 
@@ -92,7 +92,7 @@ impl Command {
 pub struct Chunk {
     /// The session that makes the change.
     pub session: SessionId,
-    /// Sequence number, within the session, of the write that completes the change.
+    /// The per-session sequence number of the write that completes the change.
     pub sequence: u64,
     /// Position among the chunks of the write, starting at 0.
     pub index: u32,
@@ -111,7 +111,7 @@ pub struct Write {
     /// The writer has received the outcome of every write with a lower sequence number, so those outcomes can be
     /// dropped.
     pub answered: u64,
-    /// If set, the write is applied only if the leader identified by this fence is still the leader.
+    /// If set, the write is applied only if the leader that this fence identifies is still leading.
     pub fence: Option<Fence>,
     /// Operations on the client tree, in order.
     pub operations: Vec<Operation>,
@@ -161,7 +161,7 @@ pub enum Refusal {
     /// A record has a malformed path or is too large.
     #[error(transparent)]
     Record(RecordError),
-    /// The writer has already received the outcome of this write, so it is no longer stored.
+    /// The write's outcome is no longer stored, because the writer has already received it.
     #[error("write {sequence} was already answered, and its outcome is no longer stored")]
     Forgotten {
         /// Sequence number of the write.

@@ -1,4 +1,4 @@
-//! Error codes of refused requests, with ZooKeeper's numbers.
+//! Error codes for refused requests, numbered as in ZooKeeper.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +13,7 @@ pub enum ErrorCode {
     /// The path or an argument is malformed, or the operation is not allowed on this node.
     #[error("the path or an argument is malformed")]
     BadArguments,
-    /// The node, or the parent of the node to create, does not exist.
+    /// The node does not exist or, for a create, its parent does not exist.
     #[error("the node does not exist")]
     NoNode,
     /// The given version is not the node's current version.
@@ -55,8 +55,8 @@ pub enum ErrorCode {
     /// Clients cannot change the ensemble's membership.
     #[error("reconfiguration is disabled")]
     ReconfigDisabled,
-    /// A server limit was reached. The server closes the connection instead of sending this code, because old clients
-    /// abort when they receive it.
+    /// A server limit was reached. The server closes the connection instead of sending this code, because the code
+    /// makes old clients abort.
     #[error("a limit was reached")]
     QuotaExceeded,
 }

@@ -1,4 +1,4 @@
-//! Jute, ZooKeeper's wire encoding: big-endian numbers, and strings, buffers and lists that start with their length.
+//! Jute, ZooKeeper's wire encoding. Numbers are big-endian. Strings, buffers and lists are length-prefixed.
 
 pub(crate) mod reply;
 pub(crate) mod request;
@@ -78,7 +78,7 @@ impl<'a> Reader<'a> {
         self.buffer().map(|bytes| (!is_null).then(|| Bytes::copy_from_slice(bytes)))
     }
 
-    /// Reads a string, with null as empty. Invalid UTF-8 becomes U+FFFD, which no valid path contains.
+    /// Reads a string, treating null as empty. Invalid UTF-8 becomes U+FFFD, which no valid path contains.
     pub fn string(&mut self) -> Option<Arc<str>> {
         self.buffer().map(|bytes| String::from_utf8_lossy(bytes).into())
     }

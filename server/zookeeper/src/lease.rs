@@ -4,8 +4,9 @@
 //! long that process may act. [`Deadlines`] runs on the raft leader and determines which sessions must be closed.
 //! Neither reads a clock: callers pass times read from the boot-time clock of their own machine.
 //!
-//! Invariant: a holder's lease expires before the raft leader closes its session for missed renewals, however long a
-//! message is delayed or a process is paused, as long as no clock drifts by more than 10 %.
+//! Invariant: a holder's lease expires before the raft leader closes the holder's session for missed renewals. This is
+//! true no matter how long a message is delayed or a process is paused, provided that no clock drifts by more than 10
+//! %.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,7 +22,7 @@ mod tests;
 /// every master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
-    /// How long a voter that has heard from the raft leader refuses to vote for another one.
+    /// After hearing from the raft leader, a voter refuses to vote for another candidate for this long.
     pub election_timeout: Duration,
 }
 
@@ -47,7 +48,8 @@ impl Timing {
         self.election_timeout * 4 / 5
     }
 
-    /// Length of the lease on nodes other than the raft leader, counted from when the last granted renewal was sent.
+    /// Length of the lease on nodes other than the raft leader. It is counted from when the node sent the most recent
+    /// renewal request that was granted.
     pub fn renewal_lease(self) -> Duration {
         self.election_timeout * 6 / 5
     }
@@ -70,8 +72,8 @@ pub struct Holder {
 }
 
 impl Holder {
-    /// Extends the lease after a response to the request that was sent at `sent`. Late and reordered
-    /// responses never shorten it.
+    /// Extends the lease when a response arrives. `sent` is the time at which the request was sent. Late and reordered
+    /// responses never shorten the lease.
     pub fn confirmed(&mut self, sent: Instant, length: Duration) {
         self.until = self.until.max(sent + length);
     }
@@ -107,13 +109,13 @@ struct Deadline {
 }
 
 impl Deadlines {
-    /// The deadlines of a new raft leader, which gives every session the full time-out.
+    /// Creates the deadlines for a new raft leader. Every session gets the full time-out.
     pub fn new(timing: Timing) -> Self {
         Self { timing, by_session: BTreeMap::new() }
     }
 
-    /// Updates the list of open sessions. A new session gets the full time-out from `now`; one that is no
-    /// longer open is forgotten.
+    /// Updates the list of open sessions. A new session gets the full time-out, counted from `now`. Sessions that are
+    /// no longer open are forgotten.
     pub fn observe(&mut self, open: impl IntoIterator<Item = SessionId>, now: Instant) {
         let fresh = Deadline { at: now + self.timing.session_timeout(), is_closing: false };
         let mut before = std::mem::take(&mut self.by_session);
@@ -134,16 +136,16 @@ impl Deadlines {
         }
     }
 
-    /// Counts the time-out of the former raft leader's session from `last_heard`, the time at which this node last
-    /// heard from that leader. After an election, the resulting deadline has usually passed already.
+    /// Moves up the deadline of the former raft leader's session: its time-out is counted from `last_heard`, when this
+    /// node last heard from that leader. After an election, the resulting deadline has usually passed already.
     pub fn leader_replaced(&mut self, session: SessionId, last_heard: Instant) {
         if let Some(deadline) = self.by_session.get_mut(&session) {
             deadline.at = deadline.at.min(last_heard + self.timing.session_timeout());
         }
     }
 
-    /// Records that closing the session has been proposed. If the proposal is not applied by `until`, the session
-    /// becomes due for closing again.
+    /// Records that a proposal to close the session is pending. If the proposal is not applied by `until`, the session
+    /// is again due to be closed.
     pub fn closing(&mut self, session: SessionId, until: Instant) {
         if let Some(deadline) = self.by_session.get_mut(&session) {
             *deadline = Deadline { at: until, is_closing: true };

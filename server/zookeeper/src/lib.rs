@@ -1,13 +1,13 @@
 //! The replicated state machine. It holds ZooKeeper's znodes and sessions, plus the records of the Mesos master and
-//! Marathon. This crate calls those two services "the platform", as opposed to ZooKeeper clients.
+//! Marathon. This crate refers to those two services as "the platform", to distinguish them from ZooKeeper clients.
 //!
-//! Every master node applies the same entries in the same order, so all of them hold the same state. Time, ids and
+//! Every master node applies the same entries in the same order, so all nodes hold the same state. Time, ids and
 //! session numbers come from the entry, never from the replica. The state lives in persistent maps, so a clone is an
-//! O(1) snapshot and a failed multi is undone by dropping its copy.
+//! O(1) snapshot. A failed multi is undone by restoring the snapshot that was taken before it.
 //!
-//! There are two namespaces. `client` is the tree that ZooKeeper clients see; elections take place there, in nodes that
+//! There are two namespaces. `client` is the tree that ZooKeeper clients see. Elections take place there, in nodes that
 //! clients can read but not change ([`belongs_to_platform`]). `platform` holds the records of the Mesos master and of
-//! Marathon, which only code in this process can reach.
+//! Marathon. Only code in this process can reach those records.
 //!
 //! [`sessions::Server`] implements ZooKeeper's client protocol on top of that state.
 //!

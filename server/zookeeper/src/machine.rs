@@ -30,7 +30,7 @@ pub struct StateMachine {
     platform: Records,
     sessions: imbl::OrdMap<SessionId, Session>,
     client_sessions: imbl::OrdMap<SessionId, ClientSession>,
-    /// The number of each master's last batch of client requests.
+    /// For each master, the sequence number of its last batch of client requests.
     batches: imbl::OrdMap<NodeId, u64>,
     zxid: Zxid,
     time: Timestamp,
@@ -103,8 +103,8 @@ impl StateMachine {
 
     /// Applies one entry, which was proposed in raft term `term`.
     ///
-    /// Deterministic: equal states and entries give equal states and outcomes on every node. Terms must not
-    /// decrease from one entry to the next.
+    /// Deterministic: given the same state and entry, every node produces the same new state and outcome. Terms must
+    /// not decrease from one entry to the next.
     pub fn apply(&mut self, term: u64, entry: &Entry) -> Outcome {
         self.zxid = self.zxid.next(term);
         self.time = self.time.max(entry.time);
@@ -125,8 +125,8 @@ impl StateMachine {
         Outcome::Applied { zxid: self.zxid, results: Vec::new() }
     }
 
-    /// Opens the session of a node's new process and closes those of its earlier processes. Client sessions
-    /// stay open, because clients can resume them through another process.
+    /// Opens a session for a node's new process, and closes the sessions of that node's earlier processes. Client
+    /// sessions stay open, because clients can resume them through another process.
     fn open_node_session(&mut self, id: SessionId, node: NodeId) -> Outcome {
         let older: Vec<_> = self
             .sessions()
@@ -149,7 +149,7 @@ impl StateMachine {
         self.applied()
     }
 
-    /// Stages a chunk. A late retry, whose write already has an outcome, changes nothing.
+    /// Stages a chunk. If the chunk's write already has an outcome, the chunk is a late retry and changes nothing.
     fn stage(&mut self, chunk: &Chunk) -> Outcome {
         let Some(session) = self.sessions.get_mut(&chunk.session) else {
             return Outcome::Refused(Refusal::SessionClosed { session: chunk.session });
@@ -169,7 +169,7 @@ impl StateMachine {
         self.applied()
     }
 
-    /// Applies a write together with its `chunks` staged chunks.
+    /// Applies a write together with its staged chunks. `chunks` is the number of those chunks.
     fn write(&mut self, write: &Write, chunks: u32) -> Outcome {
         let Some(session) = self.sessions.get(&write.session) else {
             return Outcome::Refused(Refusal::SessionClosed { session: write.session });

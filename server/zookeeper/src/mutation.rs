@@ -1,4 +1,5 @@
-//! All mutations of the tree. The platform's [`Operation`]s are a subset of them, serialised in an older format.
+//! All mutations of the tree. The platform's [`Operation`]s are a subset of these mutations, but are serialised in an
+//! older format.
 
 use std::sync::Arc;
 

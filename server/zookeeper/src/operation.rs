@@ -1,4 +1,5 @@
-//! The platform's operations on the client tree. Several of them form a multi, which applies atomically.
+//! The platform's operations on the client tree. Several operations can be grouped into a multi, which is applied
+//! atomically.
 
 use std::sync::Arc;
 

@@ -1,8 +1,7 @@
 //! The nodes of the client tree that belong to the platform (the Mesos master and Marathon).
 //!
-//! Tools written for Mesos and Marathon read these nodes to find the leaders. A client that could write them could
-//! depose a leader or block an election, so client writes to these paths are refused even if the node does not exist
-//! yet.
+//! Tools written for Mesos and Marathon read these nodes to find the leaders. By writing them, a client could depose a
+//! leader or block an election. So clients may not write to these paths, even if the node does not exist yet.
 
 use crate::{Acl, Permissions};
 

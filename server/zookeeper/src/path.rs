@@ -2,12 +2,14 @@
 
 use crate::ErrorCode;
 
-/// Checks a path by ZooKeeper's rules for create, set and check.
+/// Checks a path against the rules that ZooKeeper applies in create, set and check operations.
 ///
 /// # Errors
-/// `BadArguments` if the path is empty, relative, ends with `/`, has an empty segment, `.` or `..` as a
-/// segment, or a character that ZooKeeper forbids (control characters, surrogates, private use, specials, and
-/// everything beyond the Basic Multilingual Plane).
+/// `BadArguments` if the path:
+/// * is empty, is relative, or ends with `/`;
+/// * has a segment that is empty, `.` or `..`; or
+/// * contains a character that ZooKeeper forbids (control characters, surrogates, private use, specials, and everything
+///   beyond the Basic Multilingual Plane).
 ///
 /// Source: apache/zookeeper: zookeeper-server/src/main/java/org/apache/zookeeper/common/PathUtils.java
 pub fn validate(path: &str) -> Result<(), ErrorCode> {

@@ -24,7 +24,7 @@ pub struct Record {
     pub mzxid: Zxid,
 }
 
-/// Why a record write is invalid, whatever the current state.
+/// Why a record write is invalid. These errors do not depend on the current state.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, serde::Serialize, serde::Deserialize)]
 pub enum RecordError {
     /// The path is not absolute or has a forbidden segment.

@@ -1,5 +1,4 @@
-//! The masters' own sessions: they own ephemeral nodes, fence the writes of leaders, and remember which writes were
-//! applied.
+//! The masters' own sessions. They own ephemeral nodes, fence leaders' writes, and remember which writes were applied.
 
 use std::fmt;
 use std::sync::Arc;
@@ -53,7 +52,7 @@ pub struct Session {
     pub node: NodeId,
     /// Always 0. Kept so that the serialised format stays compatible.
     reserved: u8,
-    /// Outcomes of writes whose answer the writer may not have received yet, by sequence number.
+    /// Write outcomes that the writer may not have received yet, keyed by sequence number.
     pub(crate) outcomes: OrdMap<u64, Outcome>,
     /// The writer has received the outcome of every write with a lower sequence number.
     pub(crate) answered: u64,

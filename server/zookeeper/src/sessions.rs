@@ -1,8 +1,8 @@
 //! The server side of the ZooKeeper client protocol, without I/O: bytes go in, and bytes and [`Batch`]es come out.
 //!
-//! The server reads from its own copy of the state, which advances only in [`Server::advance`], after the watch events
-//! for the new entries have been queued. A client therefore gets an event before any reply that shows the change, and
-//! watches never delay applying the log, however many there are.
+//! The server reads from its own copy of the state. That copy is updated only in [`Server::advance`], after the watch
+//! events for the new entries have been queued. A client therefore gets an event before any reply that shows the
+//! change. Also, no matter how many watches there are, they never delay the application of log entries.
 //!
 //! Invariant: each connection gets its replies in the order of its requests. A read sees all earlier writes of its
 //! connection and none of the later ones.
@@ -35,14 +35,15 @@ use crate::batch::{Action, Group};
 use crate::watches::Watches;
 use crate::{Batch, ConnectionId, NodeId, SessionId, StateMachine};
 
-/// Size in bytes at which a batch is full. A Mesos or Marathon write queues behind at most one batch per master.
+/// Size in bytes at which a batch is full. A write by Mesos or Marathon has to wait for at most one batch per master.
 const BATCH_BYTES: usize = 256 << 10;
-/// Time limit for a client to complete its handshake, or to read the remaining output of a connection that is closing.
+/// How long a client may take to complete its handshake, or to read the remaining output while its connection is
+/// closing.
 const IO_TIMEOUT: Duration = Duration::from_secs(10);
 /// Minimum time that connections stay open after this server loses contact with the raft leader; long enough for a
 /// failover.
 const MIN_ISOLATION: Duration = Duration::from_secs(2);
-/// How many warnings are kept until the driver takes them.
+/// Maximum number of warnings that are buffered until the driver takes them.
 const MAX_WARNINGS: usize = 8;
 
 /// The client connections of one master.
@@ -52,13 +53,13 @@ pub struct Server {
     by_session: BTreeMap<SessionId, ConnectionId>,
     per_address: BTreeMap<IpAddr, usize>,
     shared: Shared,
-    /// Connections with writes that are not in a batch yet, served round-robin.
+    /// Connections whose writes are not in a batch yet. They are served round-robin.
     writers: VecDeque<ConnectionId>,
     last_batch: u64,
     woken: BTreeSet<ConnectionId>,
     /// The sum of the memory that is charged to the connections.
     memory: usize,
-    /// The send time of the most recent session liveness report that the raft leader has acknowledged.
+    /// When this server sent the latest session liveness report that the raft leader has acknowledged.
     contact: Instant,
     started: Instant,
 }
@@ -145,10 +146,11 @@ impl Server {
         }
     }
 
-    /// Does a limited amount of a connection's work, and says what it needs next.
+    /// Does a limited amount of work for a connection, and returns what the connection needs next.
     pub fn step(&mut self, id: ConnectionId, now: Instant) -> Next {
         let Some(connection) = self.connections.get_mut(&id) else { return Next::Close };
-        // Check for lost leader contact here too: if the process was paused, a request may arrive before the next tick.
+        // Also check here whether contact with the leader has been lost. If the process was paused, a request may
+        // arrive before the next tick.
         if connection.is_isolated(self.contact, now) {
             self.disconnect(id);
             return Next::Close;
@@ -190,7 +192,7 @@ impl Server {
         self.woken.insert(id);
     }
 
-    /// Pops the next connection that was woken by something other than socket I/O and needs a [`Self::step`].
+    /// Pops the next connection that needs a [`Self::step`] because something other than socket I/O woke it.
     pub fn next_woken(&mut self) -> Option<ConnectionId> {
         self.woken.pop_first()
     }
@@ -200,8 +202,8 @@ impl Server {
         !self.writers.is_empty()
     }
 
-    /// Collects waiting writes into a batch. Batches must be appended to the log in order and at least once, or else be
-    /// [abandoned](Self::abandon).
+    /// Collects pending writes into a batch. Each batch must either be appended to the log (in order, at least once) or
+    /// be [abandoned](Self::abandon).
     pub fn next_batch(&mut self) -> Option<Batch> {
         let (mut groups, mut bytes) = (Vec::new(), 0);
         while bytes < BATCH_BYTES
@@ -252,7 +254,7 @@ impl Server {
         }
     }
 
-    /// Takes the sessions to report to the raft leader as alive; `None` if there is no need for a report.
+    /// Takes the list of live sessions to report to the raft leader; `None` if no report is needed.
     pub fn take_active_sessions(&mut self) -> Option<Vec<SessionId>> {
         let heard = std::mem::take(&mut self.shared.heard);
         (!heard.is_empty() || !self.by_session.is_empty()).then(|| heard.into_iter().collect())
@@ -272,7 +274,8 @@ impl Server {
     /// Closes connections that have timed out.
     ///
     /// If this server has lost contact with the raft leader, it closes healthy connections too. Their clients need time
-    /// to move to another server, and must not believe that they hold a lock when their session may have expired.
+    /// to move to another server. Also, a client whose session may have expired must not believe that it still holds a
+    /// lock.
     pub fn tick(&mut self, now: Instant) {
         while let Some((_, id)) = self.shared.deadlines.first().filter(|(at, _)| *at <= now) {
             self.disconnect(*id);
@@ -295,7 +298,8 @@ impl Server {
         }
     }
 
-    /// Updates the memory charged to a connection. If the total exceeds the limit, closes the largest consumers.
+    /// Updates the memory charged to a connection. If the total exceeds the limit, closes the connections that use the
+    /// most memory.
     fn charge(&mut self, id: ConnectionId) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         let weight = connection.weight() + self.shared.watches.weight(id);

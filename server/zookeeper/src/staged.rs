@@ -1,4 +1,4 @@
-//! Chunks of a change that is too large for one entry, held until the write that completes the change arrives.
+//! The chunks of a change that is too large for one entry. They are held until the change's final write arrives.
 //!
 //! Staged records are replicated, but are invisible to all readers. They are dropped when their write is applied or
 //! refused, when the session confirms that it has received the write's outcome, and when the session is closed.

@@ -89,8 +89,8 @@ impl Tree {
         self.ephemerals.get(&session).into_iter().flatten().map(|path| &**path)
     }
 
-    /// Whether both are the same snapshot, which means that nothing changed between them. May return false
-    /// for equal trees.
+    /// Whether both trees are the same snapshot, which means that nothing changed between them. May return false for
+    /// equal trees.
     pub fn is_same(&self, other: &Self) -> bool {
         self.nodes.ptr_eq(&other.nodes)
     }

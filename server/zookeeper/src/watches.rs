@@ -8,7 +8,7 @@ use crate::{ConnectionId, parent};
 /// Estimated memory use of one watch in bytes, without its path.
 const OVERHEAD: usize = 256;
 
-/// What happened to a watched node, with its number on the wire.
+/// What happened to a watched node. Each variant's value is its number on the wire.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Event {
     Created = 1,

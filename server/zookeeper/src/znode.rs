@@ -76,7 +76,8 @@ pub struct Stat {
     /// How many times a child was created or deleted.
     pub cversion: i32,
     /// How many times the ACL was set.
-    // Safe to skip: only stats of the platform's nodes are ever serialised, and their ACLs never change, so this is 0.
+    // Serialisation can safely skip this field. Only the stats of the platform's nodes are ever serialised, and those
+    // nodes' ACLs never change, so the value is always 0.
     #[serde(skip)]
     pub aversion: i32,
     /// The session that owns the node if it is ephemeral.
@@ -108,8 +109,8 @@ impl Znode {
         self.children.is_empty().then_some(Timestamp::from_millis(at))
     }
 
-    /// Estimated memory use in bytes. All replicas must agree on it to enforce the tree's size limit, so changing the
-    /// formula requires a new log entry format.
+    /// Estimated memory use in bytes. To enforce the tree's size limit, all replicas must compute the same estimate, so
+    /// changing the formula requires a new log entry format.
     pub(crate) fn weight(&self, path: &str) -> u64 {
         (OVERHEAD + 2 * path.len() + self.bytes().len() + self.acl.weight()) as u64
     }

@@ -32,9 +32,9 @@ impl Zxid {
 
     /// The zxid of the next entry, which was proposed in `term`.
     ///
-    /// If `term` is higher than the term in this zxid, the counter restarts at 1. Otherwise the zxid is incremented. A
-    /// counter that overflows carries into the term bits, and counting continues from there until the raft term exceeds
-    /// the value in those bits.
+    /// If `term` is higher than the term in this zxid, the counter restarts at 1. Otherwise the zxid is incremented. If
+    /// the counter overflows, it carries into the term bits. Counting then continues from there until the raft term
+    /// exceeds the value in those bits.
     #[must_use]
     pub const fn next(self, term: u64) -> Self {
         if term > self.term() { Self(term << 32 | 1) } else { Self(self.0 + 1) }

@@ -28,7 +28,7 @@ pub(crate) fn handshake(
     });
 }
 
-/// Writes a reply. If `body` fails, the reply consists of the header with the error code.
+/// Writes a reply. If `body` fails, the reply is just a header that contains the error code.
 pub(crate) fn reply(
     output: &mut Vec<u8>,
     xid: i32,

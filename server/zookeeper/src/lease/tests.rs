@@ -75,8 +75,8 @@ fn the_former_leaders_session_is_timed_from_its_last_message() {
     assert_eq!(deadlines.due(at(610)).collect::<Vec<_>>(), [SESSION]);
 }
 
-/// One renewal of the lease, in real time: how long the holder waits before sending it, how long it travels,
-/// and whether it is lost.
+/// One renewal of the lease: how long the holder waits before sending it, how long it travels, and whether it is lost.
+/// Durations are in real time.
 #[derive(Debug, Clone)]
 struct Renewal {
     pause: u64,

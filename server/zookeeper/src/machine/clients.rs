@@ -128,8 +128,8 @@ impl StateMachine {
         match self.client.perform_all(stamp, mutations, &mut self.report.changes) {
             Ok(results) => Verdict::Written(results),
             Err((_, ErrorCode::QuotaExceeded)) => {
-                // Reject this connection's later writes too. The client only sees a disconnect, and is entitled to
-                // assume that if this write was not applied, no later write was either.
+                // Reject this connection's later writes too. The client sees only a disconnect, and may rely on this
+                // guarantee: if one write was not applied, then no later write was applied.
                 if let Some(session) = self.client_sessions.get_mut(&group.session) {
                     session.connection = None;
                 }

@@ -4,8 +4,9 @@
 //! state in memory. Data that can be derived from other pieces (the children of a node, the ephemeral nodes of a
 //! session) is not stored.
 //!
-//! Invariants: every piece ever written stays readable, so a new layout gets a new variant at the end; a restored state
-//! responds to every entry exactly as the original would. Checksums, files and log positions are handled elsewhere.
+//! Invariants: every piece ever written stays readable, so a new layout gets a new variant at the end. A restored state
+//! responds to every entry exactly as the original would. This module does not handle checksums, files or log
+//! positions.
 
 use std::sync::Arc;
 
@@ -75,7 +76,7 @@ pub enum Piece {
     },
     /// The open session of a ZooKeeper client.
     ClientSession(SessionId, ClientSession),
-    /// The number of a master's last batch of client requests.
+    /// The sequence number of a master's last batch of client requests.
     LastBatch(NodeId, u64),
 }
 

@@ -107,7 +107,7 @@ impl Server {
                 let limit = shared.settings.tree_max_bytes;
                 connection.warn(shared, &format!("its write would exceed one of three limits: {limit} bytes in the tree (delete nodes or increase --tree_max_bytes), {MAX_EPHEMERALS} ephemeral nodes per session, or {MAX_ACL_CHECKS} ACL entries checked per multi (split the multi)"));
             }
-            // Send no reply, so that the client retries. It would interpret any rejection as "session expired".
+            // Send no reply, so that the client retries. The client would interpret any rejection as "session expired".
             (Verdict::Rejected(ErrorCode::SessionMoved), ReplyForm::Handshake { .. }) => {}
             (_, ReplyForm::Handshake { has_read_only_flag }) => {
                 let timeout = connection.timeout.filter(|_| *verdict == Verdict::Attached);

@@ -41,14 +41,15 @@ impl Expiry {
             self.queue.remove(&(old, id));
         }
         if let Some(session) = self.sessions.get(&id) {
-            // Add a grace period, because a server needs time to report a last-moment packet to the raft leader.
+            // Add a grace period. If a packet arrives at the last moment, the server needs time to report it to the
+            // raft leader.
             let deadline = now + session.timeout + REPORT_INTERVAL * 2;
             self.deadlines.insert(id, deadline);
             self.queue.insert((deadline, id));
         }
     }
 
-    /// Returns expired sessions, limited to the number that one log entry should close.
+    /// Returns expired sessions, but only as many as one log entry should close.
     pub fn due(&self, state: &StateMachine, now: Instant) -> Vec<SessionId> {
         let mut cost = 0;
         let due = self.queue.iter().take_while(|(deadline, id)| {

@@ -12,9 +12,9 @@ use crate::jute::{Writer, opcode, reply};
 use crate::watches::{Event, Kinds, Watches};
 use crate::{ConnectionId, ErrorCode, Permissions, SessionId, Tree, Znode, Zxid};
 
-/// Limit on unsent output in bytes. Beyond it, the connection is closed instead of getting another reply.
+/// Limit on unsent output in bytes. A connection that exceeds the limit is closed instead of getting another reply.
 const MAX_OUTPUT_BYTES: usize = 128 << 20;
-/// Maximum number of nodes and ACL entries that a connection may visit before the others get a turn.
+/// Maximum number of nodes and ACL entries that a connection may visit before other connections get a turn.
 const MAX_COST: usize = 4_000_000;
 
 impl Connection {

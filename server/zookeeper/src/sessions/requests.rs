@@ -14,13 +14,13 @@ use crate::{ClientSession, ErrorCode};
 
 /// How much work a connection may do in one step, counted in requests and in nodes visited.
 const STEP_BUDGET: usize = 2_048;
-/// No further request is handled while this many bytes wait to be sent.
+/// Request handling pauses while at least this many bytes are waiting to be sent.
 const OUTPUT_BYTES: usize = 256 << 10;
 /// How much input is buffered while request handling is paused. Input must still be read, because some clients do not
 /// read any replies until they have finished sending a request.
 const READ_AHEAD_BYTES: usize = 32 << 20;
 const MAX_HANDSHAKE_BYTES: usize = 1_024;
-/// Maximum size of a decoded write. Expanding the ACL scheme `auth` can make it larger than its packet.
+/// Maximum size of a decoded write. A write can become larger than its packet when the ACL scheme `auth` is expanded.
 const MAX_WRITE_BYTES: usize = Settings::MAX_PACKET_LIMIT + (512 << 10);
 
 impl Connection {
@@ -72,7 +72,8 @@ impl Connection {
                 }
                 self.finish(shared, now);
             }
-            // Defer new credentials until the queue is empty, or they would apply to requests that were sent earlier.
+            // Defer new credentials until the queue is empty. Otherwise they would apply to requests that were sent
+            // earlier.
             Some(_)
                 if self.queue.len() > 0
                     && front.0.get(4..8) == Some(&opcode::AUTH.to_be_bytes()) =>

@@ -17,7 +17,7 @@ pub struct Settings {
     pub max_connections_per_address: usize,
     /// Maximum size of a request in bytes (`jute.maxbuffer`).
     pub max_packet_bytes: usize,
-    /// The size in bytes beyond which clients cannot grow the tree.
+    /// Clients cannot grow the tree beyond this size in bytes.
     pub tree_max_bytes: u64,
     /// Maximum memory for the buffers and watches of all connections, in bytes.
     pub buffer_max_bytes: usize,

@@ -33,7 +33,7 @@ impl Series {
         };
     }
 
-    /// The last, smallest and largest value; -1 before the first one.
+    /// The last, smallest and largest values. All are -1 until a value has been recorded.
     pub(super) fn sizes(&self) -> [i64; 3] {
         [self.last, self.min, self.max]
             .map(|value| if self.count == 0 { -1 } else { value.cast_signed() })

@@ -17,8 +17,8 @@ const QUOTAS: &str = "/zookeeper/quota";
 pub(super) const UNDELETABLE: [&str; 4] = ["/", "/zookeeper", QUOTAS, CONFIG_NODE];
 
 impl Tree {
-    /// Adds the nodes that clients expect in every tree. Older versions do not have them, so this may only be called
-    /// for an entry of format 3 or later.
+    /// Adds the nodes that clients expect in every tree. Older versions do not have these nodes, so call this only when
+    /// applying an entry of format 3 or later.
     pub(crate) fn add_built_in_nodes(&mut self) {
         if self.get(CONFIG_NODE).is_some() {
             return;
@@ -70,7 +70,7 @@ impl Tree {
         Some(node)
     }
 
-    /// An upper bound of the number of nodes that [`Self::shown`] visits.
+    /// An upper bound on the number of nodes that [`Self::shown`] visits.
     pub(crate) fn client_view_cost(&self, path: &str) -> usize {
         if path.starts_with(QUOTAS) { self.len() } else { 1 }
     }

@@ -1,4 +1,5 @@
-//! The rules for changing the tree. The checks run in ZooKeeper's order, which decides the error that a client sees.
+//! The rules for changing the tree. The checks run in the same order as in ZooKeeper, because the order determines
+//! which error a client sees.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -16,7 +17,8 @@ use crate::{
     belongs_to_platform,
 };
 
-/// Maximum number of ephemeral nodes per session. Closing a session deletes them all at once, delaying platform writes.
+/// Maximum number of ephemeral nodes per session. Closing a session deletes them all at once, which delays the
+/// platform's writes.
 pub(crate) const MAX_EPHEMERALS: usize = 20_000;
 /// Maximum number of ACL entries checked for one multi, because these checks delay the platform's writes.
 pub(crate) const MAX_ACL_CHECKS: usize = 250_000;
@@ -37,13 +39,13 @@ pub(crate) enum Author<'a> {
     Client {
         identity: &'a Identity,
         max_bytes: u64,
-        /// How many ACL entries the write was checked against so far.
+        /// The number of ACL entries that have been checked for this write so far.
         acl_checks: &'a Cell<usize>,
     },
 }
 
 impl Author<'_> {
-    /// Checks an operation on `path` against the ACL of `guard`, which is the parent node for create and delete.
+    /// Checks an operation on `path` against the ACL of `guard`. For create and delete, `guard` is the parent node.
     fn may(self, needed: Permissions, path: &str, guard: &Znode) -> Result<(), ErrorCode> {
         let Self::Client { identity, acl_checks, .. } = self else { return Ok(()) };
         acl_checks.set(acl_checks.get() + guard.acl.cost());
@@ -57,7 +59,8 @@ impl Author<'_> {
 type Performed = Result<(OperationResult, Option<Change>), ErrorCode>;
 
 impl Tree {
-    /// Performs all mutations or none, and appends what they changed. An error comes with the index of the mutation.
+    /// Performs all mutations or none, and appends their changes to `changes`. An error includes the index of the
+    /// mutation that failed.
     pub(crate) fn perform_all(
         &mut self,
         stamp: Stamp<'_>,
@@ -114,8 +117,8 @@ impl Tree {
             false => Arc::clone(&new.path),
         };
         let exists = self.nodes.contains_key(&path);
-        // For the platform's nodes, report `NodeExists` before checking permissions. Clients that look for the leader
-        // first try to create the election's parent node, and expect that error.
+        // For the platform's nodes, report `NodeExists` before checking permissions. Before clients look up the leader,
+        // they try to create the election's parent node, and they expect that error.
         require(!(exists && belongs_to_platform(&path)), ErrorCode::NodeExists)?;
         stamp.author.may(Permissions::CREATE, &path, parent)?;
         validate(&path)?;

@@ -19,7 +19,7 @@ proptest! {
         let old_paths: BTreeSet<_> = before.client().iter().map(|(path, _)| path.to_owned()).collect();
         prop_assert!(old_paths.difference(&new_paths).eq(&gone));
         prop_assert!(new_paths.is_subset(&old_paths));
-        // Every parent shows the zxid of the entry that deleted its children.
+        // Each parent's `pzxid` is the zxid of the entry that deleted its children.
         for path in &gone {
             let parent = fixture.machine.client().get(crate::parent(path).unwrap()).unwrap();
             prop_assert_eq!(parent.pzxid, fixture.machine.zxid());
@@ -29,7 +29,7 @@ proptest! {
     #[test]
     fn a_sequential_name_is_never_reused(steps in prop::collection::vec(step(), 1..80)) {
         let mut fixture = fixture();
-        // Keyed by the parent's czxid too: a parent that is deleted and created again restarts its counter.
+        // The key includes the parent's czxid, because a parent that is deleted and created again restarts its counter.
         let mut used = BTreeSet::new();
         for step in steps {
             let sequential: Vec<_> = match &step {

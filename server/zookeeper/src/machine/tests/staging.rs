@@ -125,7 +125,8 @@ proptest! {
     fn every_change_is_atomic_wherever_the_log_is_truncated(
         changes in prop::collection::vec((change(), 1..6_usize, any::<bool>()), 1..8),
     ) {
-        // The expected state after each complete change, and a log with the entries of all changes in chunks.
+        // Build a log that contains all changes, split into chunks. Also record the expected state after each complete
+        // change.
         let mut expected = fixture();
         let mut states = vec![BTreeMap::new()];
         let mut log = Vec::new();

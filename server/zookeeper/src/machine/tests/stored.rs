@@ -1,9 +1,9 @@
-//! A restored state equals the original and behaves the same from then on.
+//! Tests that a restored state equals the original and behaves the same from then on.
 
 use super::*;
 use crate::{Chunk, Piece, RestoreError, Restorer, Stored};
 
-/// Writes a platform record or stages a chunk, neither of which [`step`] does.
+/// Writes a platform record or stages a chunk. [`step`] does neither.
 fn extra() -> impl Strategy<Value = Command> {
     let session = (1..3_u64).prop_map(SessionId);
     (session, 0..200_u64, path(), any::<bool>()).prop_map(|(session, number, path, is_staged)| {

@@ -1,4 +1,4 @@
-//! The changes that an entry reports are exactly the changes that it made.
+//! Tests that an entry reports exactly the changes that it made.
 
 use super::*;
 use crate::{Change, ChangeKind, Namespace};
@@ -73,7 +73,8 @@ proptest! {
                 }
             }
             let after = watched(&fixture.machine);
-            // Replaying the reported changes on the state before the entry must yield the state after it.
+            // Take the state from before the entry and replay the reported changes. The result must be the state after
+            // the entry.
             let mut known: BTreeSet<_> = before.keys().cloned().collect();
             let mut touched = BTreeSet::new();
             for change in fixture.machine.changes() {

@@ -59,7 +59,7 @@ impl Server {
         })
     }
 
-    /// Prints the zxid and a checksum of all nodes' versions, which is the same on all servers at that zxid.
+    /// Prints the zxid and a checksum of all nodes' versions. At a given zxid, all servers have the same checksum.
     pub(super) fn hash(&self, out: &mut String) -> Result {
         let state = &self.shared.state;
         let zxids =
@@ -68,7 +68,7 @@ impl Server {
         writeln!(out, "{:x}: {}", state.zxid().as_u64(), sum >> 1)
     }
 
-    // Compat: the four-letter words that list watches leave out child watches.
+    // Compat: child watches are omitted by the four-letter words that list watches.
     pub(super) fn summarise_watches(&self, out: &mut String) -> Result {
         let watches = || self.shared.watches.waiting_for(Event::DataChanged);
         let (paths, connections): (BTreeSet<_>, BTreeSet<_>) = watches().unzip();
@@ -80,7 +80,8 @@ impl Server {
         let mut groups = BTreeMap::<String, String>::new();
         for (path, id) in self.shared.watches.waiting_for(Event::DataChanged) {
             let Some(connection) = self.connections.get(&id) else { continue };
-            // A watched path can be any string, so replace control characters, which could inject fake output lines.
+            // A watched path can be any string. Replace its control characters, because they could inject fake output
+            // lines.
             let (path, session) =
                 (path.replace(char::is_control, "?"), connection.client.session.to_string());
             let (heading, item) = if by_path { (path, session) } else { (session, path) };

@@ -1,6 +1,7 @@
 //! Simulates the driver, the log and the sockets of two servers.
 //!
-//! A connection takes a step only if it was woken or its socket is ready, so a lost wake-up shows as a missing reply.
+//! A connection takes a step only if it was woken or its socket is ready, so a lost wake-up shows up as a missing
+//! reply.
 
 use super::*;
 use crate::{Outcome, Report};

@@ -15,7 +15,7 @@ use crate::{Znode, belongs_to_platform};
 /// A node that no fuzzed request refers to.
 const BYSTANDER: &str = "/bystander";
 
-/// Runs the seeds of `EKIDEN_FUZZ_SEEDS`, or else the first `count`.
+/// Runs the seeds given in `EKIDEN_FUZZ_SEEDS`, or else the first `count` seeds.
 pub(super) fn for_each_seed(count: u64, run: impl Fn(&mut Random) + RefUnwindSafe) {
     // Read the variable at compile time, because pure crates must not read the environment at run time. Cargo rebuilds
     // when the variable changes.
@@ -103,7 +103,7 @@ fn check_bystander(cluster: &mut Cluster, id: ConnectionId) {
     assert_eq!(replies[1].text(), value);
 }
 
-/// Returns the platform's nodes, except `/marathon`, under which clients may create nodes.
+/// Returns the platform's nodes. `/marathon` is left out, because clients may create nodes under it.
 fn platform_nodes(cluster: &Cluster) -> Vec<Znode> {
     let nodes = cluster
         .machine
@@ -116,12 +116,13 @@ fn platform_nodes(cluster: &Cluster) -> Vec<Znode> {
 struct Conversation {
     id: ConnectionId,
     unsent: Vec<u8>,
-    /// The number of requests; `None` if the framing is corrupt or something else may close the connection early.
+    /// The number of requests. It is `None` if the framing is corrupt, or if the connection might close early for
+    /// another reason.
     requests: Option<usize>,
 }
 
 impl Conversation {
-    /// Several conversations may compete for the session `shared`.
+    /// `shared` is a session that several conversations may compete for.
     fn start(cluster: &mut Cluster, random: &mut Random, shared: Hello) -> Self {
         let id = cluster.connect(random.below(2));
         let mut requests: Vec<_> = (0..random.below(40)).map(|_| random.request()).collect();

@@ -1,4 +1,4 @@
-//! The bounds on memory and work. A client that exceeds one is disconnected, and no other client is affected.
+//! Tests the limits on memory and work. A client that exceeds a limit is disconnected, and no other client is affected.
 
 use super::*;
 

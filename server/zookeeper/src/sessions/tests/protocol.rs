@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Traffic captured from Apache ZooKeeper 3.8.0, with our session id, password, zxids and times substituted. `>` marks
-/// what the client sends.
+/// Traffic captured from Apache ZooKeeper 3.8.0. The session id, password, zxids and times have been replaced with
+/// ours. `>` marks what the client sends.
 const CAPTURE: &str = "
     > 0000002d 00000000 0000000000000000 00002710 0000000000000000
       00000010 00000000000000000000000000000000 00
