@@ -14,7 +14,7 @@ use crate::web::AllowedHost;
 /// `ekiden dns`.
 pub(super) static DNS: Program = Program {
     name: "ekiden dns",
-    about: "Runs a name server for the cluster's tasks, with the names of Mesos-DNS.",
+    about: "Runs a name server for the cluster's tasks. It serves the same names as Mesos-DNS.",
     zk_file_sets: "master",
     groups: &[Group {
         title: "the name server",
