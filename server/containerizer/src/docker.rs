@@ -17,6 +17,7 @@ mod output;
 mod progress;
 mod pull;
 mod rotation;
+mod stagger;
 mod start;
 mod task_access;
 mod version;
@@ -43,6 +44,7 @@ pub use self::images::{LocalImage, Removal};
 use self::inspect::CreatedContainer;
 use self::live::Live;
 pub use self::rotation::OutputLimit;
+use self::stagger::Stagger;
 use self::start::Facts;
 use self::version::ApiVersion;
 use crate::{Containerizer, EngineInfo, Error, Pull, PullOutcome};
@@ -96,6 +98,7 @@ pub struct Docker {
     /// Output streams that are attached to newly started containers. Each is kept here until the agent begins copying
     /// it to the sandbox.
     live: Arc<Mutex<BTreeMap<String, Live>>>,
+    stagger: Arc<Stagger>,
 }
 
 impl Docker {
@@ -108,6 +111,7 @@ impl Docker {
             api: Arc::default(),
             created: Arc::default(),
             live: Arc::default(),
+            stagger: Arc::default(),
         }
     }
 
@@ -120,7 +124,7 @@ impl Docker {
         let options = KillContainerOptionsBuilder::new().signal("SIGKILL").build();
         let operation = format!("kill container `{name}`");
         let killed = self
-            .call(&operation, self.config.call_timeout, async |client| {
+            .staggered_call(&operation, self.config.call_timeout, async |client| {
                 client.kill_container(name, Some(options)).await
             })
             .await;
@@ -350,7 +354,7 @@ impl Containerizer for Docker {
             let limit = grace.saturating_add(self.config.call_timeout);
             let operation = format!("stop container `{name}`");
             let stopped = self
-                .call(&operation, limit, async |client| {
+                .staggered_call(&operation, limit, async |client| {
                     client.stop_container(name, Some(options)).await
                 })
                 .await;

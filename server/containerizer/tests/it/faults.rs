@@ -171,6 +171,31 @@ async fn every_request_carries_the_negotiated_version() {
 }
 
 #[tokio::test]
+async fn stops_and_kills_are_staggered_on_docker_20_10() {
+    let (sender, mut arrivals) = tokio::sync::mpsc::unbounded_channel();
+    let engine = MockEngine::start(move |_, _| {
+        sender.send(tokio::time::Instant::now()).unwrap();
+        MockResponse::Hang
+    });
+    let (docker, submitted) = (engine.docker(), tokio::time::Instant::now());
+    let calls = async {
+        tokio::join!(docker.stop("a", TIMEOUT), docker.kill("b"), docker.stop("c", TIMEOUT))
+    };
+    let third_arrival = async {
+        arrivals.recv().await?;
+        arrivals.recv().await?;
+        arrivals.recv().await
+    };
+    tokio::select! {
+        results = calls => panic!("the calls ended before all had reached the engine: {results:?}"),
+        arrival = third_arrival => {
+            let delay = arrival.unwrap() - submitted;
+            assert!(delay >= Duration::from_millis(500), "the third call arrived after {delay:?}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn the_version_is_renegotiated_after_an_engine_upgrade() {
     let engine = MockEngine::with_versions("", |line, number| match number {
         0 => json("200 OK", r#"{"ApiVersion":"1.41","MinAPIVersion":"1.24"}"#),
