@@ -105,11 +105,10 @@ pub fn remove_labelled(label: &str, value: &str) {
     else {
         return;
     };
-    let ids = String::from_utf8_lossy(&found.stdout).into_owned();
-    if !ids.trim().is_empty() {
-        let _ = std::process::Command::new("docker")
-            .args(["rm", "--force", "--volumes"])
-            .args(ids.split_whitespace())
-            .output();
+    // Remove the containers one at a time. Docker 20.10 can deadlock when several containers stop at once, and that
+    // would fail every later test.
+    for id in String::from_utf8_lossy(&found.stdout).split_whitespace() {
+        let _ =
+            std::process::Command::new("docker").args(["rm", "--force", "--volumes", id]).output();
     }
 }

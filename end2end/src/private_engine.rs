@@ -164,9 +164,10 @@ impl PrivateEngine {
 
 impl Drop for PrivateEngine {
     fn drop(&mut self) {
-        // Remove the containers first: an engine with live restore would leave them running.
-        let script = "ids=$(docker --host \"$1\" ps --all --quiet) && [ -n \"$ids\" ] \
-                      && docker --host \"$1\" rm --force --volumes $ids";
+        // Remove the containers first: an engine with live restore would leave them running. Remove them one at a
+        // time, because Docker 20.10 can deadlock when several containers stop at once.
+        let script = "docker --host \"$1\" ps --all --quiet \
+                      | xargs --no-run-if-empty --max-args=1 docker --host \"$1\" rm --force --volumes";
         let quiet = |command: &mut std::process::Command| {
             let _ = command.stdout(Stdio::null()).stderr(Stdio::null()).status();
         };
