@@ -5,7 +5,6 @@
 //! folder is mounted at the same path inside the container as outside.
 
 use std::{
-    env,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -35,14 +34,12 @@ pub struct DebianMachine {
 impl DebianMachine {
     /// Starts a machine on which nothing is installed yet.
     pub async fn start() -> Result<Self> {
-        let image = tokio::task::spawn_blocking(|| xtask::images::make_debian(None)).await??;
+        let image = tokio::task::spawn_blocking(xtask::images::make_debian).await??;
         let folder = TempDir::with_prefix("ekiden-")?;
         let name = folder.path().file_name().unwrap_or_default().to_string_lossy().into_owned();
         let machine = Self { name, network: Network::take()?, folder };
         let shared = format!("{0}:{0}", machine.folder().display());
-        let socket = env::var("MESOS_DOCKER_SOCKET");
-        let socket = socket.unwrap_or_else(|_| "/var/run/docker.sock".to_owned());
-        let socket = format!("{socket}:{DOCKER_SOCKET}");
+        let socket = format!("/var/run/docker.sock:{DOCKER_SOCKET}");
         let mut args = vec!["run", "--detach", "--name", &machine.name, "--network", "host"];
         args.extend(["--volume", &shared, "--volume", &socket]);
         // systemd needs these options to mount file systems and create cgroups.

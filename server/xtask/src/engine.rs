@@ -1,5 +1,5 @@
-//! Starts a Docker Engine for the tests if none is running, and stops it afterwards. That engine has its own data and
-//! socket.
+//! Starts a Docker Engine for the tests if none is running, and stops it afterwards. That engine has its own data, but
+//! listens on the default socket, because that is where the tests look for it.
 
 use std::{
     fs,
@@ -12,20 +12,21 @@ use crate::{Failure, Result, command::succeeds, machine, packages, waiting::wait
 
 /// A Docker engine for the tests. If xtask started the engine, it is stopped on drop.
 pub(crate) struct Engine {
-    own: Option<OwnEngine>,
+    _own: Option<OwnEngine>,
 }
 
 struct OwnEngine {
     daemon: Child,
-    socket: String,
 }
 
 /// Folders and launch command for a Docker engine that xtask starts.
 struct Config<'a> {
     /// Folder for its data and its log.
     state: &'a Path,
-    /// Folder for its socket.
+    /// Folder for its runtime files.
     run: &'a Path,
+    /// Path of its socket.
+    socket: &'a Path,
     /// Command prefix for `dockerd`, for example to run it in another network namespace.
     wrapper: &'a [&'a str],
 }
@@ -34,7 +35,7 @@ impl Engine {
     /// Uses the running engine, or starts one.
     pub(crate) fn ensure() -> Result<Self> {
         if machine::docker_answers() {
-            return Ok(Self { own: None });
+            return Ok(Self { _own: None });
         }
         if !machine::is_root() || !machine::has_debian_packages() {
             return Err(Failure::new(
@@ -45,25 +46,33 @@ impl Engine {
         packages::ensure(&["docker.io"], "running containers in the tests")?;
         // Installing the package may have started the engine.
         if machine::docker_answers() {
-            return Ok(Self { own: None });
+            return Ok(Self { _own: None });
         }
         let config = Config {
             state: Path::new("/var/lib/ekiden-test-engine"),
             run: Path::new("/run/ekiden-test-engine"),
+            socket: Path::new("/var/run/docker.sock"),
             wrapper: &[],
         };
-        OwnEngine::start(&config).map(|own| Self { own: Some(own) })
+        OwnEngine::start(&config).map(|own| Self { _own: Some(own) })
     }
+}
 
-    /// Socket of the engine, if it is not the default one.
-    pub(crate) fn socket(&self) -> Option<&str> {
-        self.own.as_ref().map(|own| own.socket.as_str())
+/// Adds a hint to a test failure if the engine has hung. A hung engine fails every container test with a time-out,
+/// which hides the cause.
+pub(crate) fn explain_if_hung(failure: Failure) -> Failure {
+    if succeeds(Command::new("timeout").args(["20s", "docker", "info"])) {
+        return failure;
     }
+    Failure::new(format!(
+        "{failure}; the Docker Engine no longer answers `docker info`, so restart it before the next run \
+         (see \"The Docker Engine stops or hangs\" in server/docs/recovery.md)"
+    ))
 }
 
 impl OwnEngine {
     fn start(config: &Config<'_>) -> Result<Self> {
-        let Config { state, run, wrapper } = *config;
+        let Config { state, run, socket, wrapper } = *config;
         for folder in [state, run] {
             fs::create_dir_all(folder).map_err(|error| Failure::file("create", folder, &error))?;
         }
@@ -75,8 +84,7 @@ impl OwnEngine {
         let log = fs::File::create(&log_path)
             .map_err(|error| Failure::file("write", &log_path, &error))?;
         let errors = log.try_clone().map_err(|error| Failure::file("write", &log_path, &error))?;
-        let socket = run.join("docker.sock").display().to_string();
-        let host = format!("unix://{socket}");
+        let host = format!("unix://{}", socket.display());
         println!("no Docker Engine is running: starting one on {host}");
         let mut argv = wrapper.iter().map(PathBuf::from).chain([dockerd()]);
         let mut command = Command::new(argv.next().unwrap_or_else(dockerd));
@@ -96,7 +104,7 @@ impl OwnEngine {
             .stderr(errors)
             .spawn()
             .map_err(|error| Failure::new(format!("could not start `dockerd`: {error}")))?;
-        let mut own = Self { daemon, socket };
+        let mut own = Self { daemon };
         let mut has_exited = false;
         let answers = wait_until(Duration::from_secs(60), || {
             has_exited = matches!(own.daemon.try_wait(), Ok(Some(_)));
@@ -145,9 +153,11 @@ mod tests {
         packages::ensure(&["docker.io"], "running containers in the tests").unwrap();
         let folder = std::env::temp_dir().join(format!("ekiden-engine-{}", std::process::id()));
         let (state, run) = (folder.join("state"), folder.join("run"));
-        let wrapper = &["unshare", "--net"];
-        let own = OwnEngine::start(&Config { state: &state, run: &run, wrapper }).unwrap();
-        let host = format!("unix://{}", own.socket);
+        let socket = run.join("docker.sock");
+        let config =
+            Config { state: &state, run: &run, socket: &socket, wrapper: &["unshare", "--net"] };
+        let own = OwnEngine::start(&config).unwrap();
+        let host = format!("unix://{}", socket.display());
         let answers = || succeeds(Command::new("docker").args(["--host", &host, "version"]));
         assert!(answers());
         drop(own);

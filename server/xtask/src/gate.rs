@@ -8,7 +8,7 @@ use std::{fs::File, process::Command, thread, time::Duration};
 use crate::{
     Failure, Result, Workspace,
     command::{line, run as execute, succeeds},
-    engine::Engine,
+    engine::{self, Engine},
     images, kernel, machine, packages, tidy,
     waiting::Stopwatch,
     web,
@@ -63,7 +63,7 @@ struct Gate<'a> {
 
 impl Gate<'_> {
     fn steps(&mut self) -> Result<()> {
-        let engine = self.step("prerequisites", |gate| {
+        let _engine = self.step("prerequisites", |gate| {
             machine::check_compilers()?;
             packages::ensure(&PACKAGES, "testing")?;
             gate.ensure_nextest()?;
@@ -74,19 +74,14 @@ impl Gate<'_> {
             let kernel = self.step("a kernel for tests", |gate| kernel::ensure(gate.workspace))?;
             self.environment.push(("EKIDEN_TEST_KERNEL", kernel.display().to_string()));
         }
-        if let Some(socket) = engine.socket() {
-            self.environment.push(("DOCKER_HOST", format!("unix://{socket}")));
-            // The agents of the test clusters use the same engine.
-            self.environment.push(("MESOS_DOCKER_SOCKET", socket.to_owned()));
-        }
         self.step("format", |gate| {
             gate.execute(gate.workspace.cargo().args(["fmt", "--all", "--check"]))
         })?;
         self.step("tidy", |gate| tidy::run(gate.workspace))?;
         self.build()?;
         self.step("images", |_| {
-            images::make_all(engine.socket())?;
-            images::make_debian(engine.socket())
+            images::run()?;
+            images::make_debian()
         })?;
         self.step("documentation tests", |gate| gate.cargo(&["test", "--doc", "--profile", "ci"]))?;
         let program = self.workspace.program(Profile::Ci, "ekiden");
@@ -99,7 +94,7 @@ impl Gate<'_> {
         let mut tests = self.prebuilt_tests()?;
         thread::scope(|scope| {
             let lints = scope.spawn(|| self.lint());
-            let tested = self.execute(&mut tests);
+            let tested = self.execute(&mut tests).map_err(engine::explain_if_hung);
             let linted = lints.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
             match (tested, linted) {
                 (Err(tests), Err(lints)) => Err(Failure::new(format!("{tests}, and {lints}"))),

@@ -34,27 +34,17 @@ pub(crate) fn run() -> Result<()> {
             "no Docker Engine is running; start it with `systemctl start docker`, or install it with `apt-get install docker.io`",
         ));
     }
-    make_all(None)
-}
-
-/// Builds missing or outdated images in the Docker engine at `socket`, or in the default engine if `socket` is `None`.
-pub(crate) fn make_all(socket: Option<&str>) -> Result<()> {
-    recipes::ALL.iter().try_for_each(|recipe| ensure(recipe, &|| docker(socket)))
+    recipes::ALL.iter().try_for_each(ensure)
 }
 
 /// Builds the Debian image in which tests install packages, and returns the image's name.
-pub fn make_debian(socket: Option<&str>) -> Result<&'static str> {
-    ensure(&recipes::DEBIAN, &|| docker(socket))?;
+pub fn make_debian() -> Result<&'static str> {
+    ensure(&recipes::DEBIAN)?;
     Ok(recipes::DEBIAN.image)
 }
 
-fn docker(socket: Option<&str>) -> Command {
-    let mut docker = Command::new("docker");
-    docker.envs(socket.map(|socket| ("DOCKER_HOST", format!("unix://{socket}"))));
-    docker
-}
-
-fn ensure(recipe: &Recipe, docker: &dyn Fn() -> Command) -> Result<()> {
+fn ensure(recipe: &Recipe) -> Result<()> {
+    let docker = || Command::new("docker");
     let edition = recipe.edition.to_string();
     let format = format!("{{{{index .Config.Labels \"{LABEL}\"}}}}");
     match capture(docker().args(["image", "inspect", "--format", &format, recipe.image])) {
