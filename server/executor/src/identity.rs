@@ -23,7 +23,7 @@ pub struct Status {
     pub state: char,
     /// The pid of its parent.
     pub parent: u32,
-    /// The id of its session.
+    /// The id of its session, or 0 if the process is being reaped.
     pub session: u32,
     /// The start time, in clock ticks since boot.
     pub start: u64,
@@ -47,8 +47,9 @@ impl Status {
             error.kind() == ErrorKind::NotFound
                 || error.raw_os_error() == Some(rustix::io::Errno::SRCH.raw_os_error())
         };
-        match fs::read_to_string(format!("/proc/{pid}/stat")) {
-            Ok(text) => Self::parse(&text)
+        match fs::read(format!("/proc/{pid}/stat")) {
+            // The kernel truncates process names to 15 bytes, which can split a UTF-8 character.
+            Ok(bytes) => Self::parse(&String::from_utf8_lossy(&bytes))
                 .map(Some)
                 .ok_or_else(|| io::Error::other(format!("/proc/{pid}/stat could not be parsed"))),
             Err(error) if gone(&error) => Ok(None),
@@ -61,10 +62,12 @@ impl Status {
     fn parse(text: &str) -> Option<Self> {
         let (_, after_name) = text.rsplit_once(')')?;
         let fields: Vec<&str> = after_name.split_ascii_whitespace().collect();
+        // The kernel reports the session as -1 while the process is being reaped.
+        let session: i32 = fields.get(3)?.parse().ok()?;
         Some(Self {
             state: fields.first()?.chars().next()?,
             parent: fields.get(1)?.parse().ok()?,
-            session: fields.get(3)?.parse().ok()?,
+            session: u32::try_from(session).unwrap_or(0),
             start: fields.get(19)?.parse().ok()?,
         })
     }
@@ -133,6 +136,24 @@ mod tests {
         let text = "77 (a) b (c) S 5 77 66 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 4242 9 9";
         let expected = Status { state: 'S', parent: 5, session: 66, start: 4_242 };
         assert_eq!(Status::parse(text), Some(expected));
+    }
+
+    #[test]
+    fn a_process_that_is_being_reaped_has_ended() {
+        let text = "202 (sleep) X 0 -1 -1 0 -1 4228108 1 2 3 4 5 6 7 8 20 0 0 0 4242 0 0";
+        assert!(Status::parse(text).unwrap().has_ended());
+    }
+
+    #[test]
+    fn a_process_name_that_is_cut_inside_a_character_is_accepted() {
+        let rename_and_read = || {
+            fs::write("/proc/thread-self/comm", "a-名前がとても長い").unwrap();
+            assert!(fs::read_to_string("/proc/thread-self/stat").is_err());
+            let link = fs::read_link("/proc/thread-self").unwrap();
+            Status::of(link.file_name().unwrap().to_str().unwrap().parse().unwrap())
+        };
+        let status = std::thread::spawn(rename_and_read).join().unwrap();
+        assert!(!status.unwrap().unwrap().has_ended());
     }
 
     #[test]
