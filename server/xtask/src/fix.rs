@@ -1,4 +1,4 @@
-//! `cargo xtask fix`: the only command that edits files, so that `test` never has to.
+//! `cargo xtask fix`: formats the code and applies automatic lint fixes, so that `test` never has to edit a file.
 
 use crate::{Result, Workspace, command::run};
 

@@ -52,6 +52,7 @@ usage: cargo xtask <command>
   bundle                                   build the files that browsers load and print their folder; `cargo install` runs this
   sim [consensus] [--seeds A..B|--seed N]  simulate a cluster under faults for many seeds, or replay one with its last events
   images                                   build stand-ins for docker.io/nginx, docker.io/tomcat and busybox, for machines that cannot reach a registry
+  proto                                    regenerate the Rust messages from the `.proto` files in app/wire/proto
   tidy                                     check sizes, module headers, names and the dependency rule
   fix                                      format, and apply clippy's automatic fixes
 ";
@@ -79,7 +80,9 @@ fn dispatch(arguments: &[String]) -> Result<()> {
             print!("{USAGE}");
             Ok(())
         }
-        "bundle" | "test" | "images" | "pictures" | "tidy" | "fix" if !rest.is_empty() => {
+        "bundle" | "test" | "images" | "pictures" | "proto" | "tidy" | "fix"
+            if !rest.is_empty() =>
+        {
             Err(Failure::new(format!(
                 "`cargo xtask {command}` takes no arguments, but it was given `{}`",
                 rest.join(" ")
@@ -97,12 +100,20 @@ fn dispatch(arguments: &[String]) -> Result<()> {
         "images" => images::run(),
         "pictures" => end_to_end(&workspace, "pictures", rest),
         "data-folder" => end_to_end(&workspace, "data_folder", rest),
+        "proto" => generate_messages(&workspace),
         "tidy" => tidy::run(&workspace),
         "fix" => fix::run_all(&workspace),
         unknown => {
             Err(Failure::new(format!("unknown command `{unknown}`; `cargo xtask help` lists them")))
         }
     }
+}
+
+/// Runs the message generator. It is not a workspace member, so ordinary builds do not compile its dependencies.
+fn generate_messages(workspace: &Workspace) -> Result<()> {
+    let mut cargo = workspace.cargo();
+    cargo.args(["run", "--manifest-path", "server/xtask/proto/Cargo.toml", "--target-dir"]);
+    command::run(cargo.arg(workspace.target().join("proto")))
 }
 
 /// Runs one of the binaries in the `end2end` crate.

@@ -193,8 +193,8 @@ impl Package<'_> {
         if !self.writers.is_empty() {
             let _ = writeln!(
                 code,
-                "\n/// Writers of the optional fields that have a default, which is written when they are \
-                 unset.\npub(crate) mod defaults {{\n{}}}",
+                "\n/// Serialisers for optional fields that have a default. Each writes the default if its \
+                 field is unset.\npub(crate) mod defaults {{\n{}}}",
                 self.writers.concat()
             );
         }

@@ -1,7 +1,7 @@
 //! Generates Rust from the `.proto` files of `wire`. The result is committed.
 //!
-//! `cargo run --manifest-path server/xtask/proto/Cargo.toml` rewrites the generated files;
-//! with `--check` it changes nothing and fails when they are not up to date.
+//! `cargo xtask proto` rewrites the generated files. To check that they are up to date without changing them, run
+//! `cargo run --manifest-path server/xtask/proto/Cargo.toml -- --check`.
 //!
 //! The messages of the Mesos packages also get serde attributes, one codec per field (module [`attributes`]). The agent
 //! link's messages get no such attributes, because they are sent only as protobuf.
