@@ -67,7 +67,7 @@ pub enum Outcome {
     Unknown,
 }
 
-/// An app that a change created, changed or deleted.
+/// An app that was created, modified or deleted as part of a change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppChange {
     pub id: String,

@@ -25,7 +25,8 @@ pub struct HistoryPage<T> {
     pub problem: Option<String>,
 }
 
-/// An ended task: `tasks?framework_id=&task_id=&agent_id=&state=`. `since_ms` and `until_ms` refer to `ended_ms`.
+/// An ended task, as returned by `tasks?framework_id=&task_id=&agent_id=&state=`. The query parameters `since_ms` and
+/// `until_ms` filter by `ended_ms`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndedTask {
     /// Id of its framework.
@@ -42,7 +43,7 @@ pub struct EndedTask {
     pub agent_id: String,
     /// Host name of the agent, if the agent was known when the task ended.
     pub host: Option<String>,
-    /// Id of its executor. For a command task, that is the task's own id.
+    /// Id of the task's executor. For a command task, this is the same as the task id.
     pub executor_id: String,
     /// Name of its container in the Docker Engine, if known.
     pub container: Option<String>,
@@ -60,7 +61,8 @@ pub struct EndedTask {
     pub resources: String,
 }
 
-/// A version of an app's definition: `versions?app_id=`. `since_ms` and `until_ms` refer to `version_ms`.
+/// A version of an app's definition, as listed by `versions?app_id=`. The parameters `since_ms` and `until_ms` filter
+/// the list by `version_ms`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct AppVersion {
     /// Id of the app.
@@ -78,7 +80,8 @@ pub struct AppVersion {
     pub uri: Option<String>,
 }
 
-/// A deployment: `deployments?app_id=&outcome=`. `since_ms` and `until_ms` refer to `started_ms`.
+/// A deployment, as listed by `deployments?app_id=&outcome=`. The query parameters `since_ms` and `until_ms` filter on
+/// `started_ms`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct PastDeployment {
     pub id: String,

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 /// The byte order mark that some editors add. It is ignored.
 const BYTE_ORDER_MARK: &str = "\u{FEFF}";
-/// When an error message quotes a comment, the maximum number of characters to quote.
+/// Maximum number of characters of a JSON comment that an error message quotes.
 const MAX_QUOTED_CHARS: usize = 40;
 
 /// An error in a JSON text, with its position.
@@ -146,7 +146,7 @@ fn explain(body: &[u8], error: &serde_json::Error) -> Mistake {
             return mistake_at(text, text.len(), kind);
         }
     };
-    // Only a mistake before the position where the parser stopped can be the cause.
+    // A mistake can have caused the parse error only if it lies before the position where the parser stopped.
     let (line, column) = (error.line(), error.column());
     let before: usize = text.split_inclusive('\n').take(line.saturating_sub(1)).map(str::len).sum();
     match mistakes(text, 1).into_iter().next().filter(|found| found.span.start < before + column) {
@@ -165,8 +165,8 @@ fn mistake_at(text: &str, offset: usize, kind: MistakeKind) -> Mistake {
     }
 }
 
-/// Whether the bytes are valid GBK, which mixes ASCII with two-byte characters. When read as Latin-1, such a character
-/// looks like `Ê×`.
+/// Whether the bytes are valid GBK, an encoding that mixes ASCII with two-byte characters. If misread as Latin-1, a
+/// two-byte character looks like `Ê×`.
 fn is_gbk(bytes: &[u8]) -> bool {
     let mut rest = bytes;
     loop {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub const PATH: &str = "/ekiden/v1/members";
 /// `GET` returns a backup of the cluster's state.
 pub const BACKUP_PATH: &str = "/ekiden/v1/backup";
-/// `GET` with `?after=EPOCH` waits for a [`Leader`] whose leadership epoch is higher than `EPOCH`.
+/// `GET` with `?after=EPOCH` waits until the leadership epoch is higher than `EPOCH`, then returns the [`Leader`].
 pub const LEADER_PATH: &str = "/ekiden/v1/leader";
 /// How long a request to [`LEADER_PATH`] waits before returning 204.
 pub const LEADER_WAIT: Duration = Duration::from_secs(50);

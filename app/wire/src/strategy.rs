@@ -28,7 +28,8 @@ impl Default for Strategy {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Upgrade {
-    /// A rolling upgrade, as in the original Marathon. The braces make serde reject unknown members.
+    /// A rolling upgrade, as in the original Marathon. The variant has empty braces because serde would not reject
+    /// unknown members for a unit variant.
     Rolling {},
     /// A growing share of the instances runs the new definition.
     Canary {

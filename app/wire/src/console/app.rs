@@ -31,7 +31,8 @@ pub enum AppPart {
     Task(String),
 }
 
-/// A request for an app: `id=/nginx&show=instances`, with list parameters for the instances.
+/// The query parameters that request one app, such as `id=/nginx&show=instances`. They also include the parameters of
+/// the app's instance list.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AppQuery {
     /// Absolute id of the app.

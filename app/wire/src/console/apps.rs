@@ -191,13 +191,13 @@ impl AppsQuery {
         Self { status: status.into_iter().collect(), list: self.list.at_page(0), ..self.clone() }
     }
 
-    /// The same request with one health value added or removed, on page 1.
+    /// Returns a copy of this request with `health` toggled in the health filter, and with the page reset to the first.
     #[must_use]
     pub fn toggled_health(&self, health: AppHealth) -> Self {
         Self { health: toggled(&self.health, health), list: self.list.at_page(0), ..self.clone() }
     }
 
-    /// The same request with one label added or removed, on page 1.
+    /// Returns a copy of this request with `label` toggled in the label filter, reset to the first page.
     #[must_use]
     pub fn toggled_label(&self, label: String) -> Self {
         Self { labels: toggled(&self.labels, label), list: self.list.at_page(0), ..self.clone() }
@@ -354,7 +354,7 @@ pub struct AppRow {
 }
 
 impl AppRow {
-    /// Maximum number of endpoints in a row.
+    /// Maximum number of endpoints that one row lists.
     pub const ENDPOINTS: usize = 4;
 
     /// The last segment of the id.
@@ -415,7 +415,8 @@ pub struct AppTotals {
 /// `GET /ui/api/v1/apps`: one page of apps.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct AppList {
-    /// The apps. `states` counts the apps in each status, but only apps that match the search text.
+    /// One page of apps. Its `states` field counts the apps in each status; only apps that match the search text are
+    /// counted.
     pub page: Page<AppRow>,
     /// Number of apps for each health value. Only apps that match the search text are counted.
     pub health: Vec<StateCount>,

@@ -137,8 +137,8 @@ pub struct Overview {
     /// The cluster's masters; empty if there is only one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub masters: Vec<crate::members::Member>,
-    /// An error that prevents writes to the replicated log, unless the cause is a full disk. Changes are rejected while
-    /// the error lasts.
+    /// The error that is preventing writes to the replicated log, if any. A full disk is reported in `disk_full`
+    /// instead. Changes are rejected while the error lasts.
     #[serde(default)]
     pub log_problem: Option<String>,
 }
@@ -214,7 +214,7 @@ pub struct TaskRow {
 }
 
 impl TaskRow {
-    /// Unique key of the row. The key does not depend on the agent.
+    /// Unique key of the row, made from the framework id and the task id. The agent id is not part of the key.
     pub fn key(&self) -> String {
         format!("{}/{}", self.framework_id, self.id)
     }

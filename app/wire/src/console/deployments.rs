@@ -196,13 +196,14 @@ pub struct EndedDeployment {
     pub actions: Vec<String>,
     /// One of `succeeded`, `failed` and `unseen`. `unseen` means that the deployment's end was not recorded.
     pub outcome: String,
-    /// The version and exact outcome from the deployment's change record, if that record still exists.
+    /// The version and the exact outcome of the deployment, both taken from its change record; `None` if that record no
+    /// longer exists.
     #[serde(default)]
     pub change: Option<(String, ChangeState)>,
     /// The (action type, app) pairs of each step. Only set when a single deployment is requested.
     #[serde(default)]
     pub steps: Vec<Vec<(String, String)>>,
-    /// Why the deployment failed. For an automatic rollback, what triggered the rollback.
+    /// Why the deployment failed or, if it is an automatic rollback, what triggered it.
     pub reason: Option<String>,
     /// When it was requested, in milliseconds since the Unix epoch.
     pub started_ms: u64,

@@ -15,7 +15,7 @@ const BELL: u8 = 0x07;
 pub enum Role {
     /// Text, or a control character outside a sequence.
     Text,
-    /// Part of a sequence.
+    /// Part of an escape sequence.
     Escape,
     /// Last byte of a control sequence, such as `m` in `ESC [ 31 m`.
     Final,
@@ -46,7 +46,7 @@ pub struct Escapes {
 }
 
 impl Escapes {
-    /// Whether the next byte may belong to a sequence that has already started.
+    /// Whether an escape sequence has started and not yet ended, so that the next byte may belong to it.
     pub fn is_within(self) -> bool {
         self.state != State::Text
     }

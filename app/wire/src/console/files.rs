@@ -79,7 +79,7 @@ pub struct FilePart {
 }
 
 impl FilePart {
-    /// Converts bytes read at `offset` to a part.
+    /// Builds a `FilePart` from bytes that were read at `offset`.
     pub fn of(offset: u64, bytes: &[u8], size: u64) -> Self {
         let mut data = String::with_capacity(bytes.len());
         let mut chunks = bytes.utf8_chunks().peekable();

@@ -103,8 +103,8 @@ impl Needle {
         found
     }
 
-    /// Extends the current partial match by one byte. On a mismatch, falls back to the longest suffix that the byte can
-    /// extend.
+    /// Extends the current partial match by one byte. On a mismatch, shortens the partial match to its longest suffix
+    /// that still matches the start of the pattern when `byte` is appended.
     fn advance(&self, partial: &mut VecDeque<usize>, byte: u8, at: usize) {
         while self.bytes[partial.len()] != byte {
             if partial.is_empty() {
@@ -224,7 +224,7 @@ impl Search {
                 return Ok(Found { found: Some(begin + start as u64), ..nothing });
             }
             if !self.is_backward && bytes_read < starts.end {
-                // The file was truncated in the meantime, so this is its new end.
+                // The file has been truncated since its size was read, so report its new size.
                 return Ok(Found { size: begin + bytes_read as u64, ..nothing });
             }
             searched += piece.end - piece.start;

@@ -126,10 +126,9 @@ pub struct Reregister {
     #[prost(message, repeated, tag = "4")]
     pub frameworks: ::prost::alloc::vec::Vec<crate::mesos::v1::FrameworkInfo>,
 }
-/// A part of a Reregister that is too large for one frame. The parts are sent without other frames
-/// in between; their tasks and frameworks, in this order, make up the whole Reregister. A master
-/// without support for parts does not admit the agent, so it never mistakes a part for the complete
-/// list.
+/// One part of a Reregister message that is too large for a single frame. The parts are sent consecutively, with no
+/// other frames in between. Joining their tasks and frameworks in order gives the whole message. A master that does not
+/// support parts does not admit the agent, so such a master never mistakes one part for the complete list.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ReregisterPart {
     /// Some of the tasks and frameworks. All other fields are the same in every part.
@@ -237,7 +236,7 @@ pub mod refused {
         Recovering = 2,
         /// Too many agents are registering at the same time.
         Busy = 3,
-        /// An operator has declared the agent gone; it must end its tasks and itself.
+        /// An operator has marked the agent as gone. The agent must end its tasks and then exit.
         AgentGone = 4,
         /// The frame is invalid, so a retry will not help.
         Invalid = 5,

@@ -82,7 +82,7 @@ pub enum JoinError {
     TooLong,
 }
 
-/// Joins the parts of re-registrations on one link.
+/// Reassembles re-registration messages that arrive in several parts on one link.
 #[derive(Debug, Default)]
 pub struct Joiner {
     partial: Option<Partial>,

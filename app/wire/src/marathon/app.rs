@@ -168,7 +168,7 @@ pub struct PortDefinition {
     pub protocol: String,
 }
 
-/// How many instances keep running during an update, as fractions of all instances.
+/// Limits on the number of running instances during an update. Both are fractions of the app's instance count.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct UpgradeStrategy {

@@ -69,7 +69,7 @@ pub struct CurrentAction {
 pub struct Rollback {
     /// Apps that return to their previous definition.
     pub restored: Vec<String>,
-    /// Apps that the deployment created and that will therefore be deleted.
+    /// Apps that the rollback will delete, because the deployment created them.
     pub deleted: Vec<String>,
 }
 

@@ -9,7 +9,8 @@ use super::app::DeploymentRef;
 pub struct ErrorBody {
     /// What is wrong.
     pub message: String,
-    /// The JSON parser's message, or validation errors grouped by field path. An empty list for "not found" errors.
+    /// The JSON parser's message, or validation errors grouped by field path. For "not found" errors, this is an empty
+    /// list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub details: Option<ErrorDetails>,
     /// The conflicting deployments, for status 409.

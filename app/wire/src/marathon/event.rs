@@ -328,7 +328,8 @@ pub struct GroupChangeSuccess {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupChangeFailed {
-    /// Id of the group that could not be changed, or of the parent group if the change was to an app.
+    /// Id of the group that could not be changed. If the failed change was to an app, this is the id of the app's
+    /// group.
     pub group_id: String,
     /// The version that the change would have created.
     pub version: String,

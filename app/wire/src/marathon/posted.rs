@@ -136,7 +136,7 @@ pub struct PostedApp {
     /// Whether to attach a terminal.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tty: Option<bool>,
-    /// The version to restore, in a PUT whose only other member is `id`.
+    /// The version to roll back to. It is used in a PUT whose body has no other member except `id`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Set by the server and ignored in requests.
@@ -322,7 +322,7 @@ pub struct PostedUpgradeStrategy {
 pub enum PostedUnreachableStrategy {
     /// `"disabled"`.
     Text(String),
-    /// Replace the instance after one timeout, and expunge it after another.
+    /// Replace the instance after `inactiveAfterSeconds`, and expunge it after `expungeAfterSeconds`.
     #[serde(rename_all = "camelCase")]
     Window {
         /// Seconds until a replacement starts.

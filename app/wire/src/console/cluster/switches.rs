@@ -99,7 +99,7 @@ pub struct MaintenancePlan {
     pub unscheduled: Vec<MachineName>,
     /// Whether `unscheduled` was truncated.
     pub has_more: bool,
-    /// After one agent is marked unreachable, the minimum time before the next one can be. Comes from
+    /// The minimum time between marking one agent unreachable and marking the next. Comes from
     /// `--agent_removal_rate_limit`.
     pub removal_interval_ms: Option<u64>,
 }
@@ -117,7 +117,8 @@ pub struct RoleRow {
     pub frameworks: Vec<String>,
     /// Resources used by its tasks.
     pub allocated: Amount,
-    /// The largest fraction of any cluster resource that it uses, from 0 to 1.
+    /// The role's dominant share: the largest fraction that the role uses of any one resource in the cluster, from 0 to
+    /// 1.
     pub max_share: f64,
 }
 

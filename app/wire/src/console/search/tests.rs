@@ -32,8 +32,8 @@ fn all(file: &[u8], needle: &str) -> Vec<u64> {
     candidates.filter(|candidate| is_match(candidate)).map(|candidate| candidate[0].1).collect()
 }
 
-/// Runs a search to its end and returns all responses. Each request searches a limited number of pieces, and each piece
-/// is `piece` bytes long.
+/// Runs a search to its end and returns all responses. Each request reads at most `pieces` pieces of the file, each
+/// `piece` bytes long.
 fn search(
     file: &[u8],
     text: &str,

@@ -134,7 +134,7 @@ pub struct Slave {
     /// The information that the agent reports about itself.
     #[serde(flatten)]
     pub info: SlaveInfo,
-    /// `slave(1)@<ip>:<port>`. Clients remove the part before `@`.
+    /// `slave(1)@<ip>:<port>`. Clients get the agent's address by removing the part before `@`.
     pub pid: String,
     /// When the agent was first admitted, in seconds since the Unix epoch.
     pub registered_time: f64,

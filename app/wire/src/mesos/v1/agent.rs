@@ -273,7 +273,7 @@ pub mod call {
         }
     }
 }
-/// The answer to a call that reads. Only the member named after `type` is set.
+/// The response to a read-only call. Only the member whose name matches `type` is set.
 #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
 pub struct Response {
     #[prost(enumeration = "response::Type", optional, tag = "1")]
@@ -656,7 +656,7 @@ pub mod response {
         )]
         pub completed_tasks: ::prost::alloc::vec::Vec<super::super::Task>,
     }
-    /// The agent, and how it is being drained, if it is.
+    /// Information about the agent, including its drain settings if it is being drained.
     #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
     pub struct GetAgent {
         #[prost(message, optional, tag = "1")]

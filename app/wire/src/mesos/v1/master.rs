@@ -223,7 +223,7 @@ pub mod call {
         )]
         pub mark_gone: ::core::option::Option<bool>,
     }
-    /// Stops offering an agent; its tasks keep running.
+    /// Stops offering an agent's resources; its tasks keep running.
     #[derive(
         serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
     )]
@@ -232,7 +232,7 @@ pub mod call {
         #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
         pub agent_id: super::super::AgentId,
     }
-    /// Offers a deactivated or drained agent again.
+    /// Resumes offering the resources of a deactivated or drained agent.
     #[derive(
         serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
     )]
@@ -401,7 +401,7 @@ pub mod call {
         }
     }
 }
-/// The answer to a call that reads. Only the member named after `type` is set.
+/// The response to a call that reads data. Only the field that corresponds to `type` is set.
 #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
 pub struct Response {
     #[prost(enumeration = "response::Type", optional, tag = "1")]
@@ -617,7 +617,7 @@ pub mod response {
         #[serde(with = "crate::json::Required::<crate::json::Base64>")]
         pub data: ::prost::bytes::Bytes,
     }
-    /// Several answers, all taken at the same moment.
+    /// The tasks, executors, frameworks and agents, all captured at the same moment.
     #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
     pub struct GetState {
         #[prost(message, optional, tag = "1")]
@@ -649,7 +649,7 @@ pub mod response {
         )]
         pub get_agents: ::core::option::Option<GetAgents>,
     }
-    /// The registered agents, and those that have not returned since the leader changed.
+    /// The registered agents, and the recovered agents that have not re-registered since the leader changed.
     #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
     pub struct GetAgents {
         #[prost(message, repeated, tag = "1")]
@@ -900,7 +900,7 @@ pub mod response {
         )]
         pub operations: ::prost::alloc::vec::Vec<super::super::Operation>,
     }
-    /// The known tasks, grouped by their stage of life.
+    /// The known tasks, grouped by lifecycle stage.
     #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
     pub struct GetTasks {
         #[prost(message, repeated, tag = "1")]
@@ -1184,7 +1184,7 @@ pub mod event {
         #[serde(with = "crate::json::Required::<crate::json::Name<crate::mesos::v1::TaskState>>")]
         pub state: i32,
     }
-    /// A framework became known.
+    /// The master has learnt of a new framework.
     #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
     pub struct FrameworkAdded {
         #[prost(message, required, tag = "1")]
@@ -1296,7 +1296,7 @@ pub struct Duration {
 
 crate::json::named!(call::Type, response::Type, event::Type);
 
-/// Writers of the optional fields that have a default, which is written when they are unset.
+/// Serialisers for optional fields that have a default. Each writes the default if its field is unset.
 pub(crate) mod defaults {
     pub(crate) fn call_drain_agent_mark_gone<S: serde::Serializer>(
         value: &Option<bool>,

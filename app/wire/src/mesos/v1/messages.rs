@@ -145,7 +145,7 @@ pub struct Unavailability {
     #[prost(message, required, tag = "1")]
     #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
     pub start: TimeInfo,
-    /// If it is missing, the machine stays out of service until further notice.
+    /// If the duration is missing, the machine stays out of service until further notice.
     #[prost(message, optional, tag = "2")]
     #[serde(
         default,
@@ -236,7 +236,7 @@ pub struct FrameworkInfo {
     #[prost(string, required, tag = "2")]
     #[serde(with = "crate::json::Required::<crate::json::Text>")]
     pub name: ::prost::alloc::string::String,
-    /// Unset at the first subscription; the master then assigns one.
+    /// The framework's id. It is unset when the framework first subscribes, and the master then assigns an id.
     #[prost(message, optional, tag = "3")]
     #[serde(
         default,
@@ -350,7 +350,7 @@ pub mod framework_info {
             RevocableResources = 1,
             /// Understands TASK_KILLING.
             TaskKillingState = 2,
-            /// May be offered agents that have GPUs.
+            /// Accepts offers from agents that have GPUs.
             GpuResources = 3,
             /// Accepts volumes that are shared by several tasks.
             SharedResources = 4,
@@ -477,7 +477,7 @@ pub mod check_info {
         )]
         pub path: ::core::option::Option<::prost::alloc::string::String>,
     }
-    /// A check by opening a TCP connection.
+    /// A check that opens a TCP connection.
     #[derive(
         serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, ::prost::Message,
     )]
@@ -591,7 +591,7 @@ pub struct HealthCheck {
 }
 /// Nested message and enum types in `HealthCheck`.
 pub mod health_check {
-    /// A health check by an HTTP GET.
+    /// A health check that sends an HTTP GET request.
     #[derive(
         serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
     )]
@@ -633,7 +633,7 @@ pub mod health_check {
         )]
         pub statuses: ::prost::alloc::vec::Vec<u32>,
     }
-    /// A health check by opening a TCP connection.
+    /// A health check that opens a TCP connection.
     #[derive(
         serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, ::prost::Message,
     )]
@@ -751,7 +751,7 @@ pub struct CommandInfo {
 }
 /// Nested message and enum types in `CommandInfo`.
 pub mod command_info {
-    /// A file that is fetched into the sandbox before the start.
+    /// A file that is fetched into the sandbox before the task starts.
     #[derive(
         serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
     )]
@@ -942,7 +942,7 @@ pub mod domain_info {
             #[serde(with = "crate::json::Required::<crate::json::Text>")]
             pub name: ::prost::alloc::string::String,
         }
-        /// Machines that share power supply or network.
+        /// Machines that share a power supply or a network.
         #[derive(
             serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
         )]
@@ -1243,7 +1243,7 @@ pub struct Value {
 }
 /// Nested message and enum types in `Value`.
 pub mod value {
-    /// A number with three decimal digits.
+    /// A number with three decimal places.
     #[derive(serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, ::prost::Message)]
     pub struct Scalar {
         #[prost(double, required, tag = "1")]
@@ -1273,7 +1273,7 @@ pub mod value {
         )]
         pub range: ::prost::alloc::vec::Vec<Range>,
     }
-    /// A set of texts.
+    /// A set of strings.
     #[derive(
         serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
     )]
@@ -1412,7 +1412,7 @@ pub struct Resource {
         with = "crate::json::Optional::<crate::json::Text>"
     )]
     pub role: ::core::option::Option<::prost::alloc::string::String>,
-    /// The role that the resource is offered or used under.
+    /// The role under which the resource is offered or used.
     #[prost(message, optional, tag = "11")]
     #[serde(
         default,
@@ -1420,7 +1420,7 @@ pub struct Resource {
         with = "crate::json::Optional::<crate::json::Object<_>>"
     )]
     pub allocation_info: ::core::option::Option<resource::AllocationInfo>,
-    /// Deprecated: the only dynamic reservation.
+    /// Deprecated: the resource's dynamic reservation in the old format, which allows only one.
     #[prost(message, optional, tag = "8")]
     #[serde(
         default,
@@ -2176,7 +2176,7 @@ pub mod resource_usage {
         }
     }
 }
-/// Filters for offers that are too small for a role.
+/// Filters that prevent a role from receiving offers that are too small.
 #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
 pub struct OfferFilters {
     #[prost(message, optional, tag = "1")]
@@ -2607,7 +2607,7 @@ pub struct InverseOffer {
     )]
     pub resources: ::prost::alloc::vec::Vec<Resource>,
 }
-/// Description of a task by the scheduler.
+/// A task as the scheduler describes it.
 #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
 pub struct TaskInfo {
     #[prost(string, required, tag = "1")]
@@ -3283,7 +3283,7 @@ pub mod task_status {
         }
     }
 }
-/// How long declined resources are not offered again.
+/// Specifies how long the master waits before it offers declined resources again.
 #[derive(serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, ::prost::Message)]
 pub struct Filters {
     #[prost(double, optional, tag = "1", default = "5")]
@@ -3883,7 +3883,7 @@ pub mod volume {
         }
     }
 }
-/// A network of a container, with its addresses there.
+/// One of a container's networks, with the container's addresses on that network.
 #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
 pub struct NetworkInfo {
     #[prost(message, repeated, tag = "5")]
@@ -5218,7 +5218,7 @@ crate::json::named!(
     capability_info::Capability
 );
 
-/// Writers of the optional fields that have a default, which is written when they are unset.
+/// Serialisers for optional fields that have a default. Each writes the default if its field is unset.
 pub(crate) mod defaults {
     pub(crate) fn framework_info_failover_timeout<S: serde::Serializer>(
         value: &Option<f64>,

@@ -119,7 +119,7 @@ pub mod event {
         )]
         pub offers: ::prost::alloc::vec::Vec<super::super::Offer>,
     }
-    /// Requests to vacate agents.
+    /// Inverse offers, which ask the framework to vacate agents.
     #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
     pub struct InverseOffers {
         #[prost(message, repeated, tag = "1")]
@@ -426,7 +426,7 @@ pub mod attribute_constraint {
             serde::Serialize, serde::Deserialize, Clone, Copy, PartialEq, Eq, Hash, ::prost::Message,
         )]
         pub struct NotExists {}
-        /// The property is this text.
+        /// The property equals the given text.
         #[derive(
             serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
         )]
@@ -435,7 +435,7 @@ pub mod attribute_constraint {
             #[serde(with = "crate::json::Required::<crate::json::Text>")]
             pub value: ::prost::alloc::string::String,
         }
-        /// The property is missing or is not this text.
+        /// The property is missing, or its text differs from `value`.
         #[derive(
             serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
         )]
@@ -488,7 +488,7 @@ pub mod attribute_constraint {
         }
     }
 }
-/// Which agents a framework wants to be offered, by role.
+/// For each role, the constraints that select the agents from which a framework wants offers.
 #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
 pub struct OfferConstraints {
     #[prost(btree_map = "string, message", tag = "1")]
@@ -813,7 +813,7 @@ pub mod call {
         #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
         pub agent_id: super::super::AgentId,
     }
-    /// Acknowledges an update, after which the next one of the task is sent.
+    /// Acknowledges a status update. The task's next update is sent only after this acknowledgement.
     #[derive(
         serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
     )]
