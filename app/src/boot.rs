@@ -177,7 +177,8 @@ impl Boot {
     }
 }
 
-/// The current time used for rendering. It comes from the server until hydration, then from the browser's clock.
+/// The current time, as used for rendering. The server supplies it until hydration; after that, the browser's clock
+/// does.
 #[derive(Debug, Clone, Copy)]
 pub struct Now(pub RwSignal<u64>);
 

@@ -24,7 +24,8 @@ pub fn share(value: f64) -> String {
     format!("{}%", decimals(value * 100.0, 3))
 }
 
-/// `part` as a percentage of `whole`, with no `%`. Values below 10 get one decimal: "57", "4.4". 0 if `whole` is 0.
+/// Formats `part` as a percentage of `whole`, without the `%` sign. Values below 10 get one decimal ("4.4"), and larger
+/// values get none ("57"). Returns "0" if `whole` is 0.
 pub fn percent(part: f64, whole: f64) -> String {
     if whole <= 0.0 {
         return "0".to_owned();

@@ -194,7 +194,8 @@ where
     }
 }
 
-/// Keeps the data up to date in the browser. The server renders once and never runs effects.
+/// Keeps the data up to date in the browser. On the server this does nothing, because the server renders once and never
+/// runs effects.
 fn keep_updated<Q, T>(live: Live<T>, query: Memo<Q>, changes: Memo<u64>, load: fn(Q) -> Pending<T>)
 where
     Q: Clone + PartialEq + Send + Sync + 'static,

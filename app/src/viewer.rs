@@ -28,8 +28,8 @@ pub fn may_deploy(id: &str) -> bool {
     role().may_deploy(id)
 }
 
-/// Whether the current user may change at least some apps. If so, they may change every app that they can see, because
-/// a deployer sees only the apps in their own groups.
+/// Whether the current user may change at least some apps. Such a user may change every app that they can see. This
+/// holds even for a deployer, who can change only the apps in their own groups but also sees only those apps.
 pub fn may_deploy_any() -> bool {
     role() != Role::Viewer
 }

@@ -1,4 +1,5 @@
-//! The signed-in user's menu, and two notices: that the session has ended, and that the cluster has no accounts.
+//! The signed-in user's menu, and two notices. One notice says that the session has ended, and the other that the
+//! cluster has no accounts.
 
 use leptos::prelude::*;
 use wire::accounts::Role;

@@ -82,7 +82,7 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
 /// Whether the page at `path` belongs to this navigation entry.
 fn is_tab_active(href: &str, path: &str) -> bool {
     let path = path.trim_end_matches('/');
-    // On the application console, the home page and the sandbox pages also belong to the app list's entry.
+    // On the application console, the app list's navigation entry is also active on the home page and on sandbox pages.
     let belongs_to_apps =
         href == "/ui/apps" && (matches!(path, "" | "/ui") || path.starts_with("/ui/agents/"));
     belongs_to_apps
@@ -265,7 +265,7 @@ impl Crumb {
 /// Breadcrumbs.
 #[component]
 pub fn Crumbs(
-    /// From the top level to the current page.
+    /// The breadcrumbs, in order from the top level to the current page.
     steps: Vec<Crumb>,
 ) -> impl IntoView {
     let words = ShellWords::here();

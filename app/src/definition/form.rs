@@ -14,7 +14,7 @@ use crate::json::{parse, remove, set};
 pub enum Place {
     /// A single field.
     Field(Field),
-    /// A field in a row of a list: the list, the row's key and the column.
+    /// One cell of a list. It is identified by the list, the row's key and the column index.
     Cell(List, u32, usize),
 }
 

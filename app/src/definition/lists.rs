@@ -233,7 +233,8 @@ impl List {
         self.columns().iter().map(value).collect()
     }
 
-    /// Whether a field of a row applies, given the other fields.
+    /// Whether to show the field in `column`, given the other values in its row. For example, a health check shows
+    /// `path` only if it uses HTTP or HTTPS.
     pub(super) fn is_shown(self, cells: &[String], column: usize) -> bool {
         if self != Self::Checks {
             return true;

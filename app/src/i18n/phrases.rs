@@ -61,7 +61,7 @@ pub enum Ago {
     Hours(u64),
     /// Between 24 and 48 hours.
     Yesterday,
-    /// Two days and more.
+    /// Two or more days.
     Days(u64),
     /// One or more weeks.
     Weeks(u64),

@@ -19,8 +19,8 @@ pub fn RefusedPage() -> impl IntoView {
         return view! { <NotFound/> }.into_any();
     };
     let action = use_location().pathname;
-    // A bulk action may have partly succeeded, so it gets a different title. For actions on groups or on several apps,
-    // the general notice about a blocking deployment is left out, because the error message already says what is
+    // A bulk action may have partly succeeded, so its page gets a different title. Actions on groups or on several apps
+    // also omit the general notice about a blocking deployment, because their error message already says what is
     // blocked.
     let operation = action.with_untracked(|path| Operation::from_name(path.rsplit('/').next()?));
     let is_bulk = operation.is_some_and(Operation::is_bulk);

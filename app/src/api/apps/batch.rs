@@ -105,7 +105,7 @@ impl Batch {
     ///
     /// # Errors
     ///
-    /// A message for the user if the input or any subject is invalid.
+    /// A message for the user if the input or any of the targets is invalid.
     pub fn changes(&self, lang: Lang, input: &str) -> Result<Vec<(String, Change)>, String> {
         let input = input.trim();
         let max_subjects = if self.operation.is_bulk() { MAX_PAGE_SIZE as usize } else { 1 };

@@ -67,7 +67,8 @@ mod browser {
         });
         Callback::new(move |()| {
             is_leaving.set_value(true);
-            // Remove our additional history entry first, or Back would open the dialog again.
+            // First remove the extra entry that we added to the browser history. Otherwise the Back button would reopen
+            // the dialog.
             let went_back = has_entry.get_value()
                 && window().history().is_ok_and(|history| history.back().is_ok());
             if !went_back {

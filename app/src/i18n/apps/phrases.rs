@@ -18,7 +18,7 @@ pub fn of_instances(lang: Lang, running: u32, wanted: u32) -> String {
     }
 }
 
-/// "(1 of 2 instances)", "(3 of 3 instances, 2 more are stopping)".
+/// Formats instance counts in brackets, such as "(1 of 2 instances)" or "(3 of 3 instances, 2 more are stopping)".
 pub fn instances_in_brackets(lang: Lang, running: u32, wanted: u32) -> String {
     let (present, surplus) = (running.min(wanted), running.saturating_sub(wanted));
     match (lang, surplus) {
@@ -42,7 +42,7 @@ pub fn apps_in_groups(lang: Lang, apps: u64, groups: u64) -> String {
     }
 }
 
-/// "Requested: CPU 6.8, memory 916 MiB. 3 of 4 instances are running."
+/// Formats the totals line: "Requested: CPU 6.8, memory 916 MiB. 3 of 4 instances are running."
 pub fn totals(lang: Lang, cpus: &str, mem: &str, running: u64, wanted: u64) -> String {
     match lang {
         Lang::En => {

@@ -10,7 +10,7 @@ use crate::definition::template;
 use crate::json;
 use crate::viewer;
 
-/// Renders the "New Application" dialog if the URL names it.
+/// Renders the "New Application" dialog if the URL's `modal` parameter asks for it.
 #[component]
 pub(super) fn NewApp(
     /// Id of the group being viewed; empty for the root.
@@ -45,7 +45,7 @@ pub(super) fn EditApp(detail: Memo<AppDetail>) -> impl IntoView {
     let modal = Modal::here();
     let kind = modal.value("modal");
     let version = modal.value("version");
-    // The current definition, including changes by others while the dialog is open.
+    // The app's current definition. It includes any changes that other users make while the dialog is open.
     let latest = Memo::new(move |_| {
         detail.with(|detail| detail.versions.first().map(|newest| text(&newest.definition)))
     });

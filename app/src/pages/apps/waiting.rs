@@ -40,7 +40,8 @@ pub(crate) enum Suggestion {
     LastFailure,
 }
 
-/// The first requirement that rejected all remaining offers, meaning those that had met the earlier requirements.
+/// The first requirement that rejected every offer that reached it. An offer reaches a requirement only if it has met
+/// all the earlier requirements.
 pub(super) fn blocking(steps: &[RejectStep]) -> Option<&RejectStep> {
     steps.iter().find(|step| step.processed > 0 && step.declined == step.processed)
 }

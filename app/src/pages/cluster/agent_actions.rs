@@ -79,8 +79,8 @@ pub(super) fn menu(agent: Memo<AgentRow>) -> Option<AnyView> {
     })
 }
 
-/// Shows the agent's drain progress and the agent's maintenance window. Each is in an element that has the CSS class
-/// `class`.
+/// Shows the agent's drain progress and its maintenance window, each in its own element. The `class` argument sets the
+/// CSS class of both elements.
 pub(super) fn notes(agent: Memo<AgentRow>, class: &'static str) -> AnyView {
     let (lang, maintenance) = (Boot::here().lang, ShellWords::here().maintenance);
     let drain = move || {

@@ -16,7 +16,7 @@ use crate::live::{Live, live_page};
 #[component]
 pub fn AuditPage() -> impl IntoView {
     let location = use_location();
-    // Keep the last query while the user navigates away from this page.
+    // When the user navigates to another page, keep the last query instead of reading the other page's query string.
     let query = Memo::new(move |last: Option<&String>| {
         if location.pathname.with(|path| path.starts_with(PAGE_PATH)) {
             location.search.with(|search| search.trim_start_matches('?').to_owned())

@@ -91,7 +91,7 @@ impl FileScan {
         }
     }
 
-    /// Whether `offset`, reached after wrapping around, has already been searched.
+    /// Whether the search has already covered `offset`. Only meaningful after the search has wrapped around.
     fn is_past(&self, offset: u64) -> bool {
         if self.is_backward { offset < self.from } else { offset >= self.from }
     }
@@ -175,7 +175,7 @@ mod tests {
 
     #[test]
     fn a_match_in_an_already_searched_range_ends_the_search() {
-        // The match was written after the search had passed its position.
+        // This simulates a match that was written to the file after the search had already passed that position.
         let mut scan = FileScan::new(50, false, 100);
         let none = Found { found: None, next: None, size: 100 };
         assert_eq!(scan.take(none), Step::Continue);

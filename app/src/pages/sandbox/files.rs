@@ -166,7 +166,8 @@ fn FolderPath(query: Memo<SandboxQuery>) -> impl IntoView {
     view! { <p class="path mono">{steps}" "<CopyButton text=path label=words.copy_path/></p> }
 }
 
-/// Splits a path into segments. Each browsable segment comes with its folder's path.
+/// Splits a path into segments. If the user can browse the folder that a segment names, the segment is paired with that
+/// folder's full path.
 fn steps_of(path: &str) -> Vec<(String, Option<String>)> {
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
     let first = parts.iter().position(|part| *part == "runs").map_or(0, |runs| runs + 1);

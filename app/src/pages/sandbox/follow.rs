@@ -39,8 +39,8 @@ pub(super) struct FollowedFile {
     /// Whether the last read failed.
     pub(super) has_failed: RwSignal<bool>,
     is_paging: RwSignal<bool>,
-    /// Two sequence numbers for auto-scrolls to the end: that of the last one started, and that of the last one
-    /// completed.
+    /// The sequence numbers of the last auto-scroll that started and the last one that completed. An auto-scroll moves
+    /// the view to the end of the log.
     auto_scrolls: StoredValue<(u32, u32)>,
     /// Whether the user is scrolling up.
     is_scrolling_up: StoredValue<bool>,
@@ -195,8 +195,8 @@ impl FollowedFile {
         });
     }
 
-    /// Shows the last lines of the file and turns follow mode on. Scrolling to the end would normally turn that mode
-    /// on. However, a file that was just replaced may still be empty, and then there is nothing to scroll.
+    /// Shows the last lines of the file and turns follow mode on. The mode is set explicitly, although scrolling to the
+    /// end normally turns it on. A file that was just replaced may still be empty, and then there is nothing to scroll.
     pub(super) fn show_end(&self, log: Log) {
         self.log.try_set(log);
         self.scroll_to_end();

@@ -13,7 +13,8 @@ const MAX_LINES: usize = 2_000;
 pub(super) const MAX_BYTES: u64 = 1 << 20;
 /// Maximum line length in bytes. Longer lines are split.
 const MAX_LINE: usize = 8_192;
-/// Maximum number of stray continuation bytes when a chunk of the file starts in the middle of a UTF-8 character.
+/// A chunk of the file may start in the middle of a UTF-8 character. It then starts with at most this many continuation
+/// bytes.
 const MAX_CONTINUATION_BYTES: usize = 3;
 
 /// Severity of a line.
@@ -97,7 +98,8 @@ impl Log {
         if start > 0 {
             let cut = match text.find('\n') {
                 Some(line_end) => line_end + 1,
-                // The part is a single long line and may start inside a character.
+                // The text has no line break, so keep the partial line. Skip only the leftover bytes of a character
+                // that was cut at `start`.
                 None => text
                     .bytes()
                     .take(MAX_CONTINUATION_BYTES)
@@ -130,7 +132,8 @@ impl Log {
         if part.offset == 0 || has_line_end {
             return Self::untrimmed(part);
         }
-        // The requested line starts before this part, so `Log::of` would drop it.
+        // The requested line starts before this part of the file. `Log::of` would drop such a partial line, so build
+        // the log here instead.
         let is_cut = |byte: &u8| *byte == SUBSTITUTE as u8;
         let cut = part.data.bytes().take(MAX_CONTINUATION_BYTES).take_while(is_cut).count();
         let start = part.offset + cut as u64;
@@ -175,8 +178,8 @@ impl Log {
         whole.data.truncate(distance);
         let mut before = Self::of(&whole);
         if before.lines.last().is_some_and(|line| line.end == End::Open) {
-            // No line break separates this line from the first line that was already loaded. So mark this line as a
-            // long line that was split.
+            // The last of the newly loaded lines has no line break: it continues in the first line that was loaded
+            // earlier. Mark it as a long line that was split.
             if let Some(last) = before.lines.last_mut() {
                 last.end = End::Cut;
             }

@@ -123,7 +123,8 @@ impl Search {
         self.state.set(State::Idle);
     }
 
-    /// Sets the search text and selects the closest match above the scroll position that the user had before typing.
+    /// Sets the search text and selects the closest match. The search runs upwards from where the view was before the
+    /// user started typing.
     fn set(self, file: &FollowedFile, needle: String) {
         self.cancel();
         self.at.set(None);
@@ -267,7 +268,8 @@ fn is_loaded(log: &Log, offset: u64) -> bool {
     (log.start..=log.end).contains(&offset)
 }
 
-/// Where to continue the search beyond the loaded lines, starting at `bound`.
+/// For a search that starts at `bound`, returns the file offset at which to continue after the loaded lines have been
+/// searched.
 fn beyond(log: &Log, bound: u64, is_backward: bool) -> u64 {
     match is_backward {
         _ if !is_loaded(log, bound) => bound,
@@ -404,7 +406,7 @@ mod tests {
 
     #[test]
     fn the_match_counter_accumulates_as_more_of_the_file_is_loaded() {
-        // Each step loads another part of the file, which has one match.
+        // Each step loads another part of the file, and that part contains further matches.
         let first = KnownMatches::default().with("x", &[500], (400, 600));
         assert_eq!(first.counter(Some(500), false).as_deref(), Some("1 / 1+"));
         let next = first.with("x", &[900], (800, 1_000));

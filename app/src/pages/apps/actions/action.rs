@@ -44,7 +44,7 @@ pub(in crate::pages::apps) enum Action {
     Kill {
         /// Ids of the tasks.
         tasks: Vec<String>,
-        /// The app's number of instances afterwards, if the app is scaled down.
+        /// The app's instance count after the kill, if the kill also scales the app down.
         scales_to: Option<u32>,
     },
 }

@@ -49,7 +49,7 @@ impl Draft {
         Self { text, form, is_json, definition, mistake, flagged, form_snapshot }
     }
 
-    /// Whether the definition is not a JSON object.
+    /// Returns true if the definition is not a valid JSON object.
     pub(super) fn is_broken(self) -> bool {
         self.mistake.with(Option::is_some)
     }

@@ -55,7 +55,7 @@ impl Editing {
         }
     }
 
-    /// The request for the current definition; `None` if nothing was changed.
+    /// Builds the API request that saves the draft; `None` if the draft changes nothing in an existing app.
     pub(super) fn change(self) -> Option<Change> {
         let definition = self.draft.definition.get();
         self.existing.with_value(|existing| {

@@ -1,4 +1,4 @@
-//! The start page if there are no apps yet.
+//! The start page that is shown when there are no apps yet.
 
 use leptos::prelude::*;
 
