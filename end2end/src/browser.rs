@@ -261,8 +261,8 @@ impl Browser {
     /// Waits until `css` selects no visible element.
     pub async fn gone(&self, css: &str, timeout: Duration) -> Result<()> {
         until(&format!("`{css}` is gone"), timeout, async || {
-            // A WebDriver error does not prove that the element is gone: a stale element, for example, may have been
-            // replaced by another.
+            // On a WebDriver error, try again rather than assume that the element is gone. For example, a "stale
+            // element" error may only mean that a new element has replaced the old one.
             for element in self.driver.find_all(By::Css(css)).await? {
                 ensure!(!element.is_displayed().await?, "the element is still shown");
             }

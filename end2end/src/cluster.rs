@@ -146,7 +146,7 @@ impl Cluster {
             if let Some(process) = self.process.as_mut()
                 && let Some(exit) = process.try_wait()?
             {
-                // An error would only make `until` try again.
+                // Return the exit status as `Ok`, because `until` would retry on an error.
                 return Ok(Some(exit));
             }
             if self.extra_args.iter().any(|arg| arg == "--tls") {
@@ -358,7 +358,8 @@ impl Drop for Cluster {
         let nodes: Vec<OwnedFd> =
             self.nodes().unwrap_or_default().into_iter().filter_map(open_process).collect();
         if let Some(mut process) = self.process.take() {
-            // The nodes exit when the stdin pipe of `ekiden local` closes, and also when that process is killed.
+            // The nodes exit when the stdin pipe of `ekiden local` closes. They also exit when `ekiden local` is
+            // killed.
             drop(process.stdin.take());
             let _ = process.start_kill();
         }

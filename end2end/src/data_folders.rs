@@ -62,7 +62,7 @@ pub const COMMAND_APP: &str = "shop/plain";
 const SUSPENDED_APP: &str = "shop/asleep";
 const DESTROYED_APP: &str = "ended";
 
-/// What the task of the destroyed app wrote to its sandbox.
+/// The output that the destroyed app's task wrote to its sandbox.
 pub const FINAL_OUTPUT: &str = "last words\n";
 
 /// Names of all packed folders.
@@ -149,7 +149,7 @@ pub async fn tasks(cluster: &Cluster, id: &str) -> Result<Vec<String>> {
     Ok(tasks.iter().filter_map(|task| task["id"].as_str().map(str::to_owned)).collect())
 }
 
-/// Runs a cluster of this build, gives it some history, and packs its data folder as `name`.
+/// Runs a cluster using the current build, creates some history in it, and archives its data folder under `name`.
 pub async fn make(name: &str) -> Result<()> {
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-');
     ensure!(

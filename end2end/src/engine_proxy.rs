@@ -71,7 +71,7 @@ pub struct EngineProxy {
     _folder: TempDir,
 }
 
-/// Handle to an intercepted Docker API call. The call may not have reached the proxy yet.
+/// Handle to a Docker API call that the proxy will intercept, or has already intercepted.
 #[derive(Debug)]
 pub struct Held {
     what: String,

@@ -133,8 +133,8 @@ impl Ensemble {
         Ok(ensemble)
     }
 
-    /// The machine that runs master `number`, or the agent if `number` is 0. A master's work folder and log are named
-    /// `node`.
+    /// The machine that runs master `number`. Machine 0 runs the agent. On a master's machine, the work folder and the
+    /// log are both named `node`.
     pub fn machine(&self, number: usize) -> &IsolatedMachine {
         &self.machines[number]
     }

@@ -14,7 +14,7 @@ pub struct Operation {
     pub is_write: bool,
     pub value: u64,
     pub start: Duration,
-    /// [`Duration::MAX`] for a write whose outcome is unknown.
+    /// When the request was answered; [`Duration::MAX`] for a write whose outcome is unknown.
     pub end: Duration,
 }
 

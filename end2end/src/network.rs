@@ -64,7 +64,8 @@ impl Network {
 }
 
 /// Whether the master and agent ports in this network are unused. They may be held by a process that did not reserve
-/// the network, or by a process that is still shutting down. A master's peer port is the last port that it closes.
+/// the network, or by a process that is still shutting down. The peer port (2888) is included because a stopping master
+/// closes it last.
 fn is_free(third: u8) -> bool {
     let masters = (1..=5).flat_map(|last| [5050, 8080, 2888].map(|port| (last, port)));
     let agents = (11..=13).map(|last| (last, 5051));

@@ -172,7 +172,7 @@ impl Registry {
 impl Drop for Registry {
     fn drop(&mut self) {
         for image in &self.images {
-            // Fails if the image was never pulled.
+            // Ignore the result: the command fails if the image was never pulled.
             let _ = std::process::Command::new("docker")
                 .args(["rmi", "--force", image])
                 .stdout(Stdio::null())

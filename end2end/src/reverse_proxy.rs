@@ -61,7 +61,7 @@ impl ReverseProxy {
         self.is_down.send_replace(false);
     }
 
-    /// Waits until an event stream has been answered with 502.
+    /// Waits until the proxy has answered a request for an event stream with 502.
     pub async fn wait_for_refused_stream(&self) -> Result<()> {
         let mut refused = self.refused_streams.clone();
         tokio::time::timeout(TIMEOUT, refused.wait_for(|count| *count > 0))

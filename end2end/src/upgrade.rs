@@ -21,7 +21,7 @@ use crate::plain_http;
 use crate::waiting::until;
 use crate::zookeeper::four_letter_word;
 
-/// The number of the agent's machine.
+/// Index of the machine that runs the agent.
 const AGENT: usize = 0;
 /// Run tasks as real processes, so that the test can check that they survive the agent's restart.
 const CONTAINERIZER: &str = "mesos";

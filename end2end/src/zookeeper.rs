@@ -149,7 +149,7 @@ impl Servers {
 
     /// The mode that a server reports, such as `leader`. Fails if the server is not serving requests.
     pub async fn mode(&self, index: usize) -> Result<String> {
-        // Apache may never answer on a connection that it accepted while it was starting up.
+        // Use a time-out: Apache ZooKeeper may never answer on a connection that it accepted while it was starting up.
         let response =
             timeout(Duration::from_secs(5), four_letter_word(self.address(index), "srvr"))
                 .await??;
@@ -259,7 +259,7 @@ impl Drop for Servers {
     fn drop(&mut self) {
         for process in self.processes.iter_mut().flatten() {
             let _ = process.kill();
-            // Wait for the process to exit, because its ports must be free before another test takes the network.
+            // Wait for the process to exit, so that its ports are free before another test reuses these IP addresses.
             let _ = process.wait();
         }
     }

@@ -38,7 +38,7 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<Client> {
     Ok(client)
 }
 
-/// Describes the persistent nodes; null if the folder has none.
+/// Describes the persistent test znodes as JSON. Returns null if the cluster's data folder contains none.
 pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
     let (client, mut nodes) = (connect(cluster).await?, Value::Null);
     if client.check_stat(ROOT).await?.is_none() {

@@ -111,7 +111,7 @@ async fn ran_once(cluster: &Cluster, agent: &str, id: &str) -> Result<()> {
 }
 
 /// Waits until the app has `containers` containers, each of which was started once and is still running. Waiting is
-/// needed because a new container takes a moment to write its marker.
+/// needed because a new container takes a moment to write the marker that records its start.
 async fn ran(cluster: &Cluster, agent: &str, id: &str, containers: usize) -> Result<()> {
     until("each container was started once", Duration::from_secs(60), async || {
         let states = states(cluster, id).await?;

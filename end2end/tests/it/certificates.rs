@@ -54,9 +54,8 @@ async fn one_acme_certificate_is_served_by_all_balancers_and_outlives_them() -> 
         Pebble::start(cluster.network().address(40), entry, Duration::from_secs(3_600)).await?;
     pebble.break_validation("wrong.test").await?;
     let (flags, root) = (pebble.flags(), pebble.root());
-    // The CA sends its challenges to this balancer. This balancer is in a different balancer group from the app, so it
-    // never orders the app's certificates itself. It has to answer the challenges for orders that the other balancers
-    // placed.
+    // The CA sends its challenges to this balancer. The balancer does not serve the app's group, so it never orders the
+    // app's certificates itself. It therefore has to answer the challenges for orders that the other balancers placed.
     let other_group = [flags.as_slice(), &["--group=other".to_owned()]].concat();
     let _entry = balancer(&cluster, 31, &other_group).await?;
     let (first, second) = tokio::join!(

@@ -1,5 +1,5 @@
-//! Properties of every page of both consoles: live updates, the user's language and colour scheme, the server's error
-//! messages, and content without JavaScript.
+//! Tests what every page of both consoles must do: update live, use the user's language and colour scheme, show the
+//! server's error messages, and show content without JavaScript.
 
 use std::time::Duration;
 

@@ -369,7 +369,7 @@ async fn check_ports(cluster: &Cluster, case: &PortCase) -> Result<()> {
     Ok(())
 }
 
-/// Posts several apps at once, which is almost as fast as deploying a single app.
+/// Posts several apps at once. Deploying them together takes little longer than deploying a single app.
 async fn post_all(cluster: &Cluster, cases: &[&PortCase]) -> Result<()> {
     for case in cases {
         let mut app = sleeper(&format!("/{}", case.id), &case.request);

@@ -137,7 +137,7 @@ async fn going_back_asks_before_discarding_input(
     browser.gone(&hook("dialog-keep"), TIMEOUT).await?;
     let kept = browser.value(&hook("field-appId")).await?;
     ensure!(kept == "half", "the form contains `{kept}`");
-    // Esc also asks for confirmation. A second Esc returns to the form.
+    // Pressing Esc also asks for confirmation before closing the dialog. Pressing Esc again returns to the form.
     wait_for_focus(browser, "field-appId").await?;
     browser.press(Key::Escape).await?;
     wait_for_focus(browser, "dialog-keep").await?;

@@ -20,8 +20,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const DISK_MIB: u32 = 160;
 /// Minimum number of bytes that one app adds to the log.
 const APP_BYTES: usize = 700_000;
-/// This many apps take up more than half a log segment, which is the point at which the master needs a new segment. On
-/// a full disk, the master must therefore reject a write before this many apps have been posted.
+/// The master needs a new log segment once the current one is half full, and this many apps take up more than half a
+/// segment. On a full disk, the master must therefore reject a write before this many apps have been posted.
 const MAX_APPS: usize = 64;
 /// Error message that clients receive.
 const REASON: &str = "the disk is full: the log cannot grow";
@@ -29,7 +29,7 @@ const REASON: &str = "the disk is full: the log cannot grow";
 const AGENT_REFUSED: &str = "asked an agent at ";
 const BANNER: &str = r#"data-testid="disk-strip""#;
 
-/// A master on a small disk, and the apps that it has acknowledged.
+/// A master on a small disk, and the apps whose creation the master has acknowledged.
 ///
 /// The fields are dropped in this order: first the process, then the disk, then the folder where the disk is mounted.
 struct Scenario {

@@ -12,8 +12,8 @@ use end2end::{
 };
 use serde_json::Value;
 
-/// Addresses of the guide's machines, and the addresses that replace them here, which come from the ranges reserved for
-/// documentation (RFC 5737).
+/// Pairs each machine address in the deployment guide with the address that this test uses instead. The replacements
+/// come from the ranges reserved for documentation (RFC 5737).
 const MACHINES: [(&str, &str); 4] = [
     ("182.48.115.233", "192.0.2.1"),
     ("182.48.115.235", "192.0.2.2"),
@@ -124,7 +124,7 @@ async fn the_guides_files_start_three_masters() -> Result<()> {
     let mut cluster = Ensemble::prepare().await?;
     for master in MASTERS {
         let root = cluster.machine(master).path("");
-        // The machines differ only in `myid` and in their host names.
+        // Reuse master-1's files for every master, because the masters differ only in `myid` and in their host names.
         copy_guide_files("master-1", &root, &|line| {
             Some(match line {
                 "1" => master.to_string(),

@@ -183,7 +183,7 @@ async fn check_following(sandbox: &Sandbox, browser: &Browser, name: &str) -> Re
     for cut in [1, 2] {
         // Each round has its own prefix, so that it cannot match the line of an earlier round.
         sandbox.append(name, format!("{cut}=").as_bytes())?;
-        // The first character is complete, the second one is not.
+        // This write ends in the middle of the line's second character.
         sandbox.append(name, &line[..3 + cut])?;
         shows(browser, &format!("{cut}=新")).await?;
         sandbox.append(name, &line[3 + cut..])?;

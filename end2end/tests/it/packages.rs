@@ -241,7 +241,7 @@ async fn the_original_service_names_control_the_new_units() -> Result<()> {
         ensure!(state.trim() == "inactive", "{name} has stopped, but {unit} is {state}");
     }
 
-    // Invalid settings are reported by the command that starts the service.
+    // If the settings are invalid, `systemctl start` itself must fail.
     machine.run("echo 2 > /etc/mesos-master/quorum").await?;
     ensure!(machine.run("systemctl start mesos-master").await.is_err(), "it starts with quorum 2");
     until("the journal has the reason", TIMEOUT, async || {

@@ -188,8 +188,8 @@ async fn terminate_the_agent_during_launches(nodes: &Nodes) -> Result<()> {
         terminate(agent).await.with_context(|| nodes.log("agent"))?;
         let before = nodes.log("agent").matches(REGISTERED).count();
         agent = nodes.agent()?;
-        // Wait for the new agent to register, because it must not get SIGTERM before it can handle the signal. Waiting
-        // for the app is not enough: the app can settle without the new agent.
+        // Wait for the new agent to register. Otherwise the next SIGTERM could arrive before the agent has installed
+        // its signal handler. Waiting for the app is not enough, because the app can settle without the new agent.
         until("the restarted agent has registered", TIMEOUT, async || {
             let log = nodes.log("agent");
             ensure!(log.matches(REGISTERED).count() > before, "{log}");

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 use crate::start_counts::{self, app, settled};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// After 15 s of silence, agents look for another master, and the master declares agents lost.
+/// Longer than the 15 s of silence after which agents look for another master and the master declares agents lost.
 const LONGER_THAN_AGENT_TIMEOUT: Duration = Duration::from_secs(17);
 
 /// Sends read requests, which must succeed even while the master's disk is stalled.

@@ -33,7 +33,8 @@ impl Zk {
         Ok(command.env_remove("EKIDEN_ZK_DIGEST").kill_on_drop(true).spawn()?)
     }
 
-    /// Returns standard output followed by standard error.
+    /// Runs `ekiden zk` with `args` and checks that it exits with `status`. Returns standard output followed by
+    /// standard error.
     async fn exits(&self, args: &str, status: i32) -> Result<String> {
         let output = timeout(TIMEOUT, self.spawn(args)?.wait_with_output()).await??;
         let text = String::from_utf8([output.stdout, output.stderr].concat())?;

@@ -73,7 +73,8 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
 }
 
 impl Bench {
-    /// Forces leader changes until one master holds exactly the leader roles in `roles`. Returns that master's number.
+    /// Forces leader changes until one master's leaderships match `roles`, and returns that master's number. `roles`
+    /// says whether the master must lead raft, Mesos and Marathon, in that order.
     async fn arrange(&mut self, roles: [bool; 3]) -> Result<usize> {
         loop {
             let Leaders { raft, mesos, marathon } = self.cluster.heal().await?;

@@ -56,7 +56,7 @@ pub(crate) fn pss_mib(pid: impl Display) -> Result<f64> {
     Ok(kib / 1024.0)
 }
 
-/// Number of bytes that a browser loads for the consoles' code.
+/// Measures how many bytes of wasm and JavaScript a browser downloads for the consoles.
 pub(crate) fn bundle_bytes() -> Result<Vec<Row>> {
     let folder = env::var("EKIDEN_BUNDLE_DIR")
         .context("EKIDEN_BUNDLE_DIR is not set; it names the folder of the bundle")?;

@@ -36,7 +36,7 @@ enum Network {
     Bridge,
 }
 
-/// Measures each network with each number of containers.
+/// Measures container start times for every combination of network mode and container count.
 pub(crate) async fn rows() -> Result<Vec<Row>> {
     let engine = Engine::local();
     let cluster = Cluster::start_with(1, &["--containerizers=docker"]).await?;

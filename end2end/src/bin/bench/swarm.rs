@@ -143,7 +143,8 @@ fn row(what: String, ours: Vec<f64>, swarm: Vec<f64>, notes: &str) -> Result<Row
     Ok(Row { what, ours, floor })
 }
 
-/// Compares the times until the engine reports the last container's exit, without the orchestrator's confirmation.
+/// Compares Ekiden with Swarm on the time until the engine reports the last container's exit. This excludes the time
+/// that each orchestrator takes to confirm the exit.
 fn compare_exits(ours: Vec<f64>, swarm: Vec<f64>) -> String {
     let ratio = middle(&ours) / middle(&swarm);
     format!(
@@ -289,7 +290,7 @@ struct Running<'a> {
     wanted: usize,
     /// Whether the environment was changed by [`Self::change`].
     is_changed: bool,
-    /// Duration of the start in milliseconds.
+    /// How long the containers took to start, in milliseconds.
     took: f64,
 }
 

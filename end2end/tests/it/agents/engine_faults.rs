@@ -174,8 +174,8 @@ async fn an_abandoned_start_call_leaves_no_container_behind() -> Result<()> {
     })
     .await?;
 
-    // Wait until the replacement for `early` has started. Otherwise the hold below could catch it, because that hold
-    // applies to the next start of any container.
+    // Wait until the replacement for `early` has started. The proxy is about to hold back the next start call for any
+    // container, and it must not catch the replacement's call.
     running_task(&cluster, "early").await?;
 
     // The engine receives the start call only after the container has been removed.
@@ -190,8 +190,8 @@ async fn an_abandoned_start_call_leaves_no_container_behind() -> Result<()> {
     })
     .await?;
     start.release();
-    // `early` may have been started twice. One start is the replacement. The other is the first container, which ran
-    // until it was removed and usually had time to write its marker file.
+    // `early` may have been started twice: first in its original container, and then in the replacement. The original
+    // container ran until it was removed, so it usually had time to write its marker file.
     for (id, max_starts) in [("early", 2), ("late", 1)] {
         running_task(&cluster, id).await?;
         until("the new container has been started", Duration::from_secs(60), async || {

@@ -25,7 +25,8 @@ async fn running(engine: &PrivateEngine, id: &str) -> Result<Vec<Container>> {
     Ok(engine.containers().await?.into_iter().filter(belongs_to_app).collect())
 }
 
-/// Waits until the app has one task, and that task has the app's only running container. Returns the task id.
+/// Waits until the app has exactly one task and exactly one running container, and the container belongs to that task.
+/// Returns the task id.
 async fn runs_once(cluster: &Cluster, engine: &PrivateEngine, id: &str) -> Result<String> {
     until("the app runs in one container", Duration::from_secs(60), async || {
         let task = running_task(cluster, id).await?;

@@ -50,8 +50,8 @@ async fn a_task_starts_exactly_once_if_the_agent_dies_at_any_launch_step() -> Re
     let proxy = EngineProxy::start()?;
     let cluster = cluster_behind(&proxy, 1).await?;
     let steps = [
-        // This step must come first, because its pattern would also match calls about containers that other steps had
-        // already created.
+        // This step must come first. If it ran later, its path pattern would also match calls about the containers that
+        // earlier steps created.
         ("describing", "GET", "/containers/mesos-", HoldPoint::BeforeEngine, Fate::Lost),
         ("looking", "GET", "/images/", HoldPoint::BeforeEngine, Fate::Lost),
         ("creating-lost", "POST", "/containers/create", HoldPoint::BeforeEngine, Fate::Lost),

@@ -26,7 +26,8 @@ const GRACE: Duration = Duration::from_secs(2);
 /// Prints numbered lines and takes a second to exit on SIGTERM.
 const SLOW_TO_EXIT: &str = "echo started >> marker; trap 'sleep 1; echo bye; exit 0' TERM; \
                                  i=0; while true; do i=$((i+1)); echo line $i; sleep 0.1; done";
-/// Exits when the test creates the file `go`. The replacement task keeps running, because its sandbox has no such file.
+/// A command that exits when the test creates the file `go` in its sandbox. The replacement task keeps running, because
+/// its sandbox has no such file.
 const EXITS_ON_REQUEST: &str =
     "echo started >> marker; until mv go gone 2> /dev/null; do sleep 0.1; done; exit 7";
 const STUBBORN: &str = "echo started >> marker; trap '' TERM; while true; do sleep 0.1; done";
@@ -128,7 +129,7 @@ async fn keeps_counting(cluster: &Cluster, id: &str) -> Result<()> {
     .await
 }
 
-/// Waits until the task has been reported exactly once as being in this terminal state.
+/// Waits until the task is in the terminal state `state`, and checks that its end was reported exactly once.
 async fn is_reported(cluster: &Cluster, events: &Events, task: &str, state: &str) -> Result<()> {
     until("the end of the task is reported", TIMEOUT, async || {
         let found = master_state_of(cluster, task).await?;

@@ -18,8 +18,8 @@ struct Recorder {
     last_value: Cell<u64>,
     acknowledged: Cell<usize>,
     history: RefCell<Vec<Operation>>,
-    /// The same history as it would be recorded by a buggy client: one that reports the last value it read whenever a
-    /// master cannot answer. Used to show that the linearizability check detects stale reads.
+    /// The same history as a buggy client would have recorded it. Whenever a master cannot answer, that client reports
+    /// the last value that it read. This history is used to show that the linearizability check detects stale reads.
     with_cache: RefCell<Vec<Operation>>,
 }
 

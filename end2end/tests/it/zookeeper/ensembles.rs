@@ -108,7 +108,7 @@ async fn an_observer_is_listed_and_serves_but_does_not_vote() -> Result<()> {
     at_leader.expect("setData /a two 0", "Ok").await?;
     assert_eq!(client.receive().await?, "(DataChanged '/a')");
 
-    // With three voters and one observer, two surviving servers form a quorum if both are voters.
+    // Kill the observer and one of the three voters. The two remaining voters still form a quorum.
     servers.kill(3).await?;
     servers.kill((leader + 1) % 3).await?;
     at_leader.expect("setData /a three", "Ok").await?;

@@ -59,7 +59,8 @@ fn root(session: usize) -> String {
     format!("/bench-{session}")
 }
 
-/// Parameters of one run. Sending stops when either limit is reached; the run then waits for outstanding replies.
+/// Parameters of one run. The run stops sending when it reaches `max_operations` or `max_time`, and then waits for
+/// outstanding replies.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Load {
     pub(super) operation: Operation,
@@ -147,7 +148,7 @@ fn drive(pipelines: &mut [Pipeline<'_>], max_time: Duration) -> Result<()> {
 struct Pipeline<'a> {
     stream: &'a TcpStream,
     load: Load,
-    /// Pre-encoded requests, one operation per node. All operations have the same length.
+    /// Pre-encoded requests for one operation on each znode. Every operation takes up the same number of bytes.
     ring: Box<[u8]>,
     requests_per_operation: usize,
     input: Box<[u8]>,

@@ -59,7 +59,8 @@ async fn measure_apache(servers: &Servers) -> Result<Vec<f64>> {
     Ok(sizes)
 }
 
-/// Returns Ekiden's memory use for each tree size, plus table cells showing the effect on Mesos and Marathon.
+/// Returns Ekiden's memory use for each tree size. Also returns cells for the results table, which show how growing the
+/// tree affected Mesos and Marathon.
 async fn measure_ekiden(servers: &Servers) -> Result<([f64; 2], String)> {
     let generator = create_small_tree(servers.addresses()).await??;
     let small = mean_mib(servers)?;

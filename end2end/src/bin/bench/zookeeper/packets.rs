@@ -50,7 +50,7 @@ pub(super) fn children(path: &str) -> Vec<u8> {
     Packet::request(GET_CHILDREN).buffer(path).flag(false).framed()
 }
 
-/// Checks that one node exists and sets two others.
+/// Builds a multi request that checks that one node exists and sets the data of two others.
 pub(super) fn multi(checked: &str, changed: [&str; 2]) -> Vec<u8> {
     let mut packet = Packet::request(MULTI).step(CHECK).buffer(checked).int(ANY_VERSION);
     for path in changed {

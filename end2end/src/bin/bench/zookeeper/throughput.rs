@@ -10,7 +10,8 @@ use tokio::time::Instant;
 use super::generator::{Generator, Load, Operation};
 use super::{Goal, usage, with_servers};
 
-/// The operations to measure. `Create` comes last because it grows the tree, and grows it more on the faster server.
+/// The operations to measure. `Create` comes last because it grows the tree. A faster server ends up with a larger
+/// tree, which would skew any later measurement.
 const OPERATIONS: [(&str, Operation); 5] = [
     ("gets", Operation::Get),
     ("sets", Operation::Set),
@@ -98,7 +99,8 @@ async fn measure(kind: Kind, count: usize) -> Result<Vec<Figures>> {
     .await
 }
 
-/// Alternates between all workloads, because the JVM discards compiled code when it sees a new kind of request.
+/// Warms up the servers by running every workload in turn. All workloads are needed, because the JVM discards compiled
+/// code when it sees a new kind of request.
 fn warm_up(generator: &Generator, time: Duration) -> Result<()> {
     let start = Instant::now();
     while start.elapsed() < time {
