@@ -60,7 +60,7 @@ pub enum ProbeAction {
         /// Whether to use IPv6.
         is_v6: bool,
     },
-    /// Tries to connect to loopback.
+    /// Tries to open a TCP connection to the loopback address.
     Tcp {
         /// The task's port.
         port: u16,
@@ -180,10 +180,10 @@ pub(crate) fn validate(task: &v1::TaskInfo) -> Result<(), String> {
     Ok(())
 }
 
-/// Fields of a task's checks that have no effect.
+/// The names of the fields that are set in the task's checks but have no effect.
 ///
-/// Compat: Mesos ignores them too: a check command runs with its task's settings, and any HTTP status from 200 to 399
-/// is a success.
+/// Compat: Mesos ignores these fields too. A check command runs with its task's settings, and any HTTP status from 200
+/// to 399 is a success.
 fn ignored(task: &v1::TaskInfo) -> Vec<&'static str> {
     let (health, status) = (task.health_check.as_ref(), task.check.as_ref());
     let has_user =
@@ -273,7 +273,7 @@ pub(crate) enum Verdict {
     NoChange,
     /// The task has become healthy.
     Healthy,
-    /// The task is unhealthy, and must be killed if `kills` is set.
+    /// The task is unhealthy. If `kills` is set, the task must be killed.
     Unhealthy {
         /// Whether the limit of consecutive failures has been reached.
         kills: bool,

@@ -101,7 +101,7 @@ pub enum LaunchFailure {
     NoResponse(String),
 }
 
-/// What a timer is for. A timer that is no longer needed has no effect.
+/// What a timer is for. If a timer fires when it is no longer needed, nothing happens.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// Resend an update if it is still unacknowledged. The fields are the task, the update's UUID and its send count.

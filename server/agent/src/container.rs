@@ -96,8 +96,8 @@ pub struct ProcessSpec {
     pub cpu_quota: Option<u64>,
     /// Memory limit in bytes; `None` means no limit.
     pub memory_bytes: Option<u64>,
-    /// Soft memory limit in bytes: what the command keeps under memory pressure. Set only if it is below the hard
-    /// limit.
+    /// Soft memory limit in bytes, which is how much memory the command may keep when the machine runs short. Set only
+    /// if it is below the hard limit.
     pub memory_reservation_bytes: Option<u64>,
     /// Maximum number of processes and threads; `None` means no limit.
     pub max_processes: Option<u64>,
@@ -292,7 +292,7 @@ pub enum ProcessExit {
     },
     /// The command could not be started. Contains the reason.
     Failed(String),
-    /// Unknown, because the executor was killed or the machine stopped.
+    /// It is not known how the command ended, because the executor was killed or the machine stopped.
     Unknown,
 }
 

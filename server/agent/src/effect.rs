@@ -56,8 +56,9 @@ pub enum Effect {
     },
     /// Remove an ended container.
     Remove(String),
-    /// Remove the container of a failed or cancelled launch, whatever its state, and report the removal. Until the
-    /// container is removed, the engine could still act on a start request sent before the agent restarted.
+    /// Remove the container of a failed or cancelled launch, whatever its state, and report the removal. The removal is
+    /// needed because the agent may have sent a start request before it restarted, and the engine could act on that
+    /// request for as long as the container exists.
     Discard {
         /// The task.
         task: TaskKey,
@@ -76,7 +77,7 @@ pub enum Effect {
     ArmTimer {
         /// When it fires.
         at: Instant,
-        /// What it is for.
+        /// Identifies what the timer is for.
         timer: Timer,
     },
     /// Exit the agent's process; none of its tasks is running any more.

@@ -167,7 +167,7 @@ pub struct Device {
 pub struct DeviceRate {
     /// Path of the device on the host.
     pub path: String,
-    /// The weight, the bytes per second or the operations per second.
+    /// The value of the setting: a weight, bytes per second, or operations per second.
     pub rate: i64,
 }
 
@@ -198,7 +198,7 @@ pub struct Gpus {
 /// The engine's own health check; absent values are taken from the image.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HealthCheck {
-    /// `--no-healthcheck`: disables the image's health check too.
+    /// `--no-healthcheck`: disables all health checks by the engine, including the one that the image defines.
     pub is_disabled: bool,
     /// A shell command.
     pub command: Option<String>,
@@ -250,7 +250,7 @@ pub struct Mount {
 pub enum MountKind {
     /// A path of the host.
     Bind,
-    /// A volume of the engine.
+    /// A volume that the container engine manages.
     #[default]
     Volume,
     /// A file system in memory.

@@ -80,7 +80,7 @@ pub(crate) fn shell_task(id: &str) -> TaskInfo {
     }
 }
 
-/// Marathon, which asks for TASK_KILLING updates.
+/// The framework info of Marathon, which asks for TASK_KILLING updates.
 pub(crate) fn marathon() -> FrameworkInfo {
     let capability = framework_info::Capability {
         r#type: Some(framework_info::capability::Type::TaskKillingState as i32),

@@ -260,18 +260,18 @@ fn limit(given: &RLimit) -> Result<ProcessLimit, Refusal> {
     Ok(ProcessLimit { name, soft: given.soft, hard: given.hard })
 }
 
-/// A limit that the task sets in addition to the resources it requests.
+/// An upper limit on a resource. A task may set such a limit in addition to the amount that it requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Bound {
-    /// The limit in thousandths of the unit, including the executor's allowance.
+    /// The limit in thousandths of the resource's unit. It includes the extra amount that is allowed for the executor.
     AtMost(u64),
     /// No limit.
     Unlimited,
 }
 
-/// The limit that the task sets for a resource, if it sets one.
+/// The limit that the task sets for a resource, plus the executor's `allowance`; `None` if the task sets no limit.
 ///
-/// Source: apache/mesos: src/slave/slave.cpp (the executor's resources are added here too).
+/// Source: apache/mesos: src/slave/slave.cpp (Mesos also adds the executor's resources to the limit).
 fn bound(task: &TaskInfo, name: &str, allowance: i64) -> Result<Option<Bound>, Refusal> {
     let unknown = task.limits.keys().find(|name| !matches!(name.as_str(), "cpus" | "mem"));
     if let Some(unknown) = unknown {

@@ -26,8 +26,7 @@ pub enum Entry {
         /// The agent's id from now on.
         agent: AgentId,
     },
-    /// The agent has accepted a master whose leadership epoch is this value, and now rejects masters that have a lower
-    /// epoch.
+    /// The agent has accepted a master with this leadership epoch. From now on it rejects masters with a lower epoch.
     Follows {
         /// Epoch of the master.
         epoch: Epoch,
@@ -37,7 +36,7 @@ pub enum Entry {
         /// `mesos.v1.FrameworkInfo`.
         info: Proto,
     },
-    /// The agent has accepted a task. If a container is created for it, that container gets this id.
+    /// The agent has accepted a task. The record includes the id that the task's container will get, if one is created.
     Taken {
         /// Framework of the task.
         framework: FrameworkId,
@@ -48,7 +47,7 @@ pub enum Entry {
         /// Id assigned to the task's container.
         container: ContainerId,
     },
-    /// There is a status update for a task; it awaits acknowledgement.
+    /// A task has a new status update, which has not been acknowledged yet.
     Updated {
         /// Framework of the task.
         framework: FrameworkId,

@@ -68,8 +68,8 @@ pub struct Task {
     pub is_timed_out: bool,
     /// Whether the agent has restarted and is still waiting for the engine to report the container's state.
     pub is_recovering: bool,
-    /// Whether the machine has rebooted since the task was accepted. If so, the task must not be started again: the
-    /// tail of the journal may be lost, and it may have recorded the end of the task.
+    /// Whether the machine has rebooted since the task was accepted. If so, the task must not be started again. The
+    /// last journal records may have been lost, and one of them may have recorded the end of the task.
     pub is_from_earlier_boot: bool,
     /// Whether the engine may hold a container for the task.
     pub container_may_exist: bool,
@@ -213,8 +213,8 @@ pub(crate) struct StatusChange {
 }
 
 impl StatusChange {
-    /// An update with the source `SOURCE_EXECUTOR`. In Mesos, the executor is the process that supervises the
-    /// container.
+    /// An update with the source `SOURCE_EXECUTOR`. Mesos uses this source for updates from the process that supervises
+    /// the container.
     pub(crate) fn from_executor(state: TaskState) -> Self {
         Self {
             state,

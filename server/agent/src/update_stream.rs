@@ -47,7 +47,8 @@ impl UpdateStream {
         self.pending.is_empty()
     }
 
-    /// Removes the head if it matches `uuid`, and returns whether it matched. Other acknowledgements are ignored.
+    /// Removes the oldest pending update if its UUID is `uuid`, and returns whether it was removed. An acknowledgement
+    /// of any other update is ignored.
     pub(crate) fn acknowledge(&mut self, uuid: &[u8]) -> bool {
         let is_head = self
             .head()
@@ -60,8 +61,8 @@ impl UpdateStream {
         is_head
     }
 
-    /// Records that the head is being sent. Returns how long to wait for the acknowledgement, and the number of send
-    /// attempts so far.
+    /// Records that the oldest pending update is being sent. Returns how long to wait for the acknowledgement, and the
+    /// number of send attempts so far.
     pub(crate) fn sent(&mut self) -> (Duration, u32) {
         let doublings = self.attempts.min(16);
         self.attempts += 1;

@@ -200,7 +200,8 @@ impl Agent {
         }
     }
 
-    /// Stops the checks of a task that has ended. Returns `Some(false)` if the task was killed while it was unhealthy.
+    /// Stops the checks of a task that has ended. Returns the task's final health: `Some(false)` if the task was killed
+    /// while it was unhealthy, and `None` otherwise.
     pub(super) fn end_checks(&mut self, key: &TaskKey) -> Option<bool> {
         for kind in [CheckKind::Health, CheckKind::Status] {
             self.checks.running.remove(&(key.clone(), kind));

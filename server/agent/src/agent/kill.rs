@@ -53,7 +53,8 @@ impl Agent {
     /// Grace period of a task that is shut down with its framework or with the agent.
     ///
     /// Compat: a task with a kill policy gets exactly the policy's grace period, whether it is a Docker task or a
-    /// command task. Mesos adds two seconds to that period, but reserves them for the executor's own shutdown.
+    /// command task. Mesos adds two seconds to that period, but the extra time is for the executor's own shutdown, not
+    /// for the task.
     fn shutdown_grace(&self, task: &Task) -> Duration {
         task.requested_grace().unwrap_or_else(|| self.settings.shutdown_grace_of(task.kind()))
     }
@@ -251,7 +252,8 @@ impl Agent {
         self.removals.insert(name.to_owned()).then(|| Effect::FindExitTime(name.to_owned()))
     }
 
-    /// Schedules the removal once the engine has replied with the container's end time, which may be unknown.
+    /// Handles the engine's reply with a container's end time, and schedules the container's removal. `ended` is `None`
+    /// if the end time is unknown.
     pub(super) fn exit_time_found(
         &self,
         now: Instant,

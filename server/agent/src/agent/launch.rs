@@ -369,10 +369,10 @@ impl Agent {
         };
         let mut effects = self.update_status(now, key, change);
         if container_may_exist {
-            // The engine has not answered and may still start the container. The failure has already been reported,
-            // because the engine may stay unresponsive for a long time. Remove the container as soon as the engine
-            // responds, so that a delayed start request fails. If the agent restarts before then, it requests the
-            // removal again, because the reason in the journalled status update shows that the launch failed.
+            // The engine has not answered, so it may still start the container. The failure was reported above without
+            // waiting for the engine, which may stay unresponsive for a long time. Remove the container as soon as the
+            // engine responds, so that a delayed start request fails. If the agent restarts before then, it sees from
+            // the reason in the journalled status update that the launch failed, and requests the removal again.
             effects.push(Effect::Remove(name));
         }
         effects.extend(self.exit_if_empty());

@@ -41,7 +41,7 @@ pub(crate) enum Link {
     Admitted {
         connection: ConnectionId,
         epoch: Epoch,
-        /// The master's number for this link, which every frame carries.
+        /// The number that the master assigned to this link. Every frame carries this number.
         number: u64,
         /// How long the master may stay silent before the agent closes the link.
         timeout: Duration,

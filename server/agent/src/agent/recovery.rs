@@ -182,7 +182,7 @@ impl Agent {
         Ok(())
     }
 
-    /// Replays an update. Updates of a framework that has been shut down need no acknowledgement.
+    /// Replays a status update. If the task's framework has been shut down, the update needs no acknowledgement.
     fn replay_updated(&mut self, key: &TaskKey, status: v1::TaskStatus) {
         let is_shut_down = self.ended_frameworks.contains(&key.framework);
         let Some(task) = self.task_mut(key) else { return };
@@ -194,9 +194,9 @@ impl Agent {
         }
     }
 
-    /// Replays a change of the boot ID by marking all live tasks as belonging to an earlier boot. They must not be
-    /// started again: a power failure may have lost the last journal records, and one of those may have recorded the
-    /// end of a task.
+    /// Replays a change of the boot ID by marking all live tasks as belonging to an earlier boot. These tasks must not
+    /// be started again, because they may already have ended: a power failure may have lost the journal records that
+    /// said so.
     fn replay_booted(&mut self, boot: String) {
         if self.boot.as_ref() == Some(&boot) {
             return;
@@ -243,7 +243,8 @@ impl Agent {
     }
 }
 
-/// The records of one task. Its acknowledged updates come first, each followed by its acknowledgement.
+/// The journal entries that rebuild one task. Acknowledged updates are listed before pending updates, and each is
+/// followed by its acknowledgement.
 fn checkpoint_of(task: &Task) -> Vec<Entry> {
     let key = &task.key;
     let mut entries = vec![Entry::Taken {

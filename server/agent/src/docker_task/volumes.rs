@@ -73,8 +73,8 @@ fn host_path(
     if is_relative && has_driver { Ok(path.to_owned()) } else { resolve(path, context.sandbox) }
 }
 
-/// Returns the name and driver of an engine volume, or `None` if the source has another type. As in Mesos, such a
-/// source is skipped.
+/// Returns the name and driver of a Docker volume. Returns `None` for any other type of source; such sources are
+/// skipped, as in Mesos.
 fn named(
     source: &wire::mesos::v1::volume::Source,
 ) -> Result<Option<(String, Option<String>)>, Refusal> {

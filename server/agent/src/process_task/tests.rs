@@ -52,7 +52,7 @@ fn a_shell_command_runs_in_a_shell_with_the_executors_allowance() {
     assert_eq!(spec.arguments[..2], ["sh", "-c"]);
     assert!(spec.arguments[2].contains("/mnt/test"));
     assert_eq!((spec.user.as_deref(), spec.sandbox.as_str()), (Some("root"), "/sandbox"));
-    // Including the executor's allowance: 0.2 CPUs and 42 MiB.
+    // The expected totals are 0.2 CPUs and 42 MiB: the task's request plus the allowance for its executor.
     assert_eq!((spec.cpu_shares, spec.cpu_quota, spec.memory_bytes), (204, None, Some(42 << 20)));
 }
 

@@ -114,7 +114,8 @@ impl Engine {
 
     fn execute_late_calls(&mut self) {
         for call in std::mem::take(&mut self.late) {
-            // If the container has been started in the meantime, the engine ignores the older call.
+            // Skip a delayed start call if the container has been started in the meantime, because the engine would
+            // ignore it.
             let has_run = matches!(&call, Call::Start(name)
                 if !matches!(self.containers.get(name), None | Some(State::Created)));
             if !has_run {
@@ -260,7 +261,8 @@ impl World {
         self.connections += 1;
         let records = self.journal.iter().cloned();
         let agent = Agent::recover(settings(), [1, self.processes], records).unwrap();
-        // The driver now writes the compacted journal, which must lead to the same state.
+        // At this point the production driver writes the compacted journal. Recovering from that journal must give the
+        // same state.
         let again = Agent::recover(settings(), [1, 1], agent.checkpoint()).unwrap();
         assert_eq!(again.checkpoint(), agent.checkpoint());
         self.journal = agent.checkpoint();
@@ -371,8 +373,8 @@ impl World {
         }
     }
 
-    /// Checks that if a task is reported as running, either its container is running or the agent has not yet handled
-    /// its exit event.
+    /// Checks that a report of a running task is accurate. It is accurate if the task's container is running, or if the
+    /// agent has not yet handled the container's exit event.
     fn is_report_accurate(&self, state: i32, task: &str) -> bool {
         let runs = |name: &String| self.engine.containers.get(name) == Some(&State::Running);
         state != TaskState::Running.number()

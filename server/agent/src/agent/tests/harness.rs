@@ -153,7 +153,7 @@ impl Harness {
         })))
     }
 
-    /// Runs a task until its TASK_RUNNING update is acknowledged.
+    /// Launches a task, drives it to TASK_RUNNING, and acknowledges that update.
     pub(super) fn running(&mut self, task: &str) -> ContainerId {
         let launch = launch(&self.run(task));
         self.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));

@@ -189,8 +189,8 @@ fn a_compacted_journal_restores_the_same_state() {
     for (key, task) in &before.tasks {
         let mut restored = crate::Task::clone(&after.tasks[key]);
         (restored.is_recovering, restored.container_may_exist) = (false, task.container_may_exist);
-        // Compare the pending updates, but not the stream's send count, which is per link and does not survive a
-        // restart.
+        // Compare the pending updates, but not the number of send attempts. That number applies to one connection and
+        // does not survive a restart.
         let pending: Vec<_> = task.updates.iter().collect();
         assert_eq!(restored.updates.iter().collect::<Vec<_>>(), pending);
         assert_eq!(crate::Task { updates: task.updates.clone(), ..restored }, **task);
@@ -344,7 +344,7 @@ fn a_task_missing_from_a_later_listing_keeps_running() {
     harness.apply(Command::ContainersFound(Vec::new()));
     harness.reconnect();
     harness.running("nginx.1");
-    // The listing was taken before the container was created.
+    // This empty container listing is stale: it was taken before the task's container was created.
     let effects = harness.apply(Command::ContainersFound(Vec::new()));
     assert!(updates(&effects).is_empty());
     assert_eq!(harness.state("nginx.1"), TaskState::Running);

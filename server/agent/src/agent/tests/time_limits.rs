@@ -195,7 +195,8 @@ fn an_agent_restart_does_not_extend_the_time_limit() {
     assert_eq!(last_status(&harness).reason(), Reason::MaxCompletionTimeReached);
 }
 
-/// Seconds from the restart until the container is removed, capped at `limit`.
+/// Restarts the agent, and returns how many seconds pass until the container is removed. The result is capped at
+/// `limit`.
 fn seconds_until_removal(
     harness: &mut Harness,
     container: &str,
@@ -229,7 +230,7 @@ fn agent_restarts_do_not_extend_the_container_removal_delay() {
     for expected in [30, 30, 30, 10] {
         assert_eq!(seconds_until_removal(&mut harness, known, None, 30), expected);
     }
-    // If the task has been forgotten, only the engine knows when its container ended.
+    // If the agent no longer knows the task, only the engine can say when the task's container ended.
     for (age_ms, expected) in [(95_000, 5), (1_000_000_000, 1), (-86_400_000, 100)] {
         let ended = Timestamp::from_millis(harness.wall().as_millis() - age_ms);
         assert_eq!(seconds_until_removal(&mut harness, "stranger", Some(ended), 101), expected);

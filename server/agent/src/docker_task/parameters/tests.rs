@@ -40,7 +40,7 @@ fn every_docker_run_option_is_in_exactly_one_list() {
     listed.sort_unstable();
     assert_eq!(listed, DOCKER_RUN_OPTIONS.split_whitespace().collect::<Vec<_>>());
     for key in SUPPORTED {
-        // An empty value may be invalid, but the option must be known.
+        // The empty value may be refused as invalid, but the option itself must not be refused as unknown.
         let refusal = with(&[(key, "")]).err().map(|refusal| refusal.to_string());
         let is_unknown = refusal.as_ref().is_some_and(|text| text.contains("unknown flag"));
         assert!(!is_unknown, "--{key} is listed but not applied");
