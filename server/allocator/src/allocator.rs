@@ -117,8 +117,8 @@ pub struct Allocator {
     level: u64,
     /// Shares that can take grants but have not reached queue position `level`, ordered by their own position (`seen`).
     lagging: BTreeSet<(u64, ShareSlot)>,
-    /// Shares that have filled a batch, with the start time of their next batch. An entry is stale unless its time
-    /// equals the share's `next_batch`.
+    /// The shares whose current batch is full, each with the time at which its next batch starts. An entry is stale if
+    /// that time differs from the share's `next_batch`.
     next_batches: BTreeSet<(Instant, ShareSlot)>,
     is_due: bool,
 }
@@ -246,7 +246,7 @@ impl Allocator {
         }
     }
 
-    /// Removes a framework. The caller must release what it still holds.
+    /// Removes a framework. The caller must release any resources that the framework still holds.
     pub fn remove_framework(&mut self, id: &FrameworkId) {
         self.set_minimums(id, BTreeMap::new());
         let Some(framework) = self.frameworks.remove(id) else { return };
@@ -304,7 +304,8 @@ impl Allocator {
         true
     }
 
-    /// Reports that one of the share's grants was answered or rescinded, so that its batch has room for another.
+    /// Reports that one of the share's grants was answered or rescinded. This makes room for another grant in the
+    /// share's current batch.
     pub fn answered(&mut self, share: &Share) {
         let Some(&share) = self.by_share.get(share) else { return };
         if let Some(demand) = self.demand_mut(share) {
@@ -333,7 +334,7 @@ impl Allocator {
         self.is_due
     }
 
-    /// When the next filter expires or the next batch starts; a cycle may be due then.
+    /// The next time at which a filter expires or a batch starts. An allocation cycle may be due at that time.
     pub fn next_expiry(&self) -> Option<Instant> {
         let next_batch = self.next_batches.first().map(|(at, _)| *at);
         self.filters.next_expiry().into_iter().chain(next_batch).min()

@@ -10,7 +10,7 @@ pub struct MinimumAllocatable(Vec<Resources>);
 /// Why a string could not be parsed as a list of minimums.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum MalformedMinimum {
-    /// An alternative is not a list of resources.
+    /// One of the `|`-separated alternatives is not a valid list of resources.
     #[error("minimum allocatable resources `{text}`: {source}")]
     Resources {
         /// The `|`-separated part of the input that failed to parse.

@@ -23,9 +23,10 @@ use crate::weights::Weight;
 /// A group of shares that compete with each other for agents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Race {
-    /// Shares that are up to date: every agent up to the allocator's queue position `level` was considered for them.
+    /// Shares that are up to date. They have been considered for every agent in the allocator's queue up to position
+    /// `level`.
     Level,
-    /// Shares that lag behind: some agents up to queue position `level` have yet to be considered for them.
+    /// Shares that lag behind. They have not yet been considered for some of the agents up to queue position `level`.
     CatchUp,
 }
 
@@ -163,7 +164,7 @@ impl Tree {
         self.change(share, |account| account.held.remove(less));
     }
 
-    /// Adds `more` to what the share holds and counts a grant.
+    /// Adds `more` to the resources that the share holds, and increments the share's count of grants.
     pub(crate) fn grant(&mut self, share: ShareSlot, more: &Quantities) {
         self.change(share, |account| {
             account.held.add(more);
@@ -177,7 +178,7 @@ impl Tree {
         self.change(share, |account| account.grants = account.grants.saturating_sub(grants));
     }
 
-    /// Adds a share to a race.
+    /// Adds a share to `race`, a group of shares that compete for agents.
     pub(crate) fn attach(&mut self, race: Race, share: ShareSlot) {
         let mut entry = Entry::Share(share);
         while let Some((parent, key)) = self.key(entry) {
@@ -211,7 +212,7 @@ impl Tree {
         was_competing
     }
 
-    /// Whether no share competes in this race.
+    /// Whether the group `race` has no competing shares (framework and role pairs).
     pub(crate) fn is_empty(&self, race: Race) -> bool {
         self.branches.get(ROOT).is_none_or(|root| root.children[race as usize].is_empty())
     }
@@ -241,8 +242,8 @@ impl Tree {
         }
     }
 
-    /// Walks down the tree in order of dominant share, and returns the first share that is in the race and is accepted
-    /// by `wanted`.
+    /// Walks down the tree in order of dominant share. Returns the first share that competes in `race` and for which
+    /// `wanted` returns true.
     pub(crate) fn first(
         &self,
         race: Race,
@@ -290,7 +291,7 @@ impl Tree {
         }
     }
 
-    /// The parent branch of an entry and its current sort key; `None` for the root.
+    /// Returns an entry's parent branch and the entry's current sort key; `None` for the root.
     fn key(&self, entry: Entry) -> Option<(usize, Key)> {
         let account = self.account(entry)?;
         let weight = account.weight.thousandths();
@@ -298,7 +299,8 @@ impl Tree {
         Some((account.parent?, (share, account.grants, entry)))
     }
 
-    /// Re-sorts an entry among its siblings in every race in which it competes.
+    /// Re-sorts an entry among its siblings. This is done for each `Race` (a group of competing shares) that the entry
+    /// belongs to.
     fn rekey(&mut self, entry: Entry) {
         let Some((parent, key)) = self.key(entry) else { return };
         for race in [Race::Level as usize, Race::CatchUp as usize] {

@@ -21,7 +21,7 @@ impl Weight {
         }
     }
 
-    /// Creates a weight from thousandths; 0 counts as 1.
+    /// Creates a weight from a number of thousandths. Zero is raised to one thousandth.
     pub fn from_thousandths(thousandths: u64) -> Self {
         Self(thousandths.max(1))
     }

@@ -39,8 +39,8 @@ impl Allocator {
         cycle.grants
     }
 
-    /// Starts a new batch for each share whose last batch filled up at least an interval ago, so that the share can
-    /// take more agents.
+    /// Starts a new batch for each share whose previous batch is full and whose wait between batches is over. The share
+    /// can then be granted more agents.
     fn begin_batches(&mut self, now: Instant) {
         while let Some(&(at, share)) = self.next_batches.first().filter(|(at, _)| *at <= now) {
             self.next_batches.pop_first();
@@ -52,8 +52,8 @@ impl Allocator {
         }
     }
 
-    /// Lets the lagging shares catch up, by trying them on the queued agents that the other shares have already seen.
-    /// Continues until each lagging share has caught up or filled its batch.
+    /// Lets the lagging shares catch up. These shares are considered for the queued agents that have already been
+    /// considered for the other shares. Continues until each lagging share has caught up or filled its batch.
     fn serve_lagging(&mut self, cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>) {
         let mut lagging = std::mem::take(&mut self.lagging).into_iter().peekable();
         let mut competing = Vec::new();
@@ -83,7 +83,8 @@ impl Allocator {
         }
     }
 
-    /// Allocates the agents queued after position `level` to the shares in [`Race::Level`].
+    /// Takes each agent that is queued after position `self.level`, and allocates it to the up-to-date shares
+    /// ([`Race::Level`]).
     fn serve_level(&mut self, cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>) {
         while !self.tree.is_empty(Race::Level) {
             let next = self.queue.range(self.level + 1..).next();
@@ -96,8 +97,8 @@ impl Allocator {
     /// Grants the agent's resources to the first eligible share in the given `Race`, and any remainder to the next
     /// eligible share.
     ///
-    /// A grant takes all free resources that the share's role may use. The remainder is therefore of no use to that
-    /// share, and no share gets the same agent twice.
+    /// A grant takes all free resources that the share's role may use. That share cannot use any of the remainder, so
+    /// it is never granted the same agent twice.
     fn try_agent(
         &mut self,
         cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>,

@@ -17,7 +17,8 @@ impl Minimums {
     }
 
     /// Whether `free` might be large enough to offer. If any framework has its own minimum, this returns true for every
-    /// non-empty amount. That keeps the check constant-time, unlike a comparison with each framework's minimum.
+    /// non-empty amount. Comparing with each framework's minimum would be more precise, but would not run in constant
+    /// time.
     pub(super) fn may_be_met(&self, general: &MinimumAllocatable, free: &Resources) -> bool {
         if self.0.is_empty() { general.is_met_by(free) } else { !free.is_empty() }
     }
@@ -34,8 +35,8 @@ impl Allocator {
         let is_first = self.minimums.0.is_empty();
         self.minimums.0.insert(id.clone(), minimums);
         if is_first {
-            // This is the first per-framework minimum, and it may be lower than the general one. Requeue all agents,
-            // because those below the general minimum have been left out of the queue until now.
+            // This is the first per-framework minimum, and it may be lower than the general minimum. Until now, agents
+            // with fewer free resources than the general minimum were left out of the queue, so requeue all agents.
             for agent in self.by_agent.values().copied().collect::<Vec<_>>() {
                 self.enqueue(agent);
             }

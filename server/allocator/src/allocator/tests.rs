@@ -618,7 +618,8 @@ impl Harness {
         self.allocator.answered(&grant.share);
     }
 
-    /// Finds an agent that was not granted even though an eligible share has room in its batch.
+    /// Finds an agent whose free resources should have been granted but were not: an eligible share still has room in
+    /// its batch for another grant.
     fn missed_grant(&self) -> Option<(AgentId, Share)> {
         let allocator = &self.allocator;
         for (agent, account) in allocator.agents.iter() {

@@ -174,7 +174,8 @@ struct Model {
 }
 
 impl Model {
-    /// The path from the top branch down to the share itself; `role/.` is the branch of the role's own frameworks.
+    /// The names of the tree's branches, from the top level down to `share`. The branch `role/.` holds the frameworks
+    /// that are directly in `role`.
     fn path(role: &str, share: usize) -> Vec<String> {
         let parts: Vec<_> = role.split('/').collect();
         let mut path: Vec<_> = (1..=parts.len()).map(|n| parts[..n].join("/")).collect();
@@ -196,7 +197,8 @@ impl Model {
         (DominantShare::new(&held, &self.total, weight), grants)
     }
 
-    /// Whether no competing share comes before `first` when their paths are compared branch by branch.
+    /// Whether the share `first` ranks first in the race, ties included. Two shares are compared at the branch where
+    /// their paths in the role tree diverge.
     fn is_first(&self, race: usize, first: usize) -> bool {
         let mine = Self::path(self.shares[&first].role, first);
         self.shares.iter().filter(|(_, expected)| expected.races[race]).all(|(share, expected)| {
@@ -271,7 +273,7 @@ fn apply_step(tree: &mut Tree, model: &mut Model, step: &Step) {
 }
 
 proptest! {
-    /// After any changes, the first share is the one that a full recalculation would choose.
+    /// After any sequence of changes, the tree ranks the same share first as a full recalculation would.
     #[test]
     fn the_first_share_has_the_lowest_dominant_share(steps in steps()) {
         let (mut tree, mut model) = (Tree::default(), Model::default());
