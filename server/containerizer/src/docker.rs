@@ -286,8 +286,8 @@ impl Docker {
             let attempt_start = tokio::time::Instant::now();
             if let Ok(client) = self.client(&operation, self.config.call_timeout).await {
                 let options = WaitContainerOptionsBuilder::new().condition("not-running").build();
-                // Ignore the result of the wait request. The exit is read from the container's state below, which also
-                // shows OOM kills.
+                // Ignore the result of the wait request. The code below reads the exit status from the container's
+                // state instead, because the state also shows OOM kills.
                 let _ended_or_broken = client.wait_container(name, Some(options)).next().await;
             }
             match self.exit(name).await {
@@ -316,7 +316,8 @@ impl Backoff {
         Self { next: Self::FIRST.min(max_delay), max_delay }
     }
 
-    /// Backs off after an attempt. The delay grows while attempts fail quickly, and resets after a long attempt.
+    /// Waits before the next attempt; `attempt` is how long the last one took. The delay grows while attempts fail
+    /// quickly, and resets after an attempt that lasted longer than `max_delay`.
     async fn next(&mut self, attempt: Duration) {
         if attempt > self.max_delay {
             *self = Self::up_to(self.max_delay);

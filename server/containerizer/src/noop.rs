@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 use crate::{Containerizer, EngineInfo, Error, Pull, PullOutcome, TaskAccess};
 
-/// Containers that exist only as entries of a map.
+/// An engine that runs nothing. Its containers exist only as entries in a map.
 #[derive(Debug, Default)]
 pub struct NoOp {
     containers: Mutex<BTreeMap<String, Entry>>,

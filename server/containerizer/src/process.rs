@@ -53,7 +53,8 @@ static OPEN_FILES: OnceLock<Rlimit> = OnceLock::new();
 /// Where the commands' state and the executor binary are stored.
 #[derive(Debug, Clone)]
 pub struct ProcessConfig {
-    /// Folder for the commands' state and the executor binary; used by this agent alone and created if missing.
+    /// Folder for the state of the commands and for the executor binary. Only this agent uses the folder. It is created
+    /// if it is missing.
     pub folder: PathBuf,
     /// Name of the cgroup below `ekiden` that is dedicated to this agent's commands.
     pub cgroup: String,
@@ -83,7 +84,8 @@ impl Process {
         let program =
             program::unpack(&programs).map_err(Error::io("unpack the executor to", &programs))?;
         let original = OPEN_FILES.get_or_init(|| getrlimit(Resource::Nofile));
-        // If this fails, the old limit stays. That matters only when there are very many commands.
+        // Try to raise the open-file limit. If that fails, the old limit stays, which is a problem only when a very
+        // large number of commands are running.
         let _ = setrlimit(Resource::Nofile, Rlimit { current: original.maximum, ..*original });
         let cgroups = Cgroups::find(&config.cgroup);
         Ok(Self(Arc::new(Inner { tasks, program, cgroups })))
@@ -372,7 +374,8 @@ async fn wait_for_process(process: &Identity) {
         Some(Ok(handle)) => match handle.readable().await {
             Ok(_) | Err(_) => {}
         },
-        // Fall back to polling if there is no pidfd, because the kernel is too old or too many files are open.
+        // Fall back to polling if no pidfd is available. That happens when the kernel is too old or too many files are
+        // open.
         Some(Err(_)) | None => sleep(POLL_INTERVAL * 10).await,
     }
 }
@@ -430,7 +433,7 @@ impl Containerizer for Process {
         self.remove_command(name).boxed()
     }
 
-    /// All commands in the folder belong to this agent, so labels do not matter.
+    /// Lists all commands in the folder. They all belong to this agent, so the label is ignored.
     fn containers<'a>(
         &'a self,
         _label: &'a str,

@@ -117,7 +117,8 @@ impl Meter {
         measured
     }
 
-    /// Asks the engine about the Docker containers that have not been located yet.
+    /// Asks the engine for the main process and cgroups of each Docker container in `names`, unless they are already
+    /// known.
     async fn locate(&mut self, names: &BTreeSet<String>) {
         let Some(docker) = &self.docker else { return };
         let mut requests = Vec::new();

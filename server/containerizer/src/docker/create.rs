@@ -168,8 +168,8 @@ fn networking_config(spec: &ContainerSpec) -> Option<NetworkingConfig> {
     Some(NetworkingConfig { endpoints_config: Some(endpoints) })
 }
 
-/// Names the cgroup `name` under Ekiden's parent cgroup, using the cgroup driver's notation. Returns `None` if the
-/// engine has no cgroups.
+/// Returns the full name of the cgroup `name` under Ekiden's parent cgroup, in the cgroup driver's notation. Returns
+/// `None` if the engine has no cgroups.
 fn cgroup_parent(name: &str, driver: Option<SystemInfoCgroupDriverEnum>) -> Option<String> {
     match driver? {
         SystemInfoCgroupDriverEnum::CGROUPFS => Some(format!("/ekiden/{name}")),

@@ -22,7 +22,8 @@ use crate::Error;
 /// How long to keep trying to kill an exec command. The engine may be busy, or may not have started the command yet.
 const KILL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long the engine may take to start a command, if it has received the request at all.
+/// How long to wait for an abandoned exec command to start, so that it can be killed. After this time, we assume that
+/// the engine never received the start request.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long the engine may take to answer one request.
@@ -87,7 +88,7 @@ impl Docker {
                         _ => return,
                     }
                 }
-                // The container was removed, and the command with it.
+                // The container was removed, so the command is gone too.
                 Err(Error::Refused { status: 404, .. }) => return,
                 Err(error) => tracing::debug!("could not inspect a hung exec command: {error}"),
             }

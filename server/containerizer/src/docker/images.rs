@@ -123,7 +123,7 @@ fn configured_root(text: &str) -> Option<PathBuf> {
 mod tests {
     use super::*;
 
-    /// Responses of different engines, reduced to the relevant fields.
+    /// The test data are responses from different engines, reduced to the relevant fields.
     #[test]
     fn the_image_folder_depends_on_the_engines_image_store() {
         let folder = |info: &str, config: &str| {

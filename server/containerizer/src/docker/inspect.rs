@@ -146,7 +146,7 @@ impl Docker {
         Ok(Location::of_container(&id, state.pid, has_own_network))
     }
 
-    /// Process id of a running container that has its own network.
+    /// Returns the container's process id; `None` if the container is not running or uses the host's network.
     pub(super) async fn process(&self, name: &str) -> Result<Option<u32>, Error> {
         let (_, described) = self.describe(name).await?;
         let is_own = described.host_config.network_mode != "host" && described.state.pid != 0;

@@ -47,7 +47,7 @@ pub(super) fn config(options: &EngineOptions, default: &str) -> HostConfigLogCon
     HostConfigLogConfig { typ, config: (!config.is_empty()).then_some(config) }
 }
 
-/// How much of the output the log keeps under this configuration.
+/// Returns how much of a container's output the engine's log keeps, given the log driver and its options.
 pub(super) fn kept(driver: &str, options: &BTreeMap<String, String>) -> LogCoverage {
     let has_option =
         |name: &str, wanted: &str| options.get(name).is_some_and(|value| value == wanted);
@@ -119,8 +119,8 @@ mod tests {
         assert_eq!(of("日志\nplain\n".as_bytes()), 0);
         // "日志" in GBK; its last two bytes are also a valid character in UTF-8.
         assert_eq!(of(b"x\xc8\xd5\xd6\xbe\ny\xff\n"), 6);
-        // The first 16,384-byte entry ends one byte into a three-byte character. Each of the character's bytes becomes
-        // a three-byte U+FFFD.
+        // The first log entry is cut off at 16,384 bytes, which splits a three-byte character after its first byte.
+        // Each of that character's bytes is replaced by U+FFFD, which itself takes three bytes.
         assert_eq!(of("日".repeat(6_000).as_bytes()), 6);
         assert_eq!(of(b"line\n\xe6\x97"), 0, "the rest of the character comes later");
         assert_eq!(of(b"\xff"), 2);

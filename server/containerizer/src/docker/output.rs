@@ -27,7 +27,7 @@ use crate::Error;
 /// Maximum number of output chunks per write. Only chunks that have already arrived are batched.
 const MAX_CHUNKS_PER_WRITE: usize = 256;
 
-/// The shortest time in which an engine can be replaced or restarted.
+/// Restarting or replacing the Docker Engine is assumed to take at least this long.
 const MIN_RESTART_TIME: Duration = Duration::from_millis(500);
 
 /// The outcome of reading a log.
@@ -35,7 +35,7 @@ const MIN_RESTART_TIME: Duration = Duration::from_millis(500);
 enum Read {
     /// The log was read to its end.
     Complete,
-    /// The engine could not read the rest of the log, for this reason.
+    /// The engine could not read the rest of the log. The string gives the reason.
     Truncated(String),
 }
 
@@ -83,8 +83,9 @@ impl Docker {
         if output_state.log != LogCoverage::Part {
             let mut copy = Copies::open(self, name, sandbox).await?;
             let is_text = copy.skip_copied(output_state.log).await?;
-            // Follow the log only if the output is text, because a text log corrupts binary output. For binary output,
-            // attach to the container after reading the log; a line written between those two steps may be lost.
+            // Follow the log only if the output is text, because the engine stores its log as text, which corrupts
+            // binary output. For binary output, read the log and then attach to the container; a line written between
+            // those two steps may be lost.
             let follows = !output_state.has_ended && is_text;
             match self.copy_log(name, copy, output_state.has_terminal, follows).await? {
                 // The log stream has ended, but the container may have exited before its last lines were read. Return

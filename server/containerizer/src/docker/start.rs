@@ -51,13 +51,13 @@ impl Docker {
             };
             attempts += 1;
             match self.labels(&spec.name).await {
-                // The image may add its own labels.
+                // The container may have extra labels from its image, so compare only the labels in `spec`.
                 Ok(labels)
                     if spec.labels.iter().all(|(key, value)| labels.get(key) == Some(value)) =>
                 {
                     return Ok(());
                 }
-                // The name is taken by an earlier attempt that the engine has not finished yet.
+                // An earlier attempt has taken the name, but the engine has not finished creating that container yet.
                 Err(Error::UnknownContainer { .. }) if attempts < NAME_ATTEMPTS => {
                     tokio::time::sleep(NAME_RETRY).await;
                 }

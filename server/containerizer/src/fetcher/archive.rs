@@ -52,7 +52,7 @@ pub(super) struct UnpackJob {
     pub(super) file: PathBuf,
     /// The archive's name in the sandbox.
     pub(super) name: String,
-    /// The path of the sandbox without symbolic links.
+    /// The sandbox's path, with symbolic links resolved.
     pub(super) sandbox: PathBuf,
     pub(super) source: Source,
     pub(super) budget: Budget,
@@ -76,7 +76,7 @@ impl Archive {
         suffixes.into_iter().find(|(suffix, _)| name.ends_with(suffix)).map(|(_, kind)| kind)
     }
 
-    /// Unpacks the whole archive; blocks.
+    /// Unpacks the whole archive. This call blocks the thread.
     pub(super) fn unpack(self, from: &UnpackJob) -> Result<(), FetchError> {
         let file = File::open(&from.file).map_err(|error| from.archive_error(error))?;
         let file = BufReader::with_capacity(CHUNK_SIZE, file);
@@ -152,7 +152,8 @@ impl UnpackJob {
         name: &str,
         entry: tar::Entry<'_, impl Read>,
     ) -> Result<(), FetchError> {
-        // Deduct the sparse file's full size from the budget: holes take no disk space, but a copy may fill them.
+        // Deduct the sparse file's full size from the budget. Its holes take no disk space now, but copying the file
+        // may fill them in.
         self.budget.take(sparse.size, &self.source)?;
         let relative = normalize(sparse.name.as_deref().unwrap_or(Path::new(name)));
         let mode = entry.header().mode().unwrap_or(0o644) & 0o777;
@@ -180,9 +181,9 @@ impl UnpackJob {
     /// Makes a folder writable by the agent for the duration of the unpacking. Returns its path with symlinks resolved.
     fn make_writable(&self, relative: &Path) -> io::Result<PathBuf> {
         let path = confined::path_in(&self.sandbox, relative)?;
-        // Set the mode by path, because even the folder's owner may lack the permission to open it. The path cannot be
-        // a symlink when the mode is set: this fetch created the folder, and nothing can replace it after the check
-        // below.
+        // Set the mode by path rather than through a descriptor, because even the folder's owner may lack permission to
+        // open it. This cannot follow a symlink: this fetch created the folder, and nothing can replace it between the
+        // check below and the mode change.
         if fs::symlink_metadata(&path)?.is_dir() {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o700))?;
         }

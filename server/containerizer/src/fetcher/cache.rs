@@ -52,7 +52,8 @@ type Name = String;
 #[derive(Debug, Default)]
 struct Contents {
     files: BTreeMap<Name, CacheEntry>,
-    /// Counts the uses of cached files, to find the least recently used file.
+    /// A counter that increases with every use of the cache. Each file records the counter's value when it is used, so
+    /// the least recently used file has the lowest value.
     uses: u64,
     /// Counts the fetches, so that each gets its own file name.
     fetches: u64,
@@ -200,7 +201,7 @@ struct PendingFile<'a> {
     cache: &'a Cache,
     file: PartialFile<Reservation>,
     written: u64,
-    /// How much the task may still fetch.
+    /// How many more bytes the task may fetch.
     budget: Budget,
     /// Whether the fetch failed because the cache has no space.
     is_out_of_space: bool,

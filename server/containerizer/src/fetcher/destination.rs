@@ -194,7 +194,7 @@ fn chown_folder(mut folder: Dir, user: Uid, group: Gid) -> Result<(), Errno> {
     fchown(folder.fd()?, Some(user), Some(group))
 }
 
-/// Creates a temporary file next to `path`; blocks.
+/// Creates a temporary file next to `path`. This is a blocking call.
 fn create_temp_file(path: &Path) -> std::io::Result<(std::fs::File, PartialFile)> {
     let mut attempts = 0;
     loop {

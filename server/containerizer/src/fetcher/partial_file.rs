@@ -1,15 +1,16 @@
-//! Partial files: each is removed unless it is completed. The removal also happens after an error or cancellation.
+//! Files that are still being written. Such a file is removed if it is never completed, for example after an error or a
+//! cancellation.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-/// Removes its file on drop, and then drops the associated value.
+/// A guard for an unfinished file. On drop, it removes the file and then drops the `T` that it holds.
 #[derive(Debug)]
 pub(super) struct PartialFile<T: Send + 'static = ()>(Option<(PathBuf, T)>);
 
 impl<T: Send + 'static> PartialFile<T> {
-    /// Creates the file, which must not exist; blocks.
+    /// Creates the file, which must not exist yet. This is a blocking call.
     pub(super) fn make(path: PathBuf, held: T) -> io::Result<(File, Self)> {
         let file = File::options().write(true).create_new(true).open(&path)?;
         Ok((file, Self(Some((path, held)))))
@@ -33,7 +34,8 @@ impl<T: Send + 'static> PartialFile<T> {
     /// Removes the file and waits until it is gone.
     pub(super) async fn remove(mut self) {
         if let Some((path, held)) = self.0.take() {
-            // The removal cannot be cancelled, and if it panicked there is nothing left to do.
+            // Ignore the result. A blocking task cannot be cancelled, so an error means that the removal panicked, and
+            // nothing can be done about that.
             let _ = tokio::task::spawn_blocking(move || remove(&path, held)).await;
         }
     }
@@ -49,8 +51,8 @@ impl<T: Send + 'static> Drop for PartialFile<T> {
     }
 }
 
-/// Removes a file and drops its associated value. If removal fails, the value is leaked so that the file's space stays
-/// reserved. This is a blocking call.
+/// Removes a file, then drops `held`, which may be the reservation for the file's disk space. If removal fails, `held`
+/// is leaked so that the space stays reserved. This is a blocking call.
 pub(super) fn remove<T>(path: &Path, held: T) {
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => {

@@ -11,7 +11,7 @@ use std::io::{self, Read, Seek as _, SeekFrom};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::PathBuf;
 
-/// Size of a block. The map in front of the data is padded to whole blocks.
+/// Size of a tar block. The map of segment offsets, which precedes the data, is padded to whole blocks.
 const BLOCK: usize = 512;
 /// The maximum number of data segments in one sparse file.
 const MAX_PIECES: u64 = 1 << 20;
@@ -26,7 +26,8 @@ pub(super) struct Sparse {
     pub(super) name: Option<PathBuf>,
     /// Its size including all holes.
     pub(super) size: u64,
-    /// Offsets and lengths of the data; `None` if the map is stored in front of the data.
+    /// The offset and length of each piece of data. `None` if this map is stored in the tar entry's content, ahead of
+    /// the data.
     map: Option<Vec<Piece>>,
 }
 

@@ -1,4 +1,4 @@
-//! Fetches good and bad files from a test web server and from this machine.
+//! Tests fetching of both valid and invalid files, from a test web server and from the local file system.
 
 mod archives;
 mod caching;

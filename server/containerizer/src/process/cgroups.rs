@@ -23,8 +23,8 @@ const PERIOD: u64 = 100_000;
 /// Controllers that are used where available.
 const CONTROLLERS: [&str; 3] = ["cpu", "memory", "pids"];
 
-/// How many times we try to create a command's cgroups. An attempt can fail if the agent's only other command is being
-/// removed concurrently, because removing the last command also removes the parent cgroup.
+/// How many times we try to create a command's cgroups. Removing the agent's last command also removes the parent
+/// cgroup. An attempt can fail if that happens at the same time.
 const ATTEMPTS: u32 = 5;
 
 /// The hierarchies in which the agent's commands have cgroups.
@@ -177,8 +177,8 @@ impl Cgroups {
         }
     }
 
-    /// Sets the parent cgroups' memory protection to the sum of their commands' memory requests. The parents need it
-    /// because, in the unified hierarchy, a cgroup gets no more protection than its ancestors have.
+    /// Sets the memory protection of each parent cgroup to the total memory requested by the commands below it. This is
+    /// needed because, in the unified hierarchy, a cgroup gets no more protection than its ancestors have.
     ///
     /// Source: Linux: Documentation/admin-guide/cgroup-v2.rst (`memory.low`).
     fn protect(&self, hierarchy: &Hierarchy) {
@@ -312,7 +312,8 @@ fn limit_v2(folder: &Path, spec: &ProcessSpec, created: &mut TaskCgroups) -> Res
     if let Some(bytes) = spec.memory_reservation_bytes {
         write(folder, "memory.low", bytes)?;
     }
-    // Kernels before 4.19 lack this file and kill only one process.
+    // Ask the kernel to kill the whole cgroup when it runs out of memory. Kernels before 4.19 lack this file and kill
+    // only one process, so a failed write is ignored.
     let _ = fs::write(folder.join("memory.oom.group"), "1");
     created.memory = Some(MemoryCgroup::V2(folder.to_owned()));
     Ok(())
@@ -336,7 +337,7 @@ fn memory_low(folder: &Path) -> u64 {
 )]
 fn weight(shares: u64) -> u64 {
     let magnitude = (shares.clamp(2, 262_144) as f64).log2();
-    // This curve passes through the minimum, the default and the maximum of both ranges.
+    // This curve maps the minimum, default and maximum CPU shares to the minimum, default and maximum weight.
     let exponent = (magnitude * magnitude + 125.0 * magnitude) / 612.0 - 7.0 / 34.0;
     // Subtract a small epsilon, so that a floating-point error cannot round an exact result up to the next integer.
     ((10_f64.powf(exponent) - 1e-9).ceil() as u64).clamp(1, 10_000)

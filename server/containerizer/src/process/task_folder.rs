@@ -60,7 +60,8 @@ impl TaskFolder {
         &self.path
     }
 
-    /// Creates the folder. Only this agent can read it, since environments contain secrets.
+    /// Creates the task's folder. Only the agent's user can read it, because the task's environment variables are
+    /// stored there and may contain secrets.
     pub(super) fn make(&self, spec: &Spec) -> io::Result<()> {
         match fs::DirBuilder::new().mode(0o700).create(&self.path) {
             Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
@@ -89,7 +90,7 @@ impl TaskFolder {
                 if executor.is_alive() {
                     return Ok(State::Running(executor));
                 }
-                // The executor may have recorded the exit just before it ended.
+                // Check for the exit again: the executor may have recorded it and ended since the first check.
                 Ok(self.exit()?.map_or(State::Abandoned, State::Ended))
             }
             None if self.path.exists() => Ok(State::Created),
@@ -224,7 +225,8 @@ impl TaskFolder {
         pids.filter(belongs).collect()
     }
 
-    /// Removes the folder, starting with the specification, so that a late executor finds nothing to start.
+    /// Removes the folder. The specification is removed first, so that an executor that starts late finds no command to
+    /// run.
     pub(super) fn remove(&self) -> io::Result<()> {
         let _ = fs::remove_file(self.path.join(file::SPEC));
         match fs::remove_dir_all(&self.path) {

@@ -28,7 +28,8 @@ pub(super) fn folders(mounts: &str, membership: &str, id: &str) -> Vec<PathBuf> 
     let folder = |line: &str| {
         let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
         let controller = controllers.split(',').find(|name| CONTROLLERS.contains(name))?;
-        // The process may have moved to a cgroup below that of its container.
+        // The process may have moved into a child of the container's cgroup, so use the topmost cgroup whose path
+        // contains the id.
         let ancestors = Path::new(path).ancestors();
         let own = ancestors.take_while(|path| path.to_string_lossy().contains(id)).last()?;
         mounts.lines().find_map(|mount| mounted(mount, controller, own))

@@ -27,7 +27,7 @@ pub(super) fn is_needed(statistics: &ResourceStatistics) -> bool {
 struct Counters {
     parent: u32,
     threads: u32,
-    /// Ticks in user mode and in the kernel.
+    /// The process's own CPU ticks, in user mode and in kernel mode.
     own: [u64; 2],
     /// CPU ticks of the process's reaped children, included so that totals do not drop when a child exits.
     reaped: [u64; 2],

@@ -1,4 +1,4 @@
-//! Tests measurements that read files in the kernel's formats, and measurements while the engine does not answer.
+//! Tests usage measurement, both from files in the kernel's formats and while the engine is not responding.
 
 use tempfile::TempDir;
 

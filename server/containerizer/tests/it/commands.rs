@@ -1,5 +1,5 @@
-//! Commands as plain processes: they start at most once and end completely, even if calls are repeated, late or
-//! concurrent.
+//! Tests commands that run as plain processes. A command must start at most once and leave no processes behind, even if
+//! calls are repeated, late or concurrent.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -260,7 +260,8 @@ async fn start_with_ports(ports: u32, answer: fn() -> MockResponse) -> Result<()
         _ if line.contains("/json") => json("200 OK", &description),
         _ => json("500 Internal Server Error", r#"{"message":"not now"}"#),
     });
-    // The call timeout also covers the requests before the start, so it must not be too short.
+    // The call timeout must not be too short, because it also applies to the requests that are sent before the start
+    // request.
     let docker = engine.docker_with_timeouts(Duration::from_secs(5), TIMEOUT);
     docker.start("x").await
 }

@@ -123,8 +123,8 @@ async fn the_sandbox_gets_all_output_with_any_log_driver() {
     }
 }
 
-/// Prints "日志" in GBK, then a very long line of Chinese characters. The log splits that line into entries in the middle
-/// of a character.
+/// Prints "日志" in GBK, then a very long line of Chinese characters. The engine's log splits that line into several
+/// entries, and a split falls in the middle of a character.
 const MIXED_OUTPUT_SCRIPT: &str = concat!(
     r"printf 'x\310\325\326\276\n'; ",
     "i=0; while [ $i -lt 9000 ]; do i=$((i+1)); printf '日志'; done; echo; echo end"
@@ -147,7 +147,8 @@ async fn invalid_utf8_and_long_lines_are_copied_unchanged() {
             == mixed_output()
     );
 
-    // The same output, this time read from the log, because no agent was attached when the output was written.
+    // Check the same output again. This time the container ends before copying starts, so the output has to be read
+    // from the engine's log.
     let spec = ContainerSpec {
         options: logged_by("local"),
         ..fixture.shell("logged", MIXED_OUTPUT_SCRIPT)

@@ -285,7 +285,8 @@ async fn dropping_the_future_cancels_unpacking() {
     let unpacking = destination.unpack(Archive::Gzip, Path::new("/nowhere"), &budget);
     drop(unpacking); // Never polled, so nothing has started and the budget is untouched.
     assert!(budget.take(1, &source).is_ok());
-    // Opening a pipe blocks until the pipe has a writer, so `unpacking` cannot finish before the test drops it.
+    // Opening a pipe blocks until the pipe has a writer. So `unpacking` is certain to be still in progress when the
+    // test drops that future.
     let pipe = fixture.folder.path().join("pipe");
     mkfifoat(CWD, &pipe, Mode::RUSR | Mode::WUSR).unwrap();
     let tar = Archive::by_name("a.tar").unwrap();
@@ -293,7 +294,8 @@ async fn dropping_the_future_cancels_unpacking() {
     assert!(futures_util::poll!(&mut unpacking).is_pending());
     drop(unpacking);
     let taken = budget.take(1, &source);
-    // Unblock the thread before asserting, because the runtime waits for that thread even after a panic.
+    // Unblock the unpacking thread before asserting. The runtime waits for that thread even after a panic, so a failed
+    // assertion would otherwise hang the test.
     fs::write(&pipe, "").unwrap();
     assert!(taken.is_err(), "nothing more may be written");
 }

@@ -20,8 +20,8 @@ use super::*;
 /// The environment variable that tells the child process which test case to run.
 const CASE: &str = "EKIDEN_TEST_AUTHORITIES";
 
-/// Two certificate authorities, a server's certificate and its key. They are valid for a hundred years and used
-/// only in this test.
+/// The certificates of two certificate authorities, followed by a server's certificate and key. They are valid for a
+/// hundred years and used only in this test.
 const AUTHORITY: &str = "\
 -----BEGIN CERTIFICATE-----\n\
 MIIBZTCCAQugAwIBAgIBATAKBggqhkjOPQQDAjAZMRcwFQYDVQQDDA5Fa2lkZW4g\n\

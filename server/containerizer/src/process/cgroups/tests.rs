@@ -1,4 +1,4 @@
-//! Tests that use this machine's cgroup hierarchies and made-up hierarchies.
+//! Tests against both this machine's real cgroup hierarchies and fake ones.
 
 use super::*;
 
