@@ -73,7 +73,8 @@ fn row(what: &str, ours: &str, floor: &str) {
     println!("| {what} | {ours} | {floor} |");
 }
 
-/// A zero-filled file that is written in the same way as the log, without any overhead.
+/// The baseline for the benchmark: a zero-filled file that is written and synced like the log, but without the log's
+/// overhead.
 struct Plain {
     file: File,
     offset: u64,

@@ -20,8 +20,8 @@ pub(crate) struct Candidacy {
     pub(crate) storage: Storage,
     /// The runtime that runs the deletion of the election node.
     pub(crate) runtime: Handle,
-    /// Cancelled before the znode is deleted, so that this process stops acting as leader before another master can see
-    /// the deletion and take over.
+    /// This token is cancelled before the election znode is deleted. This process therefore stops acting as leader
+    /// before another master can see the deletion and take over.
     pub(crate) withdrawn: CancellationToken,
 }
 
@@ -55,8 +55,8 @@ impl Drop for Candidacy {
     }
 }
 
-/// Deletes the election znode, and keeps retrying as long as the raft log is full. A leftover znode would hold the
-/// leadership although no process acts as leader.
+/// Deletes the election znode, retrying for as long as the raft log is full. If the znode were left behind, it would
+/// block the other candidates although no process acts as leader.
 async fn withdraw(proposer: Proposer, storage: Storage, node: Arc<str>) {
     loop {
         let delete = Operation::Delete { path: Arc::clone(&node), version: None };

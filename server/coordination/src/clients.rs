@@ -135,7 +135,7 @@ impl Clients {
         let log = &self.replica.log;
         let reservation = log.space().reserve(batch.weight() as u64);
         let admitted = match log.storage().no_space() {
-            // The remaining log space is reserved for Mesos and Marathon.
+            // Refuse the batch: the remaining log space is reserved for Mesos and Marathon.
             Some(full) => Err(full),
             None => log.make_space(reservation.bytes(), Purpose::Change).await,
         };

@@ -70,8 +70,8 @@ pub struct Config {
     /// This bound excludes log entries written during a snapshot. It also excludes the extra spare segments needed for
     /// a write of many megabytes.
     pub snapshot_log_bytes: u64,
-    /// Exits the process with status 86 as soon as this many log batches are durable, and before the last batch is
-    /// acknowledged. Only for testing what a crash leaves behind.
+    /// Makes the process exit with status 86 as soon as this many log batches are durable, before it acknowledges the
+    /// last of them. Used only by tests that check what a crash leaves behind.
     pub exit_after_durable_write: Option<u64>,
     /// Blocks all syncs while this file exists. Only for tests of a slow disk.
     pub stall_durable_writes_for: Option<PathBuf>,

@@ -82,8 +82,8 @@ pub fn stored_node(folder: &Path) -> Option<NodeId> {
 }
 
 impl Identity {
-    /// Parses the identity file. A member that joined an existing cluster uses format 2, so that older Ekiden versions
-    /// reject its folder instead of running it as a separate cluster.
+    /// Parses the identity file. The founder of a cluster writes format 1, and a member that joined later writes
+    /// format 2. Older Ekiden versions reject format 2, so they cannot mistakenly run that member as its own cluster.
     fn parse(text: &str) -> Result<Self, &'static str> {
         let mut fields = text.split_whitespace();
         let is_founder = match (fields.next(), fields.next()) {
@@ -102,7 +102,7 @@ impl Identity {
 #[derive(Debug)]
 pub(crate) struct DataDir {
     path: PathBuf,
-    /// The lock is released when the file is closed, even if the process is killed.
+    /// The open lock file. Closing the file releases the lock, so the lock is also released if the process is killed.
     _lock: File,
 }
 
@@ -132,7 +132,7 @@ impl DataDir {
         self.write("identity", format!("ekiden-node {format} {cluster:016x} {id}\n").as_bytes())
     }
 
-    /// The status that this node announced before it belonged to a cluster.
+    /// The state that this node saved before it belonged to a cluster, if any.
     pub(crate) fn newcomer(&self) -> Result<Option<Newcomer>, DataDirError> {
         self.load("newcomer")
     }

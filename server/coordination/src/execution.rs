@@ -48,8 +48,8 @@ impl Execution {
     }
 }
 
-/// Runs `work` on the current thread. If `may_be_slow` is set, another thread takes over raft's other tasks meanwhile,
-/// so that heartbeats stay on time.
+/// Runs `work` on the current thread. If `may_be_slow` is set, raft's other tasks move to another thread while `work`
+/// runs, so that heartbeats are still sent on time.
 pub(crate) fn compute<T>(may_be_slow: bool, work: impl FnOnce() -> T) -> T {
     if may_be_slow && has_threads() { tokio::task::block_in_place(work) } else { work() }
 }

@@ -21,7 +21,7 @@ enum Stored {
 
 /// Returns the highest entry format that `state` allows a node to propose. An error is fatal to the node.
 ///
-/// A cluster without the record has only seen entries of format 1.
+/// If `CLUSTER_RECORD` does not exist, the cluster has only ever used entries of format 1.
 pub(crate) fn level(state: &StateMachine) -> Result<u16, String> {
     let Some(record) = state.platform().get(CLUSTER_RECORD) else { return Ok(1) };
     let Stored::V1 { level } = postcard::from_bytes(&record.value).map_err(|_| {

@@ -39,8 +39,8 @@ pub(crate) struct Renewal {
     /// The commit index of the raft log.
     pub(crate) committed: u64,
     pub(crate) members: Vec<Member>,
-    /// The current leader of each election in [`Election::ALL`]. Sent to an unhealthy member, whose own log may be out
-    /// of date.
+    /// The current leader of each election in [`Election::ALL`]. They are sent to an unhealthy member, because that
+    /// member's own log may be out of date.
     pub(crate) leaders: Option<[Option<Leader>; 2]>,
 }
 
@@ -48,7 +48,8 @@ pub(crate) struct Renewal {
 /// acknowledging the leader.
 #[derive(Debug)]
 pub(crate) struct Grants {
-    /// When this node last acknowledged a leader. After a restart, this is assumed to have just happened.
+    /// When this node last acknowledged a leader. After a restart, the node assumes that it has only just acknowledged
+    /// one.
     heard_leader_at: Instant,
     /// When this node, as raft leader, last asked a quorum to renew its own lease.
     asked_quorum_at: Instant,
@@ -101,18 +102,18 @@ impl Replica {
         lock(&self.grants).heard_leader_at = self.now();
     }
 
-    /// Whether this node may vote. Acknowledging a raft leader lets that leader renew leases, so this node must not
-    /// help to elect a new leader until those leases have expired. Openraft has a similar rule, but does not enforce it
-    /// after a restart, during a leadership transfer, or when a leader is deposed.
+    /// Whether this node may vote. When this node acknowledges a raft leader, that leader may go on to renew leases.
+    /// This node must therefore not help to elect a new leader until those leases have expired. Openraft has a similar
+    /// rule, but does not enforce it after a restart, during a leadership transfer, or when a leader is deposed.
     pub(crate) fn may_vote(&self) -> bool {
         let (grants, timing, now) = (lock(&self.grants), self.config.timing, self.now());
         now >= grants.heard_leader_at + timing.election_timeout
             && now >= grants.asked_quorum_at + timing.quorum_lease()
     }
 
-    /// Stops renewing leases under the current raft leadership, which is being transferred. Raft never resumes a
-    /// leadership once its transfer has begun, so a failed transfer needs a new election. Further renewals would keep
-    /// this node from voting in that election.
+    /// Stops renewing leases for the current raft leadership, because that leadership is being transferred. Once a
+    /// transfer has begun, raft never resumes the old leadership, so a new election is needed if the transfer fails. If
+    /// this node kept renewing leases, it could not vote in that election.
     pub(crate) fn stop_granting(&self) {
         lock(&self.grants).given_up = self.leader();
     }
@@ -153,8 +154,8 @@ impl Replica {
         }
     }
 
-    /// Updates and returns the other masters' session deadlines. Call this right after a quorum confirms leadership
-    /// `id`.
+    /// Updates and returns the other masters' session deadlines. Call this right after a quorum has confirmed this node
+    /// as leader. `id` identifies the confirmed leadership.
     fn deadlines_of<'a>(
         &self,
         id: LeaderId,
@@ -216,7 +217,7 @@ impl Replica {
         self.describe(&self.roster(), &lock(&self.grants))
     }
 
-    /// The members as this node sees them while it is the raft leader.
+    /// Lists the members from this node's point of view. Assumes that this node is the raft leader.
     pub(crate) fn describe(&self, roster: &Roster, grants: &Grants) -> Vec<Member> {
         let (voters, now) = (self.voters(), self.now());
         let members = roster.seats().map(|(id, seat)| {

@@ -84,8 +84,9 @@ impl LeaseRenewer {
         let mut lapse = Lapse::default();
         loop {
             let leader = replica.leader();
-            // Renew the lease before checking it. If the lease has expired at this point, the usual cause is that this
-            // task was scheduled late. Checking first would then announce a lapse that the renewal is about to end.
+            // Renew the lease before checking it. If the lease has expired at this point, the usual cause is just that
+            // this task was scheduled late. Checking first would report the lease as expired, although the renewal is
+            // about to restore it.
             if let Some(leader) = leader
                 && let Some(renewal) = self.renew(leader).await
             {
@@ -213,7 +214,8 @@ impl LeaseRenewer {
             let status = self.replica.published.election_status(election);
             let is_newer =
                 status.leader.borrow().as_ref().is_none_or(|known| known.epoch < leader.epoch);
-            // Skip elections that this node won: it must not start leading until it has applied the winning entry.
+            // Skip elections that this node has won. This node must not start leading until it has applied the log
+            // entry that made it the winner.
             if is_newer && leader.session != Some(self.session_lease.session()) {
                 status.publish(Some(leader));
             }
@@ -244,7 +246,7 @@ impl LeaseRenewer {
 /// Tracks how long this node has been without its lease, to decide what to log.
 #[derive(Debug, Default)]
 struct Lapse {
-    /// When the lease was last held, or was first found missing.
+    /// The time of the last check at which the lease was held. If it has never been held, the time of the first check.
     since: Option<Instant>,
     is_logged: bool,
 }
@@ -260,8 +262,8 @@ impl Lapse {
         let time = now.duration_since(*self.since.get_or_insert(now));
         let is_long = time >= LAPSE_WARNING_THRESHOLD;
         if is_held {
-            // Report the end of a long lapse even if its start was never logged: after the process was paused, the
-            // lease may have been renewed before any check found it missing.
+            // Report the end of a long lapse even if its start was never logged. That can happen if the process was
+            // paused: on resuming, it may renew the lease before any check sees that the lease had expired.
             *self = Self { since: Some(now), is_logged: false };
             return is_long.then_some(LapseReport::Ended(time));
         }

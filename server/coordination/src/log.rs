@@ -78,7 +78,7 @@ pub enum LogError {
         path: PathBuf,
         /// Byte offset in the file.
         offset: u64,
-        /// The format found.
+        /// The format version found in the file.
         found: u32,
         /// The newest format that this version supports.
         known: u32,

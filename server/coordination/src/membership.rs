@@ -96,8 +96,8 @@ impl Replica {
             if features::level(&self.published.state()).is_ok_and(|level| level > *newest_format) {
                 return Admission::Refused("the cluster runs a newer version of Ekiden; upgrade this master".to_owned());
             }
-            // If a replacement joined now, it would close the old master's session, although the old master's lease may
-            // still be valid.
+            // Postpone a replacement master until the old master's session has ended. By joining now, the replacement
+            // would close that session while the old master's lease may still be valid.
             let has_session = self.published.state().sessions().any(|(_, it)| it.node == *node);
             if has_session && !roster.joined().any(|id| node_of(id) == *node) {
                 return Admission::Postponed(format!("waiting for the session of the former master {node} to end"));

@@ -35,7 +35,7 @@ impl Multi {
         self.and(Operation::SetData { path: path.into(), data: data.into(), version })
     }
 
-    /// Deletes a node without children.
+    /// Deletes a node. The node must have no children.
     #[must_use]
     pub fn delete(self, path: &str, version: Option<i32>) -> Self {
         self.and(Operation::Delete { path: path.into(), version })

@@ -40,7 +40,8 @@ const THREADS: usize = 1;
 const NICE: i32 = -10;
 /// How long a shutdown waits for the session to close.
 const SESSION_CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Once a shutdown has closed the session, how long it waits for raft, the log and the snapshots to stop.
+/// How long a shutdown waits for raft, the log and the snapshot writers to stop. This wait begins after the session has
+/// been closed.
 const LOG_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a node did not start.
@@ -80,7 +81,8 @@ impl fmt::Debug for Node {
     }
 }
 
-/// A runtime that shuts down in the background when it is dropped. Async code must not drop a plain [`Runtime`].
+/// A runtime that shuts down in the background when it is dropped. The wrapper is needed because dropping a plain
+/// [`Runtime`] blocks, which is not allowed in async code.
 #[derive(Debug, Default)]
 struct RaftRuntime(Option<Runtime>);
 
@@ -196,7 +198,7 @@ async fn close(replica: &Replica) {
         }
         replica.snapshots.close().await;
         replica.log.close().await;
-        // This comes last, so that a slow snapshot cannot keep the log from being closed.
+        // Wait for the snapshots last, so that a slow snapshot cannot prevent the log from being closed.
         replica.snapshots.released().await;
     };
     // Acknowledged writes are durable already, so do not wait for a writer that is stuck on a full disk.

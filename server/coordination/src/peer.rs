@@ -34,8 +34,8 @@ pub type Handler = Arc<dyn Fn(Bytes) -> BoxFuture<'static, Bytes> + Send + Sync>
 
 /// Carries requests between masters. Its methods are called on the node's runtime.
 pub trait Network: Send + Sync + 'static {
-    /// Sends a request and returns the reply. Fails if no progress is made for the duration `timeout`. A large request
-    /// must not delay a small one.
+    /// Sends a request and returns the reply. Fails if the call makes no progress for `timeout`. Implementations must
+    /// not let a large request delay a small one.
     fn call(
         &self,
         address: &str,
@@ -100,7 +100,8 @@ pub(crate) struct Peers {
     network: Option<Arc<dyn Network>>,
     identity: Identity,
     published: Arc<Published>,
-    /// The addresses at which members have answered. They override this node's roster, which may be out of date.
+    /// For each member, the address from which it has answered. These addresses take precedence over this node's
+    /// roster, which may be out of date.
     found: Mutex<BTreeMap<RaftId, String>>,
     /// For each unresponsive member, the kind of error that was last logged.
     failing: Mutex<BTreeMap<RaftId, io::ErrorKind>>,

@@ -41,8 +41,8 @@ use crate::submitter::{Submitted, Submitter};
 pub const MAX_ENTRY_BYTES: usize = 4 << 20;
 /// Maximum total size of the paths and values in one atomic change of records, in bytes.
 pub const MAX_CHANGE_BYTES: usize = 64 << 20;
-/// When a change is split into several entries: the maximum total size of the records in one entry, in bytes. A single
-/// record may be larger.
+/// A large change is split into several entries. This is the maximum total size of the records in one such entry, in
+/// bytes. An entry that holds a single record may exceed it.
 const CHUNK_BYTES: usize = 1 << 20;
 /// The entry format that introduced chunks.
 const CHUNKS_SINCE: u16 = 2;
@@ -204,8 +204,8 @@ struct InFlight {
     broken: Broken,
 }
 
-/// Leaderships in which a write has failed. Their later writes must fail too, because those writes may already be
-/// queued and may depend on the failed write.
+/// Leaderships in which a write has failed. All later writes of such a leadership must fail too, because they may
+/// depend on the failed write and may already be queued.
 struct Broken {
     /// The election nodes that identify these leaderships.
     nodes: BTreeSet<Arc<str>>,
@@ -226,7 +226,7 @@ impl Broken {
 struct Decided {
     sequence: u64,
     bytes: u64,
-    /// The leadership that must not write any more, because this write failed.
+    /// Set if this write's failure means that its leader must not write any more. The value identifies that leadership.
     broken: Option<Arc<str>>,
 }
 
@@ -379,7 +379,8 @@ impl Proposals {
         let mut in_flight = FuturesUnordered::new();
         let mut count = 0;
         for (index, records) in (0..).zip(parts) {
-            // The outcome of a chunk does not matter: if one is missing, the final write is refused.
+            // Limit the number of chunks in flight, but ignore their outcomes. If a chunk is missing, the final write
+            // is refused anyway.
             if in_flight.len() >= CHUNKS_IN_FLIGHT {
                 in_flight.next().await;
             }

@@ -34,10 +34,11 @@ pub(crate) type LogId = openraft::type_config::alias::LogIdOf<TypeConfig>;
 /// One raft leadership: a term and the node that won it. Later leaderships compare as greater.
 pub(crate) type LeaderId = openraft::type_config::alias::LeaderIdOf<TypeConfig>;
 
-/// A member's raft id. An id must never be reused with an empty log, so a replaced member gets a new one.
+/// A member's raft id. A replacement master starts with an empty log, and raft does not allow an existing id to lose
+/// its log, so the replacement gets a new id.
 pub(crate) type RaftId = u64;
 
-/// Masters are numbered from 1 to 255, as in ZooKeeper.
+/// One more than the highest master number. Masters are numbered from 1 to 255, as in ZooKeeper.
 pub(crate) const NODE_NUMBERS: u64 = 256;
 
 /// The raft id of a master that has been replaced `incarnation` times.
@@ -107,7 +108,8 @@ pub(crate) fn config(cluster_name: String, timing: Timing) -> Config {
         heartbeat_interval: millis(timing.heartbeat_interval()),
         election_timeout_min: millis(timing.election_timeout / 2),
         election_timeout_max: millis(timing.election_timeout),
-        // A leader that can send but not receive must pause its heartbeats, or its followers would never replace it.
+        // If a leader can send but not receive, it must pause its heartbeats. Otherwise its followers would keep
+        // hearing from it and would never elect a new leader.
         quorum_loss_probe_interval: Some(millis(timing.election_timeout * 2)),
         // No automatic step-down is needed, because a leader transfers its leadership before it is removed.
         removed_leader_step_down: StepDownPolicy::Never,

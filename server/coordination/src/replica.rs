@@ -50,8 +50,7 @@ pub(crate) struct Replica {
     pub(crate) expelled: OnceLock<String>,
 }
 
-/// A temporary failure. Any error converts to this type, because all that callers do with it is retry, or display the
-/// reason.
+/// A temporary failure. Any error can be converted to this type, because callers only ever retry or display the reason.
 #[derive(Debug)]
 pub(crate) struct Unavailable(String);
 
@@ -161,8 +160,9 @@ impl Replica {
             .expect("commands hold only types that postcard can encode")
     }
 
-    /// Commits commands that this node issued as raft leader in the term identified by `leader`. Unlike the writes of a
-    /// session, the commands are never passed on to a later leader, because they may be out of date by then.
+    /// Commits commands that this node issued while it was raft leader, in the term identified by `leader`. If the
+    /// leader changes, a session's writes are passed on to the new leader. These commands are not, because they may be
+    /// out of date by then.
     pub(crate) async fn commit_as(
         &self,
         leader: LeaderId,

@@ -200,7 +200,8 @@ impl Session {
         }
     }
 
-    /// Returns the records at and below `prefix`, all at one zxid. Costs O(1); only iterating takes longer.
+    /// Returns the records at and below `prefix`, all as of the same zxid. The call itself costs O(1); the work is done
+    /// when the result is iterated.
     pub fn load(&self, prefix: &str) -> Loaded {
         Loaded::new(self.published.state(), prefix)
     }
@@ -223,9 +224,9 @@ impl Session {
     /// Returns once the change is durable and applied, so a later [`Self::load`] sees the records.
     ///
     /// # Errors
-    /// A refused fence means that the leadership is over. An error means that nothing was changed, with two exceptions.
-    /// After [`WriteError::Stopped`], the write may still be applied later. After [`Refusal::SessionClosed`], an
-    /// earlier attempt may have been applied just before the session ended.
+    /// If the write is refused because `fence` no longer holds, the caller is no longer the leader. An error means that
+    /// nothing was changed, with two exceptions. After [`WriteError::Stopped`], the write may still be applied later.
+    /// After [`Refusal::SessionClosed`], an earlier attempt may have been applied just before the session ended.
     pub async fn write(&self, fence: &Fence, writes: Vec<RecordWrite>) -> Result<Zxid, WriteError> {
         self.propose(fence, writes).await.await
     }
@@ -265,8 +266,8 @@ impl Session {
     }
 }
 
-/// The leadership of an election, which this process holds until [`Leadership::lost`] returns or this value
-/// is dropped.
+/// Represents this process's leadership after it has won an election. The leadership lasts until [`Leadership::lost`]
+/// returns or this value is dropped.
 ///
 /// The leader may be suspended at times; see [`Leadership::lease`].
 #[derive(Debug)]

@@ -35,7 +35,7 @@ pub(crate) struct SessionLease {
     until: AtomicU64,
     /// The id of the last session that this process has asked to close.
     given_up: AtomicU64,
-    /// Whether the lease was held at the last check. Waiters subscribe to it.
+    /// Whether the lease was held at the last check. Tasks that wait for the lease subscribe to this channel.
     held_at_last_check: watch::Sender<bool>,
     identity: watch::Sender<Identity>,
     /// The process is shutting down: its session will not be replaced.
@@ -85,8 +85,9 @@ impl SessionLease {
 
     /// Whether the lease is currently valid, so that the process may act as a leader.
     pub(crate) fn is_held(&self) -> bool {
-        // Read the clock after the deadline. If the process is suspended between the two reads, a stale clock reading
-        // could make an expired lease look valid, whereas a stale deadline only errs on the safe side.
+        // Load the deadline first, then read the clock. If the process is suspended between the two reads, the first
+        // value is stale. A stale clock reading could make an expired lease look valid, whereas a stale deadline errs
+        // on the safe side.
         let until = self.until.load(Ordering::Acquire);
         self.now().as_nanos() < until
     }
@@ -96,13 +97,13 @@ impl SessionLease {
         let had_lapsed = !self.is_held();
         self.until.store(lease.until().as_nanos(), Ordering::Release);
         if had_lapsed && self.is_held() {
-            // Wake the tasks that are waiting for the lease, even if the value is still `true` because no check
-            // recorded the lapse.
+            // Wake the tasks that are waiting for the lease. Do so even if `held_at_last_check` is still `true`, which
+            // happens when no check noticed that the lease had lapsed.
             self.held_at_last_check.send_replace(true);
         }
     }
 
-    /// Notifies waiters that the lease has lapsed, once per lapse.
+    /// If the lease has lapsed, notifies the waiters. Each lapse is reported only once.
     pub(crate) fn notice_lapse(&self) {
         if !self.is_held() {
             self.held_at_last_check.send_if_modified(|held| std::mem::replace(held, false));
@@ -137,7 +138,7 @@ impl SessionLease {
     }
 }
 
-/// Tells whether the leader of one election may act right now. Cheap to clone.
+/// Tells whether the winner of an election may act as leader right now. Cheap to clone.
 ///
 /// Without the lease a leader is *suspended*: it keeps its state, but sends nothing and does not use that state to
 /// answer requests. When the lease is renewed, the leader resumes where it left off. Once its leadership is over, it

@@ -35,13 +35,13 @@ pub(crate) use transfer::Part;
 
 /// How many snapshots are kept.
 pub(crate) const KEPT: usize = 3;
-/// The snapshot file is synced each time this many bytes have been written, so that a sync of the log never has to wait
-/// for a whole snapshot.
+/// The snapshot file is synced each time this many bytes have been written. That way, a sync of the log never has to
+/// wait for a whole snapshot to be flushed to disk.
 const SYNC_BYTES: usize = 4 << 20;
 /// Nice value of the snapshot thread: the lowest priority.
 const NICE: i32 = 19;
 
-/// The snapshots of one node. Clones share them.
+/// The snapshots of one node. Clones of this handle share the same snapshots.
 #[derive(Debug, Clone)]
 pub(crate) struct Snapshots(Arc<Shared>);
 
@@ -159,8 +159,8 @@ impl Snapshots {
             let gap = LogError::Damaged { path: snapshot.path.clone(), offset: 0, what };
             return Err(damage.unwrap_or(gap));
         }
-        // The snapshot may be ahead of the log only if it was received from a leader. That leader's vote is always
-        // stored before its snapshot, so without such a vote the log must have lost entries.
+        // The snapshot may be ahead of the log only if the snapshot was received from a leader. A node always stores
+        // that leader's vote before it stores the snapshot. So if the vote is missing, the log must have lost entries.
         let has_vote = log.vote.map(|vote| vote.leader_id) >= image.applied.map(|id| id.leader_id);
         if log.last < image.applied && !has_vote {
             let last = log.last.map_or_else(|| "nothing".to_owned(), |id| id.index().to_string());
@@ -307,15 +307,16 @@ impl Snapshots {
         self.0.stop.cancel();
         let scheduler = self.0.scheduler.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(scheduler) = scheduler {
-            // The scheduler exits on its own, and a panic in it no longer matters.
+            // The scheduler task exits once `stop` is cancelled. Ignore its result: during shutdown, a panic in that
+            // task no longer matters.
             let _ = scheduler.await;
         }
         lock(&self.0.guard).take();
         self.0.writers.close();
     }
 
-    /// Resolves once [`Self::close`] has been called and the folder is no longer kept locked by an unfinished write or
-    /// download of a snapshot. Use a time-out, because the disk may be stalled.
+    /// Resolves once [`Self::close`] has been called and no snapshot is being written or downloaded any more. Until
+    /// then, such work keeps the folder locked. Callers should apply a time-out, because the disk may be stalled.
     pub(crate) async fn released(&self) {
         self.0.writers.wait().await;
     }

@@ -29,7 +29,8 @@ struct State {
     reserved: u64,
     /// Why the next segment cannot be created.
     no_space: Option<NoSpace>,
-    /// Why the current segment cannot be written, although its space was allocated when it was created.
+    /// Why the current segment cannot be written. Such a write can fail even though the segment's disk space was
+    /// allocated in advance.
     write_error: Option<NoSpace>,
     /// The log is closed.
     is_closed: bool,
@@ -109,8 +110,8 @@ impl LogSpace {
         self.change(|state| state.write_error = why)
     }
 
-    /// Applies `change` and publishes the resulting out-of-space reason, if any. Returns false if the reason is
-    /// unchanged.
+    /// Applies `change` to the state, then publishes why the log is out of space (`None` if it has space). Returns
+    /// whether the published value changed.
     fn change(&self, change: impl FnOnce(&mut State)) -> bool {
         let mut is_changed = false;
         self.state.send_modify(|state| {
@@ -140,8 +141,8 @@ impl LogSpace {
         Reservation { space: self.clone(), bytes }
     }
 
-    /// If the log has no space even for election writes, returns the reason. Election writes may use half of the
-    /// emergency reserve.
+    /// Returns the reason why the log is out of space, but only if even the writes needed for an election no longer
+    /// fit. Those writes may use half of the emergency reserve.
     pub(crate) fn is_exhausted(&self) -> Option<NoSpace> {
         let state = self.state.borrow();
         if state.write_error.is_some() {
@@ -171,7 +172,7 @@ impl LogSpace {
         spares.saturating_mul(self.segment).saturating_sub(wasted)
     }
 
-    /// Number of spare log segments needed for changes of this many bytes.
+    /// Number of spare log segments needed to store changes that total `bytes` bytes.
     fn spares_for(&self, bytes: u64) -> u64 {
         let beyond_one =
             bytes.saturating_add(self.emergency_reserve()).saturating_sub(self.segment);
@@ -199,7 +200,8 @@ impl LogSpace {
         if fits { Ok(()) } else { state.why().cloned().map_or(Ok(()), Err) }
     }
 
-    /// Waits until changes of this many bytes fit in addition to everything reserved, however long that takes.
+    /// Waits until the log has space for `bytes` of changes, on top of the space that is already reserved. There is no
+    /// time-out.
     async fn wait_for(&self, bytes: u64, writer: &Weak<WriterHandle>) {
         let fits = |state: &State| {
             state.is_closed || state.reserved.saturating_add(bytes) <= self.usable(state)
@@ -214,7 +216,8 @@ impl LogSpace {
             if let Some(writer) = writer.upgrade() {
                 writer.spares(self.spares_for(bytes));
             }
-            // Earlier writes may use up the new segments, so request segments again after each write.
+            // Writes that are ahead of this change may use up the new segments. So wake up whenever the reserved bytes
+            // or the spare segments change, and request segments again.
             let _ = states
                 .wait_for(|state| fits(state) || (state.reserved, state.spares) != before)
                 .await;
@@ -258,7 +261,8 @@ impl Drop for Reservation {
 #[derive(Debug, Clone, Default)]
 pub struct Storage {
     no_space: Option<watch::Receiver<Option<NoSpace>>>,
-    /// The space left in the log. If unknown, no writes are allowed while the log cannot grow.
+    /// Tracks how much space is left in the log. If this is `None`, the amount is unknown, so callers must wait
+    /// whenever a new log segment cannot be created.
     log: Option<(LogSpace, Weak<WriterHandle>)>,
 }
 
@@ -274,7 +278,7 @@ impl Storage {
         Self { no_space: Some(space.no_space.subscribe()), log: Some((space, writer)) }
     }
 
-    /// A handle that always reports free space.
+    /// A handle that always reports that there is free space.
     pub fn endless() -> Self {
         Self { no_space: None, log: None }
     }
@@ -392,8 +396,8 @@ mod tests {
         let storage = Storage::of_log(space.clone(), Weak::new());
         assert!(is_ready(storage.wait_for_space(1 << 20)).await);
         let other = space.reserve(2 << 20);
-        // Space that is reserved for another write must not count as free, because the disk may fill up before another
-        // segment is created.
+        // Space that is reserved for another write must not count as free. There is no guarantee of more space, because
+        // the disk may fill up before another segment is created.
         let mut waiting = std::pin::pin!(storage.wait_for_space(1 << 20));
         assert!(futures_util::poll!(waiting.as_mut()).is_pending());
         drop(other);

@@ -46,7 +46,7 @@ impl Submitter {
     /// Queues a proposal. Proposals are applied in the order in which they were queued.
     pub(crate) async fn submit(&self, proposal: Proposal) -> Submitted {
         let (answer, outcome) = oneshot::channel();
-        // If the task has ended, `answer` is dropped, which the caller sees as `Stopped`.
+        // If the background task has ended, the send fails and drops `answer`. The caller then gets `Stopped`.
         let _ = self.0.send((proposal, answer)).await;
         Box::pin(async move { outcome.await.map_err(|_| WriteError::Stopped) })
     }
@@ -153,7 +153,7 @@ impl Replica {
         Ok(self.peers.call(leader.node_id, Message::Submit(batch)).await?)
     }
 
-    /// Commits the batch of another member.
+    /// Commits a batch of proposals that another member has submitted.
     pub(crate) async fn accept_batch(
         &self,
         from: RaftId,

@@ -24,7 +24,8 @@ pub const QUEUE: usize = 4_096;
 /// An event of a subscription.
 #[derive(Debug, Clone)]
 pub enum Event {
-    /// Replaces everything that the reader knows: all nodes and records under the prefix, at one zxid.
+    /// A snapshot of all nodes and records under the prefix, taken at one zxid. It replaces the reader's previous
+    /// state.
     Resync(Loaded),
     /// The changes made by one entry, in order.
     Changed {

@@ -43,7 +43,7 @@ impl Feed {
         self.changed.notify_one();
     }
 
-    /// Returns the current state, and collects reports from now on.
+    /// Returns the current state, and starts collecting reports.
     pub(super) fn start(&self) -> Arc<StateMachine> {
         self.take().0
     }

@@ -15,7 +15,7 @@ use zookeeper_core::{ConnectionId, Password};
 use super::{Clients, Inner};
 use crate::lease_renewer::new_session;
 
-/// How many steps a connection may take before the others get their turn.
+/// How many steps one connection may take before it yields to other connections.
 const STEPS_PER_TURN: usize = 4;
 
 /// Removes a connection from the server when dropped.
@@ -70,7 +70,8 @@ impl Clients {
         Registration(self, arrival.id)
     }
 
-    /// Works until the connection has to wait, has used up its turn ([`Next::Step`]) or has ended ([`Next::Close`]).
+    /// Serves the connection until it has to wait, has used up its turn ([`Next::Step`]) or has ended
+    /// ([`Next::Close`]).
     fn poll_turn(
         &self,
         Inner { server, wakers, scratch }: &mut Inner,

@@ -141,7 +141,8 @@ mod tests {
     }
 
     proptest! {
-        /// The worst case for delayed answers: the other masters never learn that the cluster was founded.
+        /// Models the worst case of delayed answers: after one master founds the cluster, the other masters never learn
+        /// of it.
         #[test]
         fn exactly_one_master_founds_the_cluster_under_any_partition(
             count in 2..=5_u64,

@@ -49,7 +49,8 @@ enum Slot {
 }
 
 impl AcknowledgedFile {
-    /// Opens and reads the `acknowledged` file. Creates it if the log comes from a version that predates the file.
+    /// Opens and reads the `acknowledged` file. Creates the file if it is missing, as it is in logs written by older
+    /// versions.
     pub(crate) fn open(
         folder: &Path,
         cluster: u64,

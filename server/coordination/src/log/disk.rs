@@ -1,4 +1,4 @@
-//! The disk operations of the log that tests need to observe or to make fail.
+//! Wraps the log's disk operations, so that tests can observe them or make them fail.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -13,7 +13,7 @@ use crate::execution::Execution;
 /// The status with which the process exits after the durable write that `--exit_after_durable_write` selects.
 pub(crate) const EXIT_AFTER_WRITE: i32 = 86;
 
-/// When a test has stalled a sync: how often the sync checks whether it may continue.
+/// How often a sync that a test has stalled checks whether it may continue.
 const STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How long to wait before retrying a write that found the disk full.
@@ -81,9 +81,10 @@ pub(super) fn retry_on_full_disk<D: Disk>(
 /// The machine's file system.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FileDisk {
-    /// Number of groups after which the process exits, for tests of what a crash leaves behind.
+    /// If set, the process exits once this many groups of log writes are durable. Tests use this to check what a crash
+    /// leaves behind.
     exits_after: Option<u64>,
-    /// Syncs block while this file exists, for tests of a slow disk.
+    /// While this file exists, every sync blocks. Tests use this to simulate a slow disk.
     stall_file: Option<PathBuf>,
     execution: Execution,
 }

@@ -25,7 +25,7 @@ impl Growth {
         }
     }
 
-    /// Waits until the log has grown by this many bytes. Only one task may wait at a time.
+    /// Waits until the total growth of the log reaches `bytes`. Only one task may wait at a time.
     pub(crate) async fn reaches(&self, bytes: u64) {
         self.wake_at.store(bytes, Ordering::Release);
         while self.bytes() < bytes {

@@ -140,7 +140,8 @@ impl LogIndex {
         self.written = self.written.map(|written| written.min(keep_below.saturating_sub(1)));
     }
 
-    /// Records that the entries up to `index` are on disk, and frees memory.
+    /// Records that the entries up to `index` are on disk. If the entries in memory exceed their size limit, evicts the
+    /// oldest of those that are on disk.
     pub(crate) fn written_through(&mut self, index: u64) {
         self.written = self.written.max(Some(index));
         while self.newest_bytes > MEMORY_BYTES

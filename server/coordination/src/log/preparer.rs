@@ -57,7 +57,7 @@ impl Preparer {
         Ok(Self { jobs: Some(jobs), ready, thread: Some(thread), step: None })
     }
 
-    /// Requests the segments up to this number.
+    /// Requests the creation of all segments up to `number`.
     pub(crate) fn order(&mut self, number: u64) {
         self.send(Job::Create(number));
     }
@@ -93,7 +93,7 @@ impl Drop for Preparer {
     }
 }
 
-/// State of the thread.
+/// State of the thread that creates log segments.
 struct Work<D> {
     disk: D,
     folder: PathBuf,
@@ -113,7 +113,7 @@ struct Work<D> {
 enum Creation {
     Created,
     Failed,
-    /// Nobody needs the segment any more, or the process is ending.
+    /// Creation was abandoned, because the segment is no longer needed or the process is ending.
     Stop,
 }
 
@@ -199,7 +199,7 @@ impl<D: Disk> Work<D> {
         self.unused.extend(numbers);
         while let Some(number) = self.unused.front() {
             let path = path_of(&self.folder, *number);
-            // Two deletions may reach the disk in either order, so each is synced before the next.
+            // Sync the folder after each deletion. Otherwise the deletions could reach the disk out of order.
             let deleted = match fs::remove_file(&path) {
                 // The file was deleted externally, or by an earlier attempt that then failed to sync the folder.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),

@@ -170,7 +170,7 @@ fn damaged(segment: &Segment, offset: usize, what: impl Into<String>) -> LogErro
 }
 
 impl Recovered {
-    /// Whether no group was read yet.
+    /// Whether no write group has been read yet.
     fn is_untouched(&self) -> bool {
         self.sequence == 1 && self.position == 0
     }
@@ -222,8 +222,8 @@ impl Scan {
                 });
             }
             // The first segment of the log may start at any sequence number. Every later segment must continue the
-            // sequence, even if it follows a blank segment. A gap in the sequence would mean that the blank segment has
-            // lost its write groups.
+            // sequence, even if the segment before it is blank. In that case, a gap in the sequence would mean that the
+            // blank segment once held write groups and has lost them.
             let is_first = self.position == 0 && state.current.number == self.segment.number;
             if is_first && state.is_untouched() && self.segment.number > 1 {
                 // The earlier segments were deleted. `drop_purged` checks later that all their entries had been purged.
@@ -313,7 +313,8 @@ impl Scan {
         })
     }
 
-    /// For a group with a valid header: whether the group's end mark, or a whole sector of the group, is still zero.
+    /// Whether a group with a valid header was only partly written. That is the case if the group's end mark, or any
+    /// whole sector of the group, is still zero.
     fn is_body_torn(&self, header: Header) -> bool {
         let end = self.position + HEADER + header.payload;
         if self.bytes.get(end) != Some(&END) && self.bytes.get(end).is_none_or(|byte| *byte == 0) {
@@ -325,8 +326,8 @@ impl Scan {
             .any(|sector| self.bytes.get(sector..sector + SECTOR).is_some_and(is_zero))
     }
 
-    /// For a group without a valid header: true if nothing follows the header, or if the header overlaps a sector that
-    /// is still all zeros.
+    /// Whether a group's invalid header looks like a torn write. That is the case if nothing follows the header, or if
+    /// the header overlaps a sector that is still all zeros.
     fn is_header_torn(&self) -> bool {
         let end = self.position + HEADER;
         let sector = (self.position + 1).next_multiple_of(SECTOR);

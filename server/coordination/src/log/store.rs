@@ -26,7 +26,8 @@ use crate::execution::Execution;
 use crate::raft::TypeConfig;
 use crate::storage::{LogSpace, NoSpace, Storage};
 
-/// Approximate size of the entries that are read at once, and sent to a follower in one message.
+/// Approximate number of bytes of entries to read at once. The entries from one read are sent to a follower as one
+/// message.
 const READ_BYTES: usize = 1 << 20;
 
 /// The log of one node. Clones share it.
@@ -45,8 +46,8 @@ pub(crate) enum Purpose {
     /// A change of the platform's state.
     #[default]
     Change,
-    /// A candidate joins or leaves an election. Such a write may use reserved space, because it takes only a few
-    /// hundred bytes, and without a leader not even reads would work.
+    /// A candidate joins or leaves an election. Such a write may use reserved space, for two reasons: it takes only a
+    /// few hundred bytes, and even reads would fail if no leader could be elected.
     Election,
 }
 
@@ -168,12 +169,12 @@ impl LogStore {
         }
     }
 
-    /// Growth of the log in bytes.
+    /// Bytes written to the log since the snapshot that the process started from.
     pub(crate) fn growth(&self) -> u64 {
         self.growth.bytes()
     }
 
-    /// Waits until the log has grown by this many bytes. Only one task may wait at a time.
+    /// Waits until the log's total growth, as returned by `growth`, reaches `bytes`. Only one task may wait at a time.
     pub(crate) async fn grown_to(&self, bytes: u64) {
         self.growth.reaches(bytes).await;
     }
@@ -188,10 +189,11 @@ impl LogStore {
         &self.space
     }
 
-    /// Waits until a write of this many bytes fits, or until it is known that it will not.
+    /// Waits until the log has room for a write of `bytes` bytes. Fails as soon as it is clear that there will be no
+    /// room.
     ///
-    /// The end of each segment is reserved. An ordinary change that would need this reserve is refused if no other
-    /// segment can be created. Election writes may use half of the reserve and never wait.
+    /// The end of each segment is reserved. If an ordinary change would need this reserve and no new segment can be
+    /// created, the change is refused. Election writes may use half of the reserve and never wait.
     pub(crate) async fn make_space(&self, bytes: u64, purpose: Purpose) -> Result<(), NoSpace> {
         match purpose {
             Purpose::Change => self.space.make_space(bytes, &self.requests).await,
@@ -199,9 +201,9 @@ impl LogStore {
         }
     }
 
-    /// Like [`Self::make_space`], for entries replicated from the leader. These entries may include election writes, so
-    /// they may also use half of the reserve. The other half keeps the writer thread from blocking on a full disk,
-    /// which would prevent this node from storing a vote.
+    /// Like [`Self::make_space`], but for entries replicated from the leader. These entries may include election
+    /// writes, so they may use half of the reserve. The other half is kept free so that the writer thread does not
+    /// block on a full disk. A blocked writer would prevent this node from storing a vote.
     pub(crate) async fn admit_replicated(&self, bytes: usize) -> Result<(), NoSpace> {
         match self.make_space(bytes as u64, Purpose::Change).await {
             Ok(()) => Ok(()),
@@ -253,7 +255,7 @@ fn disable_copy_on_write(folder: &Path) {
         }
         ioctl_setflags(&folder, flags | IFlags::NOCOW)
     };
-    // Most file systems write in place anyway and refuse the flag.
+    // Failure is expected: most file systems do not use copy-on-write, and they reject the `NOCOW` flag.
     if let Err(error) = set() {
         tracing::debug!("cannot turn off copy-on-write in `{}`: {error}", folder.display());
     }
@@ -284,7 +286,8 @@ pub(super) fn read(
         }
         None => create_empty(disk, folder, segment_bytes)?,
     };
-    // Only the entry that initialises a cluster precedes the first vote. Any other entry implies a stored vote.
+    // A missing vote is acceptable only if the log contains at most the entry that initialises the cluster. That entry
+    // is written before the first vote; every other entry is written after a vote has been stored.
     let implies_a_vote = |id: LogIdOf<TypeConfig>| id.leader_id.term > 0;
     let may_lack_vote = !recovered.index.state().last_log_id.is_some_and(implies_a_vote);
     let (vote_file, vote) = VoteFile::open(

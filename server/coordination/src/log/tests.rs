@@ -1,4 +1,5 @@
-//! Tests the log in a real folder: whatever is acknowledged is durable, and damage is recognised precisely.
+//! Tests the log in a real folder. Every acknowledged write must be durable, and any damage must be identified
+//! precisely.
 
 mod crash;
 mod damage;
@@ -66,7 +67,7 @@ pub(crate) async fn indexes(log: &LogStore) -> Vec<u64> {
 struct WatchedDisk {
     notes: Arc<Mutex<Vec<String>>>,
     is_broken: Arc<AtomicBool>,
-    /// The error with which filling a new file fails.
+    /// If set, filling a new file fails with this error.
     fill_error: Arc<Mutex<Option<io::ErrorKind>>>,
     /// The error with which syncing a new file fails.
     sync_new_error: Arc<Mutex<Option<io::ErrorKind>>>,

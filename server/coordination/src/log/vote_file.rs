@@ -78,7 +78,7 @@ impl VoteFile {
         Ok((Self { path, file, seed, sequence }, vote))
     }
 
-    /// The number of the newest vote.
+    /// The sequence number of the newest vote.
     pub(crate) fn sequence(&self) -> u64 {
         self.sequence
     }
@@ -89,7 +89,8 @@ impl VoteFile {
         disk: &mut impl Disk,
         vote: &VoteOf<TypeConfig>,
     ) -> Result<(), LogError> {
-        // A failed write is repeated in the same slot, because the other one holds the previous vote.
+        // The two slots are used in turn. After a failed write, the next attempt uses the same slot again, because the
+        // other slot holds the previous vote.
         let sequence = self.sequence + 1;
         let body = postcard::to_stdvec(vote).map_err(|error| damaged(self.path.clone(), error))?;
         let mut slot = Vec::with_capacity(SLOT);

@@ -42,10 +42,11 @@ pub(crate) enum Request {
     Truncate(Option<LogIdOf<TypeConfig>>),
     /// Records that everything up to the entry is in a snapshot.
     Purge(LogIdOf<TypeConfig>),
-    /// Records the commit position. It is written with the next group rather than as an unsynced group of its own:
-    /// after a crash, an unsynced group followed by a complete one would look like corruption.
+    /// Records the commit position. The position is written as part of the next write group. It does not get a
+    /// separate, unsynced group, because a crash could leave that group incomplete and the following group complete.
+    /// That would look like corruption.
     Committed(Option<LogIdOf<TypeConfig>>),
-    /// Reports once all earlier requests are durable.
+    /// Notifies the caller when all earlier requests are durable.
     Flush(oneshot::Sender<()>),
     /// Makes a vote durable.
     Vote(VoteOf<TypeConfig>, oneshot::Sender<()>),
@@ -63,7 +64,7 @@ pub(crate) struct WriterHandle(pub(crate) Sender<Request>);
 impl WriterHandle {
     /// Makes sure that this many spare segments exist or have been requested.
     pub(crate) fn spares(&self, count: u64) {
-        // A closed log needs no segments.
+        // Sending fails if the log is closed, but a closed log needs no segments.
         let _ = self.0.send(Request::Spares(count));
     }
 }
@@ -236,7 +237,8 @@ impl<D: Disk> Writer<D> {
         if self.group.payload.len() >= GROUP_BYTES { self.flush() } else { Ok(()) }
     }
 
-    /// Adds an item to the group. If that fails, nothing may be acknowledged any more.
+    /// Adds an item to the current group of writes. If that fails, the writer must stop and acknowledge no further
+    /// writes.
     fn add(&mut self, item: &Item) -> Result<(), Stop> {
         format::encode_item(item, &mut self.group.payload).map_err(|error| {
             self.disk.halt(&format!("the raft log cannot encode an entry: {error}; stopping"));
@@ -255,8 +257,9 @@ impl<D: Disk> Writer<D> {
 
     /// Writes and syncs the group, then acknowledges all of its requests.
     ///
-    /// An append that was split across groups is acknowledged with the last of them. If that group was full and has
-    /// already been written, only the acknowledgement remains to be sent.
+    /// An append that was split across several groups is acknowledged when the last of those groups is flushed. That
+    /// last group may already have been written because it was full. In that case, this call only sends the
+    /// acknowledgement.
     fn flush(&mut self) -> Result<(), Stop> {
         if self.group.payload.is_empty() {
             self.acknowledge_appends();

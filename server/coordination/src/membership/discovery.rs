@@ -40,8 +40,8 @@ impl Replica {
             && self.roster().includes(self.identity.id)
     }
 
-    /// Fails if any of the configured masters might belong to a different cluster. If this node is its cluster's only
-    /// voter, it forms a quorum by itself. Without this check, it would start serving alongside that other cluster.
+    /// Fails if any of the configured masters might belong to a different cluster. A node that is its cluster's only
+    /// voter forms a quorum by itself, so without this check it would start serving alongside the other cluster.
     pub(crate) async fn check_for_other_cluster(
         &self,
         network: &dyn Network,

@@ -46,7 +46,8 @@ pub(crate) struct Seat {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Stage {
     Invited,
-    /// The founder never applied to join, so no folder id is recorded for it.
+    /// The master has joined. `folder` is the id of its data folder. The id is recorded when a master applies to join,
+    /// so it is `None` for the cluster's founder, which never applied.
     Joined {
         folder: Option<u64>,
     },
@@ -130,8 +131,8 @@ impl Roster {
         })
     }
 
-    /// The addresses of all masters, including removed ones, because raft may need a master's vote to commit that
-    /// master's removal.
+    /// The addresses of all masters. Removed masters are included, because raft may need a master's vote to commit the
+    /// removal of that same master.
     pub(crate) fn addresses(&self) -> Masters {
         self.0.iter().map(|(node, seat)| (*node, seat.address.clone())).collect()
     }
@@ -220,8 +221,8 @@ impl Roster {
                 find(*node)?;
                 check_quorum_without(*node, members)?;
                 self.0.entry(*node).and_modify(|seat| seat.stage = Stage::Removed);
-                // Stop waiting for the initial masters: the remaining members must be able to serve even if some never
-                // joined.
+                // Drop the requirement that a majority of the initial masters have joined. The remaining members must
+                // be able to serve even if some initial masters never joined.
                 self.0.values_mut().for_each(|seat| seat.is_original = false);
                 Ok(())
             }

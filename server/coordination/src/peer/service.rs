@@ -20,7 +20,8 @@ use crate::raft::{LogId, RaftId, TypeConfig, Vote, node_of};
 use crate::replica::{Replica, Unavailable};
 use crate::snapshot::Part;
 
-/// Answers requests as soon as the node starts: only status requests at first, and all requests once raft is running.
+/// Answers requests from peers. It is available as soon as the node starts, but answers only status requests until raft
+/// is running.
 pub(crate) struct Service {
     status: Mutex<Status>,
     replica: OnceLock<Weak<Replica>>,
@@ -195,7 +196,8 @@ impl Replica {
         let Some(image) = self.snapshots.receive(part).await? else { return Ok(vote) };
         info!(log.index = image.index(), "received a snapshot from the raft leader");
         let installed = self.raft.install_full_snapshot(vote, image.clone().snapshot()).await;
-        // If raft ignored the snapshot, this is the last reference to it, and dropping it may be slow.
+        // If raft ignored the snapshot, `image` is the last reference to it. Dropping a snapshot may be slow, so do
+        // that on another thread.
         free(image);
         Ok(installed?.vote)
     }

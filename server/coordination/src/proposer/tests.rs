@@ -214,7 +214,7 @@ async fn apply_all(
             result = &mut pending => return (count, result),
             (_, decide) = fixture.next() => {
                 count += 1;
-                // Nobody waits for the outcome of a chunk.
+                // Sending may fail, because nobody waits for the outcome of a chunk.
                 let _ = decide.send(applied());
             }
         }

@@ -51,7 +51,7 @@ pub(crate) struct Published {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Position {
     pub(crate) applied: Option<LogId>,
-    /// The predecessor of the raft leader that wrote the last applied entry; `None` after a snapshot has been loaded.
+    /// The raft leader before the one that wrote the last applied entry; `None` after a snapshot has been loaded.
     pub(crate) former_leader: Option<LeaderId>,
 }
 

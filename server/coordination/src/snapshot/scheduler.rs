@@ -49,7 +49,8 @@ impl SnapshotScheduler {
     async fn write_snapshots(&self) -> Result<(), Ended> {
         // An earlier process may have written a snapshot and then exited before it purged the log.
         self.purge().await?;
-        // Growth is counted from the snapshot that this process started from.
+        // The log's growth at the time of the last snapshot. It starts at 0, because growth is measured from the
+        // snapshot that this process loaded at startup.
         let mut written_at = 0;
         loop {
             let due =

@@ -20,7 +20,7 @@ fn id(index: u64) -> LogIdOf<TypeConfig> {
     )
 }
 
-/// A state with a session and some records, at the entry with this index.
+/// Builds a state that has a session and `records` records, as of the log entry `index`.
 fn image(index: u64, records: usize) -> Image {
     let mut state = StateMachine::default();
     let session = SessionId(1);
@@ -122,7 +122,8 @@ async fn the_folder_is_unlocked_once_an_abandoned_snapshot_is_released() {
     let guard = Arc::new(());
     let snapshots =
         Snapshots::open(folder.path(), CLUSTER, Execution::Threads, Arc::clone(&guard)).unwrap();
-    // Start the thread and stop waiting for it, as the scheduler does when the node stops.
+    // Start the snapshot thread, then abandon the save by dropping its future. The snapshot scheduler does the same
+    // when the node stops.
     let mut saving = Box::pin(snapshots.save(image(10, 10_000)));
     let _ = futures_util::poll!(&mut saving);
     drop(saving);

@@ -98,7 +98,7 @@ impl Snapshots {
             .take_if(|incoming| (incoming.index, incoming.bytes) == (part.index, part.offset))
             .ok_or_else(|| failed()(io::Error::other("the parts are out of order")))?;
         incoming.file.write_all(&part.bytes).map_err(failed()).inspect_err(|_| {
-            // Free the space. The leader starts again from the first part.
+            // Delete the partial file to free its space. The leader will resend the snapshot from the first part.
             let _ = fs::remove_file(&path);
         })?;
         incoming.bytes += part.bytes.len() as u64;

@@ -25,7 +25,8 @@ async fn the_writer_that_is_killed() {
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let mut pending = std::collections::VecDeque::new();
-    // Continue numbering after the stored records, so that records from an earlier round cannot hide a lost write.
+    // Number the new records after the ones already stored. If numbers were reused, a record from an earlier round
+    // could hide a lost write.
     let stored = session.load("/killed").iter().count();
     for index in stored.. {
         let write = vec![RecordWrite::put(format!("/killed/{index:06}"), index.to_string())];
@@ -51,7 +52,8 @@ async fn a_kill_in_the_middle_of_writing_loses_nothing_acknowledged() {
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
-        // Keep the pipe open until the kill, or the child would panic on its next line and stop writing.
+        // Keep the pipe open until the child is killed. Otherwise the child would panic when it next prints a line, and
+        // would stop writing.
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let acknowledged = lines
             .by_ref()

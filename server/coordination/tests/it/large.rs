@@ -9,7 +9,7 @@ use model::RecordWrite;
 
 use crate::{fresh_node, node};
 
-/// Environment variable that tells the child where to write.
+/// Environment variable that tells the child process which folder to write to.
 const FOLDER: &str = "EKIDEN_TEST_KILLED_LARGE_WRITER";
 /// Number of records per change. Each record is half a megabyte.
 const RECORDS: usize = 12;
@@ -77,7 +77,8 @@ async fn a_kill_between_the_entries_of_a_change_leaves_all_of_it_or_nothing() {
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
-        // Keep the pipe open until the kill, or the child would panic on its next line and stop writing.
+        // Keep the pipe open until the child has been killed. Otherwise the child would panic when it prints its next
+        // line, and would stop writing records.
         let mut output = BufReader::new(child.stdout.take().unwrap()).lines();
         let printed = output
             .by_ref()

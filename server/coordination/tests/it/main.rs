@@ -15,7 +15,7 @@ mod snapshot;
 use coordination::{Config, Node, NodeId};
 use model::Timestamp;
 
-/// Small segments make new data folders cheap.
+/// Segment size in tests. It is small so that creating a data folder is fast.
 pub(crate) const SEGMENT_BYTES: u64 = 8 << 20;
 
 /// Starts node 1 in `folder`.

@@ -92,7 +92,7 @@ async fn a_folder_with_snapshots_starts_with_all_acknowledged_data() {
         assert_eq!(data("/kept"), Some(Bytes::from_static(b"set 1")));
         assert_eq!(data("/kept/n-0000000000"), Some(Bytes::from_static(b"first")));
         assert_eq!(data("/kept/n-0000000001"), Some(Bytes::from_static(b"second")));
-        // Ephemeral nodes were deleted with their sessions, and their numbers are not used again.
+        // Ephemeral nodes were deleted with their sessions, and their sequence numbers are not reused.
         assert_eq!(data("/kept/gone-0000000003"), None);
         let (path, _) =
             session.create("/kept/n-", "", CreateMode::EphemeralSequential).await.unwrap();

@@ -1,4 +1,4 @@
-//! After a restart, everything acknowledged is there in order, and the leader has a new epoch.
+//! Tests that a restart keeps all acknowledged writes in their original order, and gives the leader a new epoch.
 
 use std::collections::BTreeMap;
 

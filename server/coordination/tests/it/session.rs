@@ -132,8 +132,8 @@ async fn a_slow_subscriber_does_not_block_writers_and_gets_a_resync() {
     }
     let (zxid, paths) = resync(&mut slow).await;
     assert_eq!(paths.len(), entries * 1_000);
-    // From then on the subscriber gets changes again, without a gap and without repeating what the resync
-    // included.
+    // After the resync, the subscriber receives changes again. It misses none, and receives none that the resync
+    // already included.
     let next = put(&session, &leadership.fence, &["/r/next"]).await;
     let (seen, changed) = changes(&mut slow).await;
     assert!(next > zxid && seen == next);

@@ -61,7 +61,8 @@ fn records(session: &Session) -> BTreeMap<String, Bytes> {
 async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let mut expected = BTreeMap::new();
-    // The state and each snapshot take 40 KiB. Allow 16 KiB for the other files.
+    // The state takes about 40 KiB, and so does each snapshot; 44 KiB leaves a margin. Allow 16 KiB for the other
+    // files.
     let bound = 3 * SEGMENT + 4 * (44 << 10) + 3 * SEGMENT + (16 << 10);
     let mut written = 0;
     for round in 0..4_u64 {
@@ -76,7 +77,8 @@ async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() 
             session.write(&leadership.fence, write).await.unwrap();
             expected.insert(path, value);
             written += 2_000;
-            // While a snapshot is being written, new log entries take extra space until the snapshot is complete.
+            // The folder may exceed its limit while a snapshot is being written, because new log entries keep arriving.
+            // So wait for the folder to shrink.
             let within = async {
                 while bytes_of(folder.path()) >= bound {
                     tokio::time::sleep(POLL).await;
@@ -89,7 +91,7 @@ async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() 
         if round % 2 == 0 {
             node.shutdown().await;
         } else {
-            // As after a crash: nothing is closed.
+            // Simulate a crash: drop everything without a clean shutdown.
             drop((leadership, session, node));
         }
     }

@@ -49,8 +49,8 @@ fn start(folder: &Path) -> Result<Found, LogError> {
     Ok(Found { entries: found.in_memory, state: recovered.index.state(), vote })
 }
 
-/// Like [`start`], but reads only the vote file and takes the rest of the result from `intact`. Use it when no other
-/// file can have changed.
+/// Like [`start`], but reads only the vote file and takes the rest of the result from `intact`. Use this function only
+/// if all other files are unchanged.
 fn start_reading_only_vote(
     folder: &Path,
     intact: &Found,
@@ -68,7 +68,7 @@ enum Damage {
     Flip,
     /// Zeroes this many bytes.
     Zero(usize),
-    /// Everything from here on is zero, as if it had never been written.
+    /// All bytes from the damaged offset to the end of the file are zeroed, as if they had never been written.
     Tear,
 }
 
@@ -104,7 +104,7 @@ struct Last {
     begin: usize,
     /// Offset at which the group's content ends and its padding begins.
     end: usize,
-    /// The state recovered if this group is dropped.
+    /// The state that recovery should find if this group is dropped.
     before: Found,
 }
 
