@@ -72,8 +72,8 @@ fn watch(mut reaper: Reaper, request_pipe: &File, executor: &Identity) -> TaskEx
     let executor_pid = i32::try_from(executor.pid).ok().and_then(Pid::from_raw);
     let handle = executor_pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok());
     let mut ended = None;
-    // The pidfd could refer to another process that has reused the pid. If the executor is still alive now, after the
-    // pidfd was opened, then the pidfd refers to the executor.
+    // Another process may have reused the executor's pid before the pidfd was opened. If the executor is still alive
+    // now, that cannot have happened, so the pidfd refers to the executor.
     let mut must_kill = !executor.is_alive();
     loop {
         if must_kill {

@@ -29,7 +29,7 @@ pub(crate) fn run() -> ExitCode {
     report(stdin(), exec_task)
 }
 
-/// Execs a command alongside the task, and returns only on failure.
+/// Replaces this process with a check command, which runs alongside the task. Returns only on failure.
 pub(crate) fn run_alongside() -> ExitCode {
     report(stdout(), exec_check_command)
 }
@@ -192,7 +192,8 @@ fn attach(stdout: &File, stderr: &File) -> Result<(), String> {
         .map_err(|error: rustix::io::Errno| format!("could not attach stdout and stderr: {error}"))
 }
 
-/// Switches to the account. These calls affect a single thread, which is enough because the process has only one.
+/// Switches to the account's user and groups. The system calls used here affect only the calling thread, which is
+/// enough because the process is single-threaded.
 fn switch(account: &Account) -> rustix::io::Result<()> {
     if account.user == geteuid().as_raw() {
         return Ok(());

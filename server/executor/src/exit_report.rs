@@ -35,7 +35,7 @@ pub struct OutOfMemory {
     pub statistics: String,
 }
 
-/// The state of the process limit when it was reached.
+/// Details of a task that hit its process limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OutOfProcesses {
     /// The maximum number of processes and threads.

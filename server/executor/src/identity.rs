@@ -57,8 +57,10 @@ impl Status {
         }
     }
 
-    /// Source: proc(5). The process name, which is enclosed in parentheses, may contain any character, including
-    /// parentheses.
+    /// Parses a process's `stat` file. The process name is enclosed in parentheses and may itself contain any
+    /// character, so the text is split at the last `)`.
+    ///
+    /// Source: proc(5).
     fn parse(text: &str) -> Option<Self> {
         let (_, after_name) = text.rsplit_once(')')?;
         let fields: Vec<&str> = after_name.split_ascii_whitespace().collect();

@@ -35,7 +35,7 @@ pub use crate::spec::{Limit, MemoryCgroup, Spec, Volume};
 pub mod file {
     /// What to run: [`crate::Spec`].
     pub const SPEC: &str = "spec";
-    /// The executor that claimed the task: [`crate::Identity`].
+    /// Holds the [`crate::Identity`] of the executor that claimed the task.
     pub const CLAIM: &str = "claim";
     /// The first process of the task: [`crate::Identity`].
     pub const TASK: &str = "task";

@@ -50,7 +50,8 @@ impl Memory {
         let limit = text(limit).trim().parse().unwrap_or_default();
         Some(OutOfMemory {
             limit,
-            // Kernels before 5.19 do not report the peak. It must have been the limit, or close to it.
+            // Kernels before 5.19 do not report peak memory usage. Fall back to the limit, since the peak must have
+            // been at or near it.
             used: text(used).trim().parse().unwrap_or(limit),
             statistics: text("memory.stat"),
         })

@@ -223,7 +223,7 @@ impl Started {
         };
         match write_atomically(file::EXIT, &exit_report.to_bytes()) {
             Ok(()) => ExitCode::SUCCESS,
-            // The agent will find no `exit` and consider the task failed.
+            // The `exit` file could not be written. When the agent finds it missing, it treats the task as failed.
             Err(_) => ExitCode::FAILURE,
         }
     }

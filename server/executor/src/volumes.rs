@@ -1,8 +1,9 @@
 //! Volumes: bind mounts of host paths in a private mount namespace, which disappears with the task.
 //!
-//! This requires mount privileges. Implementing volumes as symlinks would avoid that, but a symlink cannot be read-only
-//! and cannot be placed outside the sandbox. Symlinks inside the sandbox are never followed, because a fetched file
-//! could be a symlink to any path.
+//! Bind mounts require mount privileges. Symlinks would need no privileges, but a symlink cannot be read-only and
+//! cannot be placed outside the sandbox.
+//!
+//! This module never follows a symlink inside the sandbox, because a fetched file could be a symlink to any path.
 
 use std::fs::{self, File};
 use std::io;
@@ -36,8 +37,8 @@ pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String
             "the agent needs permission to mount volumes for a command task (run it as root): {error}"
         )
     })?;
-    // Disable setuid: a volume could replace a file that setuid programs trust, such as `/etc/passwd`, and so let the
-    // task gain privileges.
+    // Disable setuid. Otherwise the task could gain privileges by mounting a volume over a file that setuid programs
+    // trust, such as `/etc/passwd`.
     set_no_new_privs(true).map_err(|error| format!("could not set no_new_privs: {error}"))?;
     for volume in &spec.volumes {
         let Volume { source, target, is_writable } = volume;
@@ -113,8 +114,8 @@ fn mount_one(
     let restrictions =
         u32::try_from((fstatvfs(&source)?.f_flag & restrictions).bits()).unwrap_or_default();
     let flags = MountFlags::BIND | MountFlags::RDONLY | MountFlags::from_bits_retain(restrictions);
-    // The descriptor still refers to the folder that the new mount hides. Use the folder's path to reach the mount
-    // itself.
+    // The `target` descriptor still refers to the folder underneath the new mount. To reach the mount itself, use the
+    // folder's path instead.
     let path = fs::read_link(fd_path(&target))?;
     mount_remount(&path, flags, c"")?;
     Ok(())
