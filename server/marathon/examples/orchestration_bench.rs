@@ -301,7 +301,7 @@ impl Cluster {
         (0..count).map(offer).collect()
     }
 
-    /// Runs `work` and prints how long it took, in total and for each of its `count` items.
+    /// Runs `work`, which processes `count` items, and prints the total time and the CPU time per item.
     fn timed(
         &mut self,
         name: &str,

@@ -58,8 +58,8 @@ impl fmt::Display for Scope {
 }
 
 impl Scope {
-    /// Sets whether the deployer may define apps that have access to their agent, such as apps that run a command
-    /// outside Docker.
+    /// Sets whether the deployer may define apps that can access the agent they run on. One example is an app that runs
+    /// a command outside Docker.
     #[must_use]
     pub fn with_agent_access(self, may_access_agents: bool) -> Self {
         Self { may_access_agents, ..self }
@@ -116,7 +116,8 @@ impl Scope {
         }
     }
 
-    /// Checks a change to a group. The change may target an ancestor group if it affects nothing outside the scope.
+    /// Checks a change to a group. The change may target an ancestor of one of the deployer's groups, provided that it
+    /// affects nothing outside the deployer's groups.
     ///
     /// # Errors
     /// If the change is forbidden, cannot be planned, or touches a locked app without `force`.
@@ -139,15 +140,16 @@ impl Scope {
     fn check_plan(&self, state: &Snapshot, planned: &Planned, force: bool) -> Result<(), Refusal> {
         let too_wide = || Forbidden::ScopeTooWide(self.clone());
         for (id, group) in planned.groups.iter().filter(|(_, group)| group.is_structural()) {
-            // Allow ancestor groups to be created and removed along with the deployer's own group.
+            // A deployer may also create or remove the ancestors of their own group, provided that those ancestors have
+            // no dependencies.
             let is_plain =
                 group.before.iter().chain(&group.after).all(|it| it.dependencies.is_empty());
             require(self.contains(id) || (is_plain && self.overlaps(id)), too_wide)?;
         }
         for intent in &planned.plan.intents {
             let app = &intent.app;
-            // An app outside the scope is allowed here if its upgrade was inherited from a superseded deployment,
-            // because that deployment is checked below.
+            // Allow an app outside the scope if its upgrade was inherited from a superseded deployment. Access to that
+            // deployment is checked below.
             require(self.contains(app) || planned.inherited.contains_key(app), too_wide)?;
         }
         for target in planned.plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {

@@ -138,7 +138,7 @@ impl Snapshot {
     /// The apps and groups at and below `scope`, as they were at `moment`.
     ///
     /// # Errors
-    /// If there is no record of that change.
+    /// If there is no record of the change that `moment` refers to.
     pub fn subtree_at(&self, scope: &PathId, moment: Moment) -> Result<Subtree, Refusal> {
         let (version, time) = match moment {
             Moment::Before(version) => {

@@ -110,7 +110,7 @@ pub struct ChangeApps {
 pub struct ChangeGroup {
     /// The request to reply to.
     pub request: RequestId,
-    /// The group; for [`GroupChange::Rollback`] it may also be an app.
+    /// Id of the group to change. For [`GroupChange::Rollback`], this may also be the id of an app.
     pub id: PathId,
     pub change: GroupChange,
     /// Cancel conflicting deployments.
@@ -186,8 +186,8 @@ pub enum AppChange {
     Put {
         /// The complete definition, already merged with the old one if the request asked for that.
         spec: Box<RunSpec>,
-        /// The version that the request was merged with, if any. The request is refused as outdated if the app has
-        /// changed since that version.
+        /// The app version into which the request was merged, if any. If the app has changed since that version, the
+        /// request is refused as outdated.
         based_on: Option<Timestamp>,
     },
     /// Changes the number of instances.
@@ -255,7 +255,7 @@ pub struct KillTasks {
 pub enum TaskSelection {
     /// All tasks of an app, or only those on one host.
     OfApp {
-        /// The app; refused when it does not exist.
+        /// The app. The request is refused if the app does not exist.
         app: AppId,
         /// If set, selects only the tasks on this host.
         host: Option<String>,
@@ -274,7 +274,7 @@ pub enum TaskSelection {
 /// What happens to instances whose tasks a client kills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AfterKill {
-    /// They are relaunched.
+    /// The instances are relaunched.
     Relaunch,
     /// The app is scaled down by the number of killed tasks.
     Scale,

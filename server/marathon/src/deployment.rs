@@ -29,7 +29,7 @@ pub struct DeploymentPlan {
     positions: OrdMap<AppId, Position>,
 }
 
-/// Positions of an app in a plan.
+/// Where an app appears in a plan's `steps` and `intents`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Position {
     /// The step that brings the app to its target: the step's 1-based number, and the app's action in that step.
@@ -52,8 +52,8 @@ impl DeploymentPlan {
             for action in &step.actions {
                 let new = Position { last: None, first: number, intent: None };
                 let position = positions.entry(action.app.clone()).or_insert(new);
-                // A `Start` action launches no instances, so it is the later `Scale` action that brings the app to its
-                // target.
+                // Do not count a `Start` action as the app's last action, because it launches no instances. A later
+                // `Scale` action brings the app to its target.
                 if action.kind != ActionKind::Start {
                     position.last = Some((number, action.kind));
                 }
@@ -159,7 +159,7 @@ pub struct Deployment {
 }
 
 impl Deployment {
-    /// A deployment at `current_step` that is neither paused nor staged.
+    /// Creates a deployment that is at `current_step`. It is not paused and has no staged upgrades.
     pub fn new(plan: DeploymentPlan, current_step: usize) -> Self {
         Self { plan: Arc::new(plan), current_step, is_paused: false, staged: OrdMap::new() }
     }

@@ -73,7 +73,8 @@ fn child_path(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }
 
-/// The value with all nested secrets redacted. A diff may contain a whole object, such as a newly added `env`.
+/// Returns `value` with all secrets redacted, including nested ones. Nested values matter because a diff may contain a
+/// whole object, such as a newly added `env`.
 pub fn without_secrets(path: &str, value: &Value) -> Value {
     // A secret reference is safe to show: it holds the secret's name, not its value.
     if path.starts_with("env.")

@@ -171,9 +171,9 @@ impl Edit {
     }
 }
 
-/// The definition that an automatic rollback restores: normally `original`. But if instances older than `original` are
-/// still alive, the upgrade to `original` never finished, so `original` may be an unproven canary. The configuration of
-/// the oldest instance is then used instead.
+/// Returns the definition that an automatic rollback restores, which is normally `original`. If instances older than
+/// `original` are still alive, the upgrade to `original` never finished, so that definition may be an unproven canary.
+/// In that case, the configuration of the oldest instance is restored instead.
 fn last_rolled_out(state: &Snapshot, original: &VersionedRunSpec) -> RunSpec {
     let app = original.spec.id();
     let versions = state.live_instances(app).map(|instance| instance.version);

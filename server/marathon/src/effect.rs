@@ -61,7 +61,7 @@ pub enum Call {
     AcceptInverseOffer { offer: OfferId, refuse: Duration },
     /// Clear all offer filters and resume offers.
     Revive,
-    /// Send no offers until the next revive.
+    /// Ask the master to send no offers until the next `Revive`.
     Suppress,
     /// Kill a task.
     Kill {
@@ -92,7 +92,7 @@ pub struct Launch {
     pub definition: Arc<VersionedRunSpec>,
     /// The resources that it takes from the offer.
     pub resources: Resources,
-    /// Prefix for the names of `HOST` and the port variables.
+    /// Prefix for the names of the `HOST` and port environment variables.
     pub env_vars_prefix: Arc<str>,
 }
 
@@ -251,7 +251,8 @@ impl Refusal {
         }
     }
 
-    /// The refusal as a message. An explanation is added if the original Marathon's text has none.
+    /// Converts the refusal to an error message. If the original Marathon's wording does not explain the problem, an
+    /// explanation is added.
     pub fn message(&self) -> Message {
         let explanation = match self {
             Self::GroupExists(id) => {

@@ -7,7 +7,8 @@ use std::fmt;
 use model::Timestamp;
 use runtime::Seeded;
 
-/// Offset between the start of the Gregorian calendar (type-1 uuids) and 1970, in 100 ns.
+/// Time from the start of the Gregorian calendar to 1970, in units of 100 ns. Type-1 uuids count time from the start of
+/// that calendar.
 const GREGORIAN_OFFSET: u64 = 0x01b2_1dd2_1381_4000;
 
 /// A seeded generator of numbers and uuids.
@@ -90,7 +91,7 @@ mod tests {
     #[test]
     fn a_time_uuid_encodes_its_timestamp_and_version() {
         let mut entropy = Entropy::new(7);
-        // The uuid 3f6a2c10-8d1e-11ee-… holds a time close to this one.
+        // The result should resemble the uuid 3f6a2c10-8d1e-11ee-…, which encodes a time close to the timestamp below.
         let uuid = entropy.time_uuid(Timestamp::parse("2023-11-27T08:15:02.417Z").unwrap());
         let parts: Vec<_> = uuid.split('-').collect();
         assert_eq!(parts.iter().map(|part| part.len()).collect::<Vec<_>>(), [8, 4, 4, 4, 12]);

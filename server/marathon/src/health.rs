@@ -232,7 +232,7 @@ pub struct Checks {
     /// Whether traffic is withheld until the instance is ready. True if the instance was launched during a deployment
     /// or while an agent was being vacated. False for an ordinary relaunch.
     is_gated: bool,
-    /// Whether the instance has been ready at least once in this run.
+    /// Whether the instance has been ready at least once since its current task was launched.
     pub(crate) was_ever_ready: bool,
 }
 
@@ -272,29 +272,30 @@ impl Checks {
         self.is_gated = self.needs_readiness;
     }
 
-    /// Whether traffic is withheld because the readiness check has not passed. `is_gated` is not stored, so a new
-    /// leader does not withhold traffic until a readiness probe fails.
+    /// Whether traffic is withheld because the readiness check has not passed. The `is_gated` flag is not stored, so it
+    /// is lost in a failover. A new leader therefore withholds traffic only after a readiness probe has failed.
     pub(crate) fn blocks_traffic(&self) -> bool {
         self.waits_for_readiness() && (self.is_gated || self.readiness.is_some())
     }
 
-    /// Treats the instance as ready because it became ready before this process started.
+    /// Treats the instance as ready without a check. Used for instances that became ready before this process started.
     pub(crate) fn assume_ready(&mut self) {
         self.needs_readiness = false;
         self.was_ever_ready = true;
     }
 
-    /// Why a health check is failing; `None` if none is.
+    /// The cause of a failing health check; `None` if no health check is failing.
     pub(crate) fn failure(&self) -> Option<String> {
         let mut known = self.results.iter().flatten();
         let failing = known.find(|health| !health.is_alive && health.last_failure.is_some())?;
         Some(failing.last_failure_cause.clone().unwrap_or_else(|| "unknown".to_owned()))
     }
 
-    /// Overall health: healthy if all health checks pass; `None` as long as one of them has no result.
+    /// The instance's overall health. It is healthy if all health checks pass. The result is `None` while any check has
+    /// no result yet, except in the case below.
     ///
-    /// `before` is the stored health, which is all that a new leader knows. An instance that was healthy stays healthy
-    /// until a check fails.
+    /// `before` is the stored health. An instance that was healthy stays healthy until a check fails. This matters for
+    /// a new leader, which knows only the stored health and has no check results yet.
     pub(crate) fn health(&self, before: Option<bool>) -> Option<bool> {
         let is_alive =
             |result: &Option<Health>| result.as_ref().is_some_and(|health| health.is_alive);
@@ -308,7 +309,7 @@ impl Checks {
 }
 
 impl HealthCheck {
-    /// The delay between the start of a run and Marathon's first probe.
+    /// The delay between the start of a task and Marathon's first probe of it.
     pub(crate) fn first_delay(&self) -> Duration {
         const MAX_DELAY: Duration = Duration::from_secs(5);
         self.interval.min(MAX_DELAY)

@@ -76,12 +76,12 @@ pub fn instance_of(task: &TaskId) -> Option<(InstanceId, u64)> {
     Some((instance, incarnation))
 }
 
-/// Whether a text has the format of a task id.
+/// The result of checking whether a string has the format of a task id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TaskIdForm<'a> {
-    /// A task id of this or an older version of Marathon.
+    /// A task id in the format of the current or an older Marathon version.
     Valid,
-    /// Holds the part of the task id that should be a uuid but is not.
+    /// The part of the task id that should be a uuid is not a valid uuid. The variant holds that part.
     NoUuid(&'a str),
     /// The text cannot be split into the parts of a task id.
     Invalid,

@@ -205,7 +205,8 @@ impl Instance {
         self.since > wall || self.task.as_ref().is_some_and(|task| task.staged_at > wall)
     }
 
-    /// Resets `since` and `staged_at` to `wall` if they are later. Time-outs are measured from these timestamps.
+    /// Moves `since` and `staged_at` back to `wall` if they are later than `wall`. Time-outs are measured from these
+    /// timestamps, so a timestamp in the future would delay them.
     pub fn clamp_timestamps_to(&mut self, wall: Timestamp) {
         self.since = self.since.min(wall);
         if let Some(task) = &mut self.task {

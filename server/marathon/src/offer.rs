@@ -41,8 +41,9 @@ pub struct Unavailability {
 }
 
 impl Unavailability {
-    /// The period during which the agent should be empty. It starts `lead` before the unavailability does. If `lead` is
-    /// `None`, maintenance windows are ignored and only drains count. A drain has no end time.
+    /// The period during which the agent should run no tasks. The period begins earlier than the unavailability, by the
+    /// duration `lead`. If `lead` is `None`, maintenance windows are ignored and only drains count. A drain is an
+    /// unavailability that has no end time.
     pub(crate) fn avoided(self, lead: Option<Duration>) -> Option<Range<Timestamp>> {
         let lead = if self.end.is_some() { lead? } else { lead.unwrap_or_default() };
         let lead = i64::try_from(lead.as_millis()).unwrap_or(i64::MAX);

@@ -95,7 +95,8 @@ impl<'a> Levels<'a> {
         Ok(last_level.unwrap_or(0))
     }
 
-    /// Returns the level if it is known, otherwise starts to compute it.
+    /// Returns the dependency level of `app` if it is already known. Otherwise pushes `app` onto `path`, so that its
+    /// level will be computed, and returns `None`.
     fn look_up(
         &mut self,
         app: &AppId,

@@ -93,7 +93,8 @@ pub struct OfferStatistics {
     pub last_unused: OrdMap<AgentId, Arc<UnusedOffer>>,
 }
 
-/// One row of the reject summary in `/v2/queue`, which treats the reject reasons as successive filter stages.
+/// One row of the reject summary in `/v2/queue`. The summary treats each reject reason as a filter stage: an offer
+/// reaches a stage only if no earlier stage has rejected it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RejectStep {
     /// The reason.
@@ -134,13 +135,14 @@ impl OfferStatistics {
         funnel(self.last_unused.len() as u64, &declined)
     }
 
-    /// The reject summary over all offers.
+    /// Counts how many of all processed offers reached each matching stage, and how many were rejected there.
     pub fn launch_attempts(&self) -> Vec<RejectStep> {
         funnel(self.processed, &self.declined)
     }
 }
 
-/// Counts how many offers reached each stage and how many were rejected there.
+/// Counts how many offers reached each stage of matching, and how many were rejected at that stage. There is one stage
+/// for each reject reason.
 fn funnel(mut processed: u64, declined: &BTreeMap<RejectReason, u64>) -> Vec<RejectStep> {
     RejectReason::ALL
         .into_iter()

@@ -163,7 +163,8 @@ pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances)
     let schedule_old = (mix.old - staying.len()).min(cap.saturating_sub(used));
     let missing = wanted.saturating_sub(new.len());
     let schedule = missing.min(cap.saturating_sub(used + schedule_old));
-    // If unhealthy old instances use up the whole `cap`, kill one to make room. Compat: Marathon waits forever.
+    // If unhealthy old instances use up the whole `cap`, kill one of them to make room. Compat: the original Marathon
+    // waits forever in this case.
     let unhealthy = serving.iter().filter(|instance| !instance.is_available());
     let is_stuck = missing > 0 && schedule == 0 && decommission.is_empty() && !has_leaving;
     let making_room = unhealthy.take(usize::from(is_stuck)).map(|instance| instance.id.clone());

@@ -21,8 +21,8 @@ pub struct Settings {
     /// Compat: Marathon stops after `--offer_matching_timeout`. Limiting attempts instead of time keeps the core
     /// deterministic.
     pub max_match_attempts: usize,
-    /// The filter duration for an offer that was declined because matching stopped early, before every app had been
-    /// tried. The value equals Mesos' default filter duration.
+    /// How long the master should withhold the resources of an offer that was declined before every app had been tried
+    /// against it. This happens when matching stops early. The value equals Mesos' default filter duration.
     pub short_decline_duration: Duration,
     /// Minimum time between two revives.
     ///
@@ -49,7 +49,8 @@ pub struct Settings {
     /// Time before unanswered reconcile requests are repeated; doubles each time, up to
     /// `reconciliation_initial_delay`.
     pub confirmation_delay: Duration,
-    /// `--reconciliation_initial_delay`: time from the subscription to the second reconciliation.
+    /// `--reconciliation_initial_delay`: the delay between subscribing and the second task reconciliation. The first
+    /// reconciliation happens on subscribing.
     pub reconciliation_initial_delay: Duration,
     /// `--reconciliation_interval`.
     pub reconciliation_interval: Duration,
@@ -68,7 +69,7 @@ pub struct Settings {
     pub kept_versions: usize,
     /// How many change records are kept. Scaling changes are counted separately, so they never evict other changes.
     pub kept_changes: usize,
-    /// Maximum number of a deployment's apps in one record.
+    /// Maximum number of apps per record when a deployment is stored.
     pub apps_per_record: usize,
     /// Maximum number of instances that one command may decommission or flush to storage. The next command handles the
     /// rest. This keeps each command's writes well below the log's size limit.

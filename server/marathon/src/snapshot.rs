@@ -44,7 +44,7 @@ pub struct Snapshot {
     pub instances: OrdMap<AppId, Instances>,
     /// Running deployments.
     pub deployments: OrdMap<DeploymentId, Arc<Deployment>>,
-    /// The deployment that locks an app.
+    /// For each locked app, the deployment that holds the lock.
     pub locks: OrdMap<AppId, DeploymentId>,
     /// The launch queue.
     pub queue: OrdMap<AppId, Arc<QueueEntry>>,
@@ -92,7 +92,7 @@ pub struct TaskFailure {
     pub timestamp: Timestamp,
 }
 
-/// A task that was stopped because its agent is being drained or due for maintenance.
+/// A task that was stopped because its agent is being drained or is due for maintenance.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Departure {
     pub task: TaskId,

@@ -124,7 +124,7 @@ pub enum Phase {
     Pending,
     /// The new instances are starting. If they are not ready by `deadline`, the upgrade is rolled back.
     Starting { deadline: Instant },
-    /// The new instances are ready. The stage ends at `until`, or with a promotion.
+    /// The new instances are ready. The stage ends at `until`, or when the deployment is promoted.
     Holding { until: Option<Instant> },
 }
 

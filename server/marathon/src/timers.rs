@@ -1,7 +1,7 @@
 //! Timers of the core.
 //!
-//! A timer only names what to check when it fires. Any action depends on the state at that time, so a stale timer has
-//! no effect.
+//! A timer carries no action; it only says what the core should check when the timer fires. The core then decides what
+//! to do from its current state, so a stale timer has no effect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -33,16 +33,16 @@ pub(crate) enum Timer {
     WriteBehind,
     /// Resume decommissioning for apps that hit `max_instances_per_command`.
     Postponed,
-    /// A deadline may have been reached, either for a stage of the app's upgrade or for the move of one of its
-    /// instances.
+    /// A deadline of this app may have been reached. The deadline is either for a stage of the app's upgrade, or for
+    /// moving one of the app's instances.
     App(AppId),
-    /// A kill has timed out waiting for the load balancers to drain the task.
+    /// Marathon was waiting for the load balancers to drain the task before killing it, and that wait has timed out.
     Drain(TaskId),
     /// A load balancer has been silent for too long.
     Balancer(Arc<str>),
     /// A period during which an agent must be vacated may have begun or ended.
     Vacating,
-    /// The master has had enough time to repeat its inverse offers.
+    /// The wait for the master to resend its inverse offers after a new subscription is over.
     InverseOffers,
 }
 

@@ -37,7 +37,7 @@ impl Snapshot {
         let is_deploying = self.locks.contains_key(app);
         let (old_weight, new_weight) = self.weights(app).unwrap_or((FULL_WEIGHT, FULL_WEIGHT));
         let weighted = staying().filter_map(|instance| {
-            // Readiness is only checked for the instances that a deployment or a move starts.
+            // Readiness is checked only for instances that were started by a deployment or by rebalancing.
             let is_new = is_deploying && instance.version == definition.version;
             let (serves, weight) = if is_new || self.arriving.contains(&instance.id) {
                 (instance.is_ready(), new_weight)
@@ -61,8 +61,9 @@ impl Snapshot {
             .collect()
     }
 
-    /// The definition whose service ports and labels the load balancers use. A canary or blue/green upgrade keeps using
-    /// the old definition while old instances get traffic, so that a bad label cannot affect all requests at once.
+    /// The definition from which the load balancers take the app's service ports and labels. During a canary or
+    /// blue/green upgrade, this is the old definition for as long as old instances get traffic. That way, a bad label
+    /// in the new definition cannot affect all requests at once.
     pub(crate) fn routed_definition(&self, app: &AppId) -> Option<&RunSpec> {
         let old = || {
             self.weights(app).filter(|(old, _)| *old > 0)?;
@@ -87,7 +88,8 @@ impl Snapshot {
 }
 
 /// Returns the weight of each old instance and of each new instance, chosen so that the new instances together get
-/// `share` of the traffic. Equal weights would not do, because the instance counts in `mix` are rounded.
+/// `share` of the traffic. Equal weights would only approximate that share, because the instance counts in `mix` are
+/// rounded to whole instances.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,

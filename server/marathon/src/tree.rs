@@ -142,7 +142,8 @@ pub fn within<'a, V>(
     map: &'a OrdMap<PathId, V>,
     id: &PathId,
 ) -> impl Iterator<Item = (&'a PathId, &'a V)> + use<'a, V> {
-    // Start at the first possible child, because ids such as `/a-b` sort between `/a` and `/a/b`.
+    // Start at the smallest possible child id rather than at `id` itself. Unrelated ids can sort between the two:
+    // `/a-b` comes between `/a` and `/a/b`.
     let below = PathId::resolve("0", id).into_iter().flat_map(move |first| map.range(first..));
     let itself = map.get_key_value(id);
     let id = id.clone();

@@ -95,8 +95,8 @@ impl Edit {
         Ok(Planned { plan, tree, groups, kind, inherited })
     }
 
-    /// The running upgrades that this edit would leave unfinished. That happens when the edit cancels an upgrade's
-    /// deployment without changing the app's configuration.
+    /// Finds the upgrades in progress that this edit would leave unfinished. An upgrade is left unfinished if the edit
+    /// cancels its deployment without changing the app's configuration.
     fn unfinished_upgrades(
         &self,
         state: &Snapshot,
@@ -216,8 +216,8 @@ impl Draft {
             .map_err(|_| Refusal::ServicePortsExhausted { min, max })
     }
 
-    /// Checks that a new app's id is available. As in the original Marathon, the app replaces a group with the same id
-    /// if that group has no apps.
+    /// Checks that a new app's id is available. If a group has that id but contains no apps, the group is removed to
+    /// make way for the app, as in the original Marathon.
     fn clear_path(&mut self, app: &AppId) -> Result<(), Refusal> {
         self.check_ancestors(app)?;
         if self.tree.apps_within(app).next().is_some() {

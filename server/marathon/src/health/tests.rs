@@ -44,7 +44,7 @@ fn verdicts(check: &HealthCheck, results: &[(u64, bool)]) -> String {
 fn a_task_is_killed_once_it_exceeds_max_consecutive_failures() {
     let (good, bad) = (true, false);
     for (grace, max_failures, results, expected) in [
-        // Without a grace period every failure counts; if three are tolerated, the fourth one kills.
+        // Without a grace period, every failure counts. If three failures are tolerated, the fourth kills the task.
         (0, 3, vec![(1, bad), (2, bad), (3, bad), (4, bad), (5, bad)], "fffkk"),
         (0, 1, vec![(1, bad), (2, bad)], "fk"),
         // With a failure limit of 0, the task is never killed.

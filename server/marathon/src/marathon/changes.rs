@@ -57,9 +57,9 @@ impl Marathon {
         let deploying = Deploying { id: plan.id.clone(), version, apps: apps.collect() };
         if !groups.is_empty() {
             let old = std::mem::replace(&mut self.state.tree, tree);
-            // Read `before` from the old tree, not from the intent. If an upgrade was taken over from a superseded
-            // deployment, the intent starts from the version that the app had before that deployment. That version is
-            // older than the one in the tree.
+            // Read `before` from the old tree, not from the intent. The two can differ if this deployment took over an
+            // upgrade from a superseded deployment. The intent then starts from the version that the app had before the
+            // superseded deployment, which is older than the version in the tree.
             let apps = plan.intents.iter().map(|intent| {
                 let before = old.get(&intent.app).map(|app| app.version);
                 (intent.app.clone(), Transition { before, ..intent.versions() })

@@ -211,8 +211,8 @@ impl Marathon {
             self.set_phase(id, &action.app, Phase::Pending);
             self.pending.touch(&action.app);
         }
-        // Wait for every app again. Even if an app's action was already done, the app may get new instances of the old
-        // version during the pause.
+        // Wait for every app in the step again, including apps whose action was already done. Those apps may get new
+        // instances of the old version during the pause.
         self.await_step(deployment);
     }
 

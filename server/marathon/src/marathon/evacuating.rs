@@ -29,7 +29,8 @@ impl Marathon {
         Some(self.evacuate_part(target, target.spec.instances() as usize, &observed, |_| true))
     }
 
-    /// Moves instances while the app's deployment action is on hold. Their replacements use the previous definition.
+    /// Moves instances off agents that are being vacated, while the app's deployment action is on hold. The replacement
+    /// instances use the definition from before the deployment.
     pub(super) fn evacuate_held(&self, intent: &Intent) -> Option<NextActions> {
         let (original, target) = (intent.original.as_ref()?, intent.target.as_ref()?);
         let observed = self.observe_displaced(target)?;
@@ -38,8 +39,8 @@ impl Marathon {
         Some(NextActions { schedule: 0, schedule_old: next.schedule, is_done: false, ..next })
     }
 
-    /// During a staged upgrade, old and new instances are moved separately, so that the ratio between them is
-    /// preserved.
+    /// Returns the next actions for moving instances off their agents during a staged upgrade. Old and new instances
+    /// are moved separately, so that the ratio between them is preserved.
     pub(super) fn evacuate_stage(
         &self,
         target: &VersionedRunSpec,

@@ -18,7 +18,8 @@ use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::{App, Instances};
 use crate::timers::Timer;
 
-/// Totals over the instances of one app, updated incrementally so that a status update need not visit all of them.
+/// Totals over the instances of one app. The totals are updated incrementally, so that a status update need not visit
+/// every instance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Tally {
     counts: Counts,
@@ -27,7 +28,7 @@ pub(super) struct Tally {
     /// Running instances that have been ready at least once since they were launched.
     settled: u32,
     leaving: u32,
-    /// Instances that wait to be launched or have not reported a status yet.
+    /// Instances that are waiting to be launched or have not reported a status yet.
     queued: u32,
     all: u32,
 }
@@ -101,7 +102,7 @@ fn routing(instance: &Instance) -> Option<(ReconcilerInput, Condition, &[IpAddr]
 pub(super) enum Write {
     /// Immediately, as one of the current command's effects.
     Now,
-    /// Soon, in a batch with others.
+    /// Soon, in a batch with other changed instances.
     Behind,
     /// Never, because the change need not survive a restart, or because the instance is about to be removed.
     Never,

@@ -51,7 +51,7 @@ impl Launches {
         false
     }
 
-    /// Whether no app could use an offer now.
+    /// Returns true if no app could use an offer now.
     pub(super) fn is_idle(&self) -> bool {
         self.launchable.is_empty()
     }

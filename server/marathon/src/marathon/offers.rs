@@ -71,8 +71,8 @@ impl Marathon {
                 continue;
             };
             placed_any = true;
-            // If an app has a GROUP_BY constraint, placing an instance changes how the app is spread. The app may then
-            // fit offers that it did not fit before.
+            // Placing an instance of an app with a GROUP_BY constraint changes how its instances are distributed over
+            // the groups. Offers that were refused for this app may now be acceptable, so try them again.
             if let Some(app) = spreads {
                 for matching in &mut pass.offers_in_matching {
                     matching.is_done &= matching.refused.remove(&app).is_none();
@@ -82,8 +82,8 @@ impl Marathon {
         placed_any
     }
 
-    /// Places one instance of any app on the offer. Returns `None` if nothing was placed, `Some(Some(app))` if the app
-    /// that was placed has a GROUP_BY constraint, and `Some(None)` otherwise.
+    /// Places one instance of any app on the offer. Returns `None` if nothing was placed. Otherwise returns
+    /// `Some(Some(app))` if the placed app has a GROUP_BY constraint, or `Some(None)` if it has none.
     fn fill(
         &mut self,
         matching: &mut OfferInMatching,
@@ -92,7 +92,7 @@ impl Marathon {
         let mut app = self.launches.next_in_turn()?;
         let first = app.clone();
         loop {
-            // If an app is already known not to fit, skipping it does not use up a match attempt (`attempts_left`).
+            // An app that is already known not to fit is skipped without using up a match attempt (`attempts_left`).
             if !matching.refused.contains_key(&app) {
                 *attempts_left = attempts_left.checked_sub(1)?;
                 if let Some(definition) = self.place(&app, matching) {

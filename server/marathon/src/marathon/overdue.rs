@@ -134,7 +134,8 @@ impl Marathon {
         }
     }
 
-    /// Checks every launch again after a subscription, because timers that fired while disconnected had no effect.
+    /// Checks every launch again after Marathon has subscribed to the master. This is needed because timers that fired
+    /// while Marathon was disconnected had no effect.
     pub(super) fn watch_launches(&mut self) {
         let all = self.state.instances.values().flat_map(|instances| instances.values());
         let launches: Vec<_> = all

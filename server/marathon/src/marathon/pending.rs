@@ -23,7 +23,7 @@ impl Pending {
         self.decommissions_left = max_decommissions;
     }
 
-    /// Marks `app` to be reconciled in this command.
+    /// Marks `app` to be reconciled before the current command ends.
     pub(super) fn touch(&mut self, app: &AppId) {
         self.touched.insert(app.clone());
     }
@@ -32,7 +32,8 @@ impl Pending {
         self.touched.pop_first()
     }
 
-    /// Returns how many of the `wanted` decommissions fit in this command. If some do not, `app` is revisited later.
+    /// Returns how many of the `wanted` instances may still be decommissioned during the current command. If that is
+    /// fewer than `wanted`, `app` is revisited later.
     pub(super) fn allow_decommissions(&mut self, app: &AppId, wanted: usize) -> usize {
         let allowed = wanted.min(self.decommissions_left);
         self.decommissions_left -= allowed;

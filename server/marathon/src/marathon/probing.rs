@@ -119,7 +119,7 @@ impl Marathon {
         }
     }
 
-    /// Sends the probe of a check that is due.
+    /// Sends a probe for a check that is due.
     pub(super) fn probe(&mut self, id: &InstanceId, check: CheckId) {
         let Some(instance) = self.instance(id).cloned() else { return };
         let is_running = instance.condition == Condition::Running && instance.goal == Goal::Running;
@@ -231,7 +231,7 @@ impl Marathon {
         true
     }
 
-    /// Applies a result to the health check of an instance.
+    /// Applies a probe result to one of an instance's health checks.
     fn judge(
         &self,
         instance: &mut Instance,

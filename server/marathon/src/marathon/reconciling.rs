@@ -76,7 +76,8 @@ impl Marathon {
                 .filter(|_| held.decommission.is_empty())
                 .unwrap_or(held);
         }
-        // Once its action is done, the app is reconciled against its definition like any other app.
+        // Once the deployment's action for this app is done, the app is reconciled against its definition like any
+        // other app.
         let kind = if is_current { kind } else { ActionKind::Scale };
         let mut next = self.next_actions(app, kind, target.as_deref());
         if next.is_done && original.is_none() {

@@ -86,11 +86,11 @@ impl Marathon {
         }
     }
 
-    /// Rebuilds the core from the records below [`records::PREFIX`] and [`records::extensions::PREFIX`].
-    /// Send a `Command::Tick` to start it.
+    /// Rebuilds the core from the records below [`records::PREFIX`] and [`records::extensions::PREFIX`]. Send a
+    /// `Command::Tick` to start the core.
     ///
     /// # Errors
-    /// When a record cannot be read, or refers to another one that is missing.
+    /// When a record cannot be read, or refers to a record that is missing.
     pub fn recover<'a>(
         start: Start,
         stored: impl IntoIterator<Item = (&'a str, &'a Bytes)>,

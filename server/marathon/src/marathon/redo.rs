@@ -85,8 +85,8 @@ impl Marathon {
     fn drop_uncommitted_versions(&mut self, records: &Records) {
         let mut uncommitted = Vec::new();
         for (app, versions) in &self.state.versions {
-            // A removed app has no current-version pointer, but its versions may have been kept for a rollback. Compare
-            // those versions with the root version instead.
+            // A removed app has no pointer to its current version, but its versions may have been kept for a rollback.
+            // For such an app, treat the root group's version as the current version.
             let current = records.pointers.get(app).unwrap_or(&self.state.root_version);
             let newer = versions.iter().filter(|(version, _)| *version > current);
             uncommitted.extend(newer.map(|(version, _)| (app.clone(), *version)));

@@ -25,8 +25,9 @@ impl Marathon {
             } else {
                 others += 1
             }
-            // Past states are rebuilt by undoing changes, newest first. Undoing cannot continue past a non-scaling
-            // change that has expired, so all older records expire together with that change.
+            // Past states are rebuilt by undoing changes, newest first. Once a non-scaling change has expired, it
+            // cannot be undone, so no earlier state can be rebuilt. All older records therefore expire together with
+            // that change.
             if others > limit || (is_scaling && scalings > limit) {
                 expired.push(change.version);
             }
@@ -38,8 +39,8 @@ impl Marathon {
 
     pub(super) fn forget_change(&mut self, version: Timestamp) {
         let Some(change) = self.state.changes.remove(&version) else { return };
-        // If this change created an app, delete the unused versions of any earlier app with the same id. Once this
-        // change record is gone, nothing shows which versions belong to the earlier app.
+        // If this change created an app, delete the unused versions of any earlier app with the same id. This must
+        // happen now, because only this change record shows which versions belong to the earlier app.
         for (app, _) in change.apps.iter().filter(|(_, app)| app.before.is_none()) {
             let stored = self.state.versions.get(app).into_iter().flat_map(|all| all.keys());
             let earlier = stored.copied().filter(|stored| *stored < version).collect();

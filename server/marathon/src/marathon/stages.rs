@@ -62,8 +62,8 @@ impl Marathon {
     fn first_stage(&self, intent: &Intent) -> Option<StagedUpgrade> {
         let upgrade = StagedUpgrade::at(self.state.strategies.get(&intent.app)?.clone(), 0)?;
         let (old, new) = (&intent.original.as_ref()?.spec, &intent.target.as_ref()?.spec);
-        // Stages protect a working app. If the app has no healthy instance, there is nothing to protect and no point in
-        // rolling back, so it gets no stages.
+        // A staged upgrade protects a working app. If the app has no healthy instance, there is nothing to protect and
+        // no point in rolling back, so the app is upgraded without stages.
         let is_serving =
             self.state.live_instances(&intent.app).any(|instance| instance.is_healthy());
         // If live instances already run the target definition, the client is undoing an upgrade by resending the

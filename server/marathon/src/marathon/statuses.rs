@@ -20,7 +20,7 @@ use crate::timers::Timer;
 const MAX_PROGRESS_CHARS: usize = 500;
 
 impl Marathon {
-    /// Handles an update, which is acknowledged only after its consequences have been stored.
+    /// Handles a task status update. The update is acknowledged only after the resulting changes have been stored.
     pub(super) fn status_update(&mut self, update: &StatusUpdate) {
         self.subscription.unconfirmed.remove(&update.task);
         let owner = update.instance().and_then(|(id, _)| self.instance(&id)).cloned();
@@ -239,9 +239,9 @@ enum TaskProgress {
 }
 
 impl TaskProgress {
-    /// Compat: the original ignores all further updates for a task that has ended. Here, if a task was only presumed
-    /// dead (its executor never confirmed it) and turns out to be alive, it is reinstated. Otherwise it would run
-    /// twice.
+    /// Compat: the original Marathon ignores all further updates for a task that has ended. Ekiden makes an exception
+    /// for a task that was only presumed dead, meaning that its executor never confirmed the end. If such a task turns
+    /// out to be alive, it is reinstated. Otherwise the instance would run twice.
     fn of(current: Condition, reported: Condition) -> Self {
         if current.is_terminal() {
             let is_presumed =
@@ -302,8 +302,8 @@ fn never_started(previous: Condition, update: &StatusUpdate) -> bool {
     }
 }
 
-/// Whether an agent drain caused the update. If the drain has `mark_gone` set, ordinary kills are reported as
-/// TASK_GONE_BY_OPERATOR.
+/// Whether an agent drain caused the update. If a drain has `mark_gone` set, the tasks that it kills are reported as
+/// TASK_GONE_BY_OPERATOR. Callers use this function to treat those updates as ordinary kills.
 fn is_from_drain(update: &StatusUpdate) -> bool {
     matches!(update.reason.as_deref(), Some("REASON_AGENT_DRAINING" | "REASON_SLAVE_DRAINING"))
 }

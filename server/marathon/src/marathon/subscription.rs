@@ -32,7 +32,8 @@ pub(super) struct Subscription {
     /// Tasks whose reconcile request has not been answered yet.
     pub(super) unconfirmed: BTreeMap<TaskId, AgentId>,
     confirmation_delay: Duration,
-    /// The earliest time a launch can time out; `None` while disconnected, because no updates can arrive.
+    /// No launch times out before this time. `None` while the scheduler is disconnected: no status updates can arrive
+    /// then, so launch time-outs are suspended.
     pub(super) launch_timeouts_from: Option<Instant>,
 }
 

@@ -22,8 +22,8 @@ use crate::offer::{InverseOffer, Offer};
 use crate::records::extensions::{self, Path};
 use crate::timers::Timer;
 
-/// How long we wait, after subscribing, for the master to resend an inverse offer. The agent may have to register
-/// first.
+/// How long we wait, after subscribing, for the master to resend an inverse offer. This allows time for the affected
+/// agent to register with the master first.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
@@ -88,8 +88,9 @@ impl Marathon {
         self.review_vacating();
     }
 
-    /// Stops vacating an unconfirmed agent if we get an offer for it outside a maintenance window. Such an offer means
-    /// that the drain or window was cancelled while we were not subscribed.
+    /// Handles agents for which the master has not resent an inverse offer since we last subscribed. If such an agent
+    /// is offered to us outside a maintenance window, we stop vacating it. The offer means that the drain or window was
+    /// cancelled while we were not subscribed.
     pub(super) fn stop_vacating_offered(&mut self, offers: &[Offer]) {
         for offer in offers {
             if !self.is_in_maintenance(offer) && self.vacating.unconfirmed.remove(&offer.agent) {
@@ -104,7 +105,7 @@ impl Marathon {
         let requests = self.vacating.requests.values();
         let edges = requests.clone().flat_map(|(_, period)| [period.start, period.end]);
         if let Some(next) = edges.filter(|edge| *edge > wall).min() {
-            // Cap the wait, because an agent's unavailability may have no end time.
+            // Cap the wait, because a drain has no end time and is treated as ending in the far future.
             let wait = Duration::from_millis(next.as_millis().abs_diff(wall.as_millis()));
             self.timers.arm(self.now + wait.min(Duration::from_secs(3_600)), Timer::Vacating);
         }
@@ -179,8 +180,8 @@ impl Marathon {
         }
     }
 
-    /// Resumes vacating the agents that the previous leader stored. Readiness is not stored, so replacements are
-    /// checked again.
+    /// Resumes vacating agents, using the list that the previous leader stored. The readiness of replacement instances
+    /// is not stored, so it is checked again.
     pub(super) fn restore_vacating(&mut self, stored: &BTreeMap<AgentId, Timestamp>) {
         self.start_vacating(&stored.keys().cloned().collect());
         self.await_inverse_offers();

@@ -63,8 +63,8 @@ impl Marathon {
         self.persist_ahead(records::put_version(definition));
     }
 
-    /// Stores a new change record. The change counts as committed only once the root group's version has reached the
-    /// change's version.
+    /// Stores a new change record. The change does not count as committed until the root group's version is at least as
+    /// new as the change's version.
     pub(super) fn persist_change(&mut self, change: &Change) {
         records::extensions::put_change(change).for_each(|write| self.persist_ahead(write));
     }

@@ -338,7 +338,7 @@ fn satisfies(operator: &str, number: usize, values: &[String]) -> bool {
         "UNIQUE" => largest <= 1,
         "MAX_PER" => largest <= number,
         "CLUSTER" => counts.len() <= 1,
-        // At most `number` groups, none of them much larger than the average.
+        // There must be at most `number` groups, and no group may be much larger than the average.
         "GROUP_BY" => {
             counts.len() <= number
                 && largest <= values.len().div_ceil(counts.len().max(1)).max(1) + 1
@@ -370,8 +370,8 @@ proptest::proptest! {
             proptest::prop_assert!(satisfies(operator, number, &values), "{} {}: {:?}", operator, number, values);
         }
         if operator == "GROUP_BY" && values.len() == instances as usize {
-            // All instances are placed. They use as many groups as possible, and each group has its share of instances
-            // or one more.
+            // All instances have been placed. They must be spread over as many groups as possible, and each of those
+            // groups must have `share` or `share + 1` instances.
             let of = |group: u8| values.iter().filter(|v| **v == format!("r{group}")).count();
             let counts: Vec<usize> = (0..5).map(of).filter(|count| *count > 0).collect();
             let (smallest, largest) = (counts.iter().min().unwrap(), counts.iter().max().unwrap());

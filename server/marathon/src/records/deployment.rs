@@ -36,7 +36,7 @@ pub(crate) enum Head {
     V2(MultiPartHead),
 }
 
-/// The head of a deployment whose apps are stored in parts.
+/// The head record of a deployment whose apps are split across several part records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MultiPartHead {
     version: Timestamp,

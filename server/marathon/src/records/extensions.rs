@@ -49,7 +49,8 @@ pub(crate) enum Path {
     Pause(DeploymentId),
     Stage(DeploymentId, AppId),
     Document(u64),
-    /// A secret. Stored separately from other documents, because older releases cannot decode the secrets collection.
+    /// A secret. Secrets are stored under a different path from other documents, because older releases cannot decode a
+    /// document that belongs to the secrets collection.
     Secret(u64),
 }
 

@@ -76,7 +76,8 @@ pub fn subtree<A>(
             apps.push(render(definition));
         }
     }
-    // Children sort after their parents, so each group is complete by the time it is popped.
+    // Children sort after their parents, and groups are popped from the end. So by the time a group is popped, all its
+    // children have been added to it.
     loop {
         let (last, mut group) = groups.pop_last()?;
         group.groups.iter_mut().for_each(|children| children.reverse());

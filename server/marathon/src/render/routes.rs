@@ -72,8 +72,8 @@ fn target(
     Some(Target { task: task.id.to_string(), host, port, weight: to.weight })
 }
 
-/// Returns the position of the service port `routed[index]` in `launched`, which lists the task's service ports at
-/// launch time. If a port kept its position but got a new number, it counts as the same port.
+/// Looks up the service port `routed[index]` in `launched`, which lists the task's service ports at launch time, and
+/// returns its position there. If a port kept its position but got a new number, it counts as the same port.
 fn same_port(routed: &[u16], index: usize, launched: &[u16]) -> Option<usize> {
     let wanted = routed.get(index)?;
     let is_renumbered = || launched.get(index).is_some_and(|old| !routed.contains(old));

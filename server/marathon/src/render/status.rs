@@ -11,13 +11,13 @@ use crate::snapshot::{self, Snapshot};
 pub struct Embed {
     /// `tasks`.
     pub tasks: bool,
-    /// `tasksStaged` and the other counts.
+    /// Whether to include `tasksStaged` and the other task counts.
     pub counts: bool,
     /// `deployments`.
     pub deployments: bool,
-    /// `readinessCheckResults`, while a deployment changes the app.
+    /// Whether to include `readinessCheckResults`, which is reported while a deployment is changing the app.
     pub readiness: bool,
-    /// `lastTaskFailure`, if there was one.
+    /// Whether to include `lastTaskFailure`, if a task has failed.
     pub last_task_failure: bool,
     /// `taskStats`. The caller adds this field, because it depends on the current time.
     pub task_stats: bool,

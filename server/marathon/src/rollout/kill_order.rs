@@ -23,8 +23,9 @@ pub(super) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
     });
 }
 
-/// Chooses `surplus` instances to kill. Waiting instances are chosen first. Next come the instances in the largest
-/// groups of each `GROUP_BY`, so that the remaining instances are spread as evenly as possible.
+/// Chooses `surplus` instances to kill. Instances that are waiting to be launched are chosen first. After that,
+/// instances are taken from the largest groups under the app's `GROUP_BY` constraints, so that the remaining instances
+/// are spread as evenly as possible.
 ///
 /// Compat: scaling down considers no other constraint.
 pub(super) fn choose<'a>(

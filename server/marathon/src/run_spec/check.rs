@@ -14,7 +14,7 @@ pub struct Check {
     pub action: CheckAction,
     /// Time between two probes.
     pub interval: Duration,
-    /// Time-out of a probe; zero = none.
+    /// Time-out of a probe; zero means no time-out.
     pub timeout: Duration,
     /// Time before the first probe.
     pub delay: Duration,

@@ -29,7 +29,7 @@ pub struct Docker {
 /// One option of `docker run`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Parameter {
-    /// Its long name, without dashes.
+    /// The option's long name, without the leading dashes.
     pub key: String,
     /// Its value.
     pub value: String,
@@ -111,7 +111,7 @@ pub struct PortDefinition {
 pub struct PortMapping {
     /// Port inside the container; 0 = the same as the host port.
     pub container_port: u16,
-    /// Port on the agent; 0 = any offered port. Optional only in a named network.
+    /// Port on the agent; 0 = any offered port. May be `None` only if the container is in a named network.
     pub host_port: Option<u16>,
     /// Cluster-wide number for load balancers; 0 = to be allocated.
     pub service_port: u16,

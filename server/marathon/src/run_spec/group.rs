@@ -69,8 +69,8 @@ fn scaling_or_version(
     if !has_contents {
         return Ok(Some(GroupChange::Version(version)));
     }
-    // A `version` sent with the group's contents is accepted if it is the current version. Compat: Marathon refuses any
-    // `version` here, so its clients cannot send back a group exactly as they read it.
+    // If the request has both a `version` and the group's contents, accept it only if `version` is the current version.
+    // Compat: Marathon refuses any `version` here, so its clients cannot send back a group exactly as they read it.
     let Some(current) = current.filter(|current| *current != version) else { return Ok(None) };
     let explanation = format!(
         "must be the group's current version {current}, got {version}; read the group again, leave `version` out, \
@@ -160,8 +160,8 @@ impl Parser<'_> {
             let at = format!("{at}/groups({index})");
             let Some(id) = self.child(group.id.as_deref(), parent, &at, listed) else { continue };
             self.check_group(&group, &id, &at);
-            // Tolerate `version` in nested groups, just as in apps, because clients that post a group back strip only
-            // the top-level `version`.
+            // Tolerate `version` in nested groups, as we do in apps. When clients fetch a group and post it back, they
+            // remove only the top-level `version`.
             let error = "not allowed in a nested group; send it to the path of that group";
             self.rules.forbid(group.scale_by.is_some(), format!("{at}/scaleBy"), error);
             let update = self.contents(group, &id, &at);

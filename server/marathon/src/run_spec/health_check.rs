@@ -39,7 +39,7 @@ pub enum Probe {
     },
     /// A TCP connection; healthy if it is accepted.
     Tcp {
-        /// Who connects.
+        /// Whether Marathon or the agent makes the connection.
         by: Prober,
         /// The port to connect to.
         port: CheckPort,

@@ -5,10 +5,11 @@
 
 use super::{Command, HealthCheck, Probe, RunSpec, Violations};
 
-/// Longest file name in bytes (`NAME_MAX`). A task's sandbox is a folder named after the task.
+/// Longest file name in bytes (`NAME_MAX`). This also limits task ids, because a task's sandbox is a folder named after
+/// the task.
 const MAX_FILE_NAME: usize = 255;
-/// Length of what follows the app id in a task id: `.instance-<uuid>._app.<run>`, allowing ten digits for the run
-/// number.
+/// Length of the suffix that follows the app id in a task id: `.instance-<uuid>._app.<run>`. This allows ten digits for
+/// the run number.
 const TASK_NAME: usize = ".instance-".len() + 36 + "._app.".len() + 10;
 /// Longest app id in bytes, without the leading slash.
 pub(super) const MAX_ID: usize = MAX_FILE_NAME - TASK_NAME;
@@ -16,7 +17,7 @@ pub(super) const MAX_ID: usize = MAX_FILE_NAME - TASK_NAME;
 /// `MAX_ARG_STRLEN` minus the terminating zero byte.
 pub(super) const MAX_ARGUMENT: usize = (128 << 10) - 1;
 
-/// Reports an id that would make the file names derived from it too long.
+/// Reports an error if the app's id is too long. File names are derived from the id, so its length must be limited.
 pub(super) fn check_id(spec: &RunSpec, errors: &mut Violations) {
     let length = spec.id().as_str().trim_start_matches('/').len();
     let error = format!("must have at most {MAX_ID} characters, got {length}");

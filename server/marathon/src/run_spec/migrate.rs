@@ -42,10 +42,10 @@ fn take_docker_network(posted: &mut PostedApp, errors: &mut Violations) -> Optio
     Some(PostedNetwork { mode: Some(mode.to_owned()), ..PostedNetwork::default() })
 }
 
-/// The network that `ipAddress` describes, or `network` if there is no `ipAddress`.
+/// Returns the network that `ipAddress` describes, or `network` if there is no `ipAddress`.
 ///
-/// Compat: the original reserves one network name for the MESOS containerizer's bridge. There is no such bridge here,
-/// so every name refers to a container network.
+/// Compat: the original Marathon reserves one network name for the MESOS containerizer's bridge. Ekiden has no such
+/// bridge, so every name refers to a container network.
 fn take_ip_address(
     posted: &mut PostedApp,
     network: Option<PostedNetwork>,
@@ -115,7 +115,8 @@ fn move_ports(posted: &mut PostedApp, is_old_form: bool, errors: &mut Violations
     let mode = posted.networks.as_ref().and_then(|networks| networks.first()).map(mode_of);
     let has_mappings = mode.is_some_and(|mode| mode != "host");
     if has_mappings && is_old_form {
-        // Compat: Marathon 1.4 repeats the service ports in `ports` and `portDefinitions`. Only their count matters.
+        // Compat: Marathon 1.4 repeats the service ports in `ports` and `portDefinitions`. Only the number of entries
+        // in those lists matters.
         let definitions = posted.port_definitions.take().unwrap_or_default();
         let count = definitions.len().max(ports.unwrap_or_default().len());
         return pad_port_mappings(posted, count);

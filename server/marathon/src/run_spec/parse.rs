@@ -68,7 +68,8 @@ impl RunSpec {
     }
 }
 
-/// Builds a best-effort run spec, and records a violation wherever the spec departs from the client's input.
+/// Builds a run spec even if the client's input is invalid. Records a violation in `errors` for each part of the input
+/// that cannot be accepted as given.
 fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
     let id = id_of(posted, errors);
     let command = command_of(posted, errors);

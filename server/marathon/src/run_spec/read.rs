@@ -120,7 +120,8 @@ fn remove_field(value: &mut Value, path: &Path) -> bool {
     }
     match (last, current) {
         (Segment::Map { key }, Value::Object(members)) => members.remove(key).is_some(),
-        // Removing a single element would shift the indices of those after it.
+        // Truncate the list instead of removing one element. A removal would shift the later elements, so their errors
+        // would be reported with the wrong indices.
         (Segment::Seq { index }, Value::Array(elements)) => {
             elements.truncate(*index);
             true

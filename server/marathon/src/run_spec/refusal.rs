@@ -50,7 +50,7 @@ impl Refusal {
         ErrorBody { message: message.to_owned(), details: Some(details), deployments: None }
     }
 
-    /// The refusal of a definition that breaks one rule.
+    /// Creates a refusal for a definition that breaks a single rule.
     pub fn rule(path: impl Into<String>, error: impl Into<Message>) -> Self {
         let mut violations = Violations::default();
         violations.add(path, error);

@@ -36,7 +36,7 @@ impl Limit {
     /// Parses a limit: either `"unlimited"` or a number no smaller than `request`.
     ///
     /// # Errors
-    /// The original's message, if the value is not valid.
+    /// If the value is not valid. The message is the same as in the original Marathon.
     pub(super) fn read(value: &Value, request: Scalar) -> Result<Self, String> {
         let number = match value.as_str() {
             Some(text) if text.eq_ignore_ascii_case(UNLIMITED) => return Ok(Self::Unlimited),

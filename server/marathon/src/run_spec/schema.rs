@@ -111,7 +111,7 @@ fn one_of(errors: &mut Violations, path: impl Into<String>, allowed: &[&str], gi
     }
 }
 
-/// Checks the syntax of a full id, in which a segment may be `..`.
+/// Checks the syntax of a whole app id. `..` is allowed as a path segment.
 fn check_id(errors: &mut Violations, id: &str) {
     not_empty(errors, "/id", Some(id));
     let is_label = |label: &str| {

@@ -25,7 +25,8 @@ impl Secrets {
 /// The source of a secret's value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SecretSource {
-    /// The source exactly as posted, because clients compare it with what they read back.
+    /// The source exactly as the client posted it. It is kept verbatim because clients compare what they posted with
+    /// what they read back.
     pub text: String,
     /// The stored secret.
     pub path: SecretPath,

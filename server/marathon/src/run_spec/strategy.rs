@@ -24,9 +24,10 @@ impl Default for Backoff {
 /// Capacity limits during a restart. Each is a fraction of the instance count, between 0 and 1 inclusive.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct UpgradeStrategy {
-    /// Fraction that must stay healthy; the number of instances is rounded up.
+    /// Instances that must stay healthy, as a fraction of the instance count. The resulting number of instances is
+    /// rounded up.
     pub minimum_health_capacity: f64,
-    /// Fraction of extra instances allowed; the number of instances is rounded down.
+    /// Extra instances allowed, as a fraction of the instance count. The resulting number of instances is rounded down.
     pub maximum_over_capacity: f64,
 }
 

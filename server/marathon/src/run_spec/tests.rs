@@ -48,7 +48,7 @@ pub(super) fn spec(body: &Value) -> RunSpec {
     parse(body).unwrap_or_else(|refusal| panic!("{refusal}: {body}"))
 }
 
-/// Status and body of the refusal as the original sends it, without our explanations.
+/// The status and body of the refusal as the original Marathon would send it, without Ekiden's added explanations.
 pub(super) fn refused(body: &Value) -> (u16, Value) {
     let refusal = parse(body).expect_err(&body.to_string());
     let mut body = serde_json::to_value(refusal.body()).unwrap();

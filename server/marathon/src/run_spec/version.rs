@@ -10,7 +10,7 @@ use super::RunSpec;
 pub struct VersionedRunSpec {
     /// The definition, with allocated service ports.
     pub spec: RunSpec,
-    /// When the root group change that created this version was made.
+    /// The version, which is the time of the change to the root group that created it.
     pub version: Timestamp,
     /// When the app was last scaled and last reconfigured.
     pub info: VersionInfo,

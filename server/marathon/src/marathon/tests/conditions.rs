@@ -49,8 +49,9 @@ const CONDITIONS: [(Condition, &str); 14] = [
     (Condition::Unknown, "Unkn"),
 ];
 
-/// Expected transitions for instances that should run. A dot means no change. An inactive instance is removed when it
-/// ends, because it has already been replaced.
+/// Expected transitions for instances whose goal is to keep running. Each row is the current condition, and each column
+/// is the reported task state. A dot means no change. An inactive instance is removed (`gone`) when its task ends,
+/// because the instance has already been replaced.
 const WANTED: &str = "
 known STAG STAR RUNN KILL UNRE FINI KILD FAIL ERRO LOST LOSA LOSU DROP GONE GOPE UNKN
 Prov  Stag Star Runn Kill Unre Fini Kild Fail Erro Gone Unre Unkn Drop Gone Gone Unkn

@@ -159,7 +159,8 @@ fn an_instance_that_returns_is_kept_when_it_is_wanted_again() {
     let agent = world.instances("/nginx")[0].agent().unwrap().to_string();
     world.lose_agent(&agent);
     world.advance(Duration::from_secs(10));
-    // Two instances are wanted now; the second one waits for another host.
+    // Scale to two instances. The replacement already runs on the only reachable host, so the additional instance has
+    // to wait for another host.
     world.scale("/nginx", 2).unwrap();
     world.advance(Duration::from_secs(1));
     assert_eq!((world.instances("/nginx").len(), world.deployments().len()), (3, 1));

@@ -16,7 +16,7 @@ fn shop(mark: char) -> GroupUpdate {
     ])
 }
 
-/// Resends a change that was lost in a crash. A change must never be partially applied.
+/// Sends a change, and sends it again if it was lost in a crash. Checks that a lost change was not partially applied.
 fn change_with_retry(world: &mut World, group: &str, change: &GroupChange) {
     let before = world.core.snapshot();
     if world.try_group(group, change.clone(), false).is_none()

@@ -101,7 +101,8 @@ fn cancel(world: &mut World, upgrade: &Deploying, force: bool) -> Option<Reply> 
 fn a_rollback_restores_the_old_definition_despite_a_crash_at_any_point() {
     let act = |world: &mut World, upgrade: &Deploying| {
         if cancel(world, upgrade, false).is_none() {
-            // The rollback is atomic, so a retry either starts it or finds that the deployment is already gone.
+            // The process crashed before it replied, so retry. The rollback is atomic, so the retry either starts it or
+            // finds that the deployment is already gone.
             let again = cancel(world, upgrade, false);
             let unknown = Reply::Refused(Refusal::DeploymentUnknown(upgrade.id.clone()));
             assert!(matches!(again, Some(Reply::Deploying(_))) || again == Some(unknown));

@@ -21,9 +21,9 @@ use crate::instance::{Goal, Instance};
 use crate::{Marathon, Snapshot};
 use steps::{SCOPES, crash, fault, group_step, pick, request, strategy, take, with_setup};
 
-/// Asserts that `minimumHealthCapacity` is still met if a command has stopped a healthy instance. `served` holds the
-/// instances that were serving before the command. Every test world checks this after every command, except after a
-/// client's request to kill tasks.
+/// If a command has stopped a healthy instance, asserts that the app still meets its `minimumHealthCapacity`. `served`
+/// holds the instances that were serving before the command. Every simulated `World` runs this check after each
+/// command, except after a client's request to kill tasks.
 pub(super) fn assert_minimum_capacity(served: &BTreeSet<InstanceId>, core: &Marathon) {
     let after = &core.state;
     for id in after.instances.keys() {

@@ -150,8 +150,8 @@ impl World {
         self.core.state.definition_of(instance).unwrap().spec.env()["MARK"].parse().unwrap()
     }
 
-    /// The one-letter configuration marks of the app's instances, in alphabetical order. Instances that have no task
-    /// are skipped.
+    /// Returns the one-letter `MARK` variable of each of the app's active instances, in alphabetical order. The mark
+    /// shows which configuration an instance runs. Instances that have no task are skipped.
     pub(super) fn marks(&self, app: &str) -> String {
         let active = self.instances(app).into_iter().filter(|it| it.condition.is_active());
         let mut marks: Vec<_> = active.map(|it| self.mark_of(&it)).collect();
@@ -164,7 +164,8 @@ impl World {
         marked.filter_map(|it| Some(it.task.as_ref()?.id.clone())).collect()
     }
 
-    /// The configuration mark and weight of each instance that receives traffic, sorted by mark and then weight.
+    /// For each instance that receives traffic, returns the one-letter mark that identifies its configuration, and its
+    /// weight. Sorted by mark and then by weight.
     pub(super) fn traffic(&self, app: &str) -> Vec<(char, u16)> {
         let targets = self.core.state.traffic_of(&id(app));
         let mut traffic: Vec<_> =
@@ -188,7 +189,8 @@ impl World {
         self.core.state.changes[&deploying.version].end.clone().map(|end| end.outcome)
     }
 
-    /// Evicts all existing change records by making changes that have no net effect.
+    /// Evicts all existing change records. It lowers the number of kept records to one, then creates and deletes a
+    /// temporary group.
     pub(super) fn expire_changes(&mut self) {
         self.keep(1, self.settings.kept_versions);
         self.deploy_group("/passing", GroupUpdate::default());

@@ -69,8 +69,8 @@ fn pick(world: &World, number: usize) -> Option<model::TaskId> {
     (!tasks.is_empty()).then(|| tasks[number % tasks.len()].clone())
 }
 
-/// Requests an app change. If the request is acknowledged, the change must be in effect. If there is no reply, either
-/// outcome is allowed.
+/// Requests an app change. If the request is acknowledged, the change must be in effect. If there is no reply, the
+/// change may or may not have been applied.
 fn change(world: &mut World, change: AppChange, force: bool) {
     let app = change.app().clone();
     if let Some(Ok(deploying)) = world.try_change(vec![change], force) {
@@ -169,8 +169,8 @@ proptest! {
         let mut wanted = 0;
         for (id, app) in &snapshot.apps {
             let spec = &app.definition.spec;
-            // If an app has a UNIQUE constraint and more instances than there are agents, it never finishes deploying,
-            // and an upgrade leaves some of its old instances running.
+            // Skip apps that have a UNIQUE constraint and more instances than there are agents. Such an app never
+            // finishes deploying, and an upgrade leaves some of its old instances running.
             if spec.constraints().is_empty() || spec.instances() <= 3 {
                 prop_assert_eq!(app.counts.running, spec.instances(), "{}", id);
             }

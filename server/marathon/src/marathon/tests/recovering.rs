@@ -67,7 +67,8 @@ fn assert_converged(world: &mut World, context: &str) {
     assert_eq!(instances, 1, "{context}");
 }
 
-/// Crashes after each single effect in turn: between any two durable writes, and between any two calls.
+/// Runs the scenario repeatedly, crashing after a different effect each time. This covers a crash between any two
+/// durable writes, and between any two calls.
 #[test]
 fn a_crash_after_any_effect_converges_to_one_task_per_instance() {
     let mut uninterrupted = world(3);

@@ -26,7 +26,8 @@ fn host_ports(world: &World) -> Vec<Option<u16>> {
 
 #[test]
 fn an_old_task_keeps_serving_its_service_ports_when_an_upgrade_moves_them() {
-    // The last column says which of the old task's ports serves each new service port.
+    // Each case lists the new service ports and then, for each of them, the index of the old task's port that serves
+    // it.
     for (ports, wanted) in [
         ([10_002, 10_001], [Some(1), Some(0)]),
         ([10_003, 10_001], [None, Some(0)]),

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::world::{World, app, world_of};
 use crate::instance::Condition;
 
-/// `min` and `over` are in quarters of the instance count.
+/// `min` and `over` set `minimumHealthCapacity` and `maximumOverCapacity`, in units of 0.25.
 fn definition(label: &str, min: u32, over: u32) -> Value {
     json!({"labels": {"l": label}, "upgradeStrategy": {
         "minimumHealthCapacity": f64::from(min) / 4.0, "maximumOverCapacity": f64::from(over) / 4.0}})

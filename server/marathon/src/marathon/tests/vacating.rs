@@ -204,7 +204,8 @@ proptest! {
         ..ProptestConfig::default()
     })]
 
-    /// The health assertion is implicit: the test world checks `minimumHealthCapacity` after every command.
+    /// This test needs no explicit assertion about capacity, because the test world checks `minimumHealthCapacity`
+    /// after every command.
     #[test]
     fn drained_agents_end_up_empty_without_dropping_below_minimum_capacity(
         (instances, min, over) in (1..6_u32, 0..=2_u8, 0..=2_u8),

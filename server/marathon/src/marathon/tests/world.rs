@@ -73,7 +73,7 @@ struct SimAgent {
     host: Arc<str>,
     attributes: Arc<Attributes>,
     total: Resources,
-    /// Declined resources, which are not offered again before a revive.
+    /// Resources that Marathon has declined. They are not offered again until Marathon revives offers.
     filtered: Option<Resources>,
     is_reachable: bool,
 }
@@ -486,7 +486,7 @@ impl World {
 
     // Client requests.
 
-    /// Sends a request; the reply is `None` if the process crashed before sending it.
+    /// Sends a request and returns the reply, or `None` if the process crashed before replying.
     pub(super) fn send_request(
         &mut self,
         command: impl FnOnce(RequestId) -> Command,

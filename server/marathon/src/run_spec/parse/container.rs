@@ -54,8 +54,8 @@ fn check_no_image(container: &PostedContainer, errors: &mut Violations) {
     }
 }
 
-/// Refuses `..` in the volume paths of a MESOS container. The agent would reject such paths, because symbolic links can
-/// change how they resolve.
+/// Refuses `..` in the volume paths of a MESOS container. The agent would reject such a path, because symbolic links
+/// can change what the path resolves to.
 fn check_no_parent(index: usize, volume: &PostedVolume, errors: &mut Violations) {
     for (name, text) in [("containerPath", &volume.container_path), ("hostPath", &volume.host_path)]
     {

@@ -15,7 +15,8 @@ const ARCHIVES: [&str; 9] =
 pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Vec<Fetch> {
     let fetch = posted.fetch.as_deref().unwrap_or_default();
     let mut uris = posted.uris.as_deref().unwrap_or_default();
-    // Compat: Marathon 1.4 responds with both fields, and its clients send both back.
+    // Compat: Marathon 1.4 lists the same files in both `fetch` and `uris`, and its clients send both fields back.
+    // Ignore `uris` if it only repeats `fetch`.
     if fetch.iter().map(|given| given.uri.as_ref()).eq(uris.iter().map(Some)) {
         uris = &[];
     }

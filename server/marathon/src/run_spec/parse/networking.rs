@@ -9,7 +9,7 @@ use crate::run_spec::{
     ContainerNetwork, Networking, PortDefinition, PortMapping, Protocol, Violations,
 };
 
-/// Name of the port that an app gets if it declares none.
+/// Name of the default port, which an app gets if it declares no ports.
 const DEFAULT_PORT: &str = "default";
 
 /// Parses the network mode and the ports; adds any violations to `errors`.

@@ -14,7 +14,8 @@ use crate::secret::SecretPath;
 /// tasks launched on one offer must fit into a single call to the master.
 const MAX_USES: usize = 50;
 
-/// Parses the secrets of `app`, which is `None` if its id is invalid; adds any violations to `errors`.
+/// Parses the app's secrets, and adds any violations to `errors`. `app` is the app's id, or `None` if that id is
+/// invalid.
 pub(super) fn parse(posted: &PostedApp, app: Option<&AppId>, errors: &mut Violations) -> Secrets {
     let declared = posted.secrets.as_ref().unwrap_or(&Value::Null);
     let sources = sources(declared, app, errors);

@@ -22,7 +22,8 @@ fn check_health_check(errors: &mut Violations, path: &str, check: &PostedHealthC
     check_path(errors, path, check.path.as_deref());
     let command = check.command.as_ref().map(|command| command.value.as_str());
     not_empty(errors, format!("{path}/command/value"), command);
-    // Compat: the original accepts an interval or a time-out of 0, and then probes continuously or never succeeds.
+    // Compat: an interval or a time-out of 0 is refused here, although the original Marathon accepts both. There, an
+    // interval of 0 probes continuously, and a time-out of 0 makes every probe fail.
     for (name, number, min, max) in [
         ("port", check.port, 1, 65_535),
         ("portIndex", check.port_index, 0, MAX_INT),

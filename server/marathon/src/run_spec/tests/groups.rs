@@ -1,4 +1,4 @@
-//! Posted groups.
+//! Tests the parsing of groups that clients post.
 
 use model::{PathId, Timestamp};
 use serde_json::{Value, json};

@@ -44,7 +44,7 @@ impl Field<'_> {
     }
 }
 
-/// All fields whose parent occurs in an example.
+/// All fields of the schema whose parent is present in one of the schema's examples.
 fn fields(schema: &Value) -> Vec<Field<'_>> {
     let root = |example| Field { example, pointer: String::new(), rule: schema };
     let mut pending: Vec<_> = list(&schema["examples"]).iter().map(root).collect();

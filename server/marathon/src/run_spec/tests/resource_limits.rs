@@ -1,4 +1,4 @@
-//! Limits above the requested resources.
+//! Tests of `resourceLimits`, which let a task use more resources than it requested.
 
 use serde_json::{Value, json};
 
@@ -48,7 +48,7 @@ fn invalid_limits_and_limits_below_the_request_are_refused() {
     }
 }
 
-/// Compat: the original loses the limits if an update omits them.
+/// Compat: the original Marathon loses the limits if an update omits them.
 #[test]
 fn an_update_keeps_omitted_limits_and_changing_them_is_an_upgrade() {
     let old = parse(&limited(json!({"mem": "unlimited"}))).unwrap();

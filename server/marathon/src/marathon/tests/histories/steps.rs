@@ -17,7 +17,8 @@ use crate::{Command, Snapshot};
 const APPS: &[&str] = &["/g/a", "/g/a", "/g/b", "/g/h/c", "/g/h", "/g-x"];
 pub(super) const SCOPES: &[&str] = &["/", "/g", "/g/h", "/g/a"];
 
-/// The parameters of a generated app. `min` and `over` are the upgrade strategy's capacities, in units of 0.5.
+/// The parameters of a generated app. `min` and `over` are its `minimumHealthCapacity` and `maximumOverCapacity`, in
+/// units of 0.5.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Shape {
     instances: u32,
