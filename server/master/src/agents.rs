@@ -200,7 +200,7 @@ impl Agents {
         self.registered.get_mut(id).map(Arc::make_mut)
     }
 
-    /// Returns the agent connected by `link`, if that is its current link.
+    /// Returns the agent that is connected through `link`; `None` if `link` is not the agent's current link.
     pub(crate) fn of_link(&self, link: LinkId) -> Option<&Arc<Agent>> {
         let agent = self.registered.get(self.by_link.get(&link)?)?;
         (agent.link == Some(link)).then_some(agent)

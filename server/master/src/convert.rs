@@ -15,12 +15,12 @@ pub(crate) struct Form<'a> {
 /// Which fields identify the role that a resource is reserved for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum ReservedBy {
-    /// The older field `role`, which is `*` for unreserved resources.
+    /// The role is given in the older `role` field, which is `*` for unreserved resources.
     #[default]
     Role,
     /// The newer list `reservations`; `role` is absent.
     List,
-    /// Both `role` and `reservations`, as in the classic HTTP endpoints.
+    /// Both `role` and `reservations` are set, as in the classic HTTP endpoints.
     Both,
 }
 

@@ -11,15 +11,15 @@ use crate::command::{LinkId, StreamId, Timer};
 use crate::subscribers::Change;
 use crate::switches::InvalidSwitch;
 
-/// One action for the driver. The effects of one list are performed in order; whatever follows an
-/// [`Effect::Persist`] waits until that write is durable.
+/// One action for the driver to perform. Effects are performed in the order in which they are listed. Any effect after
+/// an [`Effect::Persist`] waits until that write is durable.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
     /// Store a change durably.
     Persist(RecordWrite),
     /// Answer a call.
     Reply {
-        /// Id of the call's request.
+        /// Id of the request that is being answered.
         to: RequestId,
         /// The answer.
         reply: Reply,

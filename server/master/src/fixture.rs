@@ -128,7 +128,8 @@ impl Cluster {
         next
     }
 
-    /// Starts over with another configuration. The master is elected `millis` after the start.
+    /// Replaces the master with a fresh one that uses `config`. The new master is elected `millis` milliseconds after
+    /// the clock's start.
     pub(crate) fn restart(&mut self, config: Config, millis: u64) {
         let now = Instant::from_millis(millis);
         *self = Self::with_master(Master::new(config, now, wall(now)), now);
@@ -192,7 +193,8 @@ impl Cluster {
         self.first_frame(link, agent_frame::Body::Reregister(reregister))
     }
 
-    /// Returns the agent's port, as far as the master knows it.
+    /// Returns the port that the master has recorded for the agent. If the master does not know the agent, derives a
+    /// port from the agent's id.
     fn port_of(&self, agent: &str) -> i32 {
         let (id, agents) = (AgentId::from(agent), &self.master.agents);
         let registered = agents.get(&id).map(|agent| agent.port());
@@ -403,7 +405,7 @@ pub(crate) fn updates(effects: &[Effect]) -> Vec<&TaskStatus> {
     events(effects).into_iter().filter_map(|e| Some(&e.update.as_ref()?.status)).collect()
 }
 
-/// `state: message` of all updates sent.
+/// All sent updates, each formatted as `state: message`.
 pub(crate) fn sent_updates(effects: &[Effect]) -> Vec<String> {
     updates(effects)
         .into_iter()

@@ -28,7 +28,8 @@ fn framework(id: &str) -> pb::FrameworkInfo {
 enum Step {
     Register,
     CloseLink(usize),
-    /// The agent re-registers; the second number says how many of its tasks are missing.
+    /// An agent re-registers. The first number selects the agent, and the second says how many of its tasks are
+    /// missing.
     Return(usize, usize),
     Subscribe,
     Resubscribe(usize),

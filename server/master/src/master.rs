@@ -46,7 +46,7 @@ pub struct Master {
     pub(crate) offers: OrdMap<OfferId, Arc<Offer>>,
     pub(crate) switches: Switches,
     pub(crate) notices: InverseOfferNotices,
-    /// Agents that the current command may have affected, by changing their drain or their inverse offers.
+    /// Agents whose drain or inverse offers need to be rechecked, because the current command may have affected them.
     pub(crate) to_review: BTreeSet<AgentId>,
     pub(crate) allocator: Allocator,
     pub(crate) counters: Counters,
@@ -91,7 +91,7 @@ impl Core for Master {
         std::mem::take(&mut self.effects)
     }
 
-    /// Runs one allocation cycle for all resources that the batch has freed.
+    /// Runs one allocation cycle for all the resources that this batch of commands has freed.
     fn end_batch(&mut self) -> Vec<Effect> {
         if self.allocator.is_due() && !self.is_allocation_armed {
             self.allocate();

@@ -47,7 +47,7 @@ impl Master {
         is_postponed
     }
 
-    /// Tells an agent to retry later if its admission must be stored and storage is full.
+    /// Tells a registering agent to retry later if storage is full and admitting the agent would require a write.
     pub(crate) fn refuse_if_storage_full(
         &mut self,
         link: LinkId,
@@ -149,7 +149,7 @@ mod tests {
         assert!(persisted(&effects).is_empty());
         let effects = cluster.update("m-S0", "t", TaskState::Finished, 2);
         assert_eq!(sent_updates(&effects).len(), 1);
-        // A changed description would have to be stored.
+        // An agent whose description has changed must retry, because the master cannot store the new description.
         cluster.close_link("m-S0");
         assert!(is_told_to_retry(&cluster.reregister("m-S0", "cpus:5", &held)));
         set_storage_full(&mut cluster, false);

@@ -125,8 +125,8 @@ impl Master {
         self.publish(|master| master.task_update(task));
     }
 
-    /// Publishes the task's latest status if the status has new information but the task's state has not changed since
-    /// `before`.
+    /// Publishes the task's latest status if it has new information. `before` is an earlier copy of the task; nothing
+    /// is published if the task's state has changed since then.
     pub(crate) fn publish_task_status(&mut self, before: Option<&Arc<Task>>) {
         self.publish(|master| {
             let before = before?;

@@ -35,13 +35,14 @@ pub enum Switch {
     UpdateWeights(Vec<WeightInfo>),
     /// Declares that an agent will never come back.
     MarkGone(AgentId),
-    /// Stops offering an agent. Its tasks keep running.
+    /// Stops offering an agent's resources. Its tasks keep running.
     Deactivate(AgentId),
-    /// Offers a deactivated or drained agent again.
+    /// Resumes offering the resources of a deactivated or drained agent.
     Reactivate(AgentId),
-    /// Stops offering an agent and ends its tasks.
+    /// Stops offering an agent's resources and ends its tasks.
     Drain(AgentId, DrainConfig),
-    /// Ends a drain, finished or not, and offers the agent again. Kills that have been sent still take effect.
+    /// Ends a drain, whether or not it has finished, and resumes offering the agent's resources. Kills that have
+    /// already been sent still take effect.
     CancelDrain(AgentId),
     /// Replaces the maintenance schedule.
     UpdateSchedule(Schedule),
@@ -49,7 +50,8 @@ pub enum Switch {
     AddWindow(Window),
     /// Removes machines from the maintenance schedule, provided that they are not down.
     CancelMaintenance(Vec<MachineId>),
-    /// Shuts down the agents of scheduled machines and keeps them out of the cluster.
+    /// Shuts down the agents on these machines and stops them from registering again. The machines must be in the
+    /// maintenance schedule.
     MachinesDown(Vec<MachineId>),
     /// Lets agents of these machines register again, and removes the machines from the schedule.
     MachinesUp(Vec<MachineId>),
@@ -87,7 +89,7 @@ impl Switches {
         self.deactivated.contains_key(agent)
     }
 
-    /// Returns the drain of an agent that is draining or drained.
+    /// Returns the agent's drain state, or `None` if the agent is neither draining nor drained.
     pub fn drain(&self, agent: &AgentId) -> Option<Drain> {
         *self.deactivated.get(agent)?
     }

@@ -35,7 +35,7 @@ pub struct Task {
     pub statuses: Vec<Arc<TaskStatus>>,
     /// The latest update from the task's agent, including `data`. Kept until the framework acknowledges it.
     pub(crate) pending: Option<Arc<TaskStatus>>,
-    /// A kill that waits for the agent to reconnect.
+    /// A kill request that is on hold until the agent reconnects.
     pub(crate) waiting_kill: Option<Option<pb::KillPolicy>>,
 }
 

@@ -33,7 +33,8 @@ impl MasterStatus {
     ) -> TaskStatus {
         let state =
             if is_partition_aware { self.state } else { self.state.without_partition_awareness() };
-        // Compat: frameworks that are not partition-aware do not know REASON_AGENT_REMOVED_BY_OPERATOR either.
+        // Compat: REASON_AGENT_REMOVED_BY_OPERATOR is unknown to frameworks that are not partition-aware, so they get
+        // REASON_AGENT_REMOVED instead.
         let is_too_new =
             !is_partition_aware && self.reason == task_status::Reason::AgentRemovedByOperator;
         let reason = if is_too_new { task_status::Reason::AgentRemoved } else { self.reason };

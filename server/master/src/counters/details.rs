@@ -67,7 +67,8 @@ impl Details {
 }
 
 impl Master {
-    /// The number of allocation cycles so far. The driver uses it to tell whether the work it timed included a cycle.
+    /// The number of allocation cycles so far. When the driver times a piece of work, it uses this number to tell
+    /// whether that work included an allocation cycle.
     pub const fn allocation_runs(&self) -> u64 {
         self.counters.allocation_runs
     }

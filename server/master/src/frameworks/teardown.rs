@@ -17,7 +17,8 @@ use crate::record::FrameworkRecord;
 use crate::update::{MasterStatus, events};
 
 impl Master {
-    /// Removes a disconnected framework unless it has come back in time.
+    /// Handles the end of a framework's failover time-out. Removes the framework if it has been disconnected ever since
+    /// `since`.
     pub(crate) fn failover_deadline(&mut self, id: &FrameworkId, since: Instant) {
         let is_still_disconnected = self.frameworks.get(id).is_some_and(|framework| {
             matches!(
@@ -56,7 +57,7 @@ impl Master {
             }
         }
         for task in framework.tasks.keys() {
-            // No UPDATE is sent, since the framework can no longer receive it.
+            // Do not send an UPDATE event, because the framework can no longer receive events.
             let message = format!("Framework {id} removed");
             let killed = MasterStatus::new(TaskState::Killed, Reason::FrameworkRemoved, message);
             self.end_task_silently(id, task, killed);
@@ -92,7 +93,8 @@ impl Master {
 
     /// Adds frameworks that are unknown to this leader but have tasks on an agent.
     ///
-    /// Their records are missing only if the registry was lost. Like Mesos, the master then trusts the agents.
+    /// The leader can lack the records of such frameworks only if the registry was lost. In that case the master trusts
+    /// what the agents report, as Mesos does.
     pub(crate) fn restore_frameworks(&mut self, infos: &[FrameworkInfo]) {
         for info in infos {
             let Some(id) = info.id.as_ref().map(|id| FrameworkId::from(id.value.as_str())) else {
@@ -102,7 +104,7 @@ impl Master {
                 continue;
             }
             self.recover_framework(id.clone(), info.clone(), self.wall);
-            // The agent is being added to the registry, so store its frameworks too.
+            // The agent that reported this framework is being added to the registry, so store the framework too.
             if let Some(framework) = self.frameworks.get(&id) {
                 let record = framework.record(self.config.epoch.0);
                 self.effects.push(Effect::Persist(record.put()));
@@ -119,7 +121,8 @@ impl Master {
     ) {
         let connection = Connection::Recovered(self.now);
         let framework = Framework::new(id.clone(), info, connection, registered_at);
-        // The master failover is not the framework's fault, so give it at least as long to reconnect as agents get.
+        // The framework is not to blame for the master failover, so give the framework at least as long to reconnect as
+        // the agents get.
         let timeout = framework.failover_timeout().max(self.config.agent_reregister_timeout);
         self.frameworks.known.insert(id.clone(), Arc::new(framework));
         self.await_failover(&id, timeout);

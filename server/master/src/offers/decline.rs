@@ -38,7 +38,7 @@ impl Master {
         refuse.max(self.config.allocator.interval)
     }
 
-    /// Handles REVIVE: the framework wants offers again, including those it has filtered.
+    /// Handles REVIVE: the framework wants offers again, including the offers that its filters have been blocking.
     pub(crate) fn revive(&mut self, framework: &FrameworkId, revive: Option<call::Revive>) {
         self.counters.messages_revive_offers += 1;
         let roles = roles(revive.map(|revive| revive.roles));
@@ -46,7 +46,7 @@ impl Master {
         self.revive_inverse_offers(framework);
     }
 
-    /// Handles SUPPRESS: the framework wants no offers until it revives.
+    /// Handles SUPPRESS: the framework wants no offers until it sends REVIVE.
     pub(crate) fn suppress(&mut self, framework: &FrameworkId, suppress: Option<call::Suppress>) {
         self.counters.messages_suppress_offers += 1;
         let roles = roles(suppress.map(|suppress| suppress.roles));

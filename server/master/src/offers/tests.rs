@@ -45,7 +45,7 @@ fn accept_call(offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Call {
     Call { accept: Some(accept), ..call_of(call::Type::Accept) }
 }
 
-/// Accepts an offer without filtering the unused resources.
+/// Accepts an offer without setting a decline filter on the unused resources.
 fn accept(cluster: &mut Cluster, offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Vec<Effect> {
     cluster.call(accept_call(offer, tasks))
 }

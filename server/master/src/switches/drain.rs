@@ -20,7 +20,7 @@ use crate::switches::{InvalidSwitch, Machine};
 use crate::tasks::Task;
 use crate::update::time_info;
 
-/// The drain of an agent.
+/// The state of an agent's drain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Drain {
     /// When it started.

@@ -35,7 +35,7 @@ pub struct InverseOffer {
 /// A framework's latest answer to the inverse offers for an agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct InverseOfferAnswer {
-    /// Whether it agreed to leave.
+    /// Whether the framework agreed to vacate the agent.
     pub is_accepted: bool,
     /// When it answered.
     pub at: Timestamp,
@@ -115,7 +115,8 @@ impl Master {
             affected.extend(offers.map(|offer| offer.framework.clone()));
         }
         if self.draining_since(id).is_some() {
-            // An agent's tasks are unknown until it re-registers, so notify every framework that moves its own tasks.
+            // The master does not know an agent's tasks until the agent re-registers, so it may not know which
+            // frameworks the drain affects. Include every framework that moves its own tasks.
             let moving = self.frameworks.known.values().filter(|framework| framework.moves_tasks());
             affected.extend(moving.map(|framework| framework.id.clone()));
         }

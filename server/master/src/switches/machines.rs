@@ -102,7 +102,7 @@ impl Maintenance {
         &self.down
     }
 
-    /// Returns the window of an agent's machine.
+    /// Returns the maintenance window of an agent's machine.
     pub fn window_of(&self, agent: &AgentDescription) -> Option<Unavailability> {
         self.windows.get(&Machine::of(agent)).copied()
     }

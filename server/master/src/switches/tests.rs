@@ -23,7 +23,8 @@ const TOTAL: &str = "cpus:4;mem:100";
 const SECOND: i64 = 1_000_000_000;
 
 impl Cluster {
-    /// Applies a switch, and checks that it is stored before the reply and that a refusal changes nothing.
+    /// Applies an operator action (a `Switch`). Checks that the action is stored before the reply is sent, and that a
+    /// refused action changes nothing.
     pub(crate) fn operate(&mut self, switch: Switch) -> Vec<Effect> {
         let before = self.master.switches.clone();
         let effects = self.apply(Command::Operate { request: RequestId(0), switch });

@@ -107,7 +107,8 @@ impl Master {
                 self.send_kill(link, framework, task, policy);
             }
         }
-        // Thousands of agents may be re-registering, so scan all deferred kills only after the last agent is back.
+        // Scan all deferred kills only once the last agent has re-registered. Thousands of agents may be
+        // re-registering, so a scan for each agent would be too slow.
         if self.agents.recovered.is_empty() {
             self.answer_waiting_kills();
         }

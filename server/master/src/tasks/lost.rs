@@ -15,8 +15,8 @@ impl Master {
     pub(crate) fn task_unreachable(&mut self, framework: &FrameworkId, id: &TaskId) {
         let Some(task) = self.frameworks.task(framework, id).cloned() else { return };
         if task.state.is_terminal() {
-            // The task has ended and only the acknowledgement is missing. If the agent comes back, it
-            // repeats the update.
+            // The task has already ended, and only its final update is still unacknowledged. If the agent comes back,
+            // the agent sends that update again.
             self.complete_task(framework, id);
             return;
         }
@@ -90,7 +90,7 @@ impl Master {
         framework_mut.complete(Arc::clone(&task), limit);
         self.publish_task_updated(&task);
         if is_partition_aware {
-            // Frameworks that are not partition-aware have already been sent TASK_LOST.
+            // Notify only partition-aware frameworks. Other frameworks have already been sent TASK_LOST.
             self.counters.task_ended(framework, gone.state);
             self.send_master_update(framework, id, Some(&agent), gone);
         }

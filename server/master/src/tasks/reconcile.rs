@@ -30,7 +30,7 @@ impl Master {
         }
     }
 
-    /// Reconciles one task. Mesos has six reconciliation rules, and the first matching rule is used.
+    /// Reconciles one task. Tries the six reconciliation rules of Mesos in order, and applies the first that matches.
     pub(crate) fn reconcile_task(&mut self, framework: &FrameworkId, query: &reconcile::Task) {
         let id = TaskId::from(query.task_id.value.as_str());
         let Some(known) = self.frameworks.get(framework).cloned() else { return };

@@ -57,7 +57,8 @@ impl Master {
                 task.forwarded = Some((state, uuid));
                 task.pending = Some(Arc::new(update.status.clone()));
             }
-            // Count the reason only once, because the agent repeats an update until it is acknowledged.
+            // Count the reason only when the state changes. The agent repeats an update until it is acknowledged, and
+            // the repeats must not be counted.
             if task.statuses.last().is_none_or(|last| last.state != update.status.state) {
                 self.counters.details.count_reason(&update.status);
             }

@@ -142,7 +142,8 @@ fn check_command(info: &TaskInfo) -> Result<(), InvalidTask> {
     Ok(())
 }
 
-/// An infinite limit means no limit.
+/// Checks that the task limits only `cpus` and `mem`, and that each limit is at least the requested amount. An infinite
+/// limit means no limit.
 fn check_limits(info: &TaskInfo, requested: &Resources) -> Result<(), InvalidTask> {
     for (resource, limit) in &info.limits {
         let request = match resource.as_str() {

@@ -30,7 +30,7 @@ impl<F: Clone + Default + From<Vec<u8>> + AsRef<[u8]>> Fragment for F {}
 #[derive(Debug, Default)]
 pub struct Cache<F> {
     agents: List<Agent, F>,
-    /// The deactivation and drain state that `agents` was rendered with.
+    /// The deactivation and drain state of the agents at the time when `agents` was rendered.
     deactivated: OrdMap<AgentId, Option<Drain>>,
     recovered_agents: List<AgentRecord, F>,
     frameworks: BTreeMap<FrameworkId, CachedFramework<F>>,

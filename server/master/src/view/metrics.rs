@@ -12,7 +12,8 @@ use crate::view::amounts::Sum;
 
 /// Mesos metrics for events that never occur in this master. They are reported as 0 because exporters expect them.
 const ALWAYS_ZERO: &[&str] = &[
-    // The master and the allocator share one queue (`master/event_queue_messages`), and read requests bypass it.
+    // This master has only one queue, which it shares with the allocator and reports as `master/event_queue_messages`.
+    // Read requests bypass that queue. The following queue metrics therefore have nothing to count.
     "allocator/event_queue_dispatches",
     "allocator/mesos/event_queue_dispatches",
     "master/event_queue_dispatches",
@@ -21,7 +22,7 @@ const ALWAYS_ZERO: &[&str] = &[
     "master/slave_shutdowns_scheduled",
     "master/slave_shutdowns_completed",
     "master/slave_shutdowns_canceled",
-    // Neither the scheduler API nor the link to agents has these messages.
+    // These message types do not exist in the scheduler API or in the protocol between master and agents.
     "master/messages_authenticate",
     "master/messages_deactivate_framework",
     "master/messages_executor_to_framework",
@@ -34,7 +35,8 @@ const ALWAYS_ZERO: &[&str] = &[
     "master/invalid_executor_to_framework_messages",
     "master/valid_operation_status_updates",
     "master/invalid_operation_status_updates",
-    // Operation status updates never request an acknowledgement, so any acknowledgement is invalid.
+    // This counter is always zero: operation status updates never request an acknowledgement, so no acknowledgement is
+    // valid.
     "master/valid_operation_status_update_acknowledgements",
 ];
 

@@ -17,7 +17,8 @@ struct RoleUsage<'a> {
     offered: Sum,
     allocated_or_offered: Sum,
     reserved: Sum,
-    /// The sum of all reserved resources (in use or not) and the unreserved resources that are in use by tasks.
+    /// The sum of two amounts: all reserved resources, whether in use or not, and the unreserved resources that tasks
+    /// use.
     consumed: Sum,
 }
 

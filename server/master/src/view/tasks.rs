@@ -19,7 +19,7 @@ pub struct TaskQuery {
     pub limit: Option<usize>,
     /// Number of tasks to skip.
     pub offset: usize,
-    /// Oldest tasks first; otherwise newest first.
+    /// Whether to list the oldest tasks first instead of the newest.
     pub is_ascending: bool,
     /// Only tasks of this framework.
     pub framework: Option<String>,
@@ -109,8 +109,8 @@ fn embedded<T: Serialize>(message: Option<&T>) -> Option<Value> {
     message.and_then(|message| serde_json::to_value(message).ok())
 }
 
-/// Whether API responses show this status. Compat: in Mesos, a staging task has no status, so we omit the status that
-/// holds the launch progress.
+/// Whether API responses show this status. Compat: in Mesos, a staging task has no status. Here it can have one, which
+/// reports the launch progress, so responses omit that status.
 pub(super) fn is_listed(status: &pb::TaskStatus) -> bool {
     status.state != model::TaskState::Staging.number()
 }

@@ -93,7 +93,8 @@ impl<T: Element, F: Fragment> List<T, F> {
             plan.push((&rest[..length], reused));
             start += length;
         }
-        // Most elements of an outdated chunk are unchanged, and copying their text is far cheaper than rendering it.
+        // Most elements of an outdated chunk are unchanged. Copying their existing JSON text is far cheaper than
+        // rendering them again.
         let texts: BTreeMap<_, _> = earlier.values().flat_map(Chunk::texts).collect();
         let write = |element: &Arc<T>, text: &mut Vec<u8>| match texts.get(&Arc::as_ptr(element)) {
             Some(known) => text.extend_from_slice(known),
@@ -117,10 +118,11 @@ impl<T: Element, F: Fragment> List<T, F> {
 struct Chunk<T, F> {
     /// The elements (at least one), each with its byte range in `text`.
     elements: Vec<(Arc<T>, Range<usize>)>,
-    /// Starts with a comma, except in the first chunk.
+    /// The rendered elements. The text starts with a comma, except in the first chunk.
     text: F,
     is_first: bool,
-    /// Whether the chunk ends at a chunk boundary, rather than just at the end of the list.
+    /// Whether the chunk ended because it is full or because its last element marks a boundary. False if it ended only
+    /// because the list ran out.
     is_complete: bool,
     held: Sum,
 }
