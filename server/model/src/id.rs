@@ -131,7 +131,8 @@ id_type!(
     TaskId
 );
 id_type!(
-    /// Runs tasks on an agent. The framework generates the id. For command and Docker tasks, it equals the task id.
+    /// Identifies an executor, which runs tasks on an agent. The framework generates the id. For command and Docker
+    /// tasks, it equals the task id.
     ExecutorId
 );
 id_type!(
@@ -143,7 +144,8 @@ id_type!(
     InstanceId
 );
 id_type!(
-    /// The role in which a framework gets resources. Frameworks in the same role share them; `*` is the default.
+    /// The role under which a framework receives resources; `*` is the default. Frameworks in the same role share that
+    /// role's resources.
     Role
 );
 

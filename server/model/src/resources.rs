@@ -102,7 +102,7 @@ impl Quantity {
         }
     }
 
-    /// This amount minus the ports or items it shares with `other`. Scalars are unchanged.
+    /// Returns this amount without the ports or set items that are also in `other`. Scalars are unchanged.
     fn without_shared(&self, other: &Self) -> Self {
         match (self, other) {
             (Self::Ranges(a), Self::Ranges(b)) => Self::Ranges(a.without(b)),

@@ -63,7 +63,7 @@ impl Scalar {
         Ok(Self(thousandths as i64))
     }
 
-    /// The quantity in units.
+    /// The quantity as a floating-point number of units, rather than in thousandths.
     #[expect(clippy::cast_precision_loss, reason = "quantities stay below 2^53 thousandths")]
     pub fn to_f64(self) -> f64 {
         self.0 as f64 / 1_000.0

@@ -25,7 +25,7 @@ pub enum TaskState {
     Error,
     /// Frameworks that are not partition-aware receive this state in place of the five states below.
     Lost,
-    /// Never launched, because of a temporary problem.
+    /// The task was never launched because of a temporary problem.
     Dropped,
     /// The agent cannot be reached; the task may come back.
     Unreachable,

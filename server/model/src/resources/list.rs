@@ -48,12 +48,12 @@ pub enum InvalidResource {
         /// What is wrong with its reservation.
         source: InvalidReservation,
     },
-    /// Two entries of the same name that cannot be added.
+    /// Two entries have the same name, but their amounts cannot be added together.
     #[error("resource `{0}` is listed twice with amounts that cannot be added")]
     Duplicate(String),
 }
 
-/// Why a reservation was rejected. The message is worded to follow the resource's name.
+/// Why a reservation was rejected. Each message completes a sentence that starts with the resource's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidReservation {
     /// The role is invalid.
@@ -78,7 +78,7 @@ pub enum InvalidReservation {
     ConflictingRoles {
         /// The role in the older field `role`.
         role: String,
-        /// The role in the newer list `reservations`.
+        /// The role given in the newer field, `reservations`.
         reserved_for: String,
     },
 }
@@ -86,7 +86,7 @@ pub enum InvalidReservation {
 /// One entry of a list before validation.
 pub(crate) struct RawResource<'a> {
     pub(crate) name: &'a str,
-    /// `None` when the value required by the type is missing.
+    /// `None` if the entry lacks the value that its resource type requires.
     pub(crate) amount: Option<Amount>,
     /// The older way to name a reservation; `*` means none.
     pub(crate) role: Option<&'a str>,

@@ -36,7 +36,7 @@ pub enum MalformedResources {
         /// What is wrong with the list.
         source: InvalidRanges,
     },
-    /// Two entries of the same name that cannot be added.
+    /// Two entries have the same name, and their amounts cannot be added together.
     #[error("resource `{0}` is listed twice with amounts that cannot be added")]
     Duplicate(String),
     /// JSON that is not a list of resources.
