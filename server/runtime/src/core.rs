@@ -5,9 +5,10 @@ use model::{Instant, RecordWrite, Timestamp};
 /// A simultaneous reading of the monotonic clock and the wall clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Now {
-    /// For time-outs; never goes back.
+    /// Monotonic time, used for time-outs. It never goes backwards.
     pub instant: Instant,
-    /// For times that people read or that outlast a restart; may jump.
+    /// The wall clock, which may jump. Use it for times that are shown to people or that must remain valid after a
+    /// restart.
     pub wall: Timestamp,
 }
 

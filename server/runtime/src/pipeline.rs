@@ -21,7 +21,7 @@ use crate::{Core, Now, Output};
 pub const BATCH_COMMANDS: usize = 1_024;
 /// A batch is closed once its writes reach this size, which is well below the limit for one proposal.
 const BATCH_BYTES: usize = 16 << 20;
-/// Maximum number of batches that are applied but not released.
+/// Maximum number of applied batches whose results are still being held back.
 const MAX_IN_FLIGHT: usize = 8;
 
 /// A core with its waiting commands, its timers and its unreleased batches.
@@ -32,7 +32,8 @@ pub struct Pipeline<C: Core> {
     in_flight: VecDeque<Batch<C>>,
 }
 
-/// The results of a batch. The driver publishes the snapshot first, so that clients can read their own writes.
+/// The results of a batch. The driver publishes the snapshot before it carries out the effects, so that clients can
+/// read their own writes.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Released<S, E> {
     /// The state after the batch.

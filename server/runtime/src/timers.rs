@@ -12,7 +12,7 @@ impl<T: PartialEq> Timers<T> {
     }
 
     /// Arms a timer, unless it equals the last timer armed for `at`. A core can therefore request the same wake-up
-    /// repeatedly.
+    /// repeatedly without creating duplicate timers.
     pub(crate) fn arm(&mut self, at: Instant, timer: T) {
         let timers = self.0.entry(at).or_insert_with(|| Vec::with_capacity(1));
         if timers.last() != Some(&timer) {
