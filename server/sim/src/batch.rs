@@ -43,7 +43,7 @@ pub(crate) struct BatchTask {
     is_killed: bool,
 }
 
-/// The scheduler.
+/// The state of the simulated batch scheduler.
 #[derive(Debug, Default)]
 pub(crate) struct Batch {
     pub(crate) tasks: BTreeMap<TaskId, BatchTask>,
@@ -253,7 +253,7 @@ impl World {
         }
     }
 
-    /// Sends a call that arrives after a delay or is lost. Nobody waits for the answer.
+    /// Sends a call to the master without waiting for the answer. The call either arrives after a delay or is lost.
     fn batch_sends(&mut self, mut call: v1::scheduler::Call) {
         let Some(subscription) = self.batch.subscription.as_ref().filter(|s| s.is_answered) else {
             return;
@@ -264,8 +264,8 @@ impl World {
             (subscription.node, subscription.leadership, subscription.stream.clone());
         let connection = subscription.connection;
         if self.faults.loses_calls && self.random.percent(10) {
-            // The call is lost. A real client would get no response and drop its subscription, which also discards its
-            // offers.
+            // Simulate a lost call. A real client would get no response and would drop its subscription, and with it
+            // all of its offers.
             self.batch.subscription = None;
             return self.send(connection, Side::Master, Message::Fin);
         }

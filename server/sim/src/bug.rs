@@ -26,7 +26,8 @@ pub enum Bug {
     ResourcesNotReported,
     /// The engine restarts a container that has exited, as with a restart policy.
     EngineRestarts,
-    /// A container's name depends on the incarnation of the agent process that creates the container.
+    /// A container's name includes the incarnation of the agent that creates it, so the name changes when the agent
+    /// restarts.
     ContainerRenamed,
     /// A new leader loads the state before it campaigns, instead of after it wins the election.
     LoadsTooEarly,
@@ -47,7 +48,7 @@ pub enum Bug {
     MissedEventDropped,
     /// Ephemeral nodes stay when their session ends.
     EphemeralKept,
-    /// A ZooKeeper session is closed when its client leaves the server.
+    /// A ZooKeeper session is closed as soon as its client disconnects from the server.
     SessionEndsWithConnection,
     /// An open connection keeps a ZooKeeper session alive, even if its client is silent.
     SilentSessionKept,

@@ -18,7 +18,7 @@ pub(crate) enum Candidacy {
     Leading(Leadership, VecDeque<PendingWrite>),
 }
 
-/// An election result or write outcome, returned by polling a `Candidacy`.
+/// The result of polling a `Candidacy`: an election result, or the outcome of a write.
 #[derive(Debug)]
 pub(crate) enum Change {
     Elected {
@@ -103,8 +103,8 @@ impl Candidacy {
         {
             let write = session.propose(&fence, writes).now_or_never();
             if fence != leadership.fence {
-                // Outcomes are polled in order. Drop this leadership's earlier writes, which are stuck and would hide
-                // the outcome of the new write.
+                // The writes made with this leadership's own fence are stuck. Outcomes are polled in order, so those
+                // writes would hide the outcome of the new write. Drop them.
                 pending.clear();
             }
             pending.push_back(write.expect("a leader has only a few writes outstanding"));

@@ -25,8 +25,8 @@ struct Pending {
     node: usize,
     leadership: u64,
     app: AppId,
-    /// The app's state if the request is applied. The outer `Option` is `None` if the request does not change the
-    /// definition.
+    /// The state that the app will have if the request is applied. `None` if the request does not change the app's
+    /// definition; `Some(None)` if the request deletes the app.
     outcome: Option<AppState>,
 }
 
@@ -103,7 +103,8 @@ impl World {
         let name = self.random.pick(&["/web", "/group/api", "/batch"]).unwrap_or("/web");
         let Ok(app) = AppId::parse(name) else { return };
         if let [_, _, ..] = leading.as_slice() {
-            // Several nodes believe that they lead, but all except one have been deposed.
+            // Several nodes believe that they are the leader, although all but one have been deposed. Read from each of
+            // them.
             for node in &leading {
                 self.client_reads(*node, &app);
             }
@@ -236,7 +237,7 @@ impl World {
         }
     }
 
-    /// Handles a response. From now on, the cluster's state must be consistent with it.
+    /// Handles a response to the client. From now on, the cluster's state must be consistent with that response.
     pub(crate) fn client_answered(&mut self, request: RequestId, reply: &Reply) {
         let Some(Pending { app, outcome, .. }) = self.client.pending.remove(&request) else {
             return;

@@ -1,7 +1,7 @@
 //! A simulated operator who drains and reactivates agents while faults occur, and sometimes cancels a drain.
 //!
-//! The operator acts between events and has its own random number generator. It therefore does not change how a seed
-//! plays out in runs without an operator.
+//! The operator acts between events and has its own random number generator. A run without an operator is therefore
+//! unaffected by this module: its seed still produces the same events.
 
 use std::time::Duration;
 
@@ -14,7 +14,8 @@ use crate::random::Random;
 use crate::world::World;
 use crate::{AFTEREFFECT_PERIOD, CONVERGENCE_TIMEOUT, Failure, Options, settle};
 
-/// Like [`run`](crate::run), with the operator. Returns how often the operator found an agent fully drained.
+/// Like [`run`](crate::run), but adds the simulated operator. Returns how many times the operator found an agent fully
+/// drained.
 ///
 /// # Errors
 /// When an invariant is violated.

@@ -100,7 +100,7 @@ pub(crate) enum Event {
     /// The clients may make their next request.
     Client,
     Fault(Fault),
-    /// Forces a planned crash if the process has not yet reached the step at which it was due to crash.
+    /// The deadline for a planned crash. If the process has still not reached its planned crash point, it crashes now.
     Overdue {
         process: ProcessId,
         incarnation: u64,

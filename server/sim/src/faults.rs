@@ -268,8 +268,8 @@ impl World {
         match process {
             ProcessId::Node(node) if self.nodes[node].is_up => {
                 let paused_until = &mut self.nodes[node].paused_until;
-                // Never shorten a pause: newer events would overtake the events that are already postponed until the
-                // pause ends.
+                // Never shorten a pause. Some events have already been postponed until its end, and newer events would
+                // overtake them if the pause ended earlier.
                 *paused_until = (*paused_until).max(Some(until));
                 self.masters.hosts[node].paused_until = paused_until.unwrap_or(until);
             }
@@ -322,8 +322,8 @@ impl World {
         self.trace.note(self.now, || "all faults healed".to_owned());
         self.faults.is_over = true;
         self.faults.loses_calls = false;
-        // Let pauses run out instead of ending them here. Otherwise, new events could overtake the events that a pause
-        // has postponed.
+        // Let each paused process resume at its scheduled time instead of resuming it here. Otherwise, new events could
+        // overtake the events that were postponed by the pause.
         for node in 0..self.nodes.len() {
             self.nodes[node].crash_countdown = None;
             self.free_disk(node);

@@ -30,7 +30,8 @@ pub(crate) enum Kind {
 #[derive(Debug)]
 pub(crate) struct Connection {
     pub(crate) kind: Kind,
-    /// The master's node; `leadership` identifies that master's period as leader.
+    /// The node that the master runs on. The `leadership` field identifies which of that master's terms as leader the
+    /// connection belongs to.
     pub(crate) node: usize,
     pub(crate) leadership: u64,
     /// Incarnation of the process that connected to the master.
@@ -125,7 +126,8 @@ impl World {
         }
         for (connection, other) in ends {
             if machine_is_gone {
-                // The peer no longer responds. A side that is not writing takes longer to notice this.
+                // The peer no longer responds. The other side may take a long time to notice, especially if it is not
+                // writing.
                 let late = self.random.millis(50, 25_000);
                 self.cut(connection, late, late);
             } else if self.random.percent(50) {

@@ -137,8 +137,8 @@ impl Clients {
             }
         }
         for path in (0..CLIENTS).map(counter_path).chain([MEMBERS.to_owned()]) {
-            // There is no need to track data and child changes separately: counter znodes have no children, and the
-            // data of `MEMBERS` never changes.
+            // One zxid per znode is enough, because no znode here changes in both ways. Counter znodes change only
+            // their data, and `MEMBERS` changes only its children.
             if let Some(node) = state.client().get(&path) {
                 shared.changes.note(&path, node.mzxid.max(node.pzxid).as_u64());
             }

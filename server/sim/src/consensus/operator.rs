@@ -19,7 +19,8 @@ pub(super) enum Operator {
 }
 
 impl Operator {
-    /// Replaces a master that has lost its data, or removes a running master and adds it again.
+    /// If `has_lost_data` is set, wipes the master's data and replaces the master. Otherwise removes the running master
+    /// from the cluster and adds it again.
     pub(super) fn replace_machine(host: usize, has_lost_data: bool, masters: &mut Masters) -> Self {
         let mut change = MemberChange::Remove(number(host));
         if has_lost_data {
@@ -76,8 +77,8 @@ impl Operator {
                     };
                 }
             }
-            // The new master may have been rejected by a leaderless peer that has not heard of the replacement yet.
-            // Restart the new master, as systemd would.
+            // The new master may have been rejected by a peer that has no leader, and so does not know yet that the old
+            // master was replaced. Restart the new master, as systemd would.
             Self::AwaitingJoin(host)
                 if masters
                     .failure(*host)

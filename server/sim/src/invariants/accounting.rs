@@ -12,7 +12,7 @@ fn sum<'a>(mut all: impl Iterator<Item = &'a Resources>) -> Option<Resources> {
 }
 
 impl World {
-    /// Runs after each batch of the master.
+    /// Checks that every agent's resources add up. Runs after each batch that the master processes.
     pub(crate) fn check_accounting(&mut self, snapshot: &Snapshot) {
         for agent in snapshot.agents.values() {
             let tasks = snapshot.tasks().filter(|t| t.agent == agent.id && !t.state.is_terminal());

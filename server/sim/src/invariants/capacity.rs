@@ -28,8 +28,8 @@ fn live(snapshot: &Snapshot, app: &AppId) -> usize {
     snapshot.instances_of(app).filter(|instance| is_live(instance)).count()
 }
 
-/// Counts live instances that were not previously considered lost. A lost instance that reappears next to its
-/// replacement does not count as a launch.
+/// Counts the live instances, except those that were considered lost in `before`. A lost instance may come back while
+/// its replacement is running, and that must not count as a launch.
 fn live_excluding_returned(current: &Snapshot, before: &Snapshot, app: &AppId) -> usize {
     let was_lost = |instance: &Instance| {
         let known = before.instances_of(app).find(|known| known.id == instance.id);

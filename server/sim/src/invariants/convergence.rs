@@ -39,7 +39,8 @@ impl World {
         if let Some(id) = published.deployments.keys().next() {
             return Err(format!("deployment {id} is not finished"));
         }
-        // A kill that did not reach a disconnected agent is sent again after a while.
+        // Wait for pending kills too. If a kill did not reach its agent because the agent was disconnected, Marathon
+        // sends the kill again after a while.
         let kills = marathon.kills_in_progress();
         if kills > 0 {
             return Err(format!("{kills} tasks have been told to stop but are still running"));
@@ -52,7 +53,8 @@ impl World {
         self.check_agents_settled()
     }
 
-    /// Returns the tasks that should run, each with its agent.
+    /// Checks that every app has the desired number of instances, and that all of them are running, healthy and up to
+    /// date. Returns the tasks of those instances, each with its agent.
     fn check_instances_settled(
         &self,
         published: &Snapshot,

@@ -13,9 +13,9 @@ pub(crate) const MEMBERS: &str = "/members";
 
 #[derive(Debug, Default)]
 pub(crate) struct Ephemerals {
-    /// For each session, a zxid by which its ephemeral znode had been created.
+    /// For each session, an upper bound on the zxid at which its ephemeral znode was created.
     created: BTreeMap<SessionId, u64>,
-    /// For each ended session, a zxid by which it had ended. Keyed by the name of the session's znode.
+    /// For each ended session, an upper bound on the zxid at which it ended. Keyed by the name of the session's znode.
     ended: BTreeMap<String, u64>,
 }
 

@@ -21,7 +21,7 @@ impl Epochs {
 }
 
 impl World {
-    /// Runs after each turn of an agent.
+    /// Checks that the agent has not switched to a master with a lower epoch. Runs after each turn of the agent.
     pub(crate) fn check_agent(&mut self, machine: usize) {
         let Some(agent) = &self.machines[machine].agent else { return };
         let snapshot = agent.driver.pipeline.core().snapshot();

@@ -65,8 +65,8 @@ impl Expiry {
     }
 }
 
-/// Checks that silent sessions expire within three time-outs. That allows time for the last fault to end, and for a new
-/// raft leader to restart the session timers.
+/// Checks that a session whose client is silent expires within three times the session time-out. This margin allows the
+/// last fault to end, and a new raft leader to restart the session timers.
 pub(crate) fn check_silence(open: usize, silence: Duration) -> Result<(), Violation> {
     Violation::unless(open == 0 || silence < TIMEOUT * 3, NAME, || {
         format!("{open} sessions are still open after {silence:?} of silence")

@@ -14,7 +14,8 @@ impl Leases {
         self.0.push((election, leadership.epoch, leadership.lease()));
     }
 
-    /// Checks the lease against `newest`, the session of the master that has applied the most log entries.
+    /// Checks that every lease that is still held belongs to the current leader, as seen by `newest`. `newest` is the
+    /// session of the master that has applied the most log entries.
     pub(crate) fn check(&self, newest: &Session) -> Result<(), Violation> {
         for (election, epoch, _) in self.0.iter().filter(|(.., lease)| lease.is_held()) {
             let leader = newest.election(*election).borrow().as_ref().map(|leader| leader.epoch);

@@ -6,7 +6,8 @@ use crate::machine::RESOURCES;
 use crate::world::World;
 
 impl World {
-    /// Runs after a container has started.
+    /// Checks that a machine's containers fit within its resources and use distinct ports. Runs after a container has
+    /// started.
     pub(crate) fn check_resources(&mut self, machine: usize) {
         let total = model::Resources::parse(RESOURCES).unwrap_or_default();
         let (mut shares, mut memory) = (0, 0);

@@ -42,7 +42,8 @@ impl SessionOrder {
         check_version(count, version)
     }
 
-    /// `known` is the highest count that any client had seen when the sync was sent.
+    /// Records that a sync has completed, so later reads of `owner`'s counter must return at least `known`. `known` is
+    /// the highest count that any client had seen when the sync was sent.
     pub(crate) fn synced(&mut self, owner: usize, known: i32) {
         let floor = self.floors.entry(owner).or_default();
         *floor = known.max(*floor);

@@ -61,8 +61,8 @@ impl Updates {
         violation
     }
 
-    /// After a power loss, forgets the machine's updates that no framework has received, since they may have been lost
-    /// along with the machine's journal.
+    /// Handles a machine's power loss: forgets the updates from that machine that no framework has received yet. Those
+    /// updates may have been lost along with the machine's journal.
     pub(crate) fn machine_died(&mut self, machine: usize) {
         let (received, states) = (&self.received, &mut self.states);
         for sent in self.sent.values_mut() {
@@ -86,7 +86,7 @@ impl Updates {
 }
 
 impl super::Checks {
-    /// Checks a command before the agent's core receives it.
+    /// Checks an update acknowledgement before the agent's core receives it. Ignores other commands.
     pub(crate) fn acknowledgement(&self, command: &Command) -> Option<Violation> {
         let Command::FrameArrived(_, frame) = command else { return None };
         let Some(master_frame::Body::AcknowledgeUpdate(ack)) = &frame.body else { return None };
@@ -95,8 +95,8 @@ impl super::Checks {
 }
 
 impl World {
-    /// Records an update that an agent sends. If the agent does not hold the task, the update is sent only once and is
-    /// not recorded.
+    /// Records a status update that an agent sends. Ignores updates for tasks that the agent does not know, because the
+    /// agent sends those only once and never retries them.
     pub(crate) fn note_update(&mut self, machine: usize, update: &UpdateStatus) {
         let Some(agent) = &self.machines[machine].agent else { return };
         let key = TaskKey {

@@ -181,7 +181,7 @@ impl World {
     }
 
     /// Starts a container. If the caller has timed out (`has_timed_out`), the task may already have been reported as
-    /// failed. Starting it anyway is not a violation, because in that case a call to remove the container is queued
+    /// failed. Starting the container anyway does not violate an invariant, because a call to remove it is then queued
     /// behind this call.
     fn start(&mut self, machine: usize, name: &str, has_timed_out: bool) -> EngineReply {
         let Some(container) = self.machines[machine].engine.containers.get_mut(name) else {

@@ -33,7 +33,7 @@ pub(crate) struct Hang {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    /// Calls are carried out late.
+    /// The engine carries out calls late.
     Calls,
     /// Only the answers are late.
     Answers,
@@ -103,7 +103,8 @@ impl World {
         true
     }
 
-    /// Holds an answer back if the engine is delaying answers; returns whether it did.
+    /// Holds back the engine's answer if the engine is currently delaying answers. Returns true if the answer was held
+    /// back.
     pub(crate) fn holds_answer(
         &mut self,
         machine: usize,

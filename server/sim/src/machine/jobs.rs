@@ -1,6 +1,6 @@
-//! Container jobs of the agent process, with the same steps as `server/src/agent/engine.rs`.
+//! Simulates the agent's container jobs, with the same steps as `server/src/agent/engine.rs`.
 //!
-//! Jobs end when the process ends, but the calls that they have made are still carried out.
+//! Jobs end when the agent process ends. The engine still carries out any calls that the jobs have already made.
 
 use std::time::Duration;
 

@@ -29,7 +29,8 @@ pub(super) struct Process {
     port: Arc<Port>,
     /// The boot-time clock in nanoseconds.
     boot_clock: Arc<AtomicU64>,
-    /// How far the runtime's own clock has caught up, as a reading of the boot-time clock.
+    /// The boot-time clock reading up to which the process has been run. The runtime's own clock still has to advance
+    /// by the time that has passed since then.
     ran_until: Instant,
     asleep_until: Instant,
     disk: Arc<Notify>,
@@ -75,8 +76,8 @@ impl Process {
             (Arc::clone(&boot_clock), Arc::clone(&disk), AtomicBool::new(host.forgets_lease));
         let config = Config {
             network: Some(Arc::clone(&port) as _),
-            // A node takes its first clock reading as its start time. The injected bug backdates that reading, so the
-            // node assumes that any lease it granted before the restart has expired.
+            // A node takes its first clock reading as its start time. The injected bug backdates that reading. The node
+            // then believes that it started long ago, and that any lease it granted before the restart has expired.
             boot_clock: Arc::new(move || match forgets.swap(false, Ordering::Relaxed) {
                 true => Instant::ZERO,
                 false => Instant::from_nanos(clock.load(Ordering::Relaxed)),

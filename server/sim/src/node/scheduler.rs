@@ -32,7 +32,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 /// The error that the master returns for a framework id that can no longer be used.
 const REMOVED: &str = "Framework has been removed";
 
-/// State of the client.
+/// The state of Marathon's scheduler API client.
 #[derive(Debug, Default)]
 pub(crate) struct Scheduler {
     pub(crate) calls: VecDeque<Call>,

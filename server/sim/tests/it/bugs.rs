@@ -1,4 +1,5 @@
-//! Proves that the simulation finds bugs: each broken guarantee is detected within the seeds of the test suite.
+//! Proves that the simulation finds bugs. Each test injects a bug that breaks a guarantee, and checks that at least one
+//! of the test suite's seeds detects it.
 //!
 //! The same seeds pass without the injected bug (`seeds.rs`), so the bug is the cause of every violation.
 
@@ -41,7 +42,8 @@ fn dropped_acknowledgements_are_detected() {
 
 #[test]
 fn skipped_epoch_checks_are_detected() {
-    // The effects of an old master's commands may violate another invariant first.
+    // Search all seeds for an `epochs` violation. With some seeds, an old master's commands may violate a different
+    // invariant first.
     assert!(violates(Bug::EpochNotChecked, "epochs"));
 }
 
@@ -82,7 +84,8 @@ fn dropped_kills_are_detected() {
 
 #[test]
 fn skipped_lease_checks_are_detected() {
-    // The bug may first show up as a convergence failure, but at least one seed must also produce a stale read.
+    // With this bug, the first violation may be a convergence failure. But at least one seed must also produce a stale
+    // read.
     assert!(violates(Bug::LeaseNotChecked, "definitions"));
 }
 

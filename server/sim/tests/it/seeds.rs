@@ -1,4 +1,4 @@
-//! The seeds of the test suite; `cargo xtask sim` runs more of them.
+//! Runs the simulation with the seeds that are part of the test suite. `cargo xtask sim` runs more seeds.
 
 use std::ops::Range;
 

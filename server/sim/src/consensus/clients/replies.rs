@@ -24,7 +24,8 @@ const MOVED: i32 = ErrorCode::SessionMoved.number();
 type Outcome = Result<(), Violation>;
 
 impl Client {
-    /// Handles all packets that have arrived, and gives up a connection that is closed or dead.
+    /// Handles all packets that have arrived. Drops the connection if it has been closed or has been silent for too
+    /// long.
     pub(super) fn receive(
         &mut self,
         shared: &mut Shared,

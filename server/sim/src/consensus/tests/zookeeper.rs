@@ -92,8 +92,8 @@ fn an_observer_serves_clients_never_votes_or_leads_and_rejoins_after_a_wipe() ->
     scenario.clients.hosts.start = OBSERVER;
     scenario.converge()?;
     scenario.serve_clients()?;
-    // Restart every voter. If the observer wrongly campaigned, it would then be the oldest candidate in both elections,
-    // and would win them.
+    // Restart each voter in turn, which sends it to the back of both elections. If the observer were wrongly
+    // campaigning, it would end up as the oldest candidate and win both.
     for voter in 0..OBSERVER {
         scenario.crash(voter, ms(1_000));
         scenario.converge()?;
