@@ -14,13 +14,14 @@ use crate::{History, ReadError, Record};
 
 /// Maximum batch size, in records and in bytes of JSON.
 const MAX_BATCH: (usize, usize) = (500, 1 << 20);
-/// Overlap between rounds, to catch records that were completed or queued shortly after their timestamp.
+/// How far each export round overlaps the previous round. The overlap catches records that were completed or queued
+/// slightly later than their timestamp says.
 const OVERLAP_MS: i64 = 1_000;
 
 /// A reader's position in the export. The default value starts at the beginning.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bookmark {
-    /// The last round has read everything recorded before this time.
+    /// Everything recorded before this time had been read by the end of the last export round.
     read_ms: i64,
     round: Option<Round>,
     /// Whether to export audit records. This is false if the reader is an older master, which does not send this field
@@ -61,7 +62,8 @@ impl Bookmark {
         Self { wants_audit: true, ..self }
     }
 
-    /// Makes the bookmark readable by older masters: if the round has reached the audit table, the round is restarted.
+    /// Makes the bookmark readable by older masters, which do not know the audit table. If the current export round has
+    /// reached that table, the round is restarted.
     pub fn for_any_version(self) -> Self {
         Self { round: self.round.filter(|round| round.table != Table::Audit), ..self }
     }

@@ -74,7 +74,7 @@ pub(crate) fn is_damage(error: &sqlx::Error) -> bool {
         .is_some_and(|code| code == SHORT_READ || matches!(code & 0xff, CORRUPT | NOT_A_DATABASE))
 }
 
-/// Whether a migration failed because it found unexpected tables.
+/// Whether the error means that a migration found unexpected tables.
 fn is_foreign(error: &sqlx::Error) -> bool {
     const ERROR: u32 = 1;
     code(error) == Some(ERROR)
@@ -150,7 +150,8 @@ async fn try_open(path: &Path, busy_timeout: Duration) -> Result<Open, FileError
         .journal_mode(SqliteJournalMode::Wal)
         .synchronous(SqliteSynchronous::Normal);
     let mut writer = SqliteConnection::connect_with(&writing).await?;
-    // Avoid `run`, whose future is not `Send` for every connection lifetime and therefore cannot be spawned.
+    // Use `run_direct` rather than `run`. The future that `run` returns cannot be spawned, because the compiler cannot
+    // prove that it is `Send` for every lifetime of the connection.
     MIGRATIONS.run_direct(None, &mut writer, false).await?;
     sqlx::query(crate::audit::SCHEMA).execute(&mut writer).await?;
     let readers = PoolOptions::new()
@@ -235,7 +236,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_newest_damaged_file_is_kept_even_for_a_bare_file_name() {
-        // A bare name resolves against the working directory, which all tests in this process share.
+        // A file name without a folder is resolved against the working directory. All tests in this process share that
+        // directory, so use a distinctive name.
         let bare = format!("history-{}.sqlite", std::process::id());
         let path = Path::new(&bare);
         let mut aside = Vec::new();

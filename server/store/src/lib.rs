@@ -7,7 +7,7 @@
 //! * Recording never blocks, whatever happens to the file or the disk.
 //! * Records that cannot be stored are skipped, counted and reported in [`Status`].
 //! * Storing the same record twice results in one row.
-//! * Tasks that are running do not depend on the file, so a damaged file is renamed and a new one is created.
+//! * Running tasks do not depend on the file. It is therefore safe to rename a damaged file and start a new one.
 #![forbid(unsafe_code)]
 
 mod audit;

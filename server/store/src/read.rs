@@ -21,7 +21,7 @@ const MAX_LIMIT: u32 = 1_000;
 pub struct PageQuery {
     /// Number of rows; 100 if absent, at most 1,000.
     pub limit: Option<u32>,
-    /// The cursor from the previous page; the newest page if absent.
+    /// The cursor returned with the previous page. If it is absent, the newest page is returned.
     pub cursor: Option<String>,
 }
 
@@ -30,7 +30,7 @@ impl PageQuery {
         self.limit.unwrap_or(DEFAULT_LIMIT).clamp(1, MAX_LIMIT)
     }
 
-    /// The position in the cursor, as two numbers.
+    /// Parses the cursor into an epoch and a sequence number. Without a cursor, both are `i64::MAX`.
     pub(crate) fn numbers(&self) -> Result<(i64, i64), ReadError> {
         let Some(cursor) = &self.cursor else { return Ok((i64::MAX, i64::MAX)) };
         let bad = || ReadError::Cursor(cursor.clone());

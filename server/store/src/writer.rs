@@ -340,7 +340,7 @@ impl Writer {
         }
     }
 
-    /// Runs a few steps of pruning. Pruning continues after the next batch.
+    /// Runs a few steps of pruning. Any remaining work is done after the next batch has been stored.
     async fn prune(&mut self) {
         let Some(open) = &mut self.open else { return };
         let max_age = i64::try_from(self.settings.max_age.as_millis()).unwrap_or(i64::MAX);
