@@ -10,7 +10,8 @@ const ZOOKEEPER: &str = "zookeeper";
 const STATE: &str = "state";
 const WITHOUT_DOCKER: [&str; 3] = [ZOOKEEPER, STATE, "reregister"];
 
-/// Prints the tables for `end2end/README.md`, or only those of the benchmarks named in `journeys`.
+/// Runs the benchmarks named in `journeys`, or all of them if it is empty, and prints their tables for
+/// `end2end/README.md`.
 pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
     let with_a_cluster: Vec<_> = journeys.iter().filter(|journey| *journey != COMMITS).collect();
     let is_selected = |is_named: bool| journeys.is_empty() || is_named;

@@ -128,7 +128,7 @@ impl Gate<'_> {
         docs.args(["doc", "--no-deps", "--profile", "ci"]).args(WORKSPACE);
         docs.env("RUSTDOCFLAGS", "--deny warnings");
         for mut lint in [clippy, web::check(self.workspace, Profile::Ci)?, docs] {
-            // Progress lines would bury the output of a failing test.
+            // Silence cargo, because its progress lines would bury the output of a failing test.
             self.execute_under(&["nice", "-n", "19"], lint.env("CARGO_TERM_QUIET", "true"))?;
         }
         Ok(())

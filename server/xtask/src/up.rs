@@ -174,8 +174,8 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
 fn compile_side_by_side(workspace: &Workspace, profile: Profile) -> Result<()> {
     let mut libraries = workspace.cargo();
     libraries.args(["build", "--lib", "--profile", profile.name()]);
-    // `ekiden` has no library target. It is listed so that cargo enables the features that `ekiden` needs in the other
-    // crates.
+    // `ekiden` has no library target. It is listed anyway, so that cargo builds the other crates with the features that
+    // `ekiden` needs.
     for package in ["ekiden", "app", "containerizer", "coordination", "marathon-core", "store"] {
         libraries.args(["--package", package]);
     }

@@ -26,7 +26,7 @@ impl Stopwatch {
 /// Calls `ready` every 100 ms until it returns true or `limit` has passed; returns whether it became true.
 pub(crate) fn wait_until(limit: Duration, mut ready: impl FnMut() -> bool) -> bool {
     let watch = Stopwatch::start();
-    // Nothing is ever sent: receiving is just a way to wait without `sleep`.
+    // Nothing is ever sent on this channel. Receiving from it with a time-out is just a way to wait without `sleep`.
     let (_keep, tick) = mpsc::channel::<()>();
     loop {
         if ready() {

@@ -42,7 +42,7 @@ pub(crate) fn build(workspace: &Workspace, profile: Profile, run: Runner<'_>) ->
     let wasm = compile(workspace, profile, run)?;
     let folder = folder(workspace, profile);
     let mut bundle = workspace.cargo();
-    // Without optimisation, the bundler would take minutes to compress the files.
+    // Always build the bundler with optimisation. Otherwise it would take minutes to compress the files.
     let bundler = if profile == Profile::Ci { Profile::Ci } else { Profile::Quick };
     bundle.args(["run", "--package", "bundle", "--profile", bundler.name(), "--"]);
     bundle.arg("--wasm").arg(wasm).arg("--out").arg(&folder);

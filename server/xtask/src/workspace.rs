@@ -1,4 +1,4 @@
-//! Locations: the checkout, the target folder and the host's triple.
+//! Finds the checkout, the target folder and the host's target triple.
 
 use std::{
     env,
@@ -87,7 +87,7 @@ pub enum Profile {
     Release,
     /// For packages: with link-time optimisation, which takes much longer.
     Package,
-    /// For tests: quick to compile, and fast enough for a cluster.
+    /// For tests: compiles quickly, and the result is fast enough to run a cluster.
     Ci,
 }
 

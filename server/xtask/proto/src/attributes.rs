@@ -105,7 +105,7 @@ impl Package<'_> {
         Ok(())
     }
 
-    /// The attribute of a field that does not belong to a `oneof`.
+    /// Builds the `#[serde(...)]` attribute for a field that does not belong to a `oneof`.
     fn field(
         &mut self,
         scope: &str,
@@ -154,7 +154,8 @@ impl Package<'_> {
         Ok(format!("#[serde({arguments})]"))
     }
 
-    /// Adds the function that writes this field or its default; returns the function's path.
+    /// Generates a function that serialises this field, using the field's default value if it is unset. Returns the
+    /// function's path.
     fn writer(&mut self, scope: &str, field: &FieldDescriptorProto) -> Result<String> {
         let message = scope
             .strip_prefix(&format!(".{}.", self.name))

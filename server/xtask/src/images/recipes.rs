@@ -20,7 +20,7 @@ pub(crate) struct Recipe {
 
 /// How the image's file system is built from the Debian packages.
 pub(crate) enum Contents {
-    /// The function copies individual files from the packages.
+    /// The given function copies individual files from the packages into the image.
     Files(fn(&Root<'_>) -> Result<()>),
     /// The packages are installed in a small Debian system.
     System,

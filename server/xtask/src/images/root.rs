@@ -174,8 +174,8 @@ impl<'a> Root<'a> {
         let (loader, triple) = self.loader()?;
         let folders = ["usr/lib", "lib"].map(|base| packages.join(base).join(&triple));
         let program = packages.join(program);
-        // Some programs, such as Java, ship libraries next to the binary. The loader must find them, but they are not
-        // copied here.
+        // Some programs, such as Java, ship libraries next to the binary. The loader must be able to find those
+        // libraries, although this function does not copy them.
         let adjacent = program
             .parent()
             .into_iter()

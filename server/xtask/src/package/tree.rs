@@ -100,8 +100,8 @@ impl Tree {
 
     /// Creates an archive to be unpacked with `tar -C / -xzf`.
     ///
-    /// A folder gets its own archive entry only if it is empty, because unpacking such an entry would change the mode
-    /// and mtime of an existing folder.
+    /// Only empty folders get an archive entry of their own. Other folders get none, because unpacking a folder's entry
+    /// changes the mode and mtime of that folder if it already exists.
     pub(super) fn archive(&self, archive: &Path, compression: Compression) -> Result<()> {
         let mut found = Vec::new();
         self.walk(&self.0, &mut found)?;

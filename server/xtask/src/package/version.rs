@@ -24,7 +24,8 @@ fn text(release: &str, history: Option<History>) -> String {
     }
 }
 
-/// `None` without git history, or in a shallow clone, where the commit count is meaningless.
+/// The commit count and the current commit's short hash. Returns `None` if there is no git history. Also returns `None`
+/// in a shallow clone, where the commit count is meaningless.
 fn history(workspace: &Workspace) -> Option<History> {
     let git = |args: &[&str]| {
         let output = capture(Command::new("git").current_dir(workspace.root()).args(args)).ok()?;

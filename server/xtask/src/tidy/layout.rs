@@ -128,7 +128,7 @@ pub(super) fn members(file: &File) -> Option<Finding> {
     })
 }
 
-/// Only known names are allowed at the root.
+/// Reports files and folders in the repository's root that are not listed in `TOP_LEVEL`.
 pub(super) fn top_level(files: &[File]) -> Vec<Finding> {
     let mut names: Vec<&str> =
         files.iter().filter_map(|file| file.path.split('/').next()).collect();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::{File, Finding, text::is_fixture};
 
-/// Checks the comments and documents among all files of the checkout.
+/// Checks the references in the comments and documents of every handwritten file in the checkout.
 pub(super) fn check(files: &[File]) -> Vec<Finding> {
     let repository = Repository(files.iter().map(|file| (file.path.as_str(), file)).collect());
     let handwritten = files.iter().filter(|file| !is_fixture(file) && !file.is_generated());

@@ -28,7 +28,7 @@ pub(super) fn trailing_whitespace(file: &File) -> Vec<Finding> {
 /// Rejects machine-specific paths and registry host names, because a clone must build anywhere.
 pub(super) fn forbidden_words(file: &File) -> Vec<Finding> {
     let Some(text) = file.text() else { return Vec::new() };
-    // Lock files are exempt: they name the registry that every build uses.
+    // Lock files are exempt. They contain the registry's host name, but it is the same for every build.
     if file.path.ends_with("Cargo.lock") {
         return Vec::new();
     }
