@@ -17,8 +17,8 @@ const MAX_ENTRIES: usize = 128;
 const MAX_USERS: usize = 16;
 /// Maximum length of an id in bytes.
 const MAX_ID_BYTES: usize = 512;
-/// Maximum length of an `ip` id in bytes, enough for any IPv6 network. The id is parsed on every ACL check, so padded
-/// ids would make log entries slower to apply.
+/// Maximum length of an `ip` id in bytes, enough for any IPv6 network. Without this limit, a client could pad an id to
+/// make log entries slower to apply, because the id is parsed on every ACL check.
 const MAX_NETWORK_BYTES: usize = 49;
 
 /// A set of permissions, with ZooKeeper's bits.
@@ -95,7 +95,8 @@ impl Acl {
         Self(Some([AclEntry::world(permissions)].into()))
     }
 
-    /// Validates a client's list, expands the scheme `auth` to the client's users, and removes duplicates.
+    /// Validates an ACL that a client has sent, and removes duplicate entries. An entry with the scheme `auth` is
+    /// replaced by one entry for each user that the client has authenticated as.
     pub(crate) fn resolve(
         requested: Vec<AclEntry>,
         identity: &Identity,

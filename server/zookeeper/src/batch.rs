@@ -11,8 +11,8 @@ use crate::acl::Identity;
 use crate::mutation::Mutation;
 use crate::{Change, ErrorCode, NodeId, OperationResult, SessionId, Tree, Zxid};
 
-/// Estimated memory, in bytes, that it costs to keep a snapshot of the tree during one write. While a snapshot exists,
-/// the write has to copy some internal nodes of the persistent map.
+/// Estimated memory cost, in bytes, of keeping a snapshot of the tree during one write. The cost arises because the
+/// write has to copy some internal nodes of the persistent map while a snapshot exists.
 const SNAPSHOT_BYTES: usize = 4 << 10;
 
 /// A random number that identifies a client connection uniquely across the cluster.
@@ -160,7 +160,8 @@ pub(crate) struct Receipt {
     pub(crate) session: SessionId,
     /// The connection that sent the request; `None` for a session expiry.
     pub(crate) connection: Option<ConnectionId>,
-    /// The state just before this request, kept only if a preceding read must be answered from it.
+    /// The state just before this request. It is kept only if an earlier read is still waiting and must be answered
+    /// from that state.
     pub(crate) before: Option<Box<(Tree, Zxid)>>,
     /// How many of the report's changes this request made.
     pub(crate) changes: usize,

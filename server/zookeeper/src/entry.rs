@@ -49,7 +49,7 @@ pub enum Command {
     /// Completes a write whose records did not fit into one entry. First applies, in order, the chunks that were staged
     /// under the write's sequence number. Then applies the write's own records. The whole change is atomic.
     WriteStaged {
-        /// The write; its own records apply after the staged ones.
+        /// The write to complete. Its own records are applied after the staged records.
         write: Write,
         /// Number of staged chunks that belong to the write.
         chunks: u32,
@@ -74,7 +74,7 @@ impl Command {
         }
     }
 
-    /// The oldest entry format that includes this command.
+    /// The oldest version of the log entry format that supports this command.
     ///
     /// A node stops when it encounters an entry in an unknown format. A command may therefore be proposed only once
     /// every member of the cluster supports its format.
@@ -92,7 +92,7 @@ impl Command {
 pub struct Chunk {
     /// The session that makes the change.
     pub session: SessionId,
-    /// The per-session sequence number of the write that completes the change.
+    /// Sequence number, within the session, of the final write of this change.
     pub sequence: u64,
     /// Position among the chunks of the write, starting at 0.
     pub index: u32,

@@ -2,11 +2,10 @@
 //!
 //! There is one pure state machine for each side. [`Holder`] runs in the process that holds the lease and tracks how
 //! long that process may act. [`Deadlines`] runs on the raft leader and determines which sessions must be closed.
-//! Neither reads a clock: callers pass times read from the boot-time clock of their own machine.
+//! Neither reads a clock: callers pass in the time from their own machine's boot-time clock.
 //!
 //! Invariant: a holder's lease expires before the raft leader closes the holder's session for missed renewals. This is
-//! true no matter how long a message is delayed or a process is paused, provided that no clock drifts by more than 10
-//! %.
+//! true no matter how long a message is delayed or a process is paused, provided that no clock drifts by more than 10%.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -48,8 +47,8 @@ impl Timing {
         self.election_timeout * 4 / 5
     }
 
-    /// Length of the lease on nodes other than the raft leader. It is counted from when the node sent the most recent
-    /// renewal request that was granted.
+    /// Length of the lease on nodes other than the raft leader. The lease starts at the time when the node sent its
+    /// last successful renewal request.
     pub fn renewal_lease(self) -> Duration {
         self.election_timeout * 6 / 5
     }
@@ -94,7 +93,8 @@ impl Holder {
     }
 }
 
-/// The times at which the raft leader closes the sessions of other nodes.
+/// The deadline of each session that belongs to another node. When a deadline passes, the raft leader closes the
+/// session.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Deadlines {
     timing: Timing,
@@ -136,8 +136,9 @@ impl Deadlines {
         }
     }
 
-    /// Moves up the deadline of the former raft leader's session: its time-out is counted from `last_heard`, when this
-    /// node last heard from that leader. After an election, the resulting deadline has usually passed already.
+    /// Brings forward the deadline of the former raft leader's session. The session's time-out is counted from
+    /// `last_heard`, the time when this node last heard from that leader. After an election, the resulting deadline has
+    /// usually passed already.
     pub fn leader_replaced(&mut self, session: SessionId, last_heard: Instant) {
         if let Some(deadline) = self.by_session.get_mut(&session) {
             deadline.at = deadline.at.min(last_heard + self.timing.session_timeout());

@@ -45,7 +45,7 @@ pub enum Operation {
         /// The kind of node to create.
         mode: CreateMode,
     },
-    /// Deletes a node without children.
+    /// Deletes a node. The node must have no children.
     Delete {
         /// The node.
         path: Arc<str>,

@@ -1,4 +1,5 @@
-//! The masters' own sessions. They own ephemeral nodes, fence leaders' writes, and remember which writes were applied.
+//! The sessions held by the masters themselves. Each session owns ephemeral nodes, fences a leader's writes, and
+//! remembers which writes were applied.
 
 use std::fmt;
 use std::sync::Arc;
@@ -32,7 +33,8 @@ impl fmt::Display for NodeId {
     }
 }
 
-/// The fence of a leader's write: the write applies only while this session is open and owns this election node.
+/// Guards a leader's write. The write is applied only if `session` is still open and still owns the election node
+/// `node`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fence {
     /// The leader's session.
@@ -70,7 +72,8 @@ impl Session {
         self.staged.values().map(Staged::bytes).sum()
     }
 
-    /// Drops outcomes that will not be requested again, and chunks whose write will never arrive.
+    /// Drops the outcomes and chunks whose sequence number is below `answered`. Those outcomes will not be requested
+    /// again, and the writes that would complete those chunks will never arrive.
     pub(crate) fn forget_below(&mut self, answered: u64) {
         while self.outcomes.get_min().is_some_and(|(sequence, _)| *sequence < answered) {
             self.outcomes = self.outcomes.without_min().1;

@@ -59,7 +59,8 @@ pub struct Server {
     woken: BTreeSet<ConnectionId>,
     /// The sum of the memory that is charged to the connections.
     memory: usize,
-    /// When this server sent the latest session liveness report that the raft leader has acknowledged.
+    /// The last confirmed contact with the raft leader: the send time of the most recent session liveness report that
+    /// the leader has acknowledged.
     contact: Instant,
     started: Instant,
 }
@@ -244,7 +245,7 @@ impl Server {
         })
     }
 
-    /// Closes the connections of a batch that will never enter the log.
+    /// Gives up on a batch that will never enter the log, and closes the connections whose requests are in that batch.
     pub fn abandon(&mut self, batch: &Batch, reason: &str) {
         self.shared.warn(format!(
             "disconnecting ZooKeeper clients whose writes cannot be stored: {reason}"
@@ -273,9 +274,9 @@ impl Server {
 
     /// Closes connections that have timed out.
     ///
-    /// If this server has lost contact with the raft leader, it closes healthy connections too. Their clients need time
-    /// to move to another server. Also, a client whose session may have expired must not believe that it still holds a
-    /// lock.
+    /// If this server has lost contact with the raft leader, it closes healthy connections too, for two reasons. First,
+    /// clients need time to move to another server before their sessions expire. Second, a client whose session may
+    /// have expired must not believe that it still holds a lock.
     pub fn tick(&mut self, now: Instant) {
         while let Some((_, id)) = self.shared.deadlines.first().filter(|(at, _)| *at <= now) {
             self.disconnect(*id);

@@ -31,7 +31,7 @@ pub struct Tree {
 
 impl Default for Tree {
     fn default() -> Self {
-        // Give the root empty rather than null data, because older versions cannot read null data from a snapshot.
+        // The root's data is empty rather than null, because older versions cannot read null data from a snapshot.
         let root = Znode { data: Some(Bytes::new()), ..Znode::default() };
         Self {
             bytes: root.weight("/"),
@@ -137,7 +137,7 @@ impl Tree {
         }
         self.expiring.extend(node.expires_at().map(|at| (at, Arc::clone(&path))));
         self.bytes += node.weight(&path);
-        // Restoring the root replaces the empty one.
+        // When the root node is restored, it replaces the tree's initial, empty root.
         if let Some(replaced) = self.nodes.insert(Arc::clone(&path), Arc::new(node)) {
             self.bytes -= replaced.weight(&path);
         }

@@ -18,11 +18,11 @@ pub enum Lifetime {
     /// Never.
     #[default]
     Persistent,
-    /// When this session ends.
+    /// The node is deleted when the given session ends.
     Ephemeral(SessionId),
-    /// After its last child was deleted.
+    /// The node is deleted after its last child has been deleted.
     Container,
-    /// When it has no children and its data has not been modified within the TTL.
+    /// When the node has no children and its data has not been modified within the TTL.
     Ttl {
         /// The time to live in milliseconds.
         millis: u64,

@@ -25,7 +25,7 @@ impl Zxid {
         self.0 >> 32
     }
 
-    /// How many entries of the term were applied, including this one.
+    /// The position of this id's entry among the applied entries of its raft term, counting from 1.
     pub const fn counter(self) -> u64 {
         self.0 & u32::MAX as u64
     }

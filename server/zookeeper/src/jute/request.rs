@@ -19,7 +19,8 @@ pub(crate) struct Handshake {
     pub(crate) last_zxid: u64,
     pub(crate) timeout: Duration,
     pub(crate) resumes: Option<(SessionId, Password)>,
-    /// Old clients leave out the read-only flag, and cannot parse a reply that has one.
+    /// Whether the request included the read-only flag. Old clients leave the flag out, and cannot parse a reply that
+    /// includes it.
     pub(crate) has_read_only_flag: bool,
 }
 
@@ -59,7 +60,7 @@ pub(crate) enum Read {
     RemoveWatches(Arc<str>, Kinds),
     SetWatches(Box<SetWatches>),
     Sasl,
-    /// Gets an empty reply.
+    /// A ping. The server sends an empty reply.
     Ping,
     /// A request that is rejected with this error.
     Refused(ErrorCode),
@@ -204,7 +205,7 @@ impl<'a> Decoder<'a, '_> {
         Some(SetWatches { last_zxid, data, missing, children, persistent, recursive })
     }
 
-    /// Reads the operations of a multi.
+    /// Reads the operations of a `multi` request.
     fn steps<T>(&mut self, step: impl Fn(&mut Self, i32) -> Option<T>) -> Option<Vec<T>> {
         let mut steps = Vec::new();
         loop {

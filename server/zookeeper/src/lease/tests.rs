@@ -1,4 +1,5 @@
-//! Tests both state machines on their own, and against each other under delays, pauses and clock drift.
+//! Tests the two lease state machines, `Holder` and `Deadlines`. Each is tested on its own, and then both are tested
+//! together under delays, pauses and clock drift.
 
 use proptest::prelude::*;
 
@@ -118,7 +119,8 @@ proptest! {
             }
         }
         arrivals.sort_unstable();
-        // The leader checks every 10 ms and closes the session once. From then on the holder must not act.
+        // Every 10 ms, the leader checks whether the session has expired, and closes it if so. From then on, the lease
+        // holder must not act.
         let mut deadlines = Deadlines::default();
         deadlines.observe([SESSION], clock_at(0, leader_rate, leader_offset));
         let end = now + 4_000_000;
@@ -162,7 +164,7 @@ proptest! {
     }
 }
 
-/// Whether the holder may act at the real time `closed`, given the renewals that were received before it.
+/// Whether the lease is still held at the real time `closed`. Only renewals whose responses arrived by then count.
 fn replay(renewals: &[Renewal], closed: u64, rate: u64, offset: u64) -> bool {
     let mut lease = Holder::default();
     let mut now = 0;

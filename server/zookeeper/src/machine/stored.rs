@@ -95,8 +95,9 @@ pub struct StoredNode {
 }
 
 impl Piece {
-    /// Encodes a node as `Node` rather than `ExtendedNode` if possible. Only ZooKeeper clients can set the extended
-    /// properties, so snapshots stay readable by older versions until such clients have been served.
+    /// Encodes a node as `Node` if possible, and as `ExtendedNode` otherwise. Only ZooKeeper clients can set the
+    /// properties that require `ExtendedNode`. Older versions can therefore read the snapshots of a cluster that has
+    /// never served ZooKeeper clients.
     fn of_node(path: &str, node: &Znode) -> Self {
         // Destructure exhaustively, so that a new field causes a compile error until it is handled here.
         let Znode {
@@ -198,7 +199,7 @@ pub enum RestoreError {
     /// The `Clock` piece is missing, is not the first piece, or occurs twice.
     #[error("the stored state must contain exactly one clock entry, and it must come first")]
     Clock,
-    /// A node does not come after its parent.
+    /// A node's parent is missing, or is stored after the node.
     #[error("stored node `{path}` does not come after its parent")]
     Orphan {
         /// The node.
@@ -257,7 +258,7 @@ impl Restorer {
         }
     }
 
-    /// Returns the state after the last piece was added.
+    /// Returns the restored state. Call this after adding the last piece.
     ///
     /// # Errors
     /// If no piece was added.

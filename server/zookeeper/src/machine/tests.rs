@@ -12,7 +12,8 @@ use crate::{CreateMode, ErrorCode};
 const ONE: SessionId = SessionId(1);
 const TWO: SessionId = SessionId(2);
 
-/// A machine with an open session for each of two nodes, and the sequence number of the next write.
+/// A state machine with two open sessions, each on a different cluster node. Also holds the sequence number of the next
+/// write.
 struct Fixture {
     machine: StateMachine,
     sequence: u64,

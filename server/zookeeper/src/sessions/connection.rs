@@ -74,11 +74,11 @@ pub(super) struct Connection {
     pub(super) queue: Queue,
     /// The queued writes that are not in a batch yet.
     pub(super) unsent: VecDeque<Logged>,
-    /// The bytes charged to this connection in the server's memory total.
+    /// How many bytes of the server's total memory use are attributed to this connection.
     pub(super) charged: usize,
-    /// Number of nodes that reads have visited since the last step. Only reads that were queued between two writes
-    /// count. Such reads are answered during the delivery of log entries, without yielding to other connections, so
-    /// their cost is added up here.
+    /// Number of nodes visited, since the connection's last `step`, by reads that were queued between two writes. Such
+    /// reads are answered while log entries are being delivered, without yielding to other connections. Their cost is
+    /// therefore accumulated here, so that the cost limit applies to their total.
     pub(super) cost_since_step: usize,
     pub(super) statistics: Statistics,
     pub(super) last_reply: LastReply,
@@ -161,7 +161,8 @@ impl Connection {
             .statistics
             .reply_bytes
             .record((self.output.bytes.len() - start).saturating_sub(4) as u64);
-        // Pings and other special packets have negative xids, which `cons` does not show.
+        // Pings and other special packets have negative xids. The four-letter command `cons` does not show those, so
+        // keep the previous xid.
         let xid = if to.xid < 0 { self.last_reply.xid } else { to.xid };
         self.last_reply = LastReply { opcode: to.opcode, xid, zxid, at: now };
     }
@@ -223,8 +224,9 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    /// Whether to stop taking requests. The limit on queued reads is low. A read that is queued between two writes is
-    /// answered even if the output buffer is full, so each such read can make the buffer grow further.
+    /// Whether to stop taking requests. The limit on queued reads is low because of one special case: a read that is
+    /// queued between two writes is answered even if the output buffer is full. Each such read can therefore make the
+    /// buffer grow further.
     pub(super) fn is_full(&self) -> bool {
         self.requests.len() >= 1_024 || self.reads >= 64 || self.bytes >= 4 << 20
     }

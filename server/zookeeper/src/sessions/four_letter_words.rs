@@ -50,11 +50,11 @@ pub struct Facts {
     pub mode: Option<Mode>,
     /// Additional `mntr` metrics that describe the ensemble.
     pub metrics: Vec<(&'static str, u64)>,
-    /// The process.
+    /// Information about the server's process.
     pub host: Host,
 }
 
-/// What the four-letter words report about the process.
+/// Information about the process, as reported by ZooKeeper's four-letter commands.
 #[derive(Debug, Clone, Default)]
 pub struct Host {
     /// The ZooKeeper version that we report, followed by Ekiden's version and build time.

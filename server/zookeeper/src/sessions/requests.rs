@@ -137,7 +137,8 @@ impl Connection {
     /// Handles one request. Returns false if the connection must accept no further requests.
     fn request(&mut self, shared: &mut Shared, mut body: Reader<'_>, now: Instant) -> bool {
         let (Some(xid), Some(code)) = (body.int(), body.int()) else { return false };
-        // Overestimate, because a decoded list of short paths takes several times more memory than its encoding.
+        // The weight is deliberately much larger than the request's size. A list of short paths takes several times
+        // more memory once it is decoded.
         let header = Header { xid, opcode: code, at: now, weight: 8 * body.0.len() };
         let decoder = Decoder { body, session: self.client.session, identity: &self.identity };
         let read = match decoder.decode(code) {

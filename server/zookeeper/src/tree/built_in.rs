@@ -17,8 +17,8 @@ const QUOTAS: &str = "/zookeeper/quota";
 pub(super) const UNDELETABLE: [&str; 4] = ["/", "/zookeeper", QUOTAS, CONFIG_NODE];
 
 impl Tree {
-    /// Adds the nodes that clients expect in every tree. Older versions do not have these nodes, so call this only when
-    /// applying an entry of format 3 or later.
+    /// Adds the nodes that clients expect in every tree. Older releases do not create these nodes, so call this only
+    /// when applying a log entry of format 3 or later.
     pub(crate) fn add_built_in_nodes(&mut self) {
         if self.get(CONFIG_NODE).is_some() {
             return;

@@ -20,7 +20,8 @@ use crate::{
 /// Maximum number of ephemeral nodes per session. Closing a session deletes them all at once, which delays the
 /// platform's writes.
 pub(crate) const MAX_EPHEMERALS: usize = 20_000;
-/// Maximum number of ACL entries checked for one multi, because these checks delay the platform's writes.
+/// Maximum number of ACL entries that one multi request may check. The limit exists because these checks delay the
+/// platform's writes.
 pub(crate) const MAX_ACL_CHECKS: usize = 250_000;
 
 /// The author, transaction and time of a change.
@@ -34,7 +35,7 @@ pub(crate) struct Stamp<'a> {
 /// Who makes a change.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Author<'a> {
-    /// The Mesos master or Marathon, to which neither ACLs nor the size limit apply.
+    /// The Mesos master or Marathon. ACLs and the size limit do not apply to their changes.
     Platform,
     Client {
         identity: &'a Identity,
@@ -117,8 +118,9 @@ impl Tree {
             false => Arc::clone(&new.path),
         };
         let exists = self.nodes.contains_key(&path);
-        // For the platform's nodes, report `NodeExists` before checking permissions. Before clients look up the leader,
-        // they try to create the election's parent node, and they expect that error.
+        // For the platform's nodes, report `NodeExists` before checking permissions. Clients try to create the
+        // election's parent node before they look up the leader, and they expect that attempt to fail with
+        // `NodeExists`.
         require(!(exists && belongs_to_platform(&path)), ErrorCode::NodeExists)?;
         stamp.author.may(Permissions::CREATE, &path, parent)?;
         validate(&path)?;

@@ -29,7 +29,8 @@ proptest! {
     #[test]
     fn a_sequential_name_is_never_reused(steps in prop::collection::vec(step(), 1..80)) {
         let mut fixture = fixture();
-        // The key includes the parent's czxid, because a parent that is deleted and created again restarts its counter.
+        // Record each name together with its parent's czxid. If a parent is deleted and created again, its sequence
+        // counter restarts, so the same name may then appear again.
         let mut used = BTreeSet::new();
         for step in steps {
             let sequential: Vec<_> = match &step {

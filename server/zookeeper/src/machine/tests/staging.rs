@@ -55,7 +55,7 @@ fn a_change_that_is_fenced_off_before_its_last_entry_leaves_nothing() {
     assert!(matches!(outcome, Outcome::Refused(Refusal::Deposed { .. })), "{outcome:?}");
     assert!(fixture.machine.platform().is_empty());
     assert_eq!(fixture.machine.session(ONE).unwrap().staged_bytes(), 0);
-    // A late retry of the first chunk is refused; otherwise it would stay staged forever.
+    // A late retry of the first chunk is refused; otherwise that chunk would stay staged forever.
     let late = fixture.command(commands[0].clone());
     assert_eq!(late, Outcome::Refused(Refusal::Forgotten { sequence: 5 }));
 }

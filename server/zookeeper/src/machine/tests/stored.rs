@@ -3,7 +3,7 @@
 use super::*;
 use crate::{Chunk, Piece, RestoreError, Restorer, Stored};
 
-/// Writes a platform record or stages a chunk. [`step`] does neither.
+/// Generates a command that writes a platform record or stages a chunk. [`step`] generates neither kind of command.
 fn extra() -> impl Strategy<Value = Command> {
     let session = (1..3_u64).prop_map(SessionId);
     (session, 0..200_u64, path(), any::<bool>()).prop_map(|(session, number, path, is_staged)| {

@@ -68,7 +68,7 @@ impl Server {
         writeln!(out, "{:x}: {}", state.zxid().as_u64(), sum >> 1)
     }
 
-    // Compat: child watches are omitted by the four-letter words that list watches.
+    // Compat: the four-letter commands that list watches leave out watches on a node's children.
     pub(super) fn summarise_watches(&self, out: &mut String) -> Result {
         let watches = || self.shared.watches.waiting_for(Event::DataChanged);
         let (paths, connections): (BTreeSet<_>, BTreeSet<_>) = watches().unzip();

@@ -1,4 +1,4 @@
-//! Verifies the counters of the tree and the server by recomputing them.
+//! Recomputes the counters that the tree and the server maintain, and checks that the values match.
 
 use super::*;
 use crate::{Restorer, name, parent, validate};

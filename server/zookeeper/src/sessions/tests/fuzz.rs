@@ -122,7 +122,8 @@ struct Conversation {
 }
 
 impl Conversation {
-    /// `shared` is a session that several conversations may compete for.
+    /// Opens a connection and prepares random requests for it. `shared` is a session that several conversations may
+    /// compete for.
     fn start(cluster: &mut Cluster, random: &mut Random, shared: Hello) -> Self {
         let id = cluster.connect(random.below(2));
         let mut requests: Vec<_> = (0..random.below(40)).map(|_| random.request()).collect();
