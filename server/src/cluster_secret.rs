@@ -61,7 +61,7 @@ pub(crate) enum SecretError {
 pub(crate) enum Side {
     /// The agent that connects.
     Agent,
-    /// The master that accepts.
+    /// The master, which accepts the connection.
     Master,
 }
 
@@ -187,8 +187,8 @@ impl ClusterSecret {
         Proof(parts.iter().fold(mac, Hmac::chain_update).finalize().into_bytes().into())
     }
 
-    /// Derives a key that all masters share and that web pages do not know. If the cluster has no secret, the key is
-    /// derived from the cluster id alone.
+    /// Derives a key that all masters share. A web page cannot know this key, so it cannot forge a master's signature.
+    /// If the cluster has no secret, the key is derived from the cluster id alone.
     pub(crate) fn of_masters(secret: Option<&Self>, cluster: u64) -> Self {
         Self(
             secret

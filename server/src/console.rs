@@ -70,7 +70,8 @@ impl std::fmt::Debug for ConsoleConfig {
     }
 }
 
-/// Describes a storage problem for display: either a full disk or another log error.
+/// Describes a storage problem for display. Returns whether the disk is full, and the error message if the log has
+/// failed for another reason.
 fn storage_problem(no_space: Option<coordination::NoSpace>) -> (bool, Option<String>) {
     match no_space {
         None => (false, None),

@@ -147,8 +147,8 @@ impl<C: Core> Handle<C> {
         self.commands.send(command).await.map_err(|_| Busy::Stopped)
     }
 
-    /// The leader lease. Check that it is held before you answer from the state, and before you send effects that the
-    /// driver has released.
+    /// The leader lease. Check that the lease is held before answering a request from the driver's state, and before
+    /// sending any effects that the driver has released.
     pub(crate) fn lease(&self) -> &Lease {
         &self.lease
     }

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 /// Permissions of a file that only its owner may read.
 pub(crate) const PRIVATE: u32 = 0o600;
-/// Permissions of any other file, before the umask is applied.
+/// Permissions of a file that need not be private, before the umask is applied.
 pub(crate) const SHARED: u32 = 0o666;
 
 /// Creates a file or replaces its content, and returns the new file, open for writing. `mode` sets the file's

@@ -207,7 +207,7 @@ pub(crate) struct MarathonNode {
     pub(crate) master: MasterAddress,
 }
 
-/// Valid flags, and the messages to log about them once logging is set up.
+/// The validated flags, plus messages about them that are held back until logging is set up.
 #[derive(Debug)]
 pub(crate) struct Read<T> {
     pub(crate) flags: Box<T>,

@@ -78,8 +78,8 @@ pub(crate) async fn run(flags: LbFlags) -> anyhow::Result<()> {
         control: control.clone(),
         reload: Arc::clone(&reload),
     };
-    // If `::` is listed, bind only that address. An admin socket bound to `::` also accepts IPv4 connections, unlike
-    // HAProxy's sockets.
+    // If `::` is listed, bind only that address. Unlike HAProxy's sockets, an admin socket bound to `::` also accepts
+    // IPv4 connections, so it needs no IPv4 address of its own.
     let wildcard = [IpAddr::from(Ipv6Addr::UNSPECIFIED)];
     let ips: &[IpAddr] =
         if settings.ips.contains(&wildcard[0]) { &wildcard } else { &settings.ips };

@@ -20,7 +20,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 
 /// A service that runs on the one master that wins its election.
 pub(crate) trait Candidate: Send + Sync {
-    /// Name of the service in the log.
+    /// Name of the service in log messages.
     const NAME: &str;
     const ELECTION: Election;
     /// The service's state, as loaded from its records.

@@ -67,7 +67,7 @@ struct Cluster {
 
 impl Cluster {
     async fn start(mut flags: LocalFlags) -> anyhow::Result<()> {
-        // Look up the path now: once the executable is replaced, the system reports it as deleted.
+        // Look up this program's path now. If the executable is replaced later, the system reports the path as deleted.
         let program =
             std::env::current_exe().context("cannot determine the path of this program")?;
         let data = DataFolder::open(&flags.data)?;

@@ -81,7 +81,8 @@ impl From<&MarathonNode> for LogConfig {
 impl LogConfig {
     /// The filter to use if `RUST_LOG` is not set.
     fn directives(&self) -> String {
-        // These crates log every failed attempt. `coordination` and `discovery` already log the relevant problem once.
+        // Silence `openraft` and `zookeeper_client`, which log every failed attempt. `coordination` and `discovery`
+        // already log the underlying problem once.
         let mut directives = format!("{},openraft=off,zookeeper_client=off", self.level);
         if let Some(level) = self.marathon {
             directives += &format!(",ekiden::marathon={level},marathon_core={level}");
@@ -118,7 +119,7 @@ impl LogConfig {
     }
 }
 
-/// Creates the file of each level, and the link to it.
+/// Creates one log file for each log level, and a symlink to each file.
 ///
 /// Source: google/glog: src/logging.cc (names of files and links).
 fn files(folder: &Path, program: &str) -> io::Result<Vec<(LevelFilter, File)>> {

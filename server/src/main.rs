@@ -55,8 +55,8 @@ use crate::tls::Role;
 
 /// Exit status if the flags are invalid.
 const INVALID_FLAGS: u8 = 2;
-/// Exit status of an agent that the master has shut down. Such an agent should not be restarted, because the retired
-/// machine would rejoin as a new agent.
+/// Exit status of an agent that the master has shut down. Such an agent should not be restarted: its machine has been
+/// retired, but a restart would make it rejoin the cluster as a new agent.
 const DISMISSED: u8 = 3;
 
 /// The subcommand to run, with its flags.
@@ -210,7 +210,8 @@ fn run(task: Task) -> ExitCode {
             Task::Local(flags) => local::run(flags).await,
         }
     });
-    // All services have been drained. Do not wait for a read of standard input that may never return.
+    // All services have been drained, so shut down without waiting. A thread may still be blocked reading standard
+    // input, and that read may never return.
     runtime.shutdown_background();
     match outcome {
         Ok(()) => ExitCode::SUCCESS,

@@ -72,17 +72,17 @@ pub(crate) struct Shared {
     pub(crate) stop: CancellationToken,
     /// When the process started.
     pub(crate) started_at: model::Timestamp,
-    /// The leading master's `MasterInfo` as JSON, whichever process is the leader.
+    /// The leading master's `MasterInfo` as JSON. The leader may be this process or another one.
     pub(crate) leader: watch::Receiver<Option<bytes::Bytes>>,
     pub(crate) meters: Arc<meters::Meters>,
     /// Reports whether there is enough disk space to store changes.
     pub(crate) storage: Storage,
-    /// Leadership of this process, while it has one.
+    /// This process's leadership; `None` while it is not the leader.
     pub(crate) leading: ArcSwapOption<Leading>,
 }
 
 impl Shared {
-    /// Returns the leadership if the master has recovered and holds its lease.
+    /// Returns the leader's state, provided that this master leads, has recovered and holds its lease.
     pub(crate) fn leading(&self) -> Option<Arc<Leading>> {
         self.leading.load_full().filter(|leading| leading.handle.lease().is_held())
     }

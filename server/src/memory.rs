@@ -29,7 +29,7 @@ mod tests {
     #[test]
     fn freed_memory_is_returned_even_if_scattered_blocks_stay_allocated() {
         let before = resident();
-        // The process can shrink below its earlier size.
+        // The subtraction saturates because the process can shrink below its initial size.
         let growth = || resident().saturating_sub(before);
         let mut blocks: Vec<_> =
             (0..PEAK / BLOCK).map(|n| vec![n.to_le_bytes()[0] | 1; BLOCK]).collect();
@@ -44,7 +44,8 @@ mod tests {
         let deadline = clock.now() + Duration::from_secs(20);
         while growth() > PEAK / 4 {
             assert!(clock.now() < deadline, "{} MiB were not returned", growth() >> 20);
-            // The allocator releases free pages during later allocations.
+            // The allocator returns free pages to the operating system only during later allocations, so keep
+            // allocating.
             drop(vec![1_u8; BLOCK]);
         }
         assert_eq!(blocks.len(), PEAK / BLOCK / 10_000);

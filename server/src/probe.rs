@@ -85,7 +85,8 @@ impl HttpRequest<'_> {
         tokio::select! {
             biased;
             answer = &mut answer => return answer,
-            // The connection has closed. Read any response already received; this also surfaces errors.
+            // The connection has closed. Go on to await `answer`, which yields either a response that has already
+            // arrived or the error.
             _ = &mut connection => {}
         }
         answer.await

@@ -34,7 +34,7 @@ pub(crate) struct AgentConfig {
     pub(crate) cluster_secret: Option<Arc<ClusterSecret>>,
     /// Credentials for the master.
     pub(crate) login: Login,
-    /// Receives account updates from the master.
+    /// Authenticates callers by asking the master, and receives account updates from the master.
     pub(crate) callers: MasterCheck,
     /// Folder that holds the sandboxes and the journal.
     pub(crate) work_dir: PathBuf,

@@ -61,7 +61,8 @@ impl Driver {
         let mut records =
             self.pipeline.begin_with(records.chain(self.pipeline.core().start()).collect());
         let clock = self.clock;
-        // If the agent is stopped before a batch is journalled, none of the batch's effects may begin.
+        // `write_records` returns false if the agent is stopped before the batch is journalled. The loop then ends,
+        // because none of that batch's effects may begin.
         while self.write_records(&records).await? {
             self.pipeline.committed();
             self.compact_journal().await?;

@@ -42,7 +42,8 @@ const MAX_CONCURRENT_END_QUERIES: usize = 4;
 /// Pause before retrying an engine call that got no answer.
 const RETRY: Duration = Duration::from_secs(2);
 
-/// Maximum number of pull attempts when the image keeps being removed before the container is created.
+/// Maximum number of times to pull an image. A pull is repeated if the image is removed before the container is
+/// created.
 const MAX_PULL_ATTEMPTS: u32 = 3;
 
 /// How long to wait for an exited container's last output before reporting that the container has ended.
@@ -224,8 +225,8 @@ impl Containers {
     pub(super) fn discard(&self, task: TaskKey, container: ContainerId, name: String) {
         let this = self.clone();
         self.spawn(async move {
-            // A start request that has timed out cannot bring the container back: by the time the engine answers the
-            // removal request, it has completed or rejected any earlier start request.
+            // An earlier start request that timed out cannot restart the container after this removal. The engine
+            // completes or rejects any such request before it answers the removal request.
             let mut removed = this.engine.remove(&name).await;
             if removed.as_ref().is_err_and(Error::is_retryable) {
                 this.report(Command::DiscardDelayed(task.clone(), container.clone())).await;
@@ -301,7 +302,7 @@ impl Containers {
         self.describe_started(launch, cancel).await
     }
 
-    /// Pulls the image and creates the container. Returns the permit to start it.
+    /// Pulls the image and creates the container. Returns the semaphore permit for starting the container.
     async fn create(
         &self,
         launch: &Launch,

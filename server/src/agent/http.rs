@@ -70,14 +70,14 @@ struct Shared {
     flags: BTreeMap<String, String>,
     started: Timestamp,
     clock: Clock,
-    /// Limits the readers waiting for a file to grow.
+    /// Limits how many readers may wait for a file to grow.
     waiting: Semaphore,
     /// Limits concurrent file searches.
     searching: Arc<Semaphore>,
-    /// Limits the clients that follow a container.
+    /// Limits how many clients can follow containers at the same time.
     following: Arc<Semaphore>,
-    /// Locked while measuring usage. This is a mutex rather than a background task so that the measuring is done by the
-    /// request handlers, whose threads have a low priority.
+    /// The mutex is locked while usage is being measured. The request handlers do the measuring themselves, rather than
+    /// a background task, because their threads have a low priority.
     sampler: Mutex<Sampler>,
     activity: Activity,
     fetcher: Arc<Fetcher>,

@@ -109,7 +109,8 @@ impl Images {
                 return;
             }
         };
-        // An additional tag means that someone else had already put the image in the engine.
+        // If the image has more than one tag, someone else had already added it to the engine. Do not list it as an
+        // image that this agent pulled.
         let LocalImage { id, tags } = found;
         if tags.len() > 1 {
             return;

@@ -41,8 +41,8 @@ use crate::tls;
 /// The capacity is large because all tasks send their unacknowledged updates in a single burst when a link opens.
 const QUEUE: usize = 262_144;
 
-/// How many bytes are encoded ahead of the writer. To save memory, the remaining frames stay unencoded: an unencoded
-/// frame shares its data with the agent's state.
+/// How many bytes of outgoing frames are encoded before they can be written. The remaining frames stay unencoded to
+/// save memory: an unencoded frame shares its data with the agent's state, whereas encoding makes a copy.
 const MAX_ENCODED_BYTES: usize = 1 << 20;
 
 /// How long the master may stop reading from the link before the connection is dropped.
@@ -94,8 +94,7 @@ enum Error {
 /// Handle of the link's task.
 pub(super) struct Link {
     commands: mpsc::Sender<LinkCommand>,
-    /// The newest connection for which a command was discarded because the queue was full. That connection must be
-    /// closed.
+    /// The most recent connection that lost a command because the queue was full. That connection must be closed.
     lost: watch::Sender<ConnectionId>,
 }
 
@@ -154,8 +153,8 @@ impl Link {
 /// Resolves once a command for this connection has been lost.
 async fn command_is_lost(losses: &mut watch::Receiver<ConnectionId>, connection: ConnectionId) {
     if losses.wait_for(|newest| *newest >= connection).await.is_err() {
-        // The driver has ended, so never resolve. The driver's command queue has closed too, and that ends the
-        // connection.
+        // The driver has ended, so no more commands can be lost and this future must never resolve. The connection
+        // still ends, because the driver's command queue has closed too.
         std::future::pending::<()>().await;
     }
 }
@@ -229,8 +228,8 @@ impl Client {
             .exchange_frames(address, connection, stream, self.detector.leader_after(epoch))
             .await;
         self.inbox.send(Command::LinkClosed(connection)).await.ok()?;
-        // A master that refuses the agent sends exactly one frame. If more arrived, the link has worked, so reconnect
-        // without a back-off.
+        // A master that refuses the agent sends exactly one frame. So if more than one frame arrived, the master had
+        // accepted the agent. In that case, reconnect without a back-off.
         self.failures = if frames > 1 { 0 } else { self.failures.saturating_add(1) };
         match outcome {
             Ok(retry_after) => Some(retry_after),
@@ -336,8 +335,8 @@ impl Client {
                         Err(error) => return (received, Err(error)),
                     }
                 }
-                // Writing is just one branch of the select, so a close command is seen even if the master stops
-                // reading.
+                // Write in a branch of the `select!`, so that a blocked write does not hold up the other branches. A
+                // close command is then still handled even if the master stops reading.
                 written = write_or_flush(&mut writer, &mut outgoing.ready), if outgoing.ready.has_remaining() || !is_flushed => {
                     match written {
                         Ok(has_flushed) => is_flushed = has_flushed,
@@ -411,7 +410,7 @@ struct Outgoing {
     connection: ConnectionId,
     waiting: VecDeque<AgentFrame>,
     ready: BytesMut,
-    /// Deadline for the master to read some of the encoded bytes.
+    /// The master must read some of the bytes in `ready` by this time. Otherwise the connection counts as stalled.
     deadline: Instant,
 }
 

@@ -34,7 +34,8 @@ use crate::probe::{HttpRequest, HttpResponse};
 
 /// Maximum number of concurrent connection attempts; further probes wait.
 const MAX_CONCURRENT_CONNECTIONS: usize = 256;
-/// Maximum number of concurrent command starts. Each costs a process and several calls to the engine.
+/// Maximum number of check commands that may be starting at the same time. Each costs a process and several calls to
+/// the engine.
 const MAX_CONCURRENT_COMMANDS: usize = 64;
 /// How long a probe keeps its permit.
 const PERMIT_HOLD_TIME: Duration = Duration::from_secs(2);
@@ -125,7 +126,8 @@ async fn run_probe(task_access: &dyn TaskAccess, probe: &Probe) -> Outcome {
         }
         ProbeAction::Http { port, is_v6, .. } | ProbeAction::Tcp { port, is_v6 } => (*port, *is_v6),
     };
-    // Start the time limit only after this call, so that a slow engine does not make the task fail its check.
+    // Start the check's time limit only after the task's network has been looked up, so that a slow engine does not
+    // make the task fail its check.
     match task_access.network(&probe.name).await {
         Ok(network) => {
             with_timeout(probe.timeout, probe_network(&network, port, is_v6, probe)).await
@@ -248,7 +250,7 @@ enum ConnectError {
     Connect(io::Error),
 }
 
-/// Moves this thread into the namespace permanently, and connects there.
+/// Permanently moves this thread into the network namespace, then connects to `address` from inside that namespace.
 fn connect_within(
     namespace: &Path,
     address: SocketAddr,

@@ -19,7 +19,7 @@ use super::work_dir::{Error, make_folder, write_synced};
 pub(crate) enum Policy {
     /// No change.
     Equal,
-    /// Additions; nothing may be removed or changed.
+    /// Only additions are allowed; nothing may be removed or changed.
     Additive,
     /// Any change.
     Any,
@@ -94,7 +94,7 @@ impl Offered {
     /// If the policy does not allow the change, or if the file cannot be written. A full disk is not an error.
     pub(super) fn reconcile(&self, file: &Path, agent: &str, policy: Policy) -> Result<(), Error> {
         let text = fs::read(file).unwrap_or_default();
-        // An agent admitted by an earlier version has no stored values to compare with.
+        // If an earlier version of Ekiden registered this agent, there are no stored values to compare with.
         let before: Option<Self> = serde_json::from_slice(&text).ok();
         match before {
             Some(before) if before == *self => return Ok(()),

@@ -48,7 +48,7 @@ pub(super) async fn collect(
     }
 }
 
-/// Removes all sandboxes that are old enough to be removed from a full disk, and returns their count.
+/// Removes every sandbox that is older than the age limit for a full disk. Returns how many were removed.
 pub(super) async fn free_space(
     work_dir: &Path,
     retention: Retention,
@@ -97,10 +97,11 @@ pub(super) fn usage(work_dir: &Path) -> f64 {
     })
 }
 
-/// Removes the sandboxes of tasks that ended at least `age` ago, and returns how many there were.
+/// Removes the sandboxes of tasks that ended at least `age` ago, and returns how many were removed.
 ///
-/// `known` reads the agent's task records, and is called only after the sandboxes are listed. A task is recorded before
-/// its sandbox is created, so this order ensures that a new task's sandbox is never mistaken for an abandoned one.
+/// `known` reads the agent's task records. It is called only after the sandboxes have been listed. A task is recorded
+/// before its sandbox is created, so `known` sees every new task whose sandbox was listed. A new task's sandbox is
+/// therefore never mistaken for an abandoned one.
 fn sweep(
     work_dir: &Path,
     known: impl FnOnce() -> BTreeMap<PathBuf, Known>,
@@ -188,7 +189,8 @@ fn remove(run: &Path, activity: &Activity) -> bool {
     }
 }
 
-/// Removes the folders that are empty except for a dangling `latest` link.
+/// Removes a dangling `latest` link from `runs`. Then removes `runs` and its parents, up to and including `framework`,
+/// stopping at the first folder that is not empty.
 fn remove_if_empty(runs: &Path, executor: &Path, framework: &Path) {
     let latest = runs.join("latest");
     if !latest.exists() {
@@ -233,7 +235,7 @@ mod tests {
         assert_eq!([age(0.0), age(0.5), age(0.9), age(1.0)], [900, 400, 60, 60]);
     }
 
-    /// Sweeps, and checks that the metrics agree with the result.
+    /// Runs the real `sweep`, and checks that the metrics agree with the number of sandboxes that it removed.
     fn sweep(
         work_dir: &Path,
         known: impl FnOnce() -> BTreeMap<PathBuf, Known>,
@@ -311,7 +313,7 @@ mod tests {
     fn a_sandbox_created_during_a_sweep_is_not_removed() {
         let work_dir = TempDir::new().unwrap();
         let run = sandbox(&work_dir, "a", "1");
-        // Extracting a fetched archive can set an old modification time.
+        // Give the sandbox an old modification time, as can happen when a fetched archive is extracted.
         touch(&run, 1_000_000_000);
         let known = || {
             let new = sandbox(&work_dir, "b", "2");

@@ -14,8 +14,8 @@ use super::{Note, Trail};
 use crate::auth::Identity;
 use crate::web::relay::Relayed;
 
-/// In a forwarded request, this header carries the id of the audit entry. In a response, the header shows that the
-/// leader has handled the entry.
+/// In a forwarded request, this header carries the id of the audit entry. In a response, the header tells the
+/// forwarding master that the leader has taken over the entry, so the forwarding master need not record it.
 pub(super) const ENTRY: HeaderName = HeaderName::from_static("ekiden-audit-entry");
 /// Maximum number of subjects (apps, agents and so on) in one entry. Also the maximum number of Marathon change records
 /// that one entry refers to.
@@ -32,7 +32,7 @@ tokio::task_local! {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AuditMode {
     Always,
-    /// Only requests that fail authentication, and requests whose handler adds a note that names an action.
+    /// A request is audited only if it fails authentication, or if its handler adds a note that names an action.
     IfNoted,
     Never,
 }

@@ -43,7 +43,8 @@ pub(crate) fn operator_call(call: &master::Call) {
     note(Note::new(name).with_subjects(subject));
 }
 
-/// Keeps the audit entry open until the first event: a rejected subscription gets status 200 and then an ERROR event.
+/// Keeps the audit entry open until the subscription's first event. The HTTP status does not show the outcome: a
+/// rejected subscription also gets status 200, followed by an ERROR event.
 pub(super) fn await_subscription(draft: Shared, response: Response) -> Response {
     let Ok(media) = Media::of_content(response.headers()) else { return response };
     let mut draft = Some(draft);

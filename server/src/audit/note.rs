@@ -17,7 +17,7 @@ pub(crate) struct Note {
 }
 
 impl Note {
-    /// `action` follows the naming of operator API calls, such as `DRAIN_AGENT`.
+    /// Creates a note for `action`, which is named in the style of an operator API call, such as `DRAIN_AGENT`.
     pub(crate) fn new(action: impl Into<String>) -> Self {
         Self { action: Some(action.into()), ..Self::default() }
     }

@@ -33,7 +33,7 @@ pub(super) const REVISION: HeaderName = HeaderName::from_static("ekiden-accounts
 const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(1);
 
-/// The revision header to return once an account change is stored.
+/// The response header that carries the revision. It is returned once an account change has been stored.
 pub(super) type Stored = [(HeaderName, String); 1];
 
 /// Checks credentials and stores changes; cheap to clone.

@@ -55,7 +55,8 @@ impl Notice {
     }
 }
 
-/// Produces the account notices for one agent link. The default value never produces any.
+/// Produces the notices that tell one connected agent whether accounts exist. `Notices::default()` never produces a
+/// notice.
 #[derive(Debug, Default)]
 pub(crate) struct Notices {
     accounts: Option<Accounts>,
@@ -111,7 +112,7 @@ async fn answer(
         return Json(Verdict::Denied(Denied::Unavailable));
     }
     // A ticket shows that the master's console is reading on a user's behalf. Accept a ticket only if the master
-    // authenticates reads; otherwise anyone could use that console to bypass an agent's authentication.
+    // requires authentication for reads. Otherwise anyone could use that console to bypass an agent's authentication.
     if (locks_reads || accounts.records().has_accounts()) && has_ticket(&accounts, &query) {
         return Json(Verdict::Cluster);
     }
@@ -189,7 +190,7 @@ impl MasterCheck {
         .await;
     }
 
-    /// Waits for the first notice since the agent started.
+    /// Waits until the master has told this agent whether accounts exist, for the first time since the agent started.
     pub(crate) async fn wait_for_first_notice(&self) {
         let _ = self.0.has_accounts.subscribe().wait_for(|_| self.0.master.load().is_some()).await;
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::Gate;
 
-/// The ports of a process that other machines can reach.
+/// This process's ports that are reachable from other machines.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Exposure {
     gates: Vec<Arc<Gate>>,
@@ -13,7 +13,8 @@ pub(crate) struct Exposure {
 }
 
 impl Exposure {
-    /// The first of `ports` must be the port that manages accounts; `has_tls` says whether that port requires TLS.
+    /// Creates the exposure check for `ports`. The first port must be the one that manages accounts. `has_tls` says
+    /// whether that port requires TLS.
     pub(crate) fn new(ports: &[(SocketAddr, Arc<Gate>)], has_tls: bool) -> Self {
         let exposed = ports.iter().filter(|(address, _)| !address.ip().is_loopback());
         Self {

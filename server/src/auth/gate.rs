@@ -107,7 +107,8 @@ impl Gate {
         let principals = &self.rules.principals;
         let outcome = match &self.source {
             Source::Replica(accounts) => {
-                // Compat: as in Mesos, a password is ignored where none is required. Some clients always send one.
+                // Compat: as in Mesos, ignore the password if the request does not need one. Some clients send a
+                // password with every request.
                 let presented = presented
                     .filter(|it| is_locked || matches!(it, Presented::Token(_)))
                     .or_else(|| sessions::cookie(head, realm).map(Presented::Session));
@@ -217,7 +218,8 @@ pub(crate) async fn identify(
     protection.apply(response.headers_mut());
     let revision = response.headers().get(REVISION).and_then(|it| it.to_str().ok()?.parse().ok());
     gate.catch_up(revision).await;
-    // Never cut off the response to an account change, even if the change revoked the caller's own access.
+    // A stream is cut off when the caller's access is revoked. The response to an account change, which carries a
+    // revision, is exempt: it must arrive in full even if the change revoked the caller's own access.
     let is_stream = revision.is_none() && response.body().size_hint().exact().is_none();
     if !is_stream || matches!(realm, Realm::Public | Realm::Agents) {
         return response;

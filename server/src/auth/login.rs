@@ -11,7 +11,7 @@ use tracing::warn;
 
 use super::{Accounts, Credential};
 
-/// Where a client gets its `Authorization` header.
+/// The source of the `Authorization` header that a client sends.
 #[derive(Debug, Clone, Default)]
 pub(crate) enum Login {
     #[default]
@@ -47,7 +47,7 @@ impl Login {
             .with_context(|| format!("{} must contain a token or `NAME:PASSWORD`", path.display()))
     }
 
-    /// The login for `--credentials_file`. The file may appear later.
+    /// Creates a login that reads its credentials from `--credentials_file`. The file need not exist yet.
     pub(crate) fn following(path: Option<&Path>) -> Self {
         let Some(path) = path else { return Self::None };
         if let Err(error) = Self::read(path) {

@@ -79,8 +79,8 @@ impl Caller {
         }
         let Some(acls) = self.applicable_acls() else { return Ok(()) };
         let by_default = match action {
-            // Deny callers that have no account, unless an ACL rule allows the action. Otherwise they could create an
-            // account for themselves and so escape the ACLs that restrict them.
+            // Deny callers that have no account, unless an ACL rule allows the action. If such callers were allowed by
+            // default, they could create an account for themselves and so escape the ACLs that restrict them.
             Action::Administer => self.role().is_some(),
             _ => acls.is_permissive,
         };
@@ -94,7 +94,8 @@ impl Caller {
             && self.applicable_acls().is_none_or(|acls| acls.allows_all(action, self.name()))
     }
 
-    /// Checks an action whose object is not known. The check passes only if the action is allowed on every object.
+    /// Checks permission for an action when its target object is unknown. The check passes only if the action is
+    /// allowed on every object.
     pub(crate) fn check_on_all(&self, action: Action) -> Result<(), Forbidden> {
         self.check(action, None)?;
         if self.may_on_all(action) { Ok(()) } else { Err(Forbidden::ByAcls(action)) }

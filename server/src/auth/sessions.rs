@@ -1,8 +1,9 @@
 //! Signing in and out, and the session cookie.
 //!
-//! Browsers send a cookie to every port of its host, and `SameSite` ignores ports, so a page served from another port
-//! could send requests with the user's cookie. For a request from another origin, the cookie is therefore accepted only
-//! if the request is a read and the browser hides the response from the requesting page.
+//! Browsers send a cookie to every port of the cookie's host, and `SameSite` ignores ports. A page served from another
+//! port could therefore send requests with the user's cookie. So if a request comes from another origin, we accept the
+//! cookie only when both of these hold: the request is a read, and the browser hides the response from the requesting
+//! page.
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Redirect, Response};
@@ -154,7 +155,7 @@ fn sent_cookie(headers: &HeaderMap) -> Option<Redacted> {
     Some(Redacted(String::from_utf8_lossy(value).into_owned()))
 }
 
-/// The request properties that determine which session-related security headers the response needs.
+/// The properties of a request that decide which security headers its response needs to protect the session.
 pub(super) struct Protection {
     has_cookie: bool,
     /// Whether the browser uses HTTPS, directly or through a proxy. Always false if another master relayed the request,

@@ -96,7 +96,8 @@ impl Master {
         let status =
             self.send(&self.token_login, "POST /ekiden/v1/users", &[], &user).await.status();
         if status.is_success() {
-            // The gate waits only briefly for the replica, and then responds anyway.
+            // Wait for the account to reach the replica. The gate waits for this too, but only briefly, so it may have
+            // responded before the account arrived.
             let replicated = self.accounts.until(|records| records.users.contains_key(name));
             let replicated = tokio::time::timeout(Duration::from_secs(20), replicated).await;
             replicated.expect("the account did not reach the replica");

@@ -52,7 +52,7 @@ pub(crate) fn acme_host(name: &str) -> Option<&str> {
     name.strip_prefix(ACME).or_else(|| name.strip_prefix(ORDER))
 }
 
-/// Where the certificate of this name came from; `None` for orders and accounts.
+/// The source of the certificate that is stored under `name`; `None` if `name` refers to an ACME order or account.
 pub(crate) fn source(name: &str) -> Option<Source> {
     match name.find(':').map(|colon| &name[..=colon]) {
         None => Some(Source::Upload),

@@ -22,7 +22,7 @@ pub(crate) enum Purpose<'a> {
     Record(&'a str),
     /// The state that balancers read.
     State,
-    /// A balancer's write.
+    /// A write request from a load balancer.
     Write,
     /// The stored secret at this path.
     Secret(&'a str),

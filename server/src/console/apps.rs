@@ -1,4 +1,5 @@
-//! Data of the application console: rows built from Marathon's snapshot, and sandboxes read through the leading master.
+//! Supplies the data for the application console. Rows are built from Marathon's snapshot, and sandboxes are read
+//! through the leading master.
 
 mod access;
 mod addresses;
@@ -95,7 +96,7 @@ pub(crate) struct AppsConsole {
     history: Option<History>,
     masters: Option<coordination::Cluster>,
     output: output::LastLines,
-    /// Set if the caller is a deployer.
+    /// Set only if the caller has the deployer role.
     scope: Option<Scope>,
     caller: crate::auth::Caller,
 }
@@ -107,7 +108,7 @@ impl std::fmt::Debug for AppsConsole {
 }
 
 impl AppsConsole {
-    /// Creates a console over `marathon`; `files` reads sandboxes through the leading master.
+    /// Creates a console backed by `marathon`. It uses `files` to read sandboxes through the leading master.
     pub(crate) fn new(marathon: Arc<dyn Marathon>, files: MasterFiles) -> Self {
         Self {
             marathon,

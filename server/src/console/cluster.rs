@@ -99,7 +99,7 @@ impl ClusterConsole {
         Overview { history_problem: problem, ..rows::overview(snapshot, &self.facts) }
     }
 
-    /// Tasks that have ended, under this master and under earlier ones.
+    /// Tasks that have ended, including those that ended while an earlier master was the leader.
     fn completed(&self, snapshot: &Snapshot) -> Vec<TaskRow> {
         let mut tasks = rows::tasks(snapshot, TaskScope::Completed);
         if let Some(history_view) = &self.history_view {
@@ -293,8 +293,7 @@ pub(crate) async fn mark_changes(mut published: Published, feed: ChangeFeed) {
     }
 }
 
-/// Marks the task topic as changed each time there is a change in the history that the console shows. Runs until the
-/// history is closed.
+/// Marks the task topic as changed whenever `history_view` changes. Runs until the history is closed.
 pub(crate) async fn mark_history_changes(mut history_view: HistoryView, feed: ChangeFeed) {
     loop {
         let changed = tokio::select! {

@@ -44,7 +44,7 @@ pub(crate) struct ChangeFeed(watch::Sender<ChangeCounters>);
 pub(crate) type Changes = watch::Receiver<ChangeCounters>;
 
 impl ChangeFeed {
-    /// Creates a feed in which no topic is marked, and returns it along with its read side.
+    /// Creates a feed in which no topic is marked as changed yet. Returns the feed's write side and read side.
     pub(crate) fn new() -> (Self, Changes) {
         let revision = u64::try_from(Clock.wall().as_millis()).unwrap_or_default();
         let (sender, receiver) =
@@ -119,7 +119,7 @@ fn events(
 }
 
 impl Reader {
-    /// Queues an event for each topic marked since the last call.
+    /// Queues an event for each topic that has been marked as changed since the last call.
     fn collect(&mut self) {
         let now = *self.changes.borrow_and_update();
         let both = now.topics.iter().zip(&self.seen.topics);

@@ -42,7 +42,8 @@ const MAX_BODY: usize = 16 << 20;
 pub(super) const MAX_READ: u64 = 65_536;
 /// Minimum number of bytes requested from an agent: the maximum length of a UTF-8 character.
 const MIN_READ: u64 = 4;
-/// Headers that a download forwards from the client's request and from the agent's response.
+/// Headers that are forwarded during a download: from the client's request to the agent, and from the agent's response
+/// to the client.
 const FORWARDED_REQUEST_HEADERS: [HeaderName; 2] = [RANGE, IF_RANGE];
 const FORWARDED_RESPONSE_HEADERS: [HeaderName; 3] = [CONTENT_LENGTH, CONTENT_RANGE, ACCEPT_RANGES];
 
@@ -53,7 +54,8 @@ pub(crate) struct DownloadRequest {
     pub(crate) agent: String,
     /// Path of the file on the agent.
     pub(crate) path: String,
-    /// Seconds to wait for the file to grow to the start of the range; see `/files/download` of the agent.
+    /// Seconds to wait for the file to grow until it reaches the start of the requested range. See the agent's
+    /// `/files/download` endpoint.
     wait: u64,
     /// Headers that select the requested range.
     headers: HeaderMap,
@@ -109,7 +111,7 @@ impl AgentHttp {
         self.json(&format!("{base}/browse?path={}", escape(path))).await
     }
 
-    /// One page of a folder on an agent; `base` is the URL up to `/list`.
+    /// Fetches one page of a folder listing from an agent. `base` is the part of the URL before `/list`.
     pub(crate) async fn folder(
         &self,
         base: &str,
@@ -142,7 +144,8 @@ impl AgentHttp {
         self.json(&format!("{base}/list?path={path}&{query}")).await
     }
 
-    /// Reads part of a file as raw bytes, so that offsets in the text match offsets in the file.
+    /// Reads part of a file. The part is fetched as raw bytes, so that offsets in the returned text match offsets in
+    /// the file.
     pub(crate) async fn read(
         &self,
         base: &str,

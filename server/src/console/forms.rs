@@ -168,8 +168,8 @@ fn redirect_target(change: &Change, outcome: &Outcome) -> String {
     }
 }
 
-/// Whether the browser reports that the form comes from a page of this server. Over plain HTTP, browsers send only
-/// `Origin`.
+/// Whether the browser reports that the form comes from a page of this server. Falls back to `Origin`, because browsers
+/// do not send `Sec-Fetch-Site` over plain HTTP.
 fn is_same_origin(headers: &HeaderMap, origin: &str) -> bool {
     let text = |name: &HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     match text(&SEC_FETCH_SITE) {

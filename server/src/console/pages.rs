@@ -94,7 +94,8 @@ pub(super) async fn executor_sandbox(
     to_sandbox(&backend, agent, framework, executor).await
 }
 
-/// `…/executors/{executor}/tasks/{task}/browse`: redirects to the executor's sandbox, which a command task shares.
+/// `…/executors/{executor}/tasks/{task}/browse`: redirects to the executor's sandbox, because a command task uses the
+/// same sandbox as its executor.
 pub(super) async fn task_sandbox(
     Extension(backend): Extension<Backend>,
     Path((agent, framework, executor, _task)): Path<(String, String, String, String)>,

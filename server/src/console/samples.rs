@@ -23,7 +23,7 @@ const MASTER: &str = "6bc17bcc-433c-425e-b85e-232ffa42fe4f";
 /// The sample cluster.
 #[derive(Debug, Default)]
 pub(crate) struct SampleCluster {
-    /// Makes the home page wait for data until its deadline expires.
+    /// If set, the home page's data never arrives, so the page waits until its deadline expires.
     pub(crate) is_slow: bool,
 }
 

@@ -57,7 +57,8 @@ impl Connection {
         let client = Box::pin(connector.connect(&servers.join(","))).await?;
         let (mut state, dropped) = (client.state_watcher(), CancellationToken::new());
         let _in_use = dropped.clone().drop_guard();
-        // The client closes its session in the background. If the process exited first, its nodes would stay behind.
+        // The ZooKeeper client closes its session in the background. Keep the process alive until that has finished;
+        // otherwise the session's ephemeral znodes would be left behind.
         tracker.spawn(async move {
             dropped.cancelled().await;
             if !state.state().is_terminated() {

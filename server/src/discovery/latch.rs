@@ -21,7 +21,7 @@ const OWNER: &str = "ekiden-owner";
 #[derive(Debug, Clone)]
 pub(crate) struct Latch {
     pub(crate) zookeeper: ZooKeeper,
-    /// Identifies the state in this Marathon's work directory.
+    /// The id of the Marathon state that is stored in this process's work directory.
     pub(crate) state_id: u64,
 }
 

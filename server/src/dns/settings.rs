@@ -74,7 +74,7 @@ pub(crate) struct Resolver {
 }
 
 impl Resolver {
-    /// Whether all queries forwarded to this resolver would be for names in `domain`.
+    /// Whether this resolver is used only for names inside `domain`.
     pub(crate) fn is_within(&self, domain: &Domain) -> bool {
         self.domain.as_ref().is_some_and(|own| domain.contains(&own.name))
     }

@@ -20,7 +20,7 @@ pub(super) struct Zone {
     /// Entries that were received on an earlier connection to a master and that the current stream has not yet
     /// confirmed.
     unconfirmed: OrdSet<Key>,
-    /// The records of masters and schedulers, whose host names had to be looked up.
+    /// The DNS records of masters and schedulers. Building these records requires a look-up of their host names.
     hosts: Arc<BTreeSet<(String, Data)>>,
     /// Reference count of each record. Names are stored with reversed labels, so subdomains sort after their parent.
     records: OrdMap<(String, Data), usize>,

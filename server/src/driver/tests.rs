@@ -32,7 +32,7 @@ struct Adder {
 #[derive(Debug)]
 enum Add {
     Durably(u64, oneshot::Sender<u64>),
-    /// Also writes one megabyte under a unique path.
+    /// Adds the amount, and also writes a 1 MiB record under a unique path.
     Bulky(u64, oneshot::Sender<u64>),
     InMemory(u64, oneshot::Sender<u64>),
 }
@@ -153,7 +153,7 @@ impl Running {
     }
 }
 
-/// Runs `driver`. For each request in `polls`, it polls the driver once more and then confirms the request.
+/// Runs `driver`. Whenever a request arrives on `polls`, polls the driver once more and then acknowledges the request.
 async fn poll_on_request(
     driver: impl Future<Output = Ended>,
     mut polls: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
@@ -408,7 +408,8 @@ async fn batches_are_capped_in_size_and_each_is_a_single_proposal() {
     for (sum, answer) in (1..).zip(answers) {
         assert_eq!(answer.await.unwrap(), sum);
     }
-    // 40 MiB in batches of 16 MiB; each batch is one proposal, although it is larger than a log entry.
+    // The 40 MiB of writes are split into three batches of up to 16 MiB. Each batch is one proposal, even though it is
+    // larger than a log entry.
     assert_eq!(proposed.load(Ordering::SeqCst), 3);
     assert_eq!(cluster.node.session().load("/adder").iter().count(), 40);
     stop.cancel();
@@ -439,8 +440,8 @@ async fn a_driver_pauses_without_its_lease_and_resumes_with_the_same_core() {
     open.add_permits(1);
     assert_eq!(add(&running.handle, Add::Durably).await.await.unwrap(), 1);
     assert_eq!(running.answers.recv().await, Some(1));
-    // The driver learns that this write has committed only after the lease has expired. The next command waits behind
-    // the write.
+    // The next write commits, but the lease expires before the driver hears of the commit. The command after that has
+    // to wait for the write.
     let mut second = add(&running.handle, Add::Durably).await;
     until("the second write", || cluster.stored_sum().as_deref() == Some("2")).await;
     clock.is_racing.store(true, Ordering::SeqCst);
@@ -464,7 +465,8 @@ async fn without_the_lease_even_commands_that_need_no_write_are_not_answered() {
     let running = run_adder(cluster.journal());
     assert_eq!(add(&running.handle, Add::InMemory).await.await.unwrap(), 1);
     clock.is_racing.store(true, Ordering::SeqCst);
-    // Another process may have become leader by now, so this driver's state may be stale.
+    // The lease has now expired, so another process may be the leader. The driver's state may be stale, so the driver
+    // must not answer.
     let mut answer = add(&running.handle, Add::InMemory).await;
     running.settle().await;
     assert!(answer.try_recv().is_err());

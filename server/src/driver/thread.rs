@@ -47,7 +47,7 @@ impl Running {
         }
     }
 
-    /// Stops the driver and waits for it; no effect of this core is released after that.
+    /// Stops the driver and waits for it to end. Once this returns, the driver releases no more effects.
     pub(crate) async fn stop(mut self) {
         self.stop.cancel();
         if !self.driver.is_finished() {

@@ -185,8 +185,8 @@ impl FlagValue for MasterAddress {
     fn parse(text: &str) -> Result<Self, String> {
         if text.starts_with("zk://") {
             let url = ZkUrl::parse(text)?;
-            // Assume that the URL lists the masters, since they serve ZooKeeper. If it turns out to name an external
-            // ZooKeeper, the masters are looked up there later.
+            // The masters have a built-in ZooKeeper, so assume that the hosts in the URL are the masters. If the URL
+            // turns out to name an external ZooKeeper, the masters are looked up in that ZooKeeper later.
             let servers = url.on_port(MASTER_PORT).collect();
             return Ok(Self { text: url.shown(), servers, url: Some(Box::new(url)) });
         }

@@ -43,7 +43,7 @@ flags! {
         /// Name of this machine in offers and consoles; its address by default.
         hostname: Option<String>;
         /// Resolves the address of this machine to a host name if `--hostname` is not set.
-        // Compat: on by default in Mesos, so its clients need a DNS server that knows every machine.
+        // Compat: Mesos enables this flag by default, so clients of Mesos need a DNS server that knows every machine.
         hostname_lookup: bool = "false";
         /// Rules for what each principal may do, as JSON or the path of a file.
         acls: Option<WithText<Acls>>;
@@ -76,7 +76,7 @@ flags! {
         domain: Option<WithText<DomainInfo>>;
         /// Which changes to resources and attributes are allowed when a registered agent restarts: none (`equal`),
         /// additions only (`additive`), or any (`any`). The agent keeps its id and its tasks.
-        // Compat: the default in Mesos is `equal`, and the only way past a refused change there was to empty the work
+        // Compat: Mesos defaults to `equal`. When Mesos refused a change, the only way to proceed was to empty the work
         // directory.
         reconfiguration_policy: WithText<Policy> = "any";
         /// Containerizers to use: `docker` for Docker containers, `mesos` for commands without a container.

@@ -35,7 +35,8 @@ pub(crate) struct CaFlags {
     pub(crate) valid_for: FlagDuration,
 }
 
-// TLS options with which a CLI command connects. Not a doc comment, because clap would show it as the command's help.
+// The TLS options that a CLI command uses to connect. This is not a doc comment, because clap would show it as the
+// command's help.
 #[derive(Debug, Args)]
 pub(crate) struct ClientTls {
     /// Connects with TLS, using this folder, which `ekiden ca` has created.

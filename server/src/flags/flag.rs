@@ -1,4 +1,4 @@
-//! Rows of the flag table, and the programs to which they belong.
+//! Types that describe a row of the flag table, and a program (subcommand) that accepts such flags.
 
 /// What happens when a flag is set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

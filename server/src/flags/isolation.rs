@@ -49,7 +49,8 @@ impl FlagValue for Isolation {
     fn parse(text: &str) -> Result<Self, String> {
         let names = text.split(',').map(str::trim).filter(|name| !name.is_empty());
         let isolation = Self(names.map(str::to_owned).collect());
-        // A name without a slash refers to a Mesos module, which might also restrict a command's privileges.
+        // A name without a slash refers to a Mesos module. We cannot tell what a module does, so assume that it
+        // restricts a command's privileges.
         let confines = |name: &&str| CONFINING.contains(name) || !name.contains('/');
         if let Some(name) = isolation.missing().into_iter().find(confines) {
             return Err(format!(

@@ -9,7 +9,7 @@ use super::value::FlagValue;
 pub(crate) struct MesosLevel(pub(crate) LevelFilter);
 
 impl MesosLevel {
-    /// Names and filters, lowest severity first.
+    /// Each level name with its log filter, lowest severity first.
     pub(crate) const ALL: [(&str, LevelFilter); 3] = [
         ("INFO", LevelFilter::INFO),
         ("WARNING", LevelFilter::WARN),
@@ -37,7 +37,7 @@ impl FlagValue for MesosLevel {
 pub(crate) struct MarathonLevel(pub(crate) LevelFilter);
 
 impl MarathonLevel {
-    /// Names and filters.
+    /// Each level name with its log filter.
     pub(crate) const ALL: [(&str, LevelFilter); 8] = [
         ("off", LevelFilter::OFF),
         ("error", LevelFilter::ERROR),

@@ -104,8 +104,8 @@ flags! {
         decline_offer_duration: u64 = "120000";
         /// Whether instances move off an agent, and are not placed on it, during its maintenance window.
         maintenance_mode: bool = "true";
-        /// Lead time before an agent's maintenance window, in seconds. From then on, instances move off that agent and
-        /// are not placed on it.
+        /// How many seconds before an agent's maintenance window Marathon starts to move instances off that agent. From
+        /// then on, no instances are placed on the agent.
         draining_seconds: u64 = "0";
         /// Whether users with the deployer role may use host volumes, privileged containers, and commands that run
         /// outside Docker.
@@ -129,7 +129,7 @@ flags! {
         kill_retry_timeout: u64 = "30000";
         /// Number of recent versions of each app to keep in the log, in addition to the versions in use. Older versions
         /// are kept in the history.
-        // Compat: 50 in the original, which has no history.
+        // Compat: the default is 50 in the original Marathon, which has no history store.
         zk_max_versions: usize = "10";
         /// Lowest severity that is logged for Marathon's messages: `off`, `error`, `warn`, `info`, `debug` or `trace`.
         /// Defaults to the level of the Mesos master in the same process, or else to `info`.

@@ -40,7 +40,8 @@ flags! {
         /// Name or address under which browsers, clients and agents reach this machine; its address by default.
         hostname: Option<String>;
         /// Resolves the address of this machine to a host name if `--hostname` is not set.
-        // Compat: on by default in Mesos, so its clients need a DNS server that knows every machine.
+        // Compat: this flag is on by default in Mesos, which means that Mesos clients need a DNS server that knows
+        // every machine.
         hostname_lookup: bool = "false";
         /// Hosts of all masters, listed in the same order on every master: `zk://HOST:2181,HOST:2181,HOST:2181/mesos`.
         /// The URL may instead name an existing ZooKeeper. The leader is then announced there, and credentials in the
@@ -96,13 +97,13 @@ flags! {
         /// creates that file.
         cluster_secret_file: Option<PathBuf> => variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
         /// Interval between pings of an agent, from 1secs to 15mins.
-        // Compat: 15 s in the original, so Mesos takes 75 s to notice a lost machine.
+        // Compat: the Mesos default is 15 s, so with five missed pings Mesos takes 75 s to notice a lost machine.
         agent_ping_timeout: FlagDuration = "3secs" => aliases(&["slave_ping_timeout"]);
         /// Number of consecutive pings that an agent may miss before it is unreachable.
         max_agent_ping_timeouts: u32 = "5" => aliases(&["max_slave_ping_timeouts"]);
         /// How long agents may take to reregister after the master restarts. If an agent takes longer, its tasks are
         /// marked unreachable.
-        // Compat: at least 10 minutes in the original.
+        // Compat: Mesos requires at least 10 minutes.
         agent_reregister_timeout: FlagDuration = "1mins" => aliases(&["slave_reregister_timeout"]);
         /// Maximum rate at which unresponsive agents are marked unreachable, such as `1/10mins`. There is no limit by
         /// default.

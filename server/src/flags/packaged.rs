@@ -119,7 +119,7 @@ fn value(path: &Path, flag: &Flag) -> Result<String, String> {
     Ok(text)
 }
 
-/// `name:value` for each file in a directory.
+/// Returns a `name:value` item for each file in a directory, made from the file's name and content.
 fn items(layers: &mut Layers, folder: &Path, flag: &Flag) -> Vec<String> {
     let mut items = Vec::new();
     for path in entries(layers, folder).into_iter().filter(|path| path.is_file()) {

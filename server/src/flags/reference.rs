@@ -83,7 +83,8 @@ fn described(name: &'static str, program: &'static Program) -> Command {
         .override_usage(format!("{} [--NAME=VALUE]...", program.name));
     for (at, group) in program.groups.iter().enumerate() {
         for flag in visible(group, State::Works) {
-            // If an earlier flag group has a flag of the same name, this flag must be written with its group's prefix.
+            // If an earlier group has a flag with the same name, the bare name refers to that earlier flag. The current
+            // flag then needs its group's prefix.
             let is_plain = program.find(flag.name).is_some_and(|(found, ..)| found == at);
             let prefix = if is_plain { "" } else { group.qualifier };
             let heading = format!("Flags of {}", group.title);

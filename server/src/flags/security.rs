@@ -10,7 +10,7 @@ const TOPICS: [&str; 8] =
     ["SSL", "TLS", "KEYSTORE", "AUTHENTICAT", "AUTHORIZ", "CREDENTIAL", "ACL", "SECCOMP"];
 /// Mesos gives this variable to executors, so a process that runs as a task may inherit it.
 const EXECUTOR_TOKEN: &str = "MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
-/// Where the start scripts of ZooKeeper and Marathon look for Java's options.
+/// The environment variables from which the start scripts of ZooKeeper and Marathon take JVM options.
 const JAVA_VARIABLES: [&str; 3] = ["JAVA_OPTS", "JVMFLAGS", "SERVER_JVMFLAGS"];
 const JAVA_FILES: [&str; 3] = ["environment", "java.env", "zookeeper-env.sh"];
 /// Environment files below `/etc` that the service manager is expected to load. Each file is paired with the programs
@@ -98,12 +98,14 @@ fn is_unknown(program: &Program, name: &str) -> bool {
         rest.is_some_and(|rest| group.find(&rest.to_lowercase()).is_some())
             || group.flags().any(|flag| flag.variables.contains(&name))
     };
-    // The master and the agent both use the `MESOS_` prefix, and often share an environment file.
+    // Also accept the variables of both the master and the agent. The two programs use the same `MESOS_` prefix and
+    // often share an environment file.
     let mut groups = program.groups.iter().chain(MASTER.groups).chain(AGENT.groups);
     has_prefix && !name.starts_with(TASK_PREFIX) && !groups.any(knows)
 }
 
-/// Finds security settings that are turned on by one variable and turned off by an alias with higher precedence.
+/// Finds security settings that one environment variable turns on while another variable, with higher precedence, turns
+/// them off.
 fn contradictions(program: &Program, variables: &[(String, String)]) -> Vec<String> {
     let find = |wanted: &&str| {
         let (name, value) = variables.iter().find(|(name, _)| name == wanted)?;

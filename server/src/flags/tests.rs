@@ -406,7 +406,7 @@ fn edit(folder: &Path, change: &dyn Fn(&str) -> String) {
     }
 }
 
-/// The guide's files for a cluster in which only the first machine is a master.
+/// Rewrites one of the deployment guide's configuration files so that only the first machine is a master.
 fn with_one_master(text: &str) -> String {
     let lines =
         text.lines().filter(|line| !line.starts_with("server.2") && !line.starts_with("server.3"));

@@ -26,12 +26,12 @@ flags! {
             => variables(&["LIBPROCESS_SSL_SUPPORT_DOWNGRADE", "SSL_SUPPORT_DOWNGRADE"]);
         /// PEM file with the certificate of this process, followed by its issuers.
         ssl_cert_file: Option<PathBuf> => variables(&["LIBPROCESS_SSL_CERT_FILE"]);
-        /// Certificate to use if a key is set but `--ssl_cert_file` is not. It is only a fallback, because OpenSSL uses
-        /// `SSL_CERT_FILE` for trusted CA certificates.
+        /// Certificate to use if a key is set but `--ssl_cert_file` is not. This flag is read from `SSL_CERT_FILE`. It
+        /// is only a fallback, because OpenSSL uses the same variable for trusted CA certificates.
         ssl_fallback_cert_file: Option<PathBuf> => variables(&["SSL_CERT_FILE"]), hidden();
         /// PEM file that contains the certificate's key. The key must not have a passphrase.
         ssl_key_file: Option<PathBuf> => variables(&["LIBPROCESS_SSL_KEY_FILE", "SSL_KEY_FILE"]);
-        /// PEM file with the authorities to trust.
+        /// PEM file that contains the certificate authorities to trust.
         ssl_ca_file: Option<PathBuf> => variables(&["LIBPROCESS_SSL_CA_FILE", "SSL_CA_FILE"]);
         /// Directory of PEM files that contain the certificate authorities to trust.
         ssl_ca_dir: Option<PathBuf> => variables(&["LIBPROCESS_SSL_CA_DIR", "SSL_CA_DIR"]);

@@ -42,7 +42,7 @@ impl Topology {
             .zip(flags.zk.iter().flat_map(|url| url.on_port(flags.peer_port)))
             .collect();
         let is_numbered = !files.servers.is_empty();
-        // The URL may leave out observers.
+        // The `--zk` URL may omit observers, so it may list fewer servers than `zoo.cfg`.
         let counts = files.servers.len() - files.observers.len()..=files.servers.len();
         if is_numbered && from_url.len() > 1 && !counts.contains(&from_url.len()) {
             problems.push(format!(
@@ -60,8 +60,8 @@ impl Topology {
             peer_discovery: None,
         };
         let problem = topology.problem(flags.quorum);
-        // If `myid` is set, `--zk` is always taken as the list of masters, even if none of the listed addresses belongs
-        // to this machine (behind NAT, for example).
+        // Discover the other masters only if `myid` is not set. With `myid`, `--zk` is always taken as the list of
+        // masters, even if none of the listed addresses belongs to this machine (behind NAT, for example).
         if let Some(quorum @ 2..=128) = flags.quorum
             && flags.zk.is_some()
             && !is_numbered

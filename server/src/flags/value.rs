@@ -107,7 +107,7 @@ impl FlagValue for f64 {
     }
 }
 
-/// Whole numbers.
+/// Implements `FlagValue` for integer types.
 macro_rules! numbers {
     ($($number:ty),+) => {$(
         impl FlagValue for $number {

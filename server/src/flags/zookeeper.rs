@@ -20,7 +20,7 @@ pub(crate) struct ZooKeeperFiles {
     /// The servers that are marked `:observer`.
     pub(crate) observers: BTreeSet<u8>,
     clients: ClientOptions,
-    /// The client addresses that follow the semicolon in `server.N` lines.
+    /// The address on which each server accepts clients, as given after the semicolon in its `server.N` line.
     addresses: BTreeMap<u8, ClientOptions>,
 }
 
@@ -181,7 +181,7 @@ mod tests {
     #[test]
     fn comments_are_not_part_of_values() {
         let read = |text: &'static str| file::settings(text).find_map(setting);
-        // ZooKeeper itself treats the comment as part of the value.
+        // Unlike Ekiden, Apache ZooKeeper treats a trailing comment as part of the value.
         let line = "clientPort=2181                       #客户端连接端口";
         assert_eq!(read(line), Some(("clientPort", "2181")));
         assert_eq!(read("dataDir=/data/zoo#1"), Some(("dataDir", "/data/zoo#1")));

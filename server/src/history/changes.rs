@@ -102,7 +102,7 @@ struct Changes {
     callers: BTreeMap<Timestamp, Caller>,
     /// Definitions waiting to be recorded, oldest first.
     waiting: BTreeMap<(Timestamp, AppId), Arc<VersionedRunSpec>>,
-    /// App definitions that were recorded before it was known who requested the change.
+    /// App definitions that were recorded before we knew who had requested the change.
     unattributed: BTreeMap<Timestamp, Vec<Arc<VersionedRunSpec>>>,
 }
 
@@ -125,7 +125,8 @@ impl Changes {
         self.waiting.insert(position, Arc::clone(definition));
     }
 
-    /// The next version to record, with its caller if that is already known.
+    /// Removes the next app version from the queue and builds its history record. The record names the caller who made
+    /// the change, if the caller is already known.
     fn next_version(&mut self, now: Timestamp) -> Option<Record> {
         let ((changed_at, app), definition) = self.waiting.pop_first()?;
         let caller = self.callers.get(&changed_at).cloned();
@@ -144,7 +145,7 @@ impl Changes {
         })))
     }
 
-    /// Queues the definitions that were not in the previous state.
+    /// Queues the app definitions that are new since the previous snapshot.
     fn state(&mut self, state: &Snapshot) {
         let known = std::mem::replace(&mut self.versions, state.versions.clone());
         if known.ptr_eq(&state.versions) {
@@ -162,7 +163,8 @@ impl Changes {
         }
     }
 
-    /// Remembers a change's caller, and requeues any versions that were recorded without a caller.
+    /// Remembers which client requested a change. If any versions from that change were already recorded without a
+    /// caller, queues them to be recorded again.
     fn note_caller(&mut self, post: &ApiPost) {
         let version = post.app_definition.version.as_deref();
         let Some(changed_at) = version.and_then(|text| Timestamp::parse(text).ok()) else { return };
@@ -238,7 +240,7 @@ impl Changes {
     }
 }
 
-/// A record of the running deployments, so that the history can mark all other deployments as ended.
+/// Builds a record that lists the running deployments. The history uses it to mark all other deployments as ended.
 fn resumed(state: &Snapshot, now: Timestamp) -> Record {
     let running = state.deployments.keys().map(ToString::to_string).collect();
     Record::Resumed { running, at_ms: now.as_millis() }

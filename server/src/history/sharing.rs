@@ -1,7 +1,8 @@
 //! Replicates the history to every master: each master pulls records from the others over the peer port, bypassing
 //! raft.
 //!
-//! If the leader goes down, the records from its last second are missing on the other masters until it returns.
+//! If the leader goes down, the other masters lack the records that it wrote in its last second. They get those records
+//! when it comes back.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

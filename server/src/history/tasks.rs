@@ -23,8 +23,8 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Tasks that ended before the current master was elected, newest first.
 pub(crate) type EarlierTasks = watch::Receiver<Arc<Vec<TaskRow>>>;
 
-/// Records each task in `published` when it ends, until the master stops publishing. Also sends `earlier` the tasks
-/// that were recorded in previous leadership terms.
+/// Watches the snapshots in `published` and records each task that ends, until the master stops publishing. Also loads
+/// the tasks that were recorded in previous leadership terms, and sends them on the channel `earlier`.
 pub(crate) async fn follow(
     mut published: Published,
     history: History,
@@ -83,8 +83,8 @@ struct Seen {
     last: Option<Arc<Snapshot>>,
     /// The newest recorded task of each framework.
     newest: BTreeMap<FrameworkId, Arc<Task>>,
-    /// How many times the master evicted completed tasks before they were recorded. At least one task was lost each
-    /// time.
+    /// How many times the master evicted completed tasks before the history had recorded them. Each time, the history
+    /// missed at least one task.
     missed: u64,
 }
 
@@ -187,8 +187,8 @@ impl Seen {
     }
 }
 
-/// Converts a recorded task to a console row. The host is left empty, because only the master's current state shows
-/// whether the task's agent still exists.
+/// Converts a recorded task to a console row. The host is left empty: it is shown only if the task's agent still
+/// exists, and only the master's current state can tell that.
 fn row(task: TaskRecord) -> TaskRow {
     TaskRow {
         framework_id: task.framework_id,

@@ -58,7 +58,7 @@ impl Process {
         tokio::time::timeout(TIMEOUT, self.tracker.wait()).await.unwrap();
     }
 
-    /// Creates a console for `master`, and records the master's tasks in this history.
+    /// Creates a console for `master`, and starts recording the master's tasks in this fixture's history.
     fn console(
         &self,
         master: &Master,
@@ -135,7 +135,7 @@ fn report_end(master: &mut Master) {
     apply(master, Command::AgentFrame { link: LinkId(link), frame });
 }
 
-/// Lets the second agent report the task `mark`, and ends that task by removing its framework.
+/// Re-registers the second agent with a running task named `mark`, then ends that task by removing its framework.
 fn end_mark(master: &mut Master) {
     let agent_id = pb::AgentId { value: "m-S1".to_owned() };
     let task = pb::Task {
@@ -241,7 +241,8 @@ async fn a_task_end_seen_by_two_masters_is_recorded_once() {
     })
     .await;
     assert_eq!((page.total, page.rows[0].is_earlier), (1, false));
-    // Tasks are recorded in the order in which they ended, so a duplicate would be stored before this one.
+    // End a marker task. Tasks are recorded in the order in which they ended, so any duplicate of the nginx task would
+    // be stored before the marker.
     end_mark(&mut later);
     publish.send_replace(Some(Arc::new(later.snapshot())));
     let rows = recorded(&second, 2).await;

@@ -66,7 +66,8 @@ impl Certificates {
     /// Loads the configured certificates and the cached ones, and follows changes until `stop` is cancelled.
     ///
     /// # Errors
-    /// If a flag, a file or the folder cannot be used. Marathon and the authority need not be reachable.
+    /// If a flag, a file or the folder cannot be used. It is not an error if Marathon or the certificate authority is
+    /// unreachable.
     pub(crate) async fn start(
         config: Config,
         marathon: Client,

@@ -102,7 +102,8 @@ impl Client {
 }
 
 async fn connect(master: &str) -> Result<Stream> {
-    // Accept an agent certificate, because a standalone Marathon need not have a master certificate.
+    // Accept a server that presents an agent's certificate, because a standalone Marathon may not have a master's
+    // certificate.
     Ok(timeout(CONNECT_TIMEOUT, tls::connect_with(tls::cluster(), master, Role::Agent)).await??)
 }
 

@@ -197,7 +197,8 @@ fn backend(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
         writeln!(f, "  http-request auth realm {realm} unless {{ http_auth(user_{backend}) }}")?;
     }
     if options.is_sticky {
-        // The cookie is derived from the server's address, so it is valid at every balancer.
+        // With `dynamic`, HAProxy derives the cookie from the server's address, so all balancers recognise the same
+        // cookie.
         let own = raw(service, "BACKEND_STICKY_OPTIONS");
         let cookie =
             own.as_deref().unwrap_or("cookie mesosphere_server_id insert indirect nocache");

@@ -52,8 +52,8 @@ impl Processes {
     }
 
     pub(super) fn workers(self) -> impl Iterator<Item = u32> {
-        // List the current worker last. Old workers hand requests over to it. If a caller checked the current worker
-        // first, it could miss a request that is handed over between two checks.
+        // List the current worker last, because old workers hand requests over to the current one. If a caller checked
+        // the current worker first, the caller could miss a request that is handed over between two checks.
         self.old.into_iter().chain([self.current])
     }
 }

@@ -32,8 +32,8 @@ pub(super) type Latest = Option<Arc<Routes>>;
 
 pub(super) struct Feed {
     client: Client,
-    /// API path for this balancer's reports. It contains a name that is regenerated at each start, so that balancers on
-    /// cloned machines never collide.
+    /// API path for this balancer's reports. The path contains the balancer's name. A new name is generated at each
+    /// start, so that balancers on cloned machines never have the same name.
     own_path: String,
     file: PathBuf,
     status: watch::Sender<Status>,

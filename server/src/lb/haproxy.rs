@@ -146,7 +146,8 @@ impl Haproxy {
     pub(super) async fn stop(&mut self) {
         let Some(mut master) = self.master.take() else { return };
         let _ = timeout(SHUTDOWN_GRACE, async {
-            // Tell the worker to keep serving requests itself, because there will be no newer worker to take them over.
+            // During a reload, a stopping HAProxy worker passes requests on to the new worker. There is no new worker
+            // at shutdown, so tell this worker to serve the requests itself.
             let _ = self
                 .control
                 .change(&["experimental-mode on;set var proc.leaving int(1)".to_owned()])
@@ -181,8 +182,8 @@ impl Haproxy {
         Ok(())
     }
 
-    /// Makes `file` relative to the work directory. The directory's path may contain spaces, and there is no way to
-    /// quote them in HAProxy's certificate list.
+    /// Makes `file` relative to the work directory. An absolute path would not be safe: the directory's path may
+    /// contain spaces, and HAProxy's certificate list has no way to quote them.
     pub(super) fn name_of(&self, file: &std::path::Path) -> String {
         file.strip_prefix(&self.folder).unwrap_or(file).display().to_string()
     }

@@ -98,7 +98,7 @@ impl Options {
         Ok(true)
     }
 
-    /// Returns a label that is set and that works only in HTTP mode, if there is one.
+    /// Returns the name of a configured label that works only in HTTP mode, or `None` if there is no such label.
     pub(super) fn needing_http(&self) -> Option<&'static str> {
         let labels = [
             ("VHOST", !self.vhosts.is_empty()),

@@ -32,7 +32,8 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    /// Forces all checks to run again. A name that no longer resolves keeps its address.
+    /// Forces all checks to run again. Resolved addresses are kept, so a host name that no longer resolves keeps its
+    /// last known address.
     pub(super) fn refresh(&mut self) {
         *self = Self { hosts: std::mem::take(&mut self.hosts), ..Self::default() };
     }

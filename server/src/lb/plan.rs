@@ -39,14 +39,14 @@ impl Settings {
     }
 }
 
-/// The groups that this port of the app is in, separated by commas.
+/// Returns the comma-separated load balancer groups of the app's port at `index`.
 pub(super) fn groups(app: &App, index: usize) -> &str {
     let own = app.labels.get(&format!("HAPROXY_{index}_GROUP"));
     own.or_else(|| app.labels.get("HAPROXY_GROUP")).map_or("", String::as_str)
 }
 
-/// Removes each address that is covered by a wildcard address, so that the remaining addresses can all be bound. `::`
-/// implies `0.0.0.0`.
+/// Removes each address that a wildcard address already covers, so that the remaining addresses can all be bound. If
+/// the list contains `::`, `0.0.0.0` is added to it.
 pub(super) fn without_overlap(ips: &[IpAddr]) -> Vec<IpAddr> {
     let mut all: BTreeSet<IpAddr> = ips.iter().copied().collect();
     if all.contains(&Ipv6Addr::UNSPECIFIED.into()) {
@@ -154,7 +154,7 @@ impl Plan {
             }
         }
         rules.sort_by_key(|&(host, path, service)| {
-            // Compat: in marathon-lb, a path raises the default weight from 0 to 1.
+            // Compat: in marathon-lb, the default weight is 1 for a rule that has a path, and 0 otherwise.
             let weight = service.options.weight.unwrap_or(i32::from(!path.is_empty()));
             (host, Reverse(weight), Reverse(path.len()))
         });

@@ -25,7 +25,8 @@ impl Loaded {
         Self { plan, disabled: BTreeMap::new() }
     }
 
-    /// Like [`Self::change_to`], but only updates the servers of services that are otherwise unchanged in `plan`.
+    /// Like [`Self::change_to`], but applies only part of `plan`. It updates the server lists of the services whose
+    /// other settings are unchanged, and ignores the rest.
     pub(super) fn change_towards(&self, plan: &Plan) -> Option<(Vec<String>, Self)> {
         let mut reachable = self.plan.clone();
         for service in plan.services.iter().filter(|it| self.plan.services.contains(it)) {
@@ -41,8 +42,8 @@ impl Loaded {
             return None;
         }
         let mut disabled = self.disabled.clone();
-        // The slow commands (`prepare`) run first, so that the commands that move traffic (`switch`) finish quickly and
-        // never leave a backend empty.
+        // Run the slow commands (`prepare`) first. The commands that move traffic (`switch`) then follow each other
+        // quickly, and never leave a backend without servers.
         let (mut prepare, mut switch) = (Vec::new(), Vec::new());
         for service in &plan.services {
             let backend = &service.backend;

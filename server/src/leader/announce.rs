@@ -12,7 +12,8 @@ const READY_POLL: Duration = Duration::from_millis(50);
 /// Interval between lease checks once the leader has been announced.
 const LEASE_POLL: Duration = Duration::from_secs(1);
 
-/// Announces this process whenever it is elected. `is_ready` tells whether the service runs here and holds its lease.
+/// Announces this process in ZooKeeper whenever it is elected leader. `is_ready` returns true while the service is
+/// running in this process and holds its leader lease.
 pub(crate) async fn announce(
     zookeeper: ZooKeeper,
     election: Election,

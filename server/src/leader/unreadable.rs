@@ -10,7 +10,7 @@ const FIRST_PAUSE: Duration = Duration::from_secs(5);
 /// The longest pause.
 const MAX_PAUSE: Duration = Duration::from_secs(60);
 
-/// The consecutive recovery failures of one candidate since it was last the leader.
+/// Counts how many times in a row a candidate has failed to recover its stored state since it was last the leader.
 #[derive(Debug, Default)]
 pub(crate) struct Unreadable {
     count: u32,

@@ -69,7 +69,7 @@ type Changed = BTreeMap<String, Change>;
 #[derive(Default)]
 struct Change {
     permanent: Option<LevelFilter>,
-    /// A level that takes precedence, and the timer that removes it.
+    /// A level that overrides `permanent`, and the timer that removes this override.
     temporary: Option<(LevelFilter, AbortOnDropHandle<()>)>,
 }
 
@@ -142,7 +142,7 @@ impl Levels {
         Ok(())
     }
 
-    /// Runs as a timer task: waits for `duration`, then removes the temporary level for which it was started.
+    /// Runs as the timer task of a temporary log level: waits for `duration`, then removes that level.
     async fn expire(self: Arc<Self>, duration: Duration) {
         tokio::time::sleep(duration).await;
         let mut changed = self.changed();

@@ -20,7 +20,7 @@ pub(crate) struct MarathonConfig {
     pub(crate) port: u16,
     /// `--http_port`. `/v2/info` shows this port even if the port is closed.
     pub(crate) http_port: u16,
-    /// `--https_port`, if it is open.
+    /// `--https_port`, if HTTPS is enabled.
     pub(crate) https_port: Option<u16>,
     /// `--master`, as shown in `/v2/info`.
     pub(crate) master: String,

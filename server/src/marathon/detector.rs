@@ -16,9 +16,9 @@ use crate::flags::MasterAddress;
 use crate::tls;
 use crate::web::client;
 
-/// A cheap request. The leader answers it, and the other masters redirect it. `/redirect` is not used, because even the
-/// leader redirects that request. We would then replace a known reachable address with an address that may be
-/// unreachable.
+/// A cheap request that finds the leader: the leader answers it, and the other masters redirect it. `/redirect` is not
+/// used, because even the leader redirects that request. Following that redirect would replace an address that is known
+/// to work with one that may be unreachable.
 const PROBE: &str = "/slaves?slave_id=none";
 const POLL: Duration = Duration::from_secs(1);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);

@@ -21,14 +21,14 @@ type Sender = broadcast::Sender<Option<Arc<Published>>>;
 /// The sending side; cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct Events {
-    /// Readers outside this process, and the console.
+    /// Sends events to the console and to readers outside this process.
     readers: Sender,
-    /// Components of this process, which are not counted as readers.
+    /// The channel for subscribers inside this process. They are not included in the count of readers.
     followers: Sender,
     term: Arc<Mutex<Term>>,
 }
 
-/// State that lasts for one leadership.
+/// State that lasts for one leadership term.
 #[derive(Debug, Default)]
 struct Term {
     /// The group trees before and after each running deployment, keyed by deployment id. All events of a deployment

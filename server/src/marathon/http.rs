@@ -229,7 +229,8 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .with_state(api)
 }
 
-/// First path segments below `/v2` of endpoints that exist in the original but are not implemented here yet.
+/// Identifies the endpoints that the original Marathon has but that are not implemented here yet. Each entry is the
+/// first path segment after `/v2`.
 const NOT_IMPLEMENTED_PREFIXES: [&str; 3] = ["pods", "artifacts", "apps"];
 
 /// Answers any other path.

@@ -87,8 +87,8 @@ fn of_instance(changed: &InstanceChanged) -> Option<Line<'_>> {
     Some(Line { app: Some(&changed.run_spec_id), is_trouble, text, ..Line::default() })
 }
 
-/// The log line for details that only status updates contain: why a task failed, or which earlier run of the same
-/// instance the task replaces.
+/// Builds the log line for a task that has failed or is running. The line adds details that only status updates
+/// contain: why the task failed, or which earlier run of the instance it replaces.
 fn of_task(update: &StatusUpdate) -> Option<Line<'_>> {
     let (task, state, host) = (&update.task_id, &update.task_status, &update.host);
     let is_trouble = is_failure(state);

@@ -17,7 +17,7 @@ use wire::marathon::Event;
 pub(super) use self::report::Report;
 use self::statistics::{Meter, Timer};
 
-/// Changes that were accepted.
+/// Metric that counts accepted changes.
 const DEPLOYMENTS: &str = "marathon.deployments.counter";
 /// Changes that were refused because too many deployments were running.
 const DISMISSED: &str = "marathon.deployments.dismissed.counter";
@@ -47,7 +47,7 @@ const COUNTERS: [&str; 12] = [
     RESPONSE_BYTES,
     STREAM_BYTES,
 ];
-/// Methods that have a timer of their own.
+/// HTTP methods that each have their own timer metric.
 const TIMED: [&str; 4] = ["get", "post", "put", "delete"];
 
 /// The measurements of this process; clones share them.

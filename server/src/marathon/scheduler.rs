@@ -38,7 +38,7 @@ const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 /// Longest pause between attempts to send a call to a busy master.
 const MAX_BUSY_PAUSE: Duration = Duration::from_secs(1);
-/// Number of heartbeats that may be missed.
+/// The subscription ends if no event arrives for this many heartbeat intervals.
 const MAX_MISSED_HEARTBEATS: f64 = 5.0;
 /// Heartbeat interval in seconds. Used until the master specifies an interval.
 const HEARTBEAT_SECONDS: f64 = 15.0;
@@ -285,10 +285,12 @@ async fn send_one(
 ) -> Result<(), ConnectionError> {
     let mut pause = FIRST_PAUSE;
     loop {
-        // Send calls only while the leader lease is held, even if they were queued before it expired.
+        // Send calls only while the leader lease is held. This also applies to calls that were queued before the lease
+        // expired.
         lease.held().await;
         match connection.call(stream_id, call).await {
-            // The master has not accepted the call. If the master is gone for good, the event reader notices.
+            // The master did not accept the call, so retry it. If the master is gone for good, the code that reads the
+            // event stream will detect that.
             Err(error) if error.is_busy() => {
                 warn!("the Mesos master is busy, retrying the call: {error}");
             }

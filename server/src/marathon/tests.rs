@@ -267,8 +267,8 @@ async fn an_app_is_launched_through_the_scheduler_api_and_survives_a_restart() {
     };
     cluster.until("deployed", done).await;
     let mut first = tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap();
-    // A snapshot is published before its events, so the reader may have subscribed early enough to receive the
-    // registration event.
+    // A snapshot is published before its events. So even though the test subscribed to events after Marathon had
+    // registered, it may still receive the registration event. Skip that event.
     if first.event_type() == "scheduler_registered_event" {
         first = tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap();
     }

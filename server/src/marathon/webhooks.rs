@@ -52,7 +52,8 @@ impl WebhookConfig {
     }
 }
 
-/// Delivers `events` until the future is dropped. Never returns, because that would make Marathon give up leadership.
+/// Delivers `events` until the future is dropped. This function never returns, because Marathon would give up
+/// leadership if it did.
 pub(super) async fn run(
     config: &MarathonConfig,
     events: mpsc::UnboundedReceiver<Arc<Published>>,

@@ -114,7 +114,8 @@ pub(crate) async fn serve<J: Journal>(
     }
 }
 
-/// Forwards state snapshots to readers that outlive this leadership. Publishes `None` while the leader is suspended.
+/// Republishes the leader's state snapshots on `publish`, whose readers stay subscribed across leader changes.
+/// Publishes `None` while the leader is suspended.
 async fn republish(leading: &Leading, publish: &Publish) {
     let mut states = leading.handle.subscribe();
     let lease = leading.handle.lease();

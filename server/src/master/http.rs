@@ -80,8 +80,8 @@ impl StoringApi for Arc<Shared> {
                 Some(Endpoint::Operator) => operator::is_stored(&head.headers, body),
                 Some(Endpoint::Scheduler) => scheduler::is_stored(&head.headers, body),
                 Some(Endpoint::Teardown) => true,
-                // Operator actions (`Switch`), such as draining an agent, check the disk space themselves. The console
-                // can also trigger them, and its requests do not pass through this check.
+                // Operator actions (`Switch`), such as draining an agent, check the disk space themselves. They have
+                // to, because the console can also trigger them, and the console's requests bypass this check.
                 Some(Endpoint::Control(_) | Endpoint::Classic(_)) | None => false,
             }
     }

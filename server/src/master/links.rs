@@ -210,8 +210,8 @@ async fn write(
     let mut buffer = BytesMut::new();
     loop {
         tokio::select! {
-            // Send notices first, because a new agent must not get its first task until it knows whether user accounts
-            // exist.
+            // Send notices before other frames. A new agent must learn whether user accounts exist before it gets its
+            // first task.
             biased;
             notice = notices.changed() => recordio::encode_into(&notice, &mut buffer),
             count = frames.recv_many(&mut waiting, 256) => {
@@ -223,7 +223,8 @@ async fn write(
         for frame in waiting.drain(..) {
             recordio::encode_into(&frame.encode_to_vec(), &mut buffer);
         }
-        // Frames may be sent only while the leader holds its lease, even if they are already queued.
+        // Frames may be sent only while the leader holds its lease. This also applies to frames that are already
+        // queued.
         lease.held().await;
         writer.write_all_buf(&mut buffer).await?;
         writer.flush().await?;

@@ -23,7 +23,7 @@ const RUN: &str = "allocator/mesos/allocation_run_ms";
 /// Timer metric for the delay between the first command of a batch and the start of its allocation cycle.
 const LATENCY: &str = "allocator/mesos/allocation_run_latency_ms";
 
-/// Statistics cover this many of the latest samples.
+/// Number of recent samples from which the statistics are computed.
 const SAMPLES: usize = 1_000;
 
 /// The measurements of this process.
@@ -63,7 +63,8 @@ impl Meters {
             ("registrar/queued_operations", Arc::strong_count(&self.writing) - 1),
             ("registrar/registry_size_bytes", bytes),
             ("registrar/log/ensemble_size", voters),
-            // The member list is empty unless this master is in contact with the raft leader.
+            // Report the log as recovered if there are any voters. The member list is empty unless this master is in
+            // contact with the raft leader.
             ("registrar/log/recovered", usize::from(voters > 0)),
         ];
         let mut all = BTreeMap::from(gauges.map(|(name, value)| (name.to_owned(), value as f64)));

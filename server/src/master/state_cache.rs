@@ -12,7 +12,8 @@ use master_core::view::{Cache, Facts};
 
 use crate::web::fragments::Fragment;
 
-/// Interval between sweeps, which clear the cache if it is unused. Monitoring usually polls at least once a minute.
+/// Interval between sweeps. A sweep clears the cache if it has not been used since the previous sweep. Monitoring tools
+/// usually poll at least once a minute, which is often enough to keep the cache.
 const SWEEP: Duration = Duration::from_secs(90);
 
 /// A response that can be cached.

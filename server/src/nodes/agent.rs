@@ -22,7 +22,7 @@ async fn agent_secret(flags: &AgentFlags) -> anyhow::Result<Option<Arc<ClusterSe
         return Ok(Some(Arc::new(ClusterSecret::read(path)?)));
     }
     for master in flags.master.addresses() {
-        // If the name does not resolve yet, the link tries again later.
+        // Skip the check if the master's name does not resolve yet. The agent link repeats the check later.
         let addresses = tokio::net::lookup_host(&master).await;
         let is_elsewhere =
             addresses.is_ok_and(|mut found| !found.any(|address| address.ip().is_loopback()));

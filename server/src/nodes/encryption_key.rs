@@ -11,8 +11,9 @@ use tracing::warn;
 use crate::certificate::seal::Seal;
 use crate::cluster_secret::ClusterSecret;
 
-/// Derives the encryption key from `secret`, or else from the secret file in `work_dir`. A missing file is created only
-/// if `is_alone`, because multiple masters would each generate a different secret.
+/// Derives the encryption key from `secret`, or else from the secret file in `work_dir`. If that file is missing, it is
+/// created only when this is the only master (`is_alone`). With several masters, each would generate a different
+/// secret.
 pub(super) fn seal(
     secret: Option<&ClusterSecret>,
     work_dir: &Path,

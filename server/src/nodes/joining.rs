@@ -40,7 +40,8 @@ pub(super) async fn bind(
     }
 }
 
-/// The cluster secret, which remote masters and agents must know. A remotely reachable master always has a secret.
+/// Returns the cluster secret, which remote masters and agents must know. If other machines can reach this master,
+/// there is always a secret.
 pub(super) fn secret(
     settings: &MasterNode,
     address: &Address,

@@ -110,9 +110,9 @@ fn choose_address(settings: &MasterNode) -> anyhow::Result<Address> {
     Ok(address)
 }
 
-/// Warns if the built-in Marathon authenticates as a principal that the master does not know. Without this warning, the
-/// mistake would go unnoticed until the first account is added, because credentials are checked only once they are
-/// required.
+/// Warns if the built-in Marathon authenticates as a principal that the master does not know. The master checks
+/// credentials only when authentication is required. So without this warning, the mistake would go unnoticed until
+/// someone added the first account, which makes authentication mandatory.
 fn warn_of_unknown_principal(config: &MarathonConfig, rules: &Rules) {
     if let Some(name) = &config.principal
         && rules.principals.credentials.iter().all(|known| known.principal != *name)

@@ -73,7 +73,7 @@ impl<'a> Parts<'a> {
             stop.cancel();
         });
         let (history, writer) = history::open(work_dir, bounds, Clock);
-        // If the writer fails, records are skipped and counted; nothing else depends on it.
+        // If the history writer fails, history records are skipped and counted. Nothing else depends on the writer.
         process.tracker.spawn(writer.run(process.stop.clone().cancelled_owned()));
         process.spawn(history::share(node.cluster(), history.clone()));
         let key = Arc::new(ClusterSecret::of_masters(secret, node.cluster().id()));
@@ -203,7 +203,8 @@ impl<'a> Parts<'a> {
         history_view
     }
 
-    /// Marathon and the application console: everything on port 8080. The leader is announced in `zk`.
+    /// Builds the router for everything on port 8080: Marathon and the application console. Also announces the Marathon
+    /// leader in the ZooKeeper at `zk`.
     pub(super) fn marathon_router(&self, mut config: MarathonConfig, zk: Option<ZkUrl>) -> Router {
         let Self { node, process, history, .. } = self;
         let (address, stop) = (config.address(), process.stop.clone());
@@ -295,7 +296,8 @@ impl<'a> Parts<'a> {
         }
     }
 
-    /// A console's change feed, already subscribed to changes in free disk space and in the masters' status.
+    /// Creates a change feed for a console. The feed already reports changes in free disk space and in the masters'
+    /// status.
     fn change_feed(&self) -> (ChangeFeed, Changes) {
         let (feed, changes) = ChangeFeed::new();
         let (mut storage, cluster, marker) =

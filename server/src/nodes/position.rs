@@ -17,7 +17,8 @@ pub(super) struct Position {
 }
 
 impl Position {
-    /// `stored` is the master number saved in the data folder; `None` if the folder has no data.
+    /// Determines this master's number and peer address. `stored` is the number saved in the data folder, or `None` if
+    /// the folder has no data.
     pub(super) fn find(
         topology: &Topology,
         peer_port: u16,

@@ -48,7 +48,7 @@ pub(super) async fn run(client: &Client, command: AgentsCommand) -> Result<Strin
         AgentsCommand::Deactivate(name) => {
             let agent = find(&agents, &name.agent)?;
             call(client, "DEACTIVATE_AGENT", agent, json!({})).await?;
-            // Deactivation does not interrupt a drain, so only an active agent changes state.
+            // Only an active agent changes state. A draining agent keeps draining when it is deactivated.
             (
                 agent,
                 if agent.state == AgentState::Active {

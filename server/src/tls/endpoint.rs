@@ -24,8 +24,8 @@ const HANDSHAKE_RECORD: u8 = 0x16;
 const REFRESH: Duration = Duration::from_secs(1);
 /// Number of times that the certificate files are checked before the same warning is logged again.
 const QUIET_REFRESHES: u32 = 600;
-/// Limits connection warnings, so that clients cannot flood the log. At most this many are logged in the time that it
-/// takes to check the certificate files `QUIET_REFRESHES` times.
+/// Maximum number of connection warnings per period, so that clients cannot flood the log. A period lasts
+/// `QUIET_REFRESHES` times `REFRESH`.
 const MAX_WARNINGS: usize = 100;
 const EXPIRY_NOTICE_MS: i64 = 14 * 24 * 60 * 60 * 1_000;
 /// How long a rejected client is given to read the TLS alert before the connection is closed.
@@ -124,7 +124,8 @@ impl Endpoint {
         }
     }
 
-    /// Performs the handshake if the client starts one. Call [`Self::admit`] before serving the client.
+    /// Performs the TLS handshake if the client starts one; otherwise returns a plain stream. Call [`Self::admit`]
+    /// before serving the client.
     pub(crate) async fn answer(&self, socket: TcpStream) -> io::Result<(Stream, Caller)> {
         self.with_timeout(Box::pin(self.handshake(socket))).await
     }
@@ -188,7 +189,7 @@ impl Endpoint {
         self.warnings.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the role that a verified certificate chain specifies. Fails if the chain is too long.
+    /// Returns the role named in a certificate chain that has already been verified. Fails if the chain is too long.
     fn role_in(&self, chain: &[CertificateDer<'_>]) -> io::Result<Option<Role>> {
         let (issuers, max) = (chain.len().saturating_sub(1), self.settings.max_issuers);
         if issuers > max {

@@ -27,7 +27,8 @@ impl Role {
         format!("ekiden {self}")
     }
 
-    /// Checks that a certificate with the role `found` has the rights of the role `self`.
+    /// Checks that a certificate's role (`found`) has at least the rights of the required role (`self`). A certificate
+    /// without a role is accepted.
     pub(super) fn check(self, found: Option<Self>) -> Result<(), String> {
         match found {
             Some(found) if found < self => Err(format!(

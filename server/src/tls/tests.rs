@@ -51,7 +51,7 @@ impl Ca {
         endpoint(Settings { identity: None, ..self.settings(Role::Client) })
     }
 
-    /// A process whose certificate has expired while it was running.
+    /// A TLS endpoint whose certificate was valid at startup but has since expired.
     fn expired(&self, role: Role) -> Option<Arc<Endpoint>> {
         let settings = Settings::of_folder(role, &self.issue(role, "127.0.0.1", LONG_AGO));
         Some(Endpoint::new(settings, LONG_AGO).unwrap())

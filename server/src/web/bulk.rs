@@ -45,7 +45,7 @@ pub(super) fn response(pieces: Vec<Bytes>) -> Response {
 struct Pieces {
     pieces: std::vec::IntoIter<Bytes>,
     remaining: u64,
-    /// Signals on drop that sending has ended; set only for large bodies.
+    /// When dropped, this guard signals that sending has ended. It is set only for large bodies.
     sending: Option<DropGuard>,
 }
 
@@ -89,7 +89,8 @@ struct Move {
     arrived: oneshot::Sender<()>,
 }
 
-/// Creates a connection's channel for move requests. Responses are sequential, so at most one move request is pending.
+/// Creates the channel that carries requests to move a connection to the sender threads. A connection sends one
+/// response at a time, so at most one such request is pending.
 pub(super) fn mover() -> (Mover, Moves) {
     let (sender, receiver) = mpsc::unbounded_channel();
     (Mover(sender), Moves(receiver))

@@ -20,7 +20,7 @@ use super::body::{BodyError, Received, read};
 
 /// An API that stores changes in the replicated log.
 pub(crate) trait StoringApi {
-    /// The largest body that it accepts.
+    /// The largest request body that the API accepts.
     const MAX_BODY: usize;
 
     /// Why changes cannot be stored; `None` if they can, or if another master handles them.
@@ -52,8 +52,8 @@ pub(crate) async fn refuse<A: StoringApi>(
     next.run(Request::from_parts(head, Body::from(bytes))).await
 }
 
-/// Reads a request's body, or reuses it if [`refuse`] has already read it. Each read of a large body takes a permit
-/// from a semaphore, so reading it again would mean waiting for a second permit.
+/// Reads a request's body, or reuses the body if [`refuse`] has already read it. Each read of a large body takes a
+/// permit from a semaphore, so a second read would have to wait for a second permit.
 pub(crate) async fn read_once(
     head: &Parts,
     body: Body,

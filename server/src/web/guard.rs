@@ -70,7 +70,7 @@ enum Refusal {
 enum Intent {
     /// A normal read. Browsers do not let pages on other sites read the response.
     Read,
-    /// An event stream, which other sites' pages may be able to read or hold open for a long time.
+    /// An event stream. A page on another site may be able to read the stream, or to hold it open for a long time.
     ExposedRead,
     /// A JSONP request. The response is a script, which any page can include.
     Script,
@@ -192,7 +192,8 @@ impl Access {
             target.is_some_and(|target| page.is_at(target))
                 || forwarded_host(headers).is_some_and(|target| page.is_at(&target))
                 || text(headers, &SEC_FETCH_SITE) == Some("same-origin")
-                // Allow a proxy that sends neither of the headers above, if its host name is in `--allowed_hosts`.
+                // Some proxies forward neither the browser's host nor `Sec-Fetch-Site`. For those, accept a page on the
+                // default port if its host name is in `--allowed_hosts`.
                 || (page.has_default_port() && self.names.is_listed(page.host()))
         };
         // For an HTTPS request, distrust a page loaded over plain HTTP: anyone on the network could have forged it.
@@ -217,8 +218,8 @@ pub(crate) fn is_same_origin(headers: &HeaderMap) -> bool {
         .is_some_and(|(page, target)| page.is_at(&target))
 }
 
-/// Whether an agent is opening its link, in which case any host name is accepted. Pages cannot forge this request,
-/// because browsers only upgrade to WebSocket.
+/// Whether this request comes from an agent that is opening its link. Such a request is accepted with any host name.
+/// Web pages cannot forge it, because browsers can upgrade a connection only to WebSocket.
 fn is_agent_link(headers: &HeaderMap) -> bool {
     text(headers, &header::UPGRADE)
         .is_some_and(|protocol| protocol.eq_ignore_ascii_case(wire::link::PROTOCOL))
@@ -235,7 +236,8 @@ fn asks_to_set_proxy_headers(headers: &HeaderMap) -> bool {
         .is_some_and(|names| names.to_ascii_lowercase().contains("x-forwarded-"))
 }
 
-/// The first value in a header that each proxy appends to. That value comes from the proxy nearest the browser.
+/// The first value of a header to which each proxy appends its own value. The first value comes from the proxy nearest
+/// the browser.
 fn first<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     let value = text(headers, name)?.split(',').next()?.trim();
     (!value.is_empty()).then_some(value)

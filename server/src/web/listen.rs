@@ -184,8 +184,8 @@ async fn respond(
     Ok(mover.prepare(response).await)
 }
 
-/// The role that a client certificate needs to access this path or its aliases when mutual TLS is enabled. Only the
-/// endpoints for agents and frameworks require a role.
+/// The role that a client's certificate must have to access this path, or an alias of it, when mutual TLS is enabled.
+/// Only the endpoints for agents and frameworks require a role.
 fn role_for(path: &str) -> Option<Role> {
     if path == wire::link::PATH {
         return Some(Role::Agent);

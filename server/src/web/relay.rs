@@ -49,7 +49,8 @@ pub(super) fn accept(key: &ClusterSecret, request: &mut Request) -> bool {
     let Some(client) = verified_client() else { return false };
     request.extensions_mut().insert(ConnectInfo(client));
     request.extensions_mut().insert(Relayed);
-    // Use the properties of the client's connection, not of the connection between the masters.
+    // Mark the request as encrypted only if the client's own connection was. The connection between the masters is
+    // irrelevant.
     if forwarded(request.headers()).0 == "https" {
         request.extensions_mut().insert(Encrypted);
     } else {

@@ -184,7 +184,8 @@ async fn slow_requests_do_not_block_other_requests() {
         client.send("GET /long HTTP/1.1\r\nHost: localhost\r\n\r\n");
         has_started.recv_timeout(WAIT).unwrap();
     }
-    // Without the worker threads, the two long requests would now be blocking both threads of this runtime.
+    // If requests were not handed to the `workers` pool, the two long requests would now be blocking both threads of
+    // this runtime.
     let mut other = Client::connect(address);
     let answers = ["/v2/info", "/hello"].map(|path| other.get(path).body);
     gate.wait();

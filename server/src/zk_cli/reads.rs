@@ -20,7 +20,7 @@ pub(super) struct Descendants {
 }
 
 impl Descendants {
-    /// Walks the tree, which may change meanwhile.
+    /// Walks the tree. Other clients may change the tree during the walk.
     pub(super) async fn of(client: &Client, root: &str) -> Result<Self> {
         let mut found = Self::default();
         let mut level = vec![root.to_owned()];
@@ -56,7 +56,8 @@ impl Descendants {
     }
 }
 
-/// Lists a node's children. This works for an unreadable leaf too, because its stat shows that it has no children.
+/// Lists a node's children. If the ACL denies reading the node but its stat shows no children, returns an empty list
+/// instead of an error.
 async fn children(client: &Client, path: &str) -> Result<Vec<String>, Error> {
     let names = client.list_children(path).await;
     let is_leaf = names == Err(Error::NoAuth)

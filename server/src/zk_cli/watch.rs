@@ -1,8 +1,8 @@
 //! `watch`: sets a persistent watch and prints one line per change.
 //!
 //! Every reconnect opens a new session, because `zookeeper-client` 0.11 does not restore persistent watches when it
-//! resumes a session. With a new or a resumed session, events that occur while disconnected are lost: servers never
-//! replay them for persistent watches.
+//! resumes a session. Events that occur while the client is disconnected are lost. Resuming the session would not
+//! prevent that, because servers never replay events for persistent watches.
 
 use std::time::Duration;
 

@@ -55,7 +55,7 @@ impl Containers {
         }
     }
 
-    /// Reports a fetch that takes a while, so that the launch does not look stuck.
+    /// Sends a progress report if the fetch is slow, so that the launch does not look stuck.
     async fn report_fetch(
         &self,
         task: &TaskKey,

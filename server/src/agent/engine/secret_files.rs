@@ -39,9 +39,9 @@ impl SecretFolder {
     }
 }
 
-/// Writes a launch's secret files. Call this only after reporting `ImageReady`, or the files could be left behind. They
-/// are deleted together with the container, and the core is certain to request the container's removal only once it has
-/// that report.
+/// Writes a launch's secret files. Call this only after reporting `ImageReady`, or the files could be left behind. The
+/// files are deleted when the container is removed. Until the core has received `ImageReady`, there is no guarantee
+/// that it will request that removal.
 pub(super) async fn write(files: &[SecretFile]) -> Result<(), LaunchFailure> {
     for file in files {
         let copy = file.clone();

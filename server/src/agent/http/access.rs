@@ -30,7 +30,7 @@ pub(super) fn check_endpoint(
         caller.check_endpoint(path).map(|()| visible(caller, &[action], &all))
     };
     match endpoint {
-        // See `check_call`.
+        // Calls are authorised separately, in `check_call`.
         Endpoint::Calls => {}
         Endpoint::Version
         | Endpoint::Health
@@ -109,7 +109,8 @@ pub(super) fn check_call(
     Ok(all)
 }
 
-/// Keeps the tasks on which all `actions` are allowed. Views leave out frameworks that have no tasks.
+/// Filters the snapshot down to the tasks on which the caller may perform all `actions`. Frameworks need no filtering
+/// here, because views omit any framework that has no tasks.
 fn visible(caller: &Caller, actions: &[Action], all: &Arc<Snapshot>) -> Arc<Snapshot> {
     let mut shown = Arc::clone(all);
     for &action in actions.iter().filter(|&&action| !caller.may_on_all_tasks(action)) {

@@ -33,7 +33,7 @@ const LOG: &str = "/slave/log";
 /// Maximum number of bytes that one `/files/read` returns: sixteen 4 KiB pages.
 pub(super) const MAX_READ: u64 = 16 * 4_096;
 
-/// The files that a process serves. The master uses these endpoints too, for its log.
+/// Tells the file endpoints which files to serve. The master also uses these endpoints, to serve its log.
 pub(crate) trait Source: Sync {
     /// If `path` names a served file outside the sandboxes (that is, the log), returns that file's path on disk.
     fn file(&self, path: &str) -> Option<String>;

@@ -97,7 +97,8 @@ impl Sample {
     }
 }
 
-/// `/monitor/statistics`. Clients expect statistics in every entry, so tasks without them are left out.
+/// Builds the response of `/monitor/statistics`. Tasks that have no statistics are left out, because clients expect
+/// statistics in every entry.
 pub(super) fn statistics(snapshot: &Snapshot, sample: &Sample) -> Vec<ExecutorUsage> {
     let all = running(snapshot).map(|task| sample.executor(task));
     all.filter(|executor| executor.statistics.is_some()).collect()

@@ -34,7 +34,7 @@ const MAX_RECORD: usize = 32 << 20;
 /// Disk sector size. After a power loss, unwritten data reads as zeros starting at a sector boundary.
 const SECTOR: usize = 512;
 
-/// A run of this many trailing zeros indicates unwritten data, because no valid record ends that way.
+/// If the file ends in this many zero bytes, the end was never written. No valid record ends in so many zeros.
 const UNWRITTEN: usize = 64;
 
 /// The contents of a file.
@@ -143,7 +143,8 @@ fn decode_legacy(bytes: &[u8]) -> Result<Content, Refusal> {
     let is_end = at == bytes.len() || is_unwritten(bytes, at);
     let looks_torn = declared_end(bytes, at)
         .is_none_or(|end| end > bytes.len() && end <= at + LEGACY_HEADER + MAX_RECORD);
-    // A record with a corrupt length can look torn. If valid records follow it, it is damaged rather than torn.
+    // A record with a corrupt length can look like an incomplete (torn) write. Only the last record can be torn, so if
+    // valid records follow, this record is damaged.
     let has_later_records =
         || (at + 1..bytes.len()).any(|next| legacy_record(bytes, next).is_some());
     if is_end || (looks_torn && !has_later_records()) {

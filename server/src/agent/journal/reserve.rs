@@ -18,7 +18,7 @@ const REFILL_THRESHOLD: u64 = FULL_SIZE / 2;
 /// Minimum free disk space for a new sandbox.
 const MIN_FREE_SPACE: u64 = 1 << 20;
 
-/// The reserve of one file.
+/// The disk space that is preallocated for one file.
 #[derive(Debug)]
 pub(super) struct Reserve {
     /// File offset at which the reserved space ends.
@@ -62,7 +62,8 @@ pub(super) fn is_free(path: &Path) -> bool {
     statvfs(path).map_or(true, |space| has_space(&space))
 }
 
-/// Blocks that are reserved for root do not count, because tasks that run as other users cannot use them.
+/// Whether the file system has enough free blocks and inodes. Blocks that are reserved for root do not count, because
+/// tasks that run as other users cannot use them.
 fn has_space(space: &StatVfs) -> bool {
     let has_inodes = space.f_files == 0 || space.f_ffree > 16;
     has_inodes && space.f_bavail.saturating_mul(space.f_frsize) >= MIN_FREE_SPACE

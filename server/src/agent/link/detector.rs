@@ -73,7 +73,8 @@ impl Detector {
         }
     }
 
-    /// The next address to try. Every other attempt uses the configured list, in case the reported leader is stale.
+    /// The next address to try. Attempts alternate between the reported leader and the configured list of masters, in
+    /// case the reported leader is stale.
     pub(crate) fn next_address(&mut self) -> String {
         let newest = self.newest.borrow_and_update();
         let redirect = self.redirect.take().filter(|_| !newest.has_changed());
@@ -96,18 +97,18 @@ impl Detector {
         self.failed.notify_one();
     }
 
-    /// Resolves once a leader has been reported since the start of the last connection attempt.
+    /// Resolves when a leader is reported. Only reports made after the last connection attempt started count.
     pub(crate) fn leader_changed(&self) -> impl Future<Output = ()> + use<> {
         next_leader(self.newest.clone(), |_| true)
     }
 
-    /// Like [`Self::leader_changed`], for a leader at another address.
+    /// Like [`Self::leader_changed`], but waits for a leader whose address differs from `address`.
     pub(crate) fn leader_other_than(&self, address: &str) -> impl Future<Output = ()> + use<> {
         let address = address.to_owned();
         next_leader(self.newest.clone(), move |leader| leader.address != address)
     }
 
-    /// Like [`Self::leader_changed`], for a leader with a higher epoch.
+    /// Like [`Self::leader_changed`], but waits for a leader whose epoch is higher than `epoch`.
     pub(crate) fn leader_after(&self, epoch: u64) -> impl Future<Output = ()> + use<> {
         next_leader(self.newest.clone(), move |leader| leader.epoch > epoch)
     }
@@ -125,8 +126,8 @@ async fn next_leader(
     std::future::pending().await
 }
 
-/// Looks up masters in ZooKeeper, but only while no `listed` master responds. Otherwise every failover would flood
-/// ZooKeeper with agent sessions.
+/// Looks up masters in ZooKeeper, but only while none of the `listed` masters responds. Without that restriction, every
+/// failover would flood ZooKeeper with agent sessions.
 async fn fall_back(
     zookeeper: ZooKeeper,
     listed: Vec<String>,

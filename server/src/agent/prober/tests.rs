@@ -179,7 +179,8 @@ async fn unresponsive_servers_time_out_without_delaying_other_probes() {
         silent.push((listener, port));
         prober.submit(Probe { number, ..probe(http(port), None) });
     }
-    // The probes above have no time limit and never end, so this probe runs only if they give up their permits.
+    // The probes above have no time limit and never end. The next probe can therefore run only if they release their
+    // semaphore permits while they are still waiting.
     prober.submit(Probe { number: 100, ..probe(http(server.port), None) });
     assert_eq!(next(&mut commands).await, (100, Outcome::Responded(200)));
     // A time limit still applies after the probe has given up its permit.

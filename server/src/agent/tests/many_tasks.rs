@@ -9,7 +9,7 @@ use wire::mesos::v1::{self, TaskState};
 use super::master::{Connection, Master, docker_task};
 use super::{Engine, Running, config};
 
-/// So many tasks that their long definitions do not fit into one frame.
+/// Enough tasks that their long definitions do not all fit into one frame.
 const TASKS: usize = 9_000;
 
 /// Reads status updates without acknowledging them, until `tasks` different tasks have reported.
@@ -41,7 +41,8 @@ async fn nine_thousand_large_tasks_are_all_reported_on_reregistration() {
         let mut task = docker_task(&format!("t.{number}"), "image", "true", 31_000);
         task.labels = Some(v1::Labels { labels: vec![long.clone()] });
         connection.run(task).await;
-        // Do not fall too far behind: the agent drops the link if the master stops reading.
+        // Keep reading updates while sending tasks. The agent drops the link if the master, played by this test, stops
+        // reading.
         receive_updates(&mut connection, &mut reported, number.saturating_sub(500)).await;
     }
     receive_updates(&mut connection, &mut reported, TASKS).await;

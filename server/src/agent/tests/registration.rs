@@ -66,7 +66,7 @@ async fn an_agent_with_changed_resources_keeps_its_id_unless_the_policy_forbids_
         assert!(refusal.contains("does not allow"), "{refusal}");
     }
 
-    // At each start, the resources are compared with those of the last successful start.
+    // Each time the agent starts, it compares its resources with those it had at its last successful start.
     for (number, resources, policy) in [
         (2, first, Policy::Equal),
         (3, more, Policy::Additive),

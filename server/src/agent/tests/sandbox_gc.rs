@@ -78,7 +78,7 @@ async fn sandbox_retention_counts_from_the_task_end_not_from_the_last_write() {
     wait_until_removed(&old).await;
     assert!(silent.exists(), "its task has only just ended");
     assert!(running.exists(), "its task is still running");
-    // The modification time of the folder makes no difference.
+    // The sandbox of a task that has just ended is kept even if its folder has an old modification time.
     make_old(&silent, HOUR);
     super::super::work_dir::create_sandbox(&old).unwrap();
     make_old(&old, HOUR);
@@ -118,7 +118,8 @@ async fn sandboxes_of_ended_tasks_are_removed_early_when_the_disk_fills_up() {
     make_old(&marker, HOUR * 24 * 8);
     wait_until_removed(&marker).await;
     assert!(ended.exists(), "the disk still has enough space");
-    // Together with the journal's reserve, this fills more than 90 % of the disk; the headroom is 10 %.
+    // This file and the journal's reserve together fill more than 90 % of the disk, which leaves less than the 10 %
+    // headroom.
     fs::write(disk.path().join("filling"), vec![1; 55 << 20]).unwrap();
     wait_until_removed(&ended).await;
     assert!(running.exists(), "its task is still running");

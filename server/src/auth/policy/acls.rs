@@ -25,7 +25,7 @@ struct Rule {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Entity {
     Any,
-    /// Matches everything, and makes the rule deny the request.
+    /// The ACL type `NONE`. It matches every value, and a matching rule then denies the request.
     None,
     Named(Vec<String>),
 }

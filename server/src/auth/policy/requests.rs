@@ -26,8 +26,8 @@ impl Caller {
         if request.uri().query().is_none_or(str::is_empty) {
             return Ok(());
         }
-        // This GET changes state, but the CSRF guard treats every GET as a read. Requests from web pages must therefore
-        // be rejected here.
+        // This GET changes state, but the CSRF guard lets it through because the guard treats every GET as a read. So
+        // reject requests from web pages here.
         if request.method().is_safe() && may_come_from_a_page(request.headers()) {
             return Err(Forbidden::ToggleFromPage);
         }

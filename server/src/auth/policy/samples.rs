@@ -31,8 +31,9 @@ pub(crate) fn denied(action: Action, object: Option<&str>) -> Caller {
     under(&json!({key: [{"principals": {"type": "NONE"}, objects_key: objects}]}))
 }
 
-/// Returns test callers: one for each role, and, for each action, one whose ACL denies that action. Each caller is
-/// paired with a flag: whether it should get 403 for a request that requires the actions in `needs`.
+/// Returns test callers, each paired with a flag that says whether the caller should get 403. There is one caller for
+/// each role. There is also one caller for each action, with an ACL that denies that action. `needs` lists the actions
+/// that the request under test requires.
 pub(crate) fn matrix(is_for_operators: bool, needs: &[Action]) -> Vec<(Caller, bool)> {
     let cluster = Caller { identity: Identity::Cluster, ..under(&json!({"permissive": false})) };
     let mut all = vec![

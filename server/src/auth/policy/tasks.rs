@@ -22,7 +22,8 @@ impl Caller {
         !matches!(self.role(), Some(Role::Deployer { .. })) && self.may_on_all(action)
     }
 
-    /// Checks an action on a task that runs as `user`. If the user is not known, the ACLs must allow every user.
+    /// Checks whether the caller may perform `action` on a task that runs as `user`. If `user` is `None`, the ACLs must
+    /// allow the action for all users.
     pub(crate) fn check_task(
         &self,
         action: Action,
@@ -41,8 +42,8 @@ impl Caller {
         }
     }
 
-    /// Whether the caller may see a task that is recorded in the history. The history does not record the OS user that
-    /// the task ran as.
+    /// Whether the caller may see a task in the history. The check is made without an OS user, because the history does
+    /// not record which user the task ran as.
     pub(crate) fn may_see_recorded_task(&self, task: &str) -> bool {
         self.may_on_all(Action::ViewFramework)
             && self.check_task(Action::ViewTask, task, None).is_ok()
@@ -50,9 +51,9 @@ impl Caller {
 
     /// Checks access to a path on an agent. `user_of` returns the OS user of a sandbox, if it is known.
     ///
-    /// Only the agent knows which prefix of the path is its work directory, so the path may match the sandbox layout in
-    /// several places. The caller needs access to the sandbox of every match. The agent ensures that the rest of the
-    /// path stays inside the sandbox.
+    /// The path may match the sandbox layout in several places. Only the agent can tell which match is the real
+    /// sandbox, because only the agent knows its work directory. The caller therefore needs access to every sandbox
+    /// that matches. The agent ensures that the rest of the path stays inside the sandbox.
     pub(crate) fn check_file<'a>(
         &self,
         path: &str,

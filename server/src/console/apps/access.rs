@@ -29,8 +29,10 @@ impl AppsConsole {
         })
     }
 
-    /// Whether the caller may read `path`. Only the agent knows which prefix of `path` is its work directory, so the
-    /// path may match the sandbox layout in several places. The caller needs access to the sandbox of every match.
+    /// Whether the caller may read `path`. A sandbox path contains `frameworks/ID/executors/ID/runs/ID`, and that
+    /// pattern may occur more than once in `path`. Only the agent can tell which occurrence is the real sandbox,
+    /// because only the agent knows its work directory. The caller therefore needs access to the sandbox named by each
+    /// occurrence.
     pub(super) fn may_read(&self, path: &str) -> bool {
         if self.caller.check_file(path, |_| None).is_err() {
             return false;

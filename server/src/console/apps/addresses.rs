@@ -5,7 +5,8 @@ use marathon_core::{Snapshot, render};
 use model::AppId;
 use wire::console::Addresses;
 
-/// `None` when the application does not exist. `framework` is Marathon's `--framework_name`.
+/// The addresses at which the application can be reached; `None` if it does not exist. `framework` is Marathon's
+/// `--framework_name`.
 pub(super) fn of(snapshot: &Snapshot, id: &AppId, framework: &str) -> Option<Addresses> {
     let routes = render::app_routes(snapshot, id)?;
     Some(Addresses {

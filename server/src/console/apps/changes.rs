@@ -12,8 +12,8 @@ use crate::driver::Handle;
 /// All topics. A leader change affects every one of them.
 const ALL: [Topic; 5] = [Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Leader];
 
-/// Reports changed topics to the event feed, until the sender of `core` is dropped. `core` holds a handle while this
-/// process is the leader.
+/// Tells the event feed which topics have changed. Runs until the sender of `core` is dropped. While this process is
+/// the leader, `core` holds a handle to Marathon's core.
 pub(crate) async fn mark_changes(
     mut core: watch::Receiver<Option<Handle<Marathon>>>,
     feed: ChangeFeed,
@@ -45,7 +45,8 @@ async fn follow(mut snapshots: watch::Receiver<Arc<Snapshot>>, feed: &ChangeFeed
     }
 }
 
-/// Topics in which two snapshots differ. Unchanged maps share their root node, so comparing pointers is enough.
+/// Returns the topics that changed between two snapshots. The maps are persistent, so an unchanged map has the same
+/// root node in both snapshots. Comparing pointers is therefore enough.
 pub(super) fn differences(last: &Snapshot, next: &Snapshot) -> Vec<Topic> {
     let same_apps = last.apps.ptr_eq(&next.apps)
         && last.versions.ptr_eq(&next.versions)

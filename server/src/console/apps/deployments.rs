@@ -26,8 +26,8 @@ use super::{preview, records, waits};
 const PAGE_SIZE: u32 = 25;
 /// Changes are shown for at most this many applications of a deployment.
 const MAX_CHANGED_APPS: usize = 5;
-/// Retry count and delay for reading the history. Retries are needed because there is a short gap between the end of a
-/// deployment and its appearance in the history.
+/// Retry count and delay for reading the history. Retries are needed because a deployment appears in the history only a
+/// short time after it has ended.
 const RETRIES: u32 = 5;
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
@@ -231,8 +231,8 @@ async fn ended_row(
         let has = |kind: ActionKind| {
             all_actions.iter().any(|action| action.app == *app && action.action == kind.name())
         };
-        // Use the deployment's steps to tell whether the application was created or removed, because its definition may
-        // have expired from the history.
+        // Use the deployment's steps to tell whether the application was created or removed. A missing definition would
+        // not prove either, because the definition may simply have expired from the history.
         let gone = Value::Null;
         changes.extend(match (before, after) {
             _ if has(ActionKind::Start) => Some(change(app, None, None)),

@@ -115,7 +115,8 @@ pub(super) fn present(snapshot: &Snapshot, app: &App, task: &TaskId) -> Option<T
     })
 }
 
-/// Details of a failed run that is known only because it is the application's last failure.
+/// Builds the details of a failed task from the application's last-failure record. Used when no other record of the
+/// task exists.
 pub(super) fn failed(failure: &TaskFailure) -> TaskDetail {
     TaskDetail {
         row: InstanceRow {

@@ -15,13 +15,13 @@ use wire::console::escapes::{Escapes, Role};
 
 use super::MasterFiles;
 
-/// How long a page waits for the output of all its failed tasks.
+/// Total time that a page waits to read the output of the failed tasks that it shows.
 const READ_TIMEOUT: Duration = Duration::from_millis(150);
 /// Number of tasks whose output is cached.
 const CACHE_SIZE: usize = 512;
 /// Number of bytes read from the end of a file.
 const TAIL_BYTES: u64 = 2_048;
-/// Number of lines shown, and of characters in each.
+/// Maximum number of lines shown, and maximum number of characters per line.
 const MAX_LINES: usize = 3;
 const MAX_LINE_LENGTH: usize = 240;
 

@@ -89,8 +89,8 @@ pub(super) fn state(snapshot: &Snapshot, change: &Change) -> ChangeState {
 /// Why `change` failed. For an automatic rollback, returns the failure that triggered it.
 pub(super) fn reason(snapshot: &Snapshot, change: &Change) -> Option<String> {
     let failed: &Change = if operation(change) == Operation::AutomaticRollback {
-        // The failed change is the app's previous change. That change's deployment kept the app locked, so no other
-        // change can have come between it and the rollback.
+        // The rollback was triggered by the app's previous change. No other change can lie between the two, because the
+        // failed change's deployment kept the app locked.
         let app = change.apps.keys().next()?;
         let mut newest_first = snapshot.changes.values().rev();
         newest_first.find(|it| it.version < change.version && it.touches(app))?.as_ref()

@@ -26,7 +26,7 @@ pub(super) fn tally(app: &App) -> Tally {
     }
 }
 
-/// The first status that applies, in this order: Delayed, Waiting, Deploying, Suspended, Running.
+/// The first status that applies, in this order: Delayed, Waiting, Deploying, Suspended, Running, Unscheduled.
 ///
 /// The launch queue takes precedence over the deployment: an app in back-off during its first deployment is Delayed.
 /// Instances that have just been matched with an offer do not make the app Waiting: they are waiting only for a status

@@ -13,7 +13,8 @@ pub(super) fn places(snapshot: &Snapshot, text: &str) -> FindResults {
         return FindResults::default();
     }
     let limit = MAX_RESULTS as usize;
-    // Task ids contain `_` where app ids have `/`. This filter avoids parsing ids that cannot match.
+    // Convert the search text to the form used in task ids, which have `_` where app ids have `/`. Task ids that cannot
+    // match can then be skipped without parsing them.
     let in_task = text.trim_start_matches('/').replace('/', "_");
     let tasks = snapshot.tasks().filter(|task| !task.state.is_terminal());
     let tasks = tasks.map(|task| task.id.to_string()).filter(|id| id.contains(&in_task));

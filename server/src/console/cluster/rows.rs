@@ -212,8 +212,8 @@ fn staging_progress(task: &Task) -> Option<String> {
     last.message.clone().filter(|text| last.reason.is_none() && !text.is_empty())
 }
 
-/// Rows for the tasks in `earlier`, which ended under earlier leaders. Tasks that are also in `present` are left out.
-/// The two lists can overlap, because unacknowledged terminal updates are resent after a failover.
+/// Returns the rows in `earlier` that are not also in `present`. `earlier` lists the tasks that ended under previous
+/// leaders. The two lists can overlap, because unacknowledged terminal updates are resent after a failover.
 pub(super) fn earlier(
     snapshot: &Snapshot,
     earlier: &[TaskRow],

@@ -23,7 +23,8 @@ pub(super) fn streams(entries: &[FileEntry]) -> Vec<String> {
     STREAMS.iter().filter(|stream| has(stream)).map(ToString::to_string).collect()
 }
 
-/// Query for finding the output files when a folder spans several pages.
+/// A query that finds `stdout` and `stderr`. It is needed when a folder listing has several pages, because the current
+/// page may not include those files.
 pub(super) fn streams_query() -> ListQuery {
     ListQuery { q: "std".to_owned(), size: MAX_PAGE_SIZE, ..ListQuery::default() }
 }

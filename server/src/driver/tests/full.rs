@@ -76,7 +76,7 @@ async fn on_a_full_disk_small_writes_use_the_rest_of_the_log_segment() {
     while !storage.is_full() {
         storage.changed().await;
     }
-    // Small writes still go into what is left of the segment.
+    // Small writes still fit into the space that is left in the current log segment.
     for _ in 0..20 {
         sum += 1;
         assert_eq!(add(&running.handle, Add::Durably).await.await.unwrap(), sum);
@@ -103,7 +103,8 @@ async fn the_driver_survives_a_disk_that_fills_up_just_before_a_large_batch() {
         sum += 1;
         assert_eq!(add(&running.handle, Add::Bulky).await.await.unwrap(), sum);
     }
-    // Less than half of the log segment is used, so the node has not yet detected that the disk is full.
+    // The node detects a full disk when it tries to create the next log segment. It has not tried yet, because less
+    // than half of the current segment is used.
     let storage = cluster.node.session().storage().clone();
     assert!(!storage.is_full());
     let mut waiting = Vec::new();

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use super::*;
 
-/// Blocks inside a command until notified that the runtime has run other tasks.
+/// A core that blocks while it handles a command. It continues once the test signals that the runtime has run other
+/// tasks.
 struct Slow;
 
 struct Work {

@@ -7,7 +7,7 @@ use crate::flags::value::List;
 use crate::web::AllowedHost;
 
 flags! {
-    /// Flags of the process of `ekiden marathon`.
+    /// Process-level flags of `ekiden marathon`.
     pub(crate) struct ProcessFlags {
         /// Directory for Marathon's state and history.
         work_dir: PathBuf = "/var/lib/ekiden/marathon";

@@ -1,4 +1,5 @@
-//! Tests that security settings are never ignored. The `table` tests check that every source of a flag behaves alike.
+//! Tests that security settings are never ignored. The tests in `table` already check that a flag behaves the same
+//! wherever it is set.
 
 use super::*;
 

@@ -63,7 +63,8 @@ const SAMPLES: &[(&str, &str)] = &[
     ("zk", "zk://127.0.0.1:2181/mesos"),
 ];
 
-/// A value that causes a warning for an ignored flag and a problem for a refused one.
+/// A value to pass to an unsupported flag. The value causes a warning if the flag is ignored, and an error if the flag
+/// is refused.
 fn unsupported_value(flag: &Flag) -> &'static str {
     match flag.default {
         Some("true") if flag.is_switch => "false",
@@ -96,7 +97,8 @@ fn outcome(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>
     Ok((read.effective_values, read.warnings))
 }
 
-/// Returns one start per source of the flag (command line, variable, file), each with the label that the log uses.
+/// Returns one `Start` for each way of setting the flag: command line, environment variable and file. Each comes with
+/// the label that the log shows for that setting.
 fn from_each_source(
     program: &Program,
     group: &Group,

@@ -47,7 +47,7 @@ impl Platform {
                 () = follow => {}
             }
         });
-        // Changes are refused until Marathon leads.
+        // Wait until Marathon is the leader, because it refuses changes until then.
         until(async || service.handle.snapshot()).await;
         Self { process, node, router: service.router }
     }
@@ -249,7 +249,7 @@ async fn corrupting_the_file_at_runtime_affects_only_the_history() {
     let (status, app) = platform.send("GET", "/v2/apps/web", Value::Null).await;
     assert_eq!((status, &app["app"]["labels"]["turn"]), (StatusCode::OK, &json!("7")));
     platform.stop().await;
-    // Whatever happened to the file, the next process has a working history.
+    // Although the history file was corrupted above, the history works again after a restart.
     let restarted = Platform::start(folder.path()).await;
     let change = json!({"labels": {"turn": "8"}});
     let (status, body) = restarted.send("PUT", "/v2/apps/web", change).await;

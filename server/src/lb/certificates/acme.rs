@@ -1,8 +1,9 @@
 //! Orders certificates via ACME with HTTP-01 challenges, one host at a time.
 //!
 //! Before ordering, a balancer takes a lease on the host by doing a compare-and-swap on the host's order record. If the
-//! lease holder dies, the lease expires. The record is kept after a successful order. If a balancer has not yet seen
-//! the new certificate, its swap therefore fails, and it does not order a duplicate.
+//! lease holder dies, the lease expires. The record is kept after a successful order, and this prevents duplicate
+//! orders. A balancer that has not yet seen the new certificate also has an outdated view of the record, so its
+//! compare-and-swap fails.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -26,7 +27,8 @@ use crate::clock::Clock;
 
 /// Time limit for the whole exchange with the authority.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(70);
-/// Duration of an order's lease: enough for the ACME exchange and for storing the certificate and the outcome.
+/// How long a balancer holds the lease on a certificate order. This is long enough for the ACME exchange, and for
+/// storing the certificate and the outcome.
 const LEASE: Duration = ORDER_TIMEOUT.saturating_add(store::OVERWRITE_TIMEOUT.saturating_mul(2));
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(ORDER_TIMEOUT);
 const UNKNOWN_ACCOUNT: &str = "urn:ietf:params:acme:error:accountDoesNotExist";

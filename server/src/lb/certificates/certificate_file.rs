@@ -1,4 +1,5 @@
-//! One file of `--ssl_certs`. While it is missing or half written, its last good content stays in use.
+//! One of the certificate files given by `--ssl_certs`. While the file is missing or half written, its last valid
+//! content stays in use.
 
 use std::path::{Path, PathBuf};
 

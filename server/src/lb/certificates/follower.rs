@@ -33,7 +33,7 @@ pub(super) struct Follower {
     folder: Folder,
     /// Version tag of the shared state that is cached on disk.
     cached_tag: String,
-    /// Sent after every successful exchange with Marathon, even if nothing has changed.
+    /// Publishes the state after every successful exchange with Marathon, even if nothing has changed.
     state: watch::Sender<Arc<State>>,
     files: watch::Sender<Vec<PathBuf>>,
 }
@@ -60,7 +60,7 @@ impl Follower {
         Ok(follower)
     }
 
-    /// The files for HAProxy, and the shared state.
+    /// Returns receivers that watch the list of certificate files for HAProxy and the shared state.
     pub(super) fn subscribe(&self) -> (watch::Receiver<Vec<PathBuf>>, watch::Receiver<Arc<State>>) {
         (self.files.subscribe(), self.state.subscribe())
     }
@@ -90,12 +90,13 @@ impl Follower {
         }
     }
 
-    /// Reads the shared state, and adds this balancer's own files to it.
+    /// Reads the certificate state that all load balancers share, and adds this balancer's own certificate files to it.
     async fn exchange(&mut self) -> Result<()> {
         let Some(store) = &self.store else { return Ok(()) };
         let known = Arc::clone(&self.state.borrow());
         let mut state = store.read(&known).await?.map_or(known, Arc::new);
-        // Share local certificates before publishing the state, so that no ACME order is placed for their hosts.
+        // Add this balancer's own certificates to the shared state before publishing that state. Otherwise the hosts
+        // that they cover would appear to have no certificate, and ACME orders would be placed for them.
         let shared = share(&mut self.own, store, &mut state).await;
         self.state.send_replace(Arc::clone(&state));
         if self.cached_tag != state.tag {

@@ -35,8 +35,8 @@ impl Store {
         )
     }
 
-    /// Writes a record, provided that the stored record has not changed since `known`. Returns false if another writer
-    /// changed it first.
+    /// Writes a record, provided that the stored record has not changed since the state `known` was read. Returns false
+    /// if another writer changed the record first.
     pub(super) async fn swap(&self, known: &State, name: &str, record: Record) -> Result<bool> {
         let condition =
             known.revisions.get(name).copied().map_or(Condition::Absent, Condition::Revision);

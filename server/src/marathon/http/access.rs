@@ -124,7 +124,7 @@ impl Api {
         self.backend.ask(Box::new(limited)).await
     }
 
-    /// Previews a change. Fails if the caller would be unable to make the change, even with `force`.
+    /// Previews a change. Fails if the caller would be refused even when making the change with `force`.
     pub(super) async fn preview(
         &self,
         id: &PathId,

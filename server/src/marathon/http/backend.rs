@@ -15,7 +15,8 @@ use crate::marathon::{AskError, EventStream, Handle, MarathonConfig};
 /// Creates the command once the id of the request is known.
 pub(crate) type MakeCommand = Box<dyn FnOnce(RequestId) -> Command + Send>;
 
-/// Marathon as the handlers use it: [`Handle`] in production, the bare core in tests.
+/// The interface through which the HTTP handlers use Marathon. In production it is implemented by [`Handle`]; tests use
+/// the bare core.
 pub(crate) trait Backend: Send + Sync + 'static {
     /// Latest stored state; `None` while this process does not lead.
     fn snapshot(&self) -> Option<Arc<Snapshot>>;

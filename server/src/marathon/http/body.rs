@@ -18,8 +18,8 @@ pub(super) const MAX_BODY: usize = 40 << 20;
 
 /// Reads a JSON body.
 ///
-/// The content type must be JSON. A missing content type is accepted too, but not from a browser, because any web page
-/// can send such a body to any server without a CORS preflight.
+/// The content type must be JSON, or absent. A request from a browser may not omit the content type, because any web
+/// page can send a body without a content type to any server, and the browser makes no CORS preflight for it.
 pub(super) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, ApiError> {
     check_type(request.headers(), false)?;
     let bytes = web::read(request.into_body(), MAX_BODY).await?;
@@ -54,7 +54,7 @@ fn not_json(content_type: &str) -> ApiError {
     ApiError::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, message)
 }
 
-/// Indents the answer if the request contains `pretty`.
+/// Pretty-prints a JSON response if the request has the query parameter `pretty`.
 pub(super) async fn pretty(request: Request, next: Next) -> Response {
     let is_wanted = Query::of(request.uri()).flag("pretty");
     let response = next.run(request).await;

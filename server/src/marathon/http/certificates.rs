@@ -82,7 +82,8 @@ pub(super) async fn store(api: Api, request: Request) -> Result<Response, ApiErr
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// Stores an uploaded certificate. Any content type is safe to accept: a cross-origin PUT needs a CORS preflight.
+/// Stores an uploaded certificate. Accepting any content type does not allow cross-site requests, because browsers send
+/// a CORS preflight before every cross-origin PUT.
 async fn upload(api: &Api, name: &str, request: Request) -> Result<(), ApiError> {
     let refuse = |reason: String| {
         ApiError::unprocessable(format!("cannot store the certificate '{name}': {reason}"))

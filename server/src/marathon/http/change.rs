@@ -47,8 +47,8 @@ impl Api {
         }
     }
 
-    /// Applies a single change as a deployment. The change must not depend on an earlier read of the app; that way it
-    /// cannot become outdated.
+    /// Applies a single change as a deployment. Use this only for a change that does not depend on an earlier read of
+    /// the app, because such a change cannot become outdated.
     pub(super) async fn deploy(
         &self,
         change: AppChange,

@@ -137,7 +137,7 @@ async fn show_below(api: &Api, group: &str, uri: &Uri) -> Result<Response, ApiEr
     Ok(Json(BTreeMap::from([("*", apps)])).into_response())
 }
 
-/// The app definition that a client requests.
+/// The definition that a client wants the app to have.
 pub(super) enum DesiredApp {
     /// The update that the client sent.
     Update(Box<PostedApp>),

@@ -12,7 +12,8 @@ use super::description::require_read_method;
 use super::error::ApiError;
 use crate::marathon::metrics::{REQUEST_BYTES, RESPONSE_BYTES, Report};
 
-/// `/metrics`: responds with JSON, unless the client accepts the versioned text format. Prometheus accepts that format.
+/// `/metrics`: responds in the Prometheus text format if the `Accept` header asks for that format's version
+/// (`version=0.0.4`), as Prometheus does. Otherwise responds with JSON.
 pub(super) async fn snapshot(
     State(api): State<Api>,
     method: Method,

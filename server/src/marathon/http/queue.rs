@@ -1,4 +1,4 @@
-//! The launch queue: lists what is waiting and why, and resets a back-off.
+//! The launch queue endpoints. They list which apps are waiting and why, and can reset an app's back-off.
 
 use axum::Json;
 use axum::extract::Request;

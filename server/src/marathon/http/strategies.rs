@@ -12,7 +12,8 @@ use super::error::ApiError;
 use super::member::{change_id, find};
 use super::{Api, body};
 
-/// Every method responds with the app's resulting strategy. `DELETE` restores the default.
+/// Handles requests for one app's strategy. Every HTTP method responds with the strategy that is in effect afterwards.
+/// `DELETE` restores the default.
 pub(super) async fn member(
     api: Api,
     Path(id): Path<String>,

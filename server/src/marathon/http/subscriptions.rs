@@ -18,7 +18,7 @@ use super::error::ApiError;
 use super::query::Query;
 use crate::marathon::CallbackUrl;
 
-/// Maximum number of URLs; each costs one request for every event.
+/// Maximum number of subscribed URLs. Every event causes one request to each URL.
 const MAX_URLS: usize = 100;
 const DISABLED: &str = "event subscriptions are disabled: start Marathon with `--event_subscriber http_callback`, or read /v2/events";
 

@@ -33,7 +33,7 @@ pub(super) enum Version {
 }
 
 impl Version {
-    /// The definition, for restoring it.
+    /// Returns the definition, so that the app can be restored to this version.
     pub(super) fn spec(&self) -> Result<RunSpec, ApiError> {
         match self {
             Self::Stored(stored) => Ok(stored.spec.clone()),
@@ -83,8 +83,8 @@ impl Api {
         filter: VersionFilter,
     ) -> Vec<VersionRecord> {
         let kept = self.backend.config().core.kept_versions;
-        // If the state holds fewer than `kept` versions of the app, none have been evicted. Any further versions in the
-        // history then belong to a deleted app with the same id.
+        // If the state holds fewer than `kept` versions of the app, no version has been evicted yet. So if the history
+        // has additional versions, they must belong to an earlier, deleted app that had the same id.
         let is_complete = snapshot.own_versions(app).count() < kept;
         let Some(history) =
             self.history.as_ref().filter(|_| !is_complete && snapshot.apps.contains_key(app))
@@ -129,7 +129,7 @@ pub(super) async fn show(api: &Api, id: &str, version: &str) -> Result<Response,
     Ok(Json(api.format_app(app)).into_response())
 }
 
-/// Parses a version that a client names.
+/// Parses a version timestamp sent by a client.
 pub(super) fn timestamp(text: &str) -> Result<Timestamp, ApiError> {
     Timestamp::parse(text).map_err(|_| {
         ApiError::unprocessable(format!(

@@ -25,7 +25,7 @@ pub(super) struct Meter {
     count: u64,
     started: Instant,
     marked: Instant,
-    /// The moving averages at the time `marked`.
+    /// The moving averages as of the time stored in `marked`.
     rates: [f64; 3],
 }
 

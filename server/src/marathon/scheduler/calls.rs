@@ -1,7 +1,8 @@
 //! Queue of the core's calls to the master.
 //!
 //! No call is dropped. The queue cannot grow indefinitely, because the core makes only as many calls as its instances
-//! need. The event reader pauses while many calls are waiting, because most calls are triggered by events.
+//! need. Most calls are triggered by events from the master, so the event reader also pauses while many calls are
+//! waiting.
 
 use marathon_core::effect::Call;
 use tokio::sync::{mpsc, watch};
@@ -24,7 +25,7 @@ pub(in crate::marathon) struct Outgoing {
     has_call_in_flight: bool,
 }
 
-/// Shows whether many calls are waiting.
+/// Tracks how many calls are waiting to be sent.
 #[derive(Debug, Clone)]
 pub(super) struct Backlog(watch::Receiver<usize>);
 
@@ -48,7 +49,8 @@ impl Calls {
 }
 
 impl Outgoing {
-    /// The next call; `None` when the core has ended. A call counts as waiting until the following one is requested.
+    /// Returns the next call, or `None` when the core has ended. The returned call still counts towards the backlog
+    /// until this method is invoked again.
     pub(super) async fn next(&mut self) -> Option<Call> {
         if std::mem::take(&mut self.has_call_in_flight) {
             self.waiting.send_modify(|waiting| *waiting = waiting.saturating_sub(1));
@@ -66,7 +68,7 @@ impl Outgoing {
 impl Backlog {
     /// Waits until fewer than `BACKLOG_LIMIT` calls are waiting.
     pub(super) async fn wait_for_room(&mut self) {
-        // If the other end is gone, nothing is waiting.
+        // An error means that the queue was dropped, so no calls are waiting.
         let _ = self.0.wait_for(|waiting| *waiting < BACKLOG_LIMIT).await;
     }
 }
@@ -85,7 +87,7 @@ mod tests {
             calls.push(Call::Revive);
         }
         for taken in 0..50_000 {
-            // The most recently taken call counts as waiting until the next one is requested.
+            // A call that has been taken from the queue still counts as waiting until `next` is called again.
             let waiting = 50_001_usize.saturating_sub(taken.max(1));
             let is_short =
                 tokio::task::unconstrained(backlog.wait_for_room()).now_or_never().is_some();

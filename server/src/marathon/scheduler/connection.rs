@@ -92,7 +92,7 @@ impl Connection {
         Ok(Subscription { stream_id, body: response.into_body(), decoder })
     }
 
-    /// Sends one call for a stream and waits until the master has accepted it.
+    /// Sends one call on the subscription identified by `stream_id`, and waits until the master has accepted the call.
     pub(super) async fn call(&self, stream_id: &str, call: &Call) -> Result<(), ConnectionError> {
         let response = self.post(call, Some(stream_id)).await?;
         if response.status().is_success() {

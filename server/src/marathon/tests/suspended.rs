@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::*;
 
-/// A boot-time clock that can jump ahead by one second each time it is read, so that every lease expires.
+/// A boot-time clock. While `races` is set, it jumps ahead by one second on every read, so that every lease expires.
 #[derive(Debug, Default)]
 struct RacingClock {
     millis: AtomicU64,
@@ -43,7 +43,7 @@ async fn a_suspended_marathon_refuses_changes_and_resumes_with_the_same_core() {
         assert_ne!(call.r#type(), CallType::Revive);
     }
     clock.races.store(false, Ordering::SeqCst);
-    // The core is the same: it is still subscribed and continues without a new SUBSCRIBE.
+    // The core was not restarted, so it is still subscribed and continues without a new SUBSCRIBE.
     cluster.until("resumed", |snapshot| snapshot.master.is_some()).await;
     cluster.ask(AppChange::Create(nginx())).await;
     loop {

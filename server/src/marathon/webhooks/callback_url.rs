@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use reqwest::Url;
 
-/// Longest URL in bytes, which is also the longest name of a stored document.
+/// Maximum length of a URL in bytes. It equals the maximum length of a stored document's name.
 const MAX_LENGTH: usize = 2_048;
 
 /// An `http` or `https` URL. `Display` hides the password, and `Debug` hides everything but the origin.

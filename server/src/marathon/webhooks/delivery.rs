@@ -18,7 +18,7 @@ use crate::marathon::event_stream::Form;
 /// Maximum total size of the events queued for one URL. A larger event is accepted only if the queue is empty.
 pub(super) const QUEUE_BYTES: u32 = 64 << 20;
 
-/// Pauses before the second and the third attempt.
+/// How long to wait before the second attempt and before the third.
 const PAUSES: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(1)];
 
 /// Configures the HTTP client so that it posts only to the registered URL, without redirects or proxies.
@@ -93,8 +93,8 @@ impl Courier {
             drop(permit);
             let mut outcome = self.post(&url, &body).await;
             for pause in PAUSES {
-                // Do not retry if the previous event failed too. If the receiver is down, retries would only fill the
-                // queue with stale events.
+                // Do not retry if the previous event could not be delivered either. The receiver is then probably down,
+                // and time spent on retries would only let stale events pile up in the queue.
                 if outcome.is_ok() || missed > 0 {
                     break;
                 }

@@ -96,7 +96,7 @@ fn wrong_method(endpoint: Classic, method: &Method) -> Option<Response> {
     }
 }
 
-/// Runs on a blocking thread, so that scanning a large cluster's state does not stall the agent links.
+/// Runs `build` on a blocking thread, so that scanning a large cluster's state does not stall the agent links.
 async fn blocking(
     shared: &Arc<Shared>,
     build: impl FnOnce(&Shared) -> Response + Send + 'static,
@@ -197,7 +197,7 @@ fn task_query(query: &Query) -> Result<TaskQuery, String> {
     })
 }
 
-/// Returns Ekiden's own version, together with the Mesos version that clients check.
+/// Returns Ekiden's own version, and the Mesos version that Ekiden reports to clients.
 pub(super) async fn own_version(State(shared): State<Arc<Shared>>) -> Response {
     axum::Json(serde_json::json!({
         "name": "ekiden",

@@ -33,7 +33,8 @@ pub(super) fn all(shared: &Shared, caller: &Caller) -> BTreeMap<String, f64> {
     if let Some(full) = &snapshot {
         let filtered = visible(caller, full);
         if !Arc::ptr_eq(&filtered, full) {
-            // Totals still cover the whole cluster; only the metrics of hidden frameworks and roles are dropped.
+            // Drop only the metrics of the frameworks and roles that the caller may not see. The totals still cover the
+            // whole cluster.
             let shown = view::metrics(Some(filtered.as_ref()));
             metrics.retain(|name, _| shown.contains_key(name));
         }

@@ -54,7 +54,8 @@ impl<E: Encoder> Drop for OpenStream<E> {
     }
 }
 
-/// Opens a stream and announces it by sending `command` to the core. Returns the stream id and the streaming response.
+/// Opens a stream, and sends `command` to tell the core about the new stream. Returns the stream id and the streaming
+/// response.
 pub(super) async fn open<E: Encoder>(
     leading: Arc<Leading>,
     encoder: E,
@@ -94,7 +95,8 @@ impl<E: Encoder> OpenStream<E> {
                 Some(events) => chunk = self.encode(events).await?,
             }
         }
-        // Events may be sent only while the leader holds its lease, even if they are already queued.
+        // The leader may send events only while it holds its lease. This also applies to events that are already
+        // queued.
         tokio::select! {
             biased;
             () = self.leading.ended.cancelled() => None,

@@ -33,7 +33,8 @@ pub(super) fn add(text: &mut Exposition, name: &str, value: f64) {
     let series = match *parts.as_slice() {
         ["master", "frameworks", framework, id, rest] => {
             decoded = percent_decode_str(framework).decode_utf8_lossy().into_owned();
-            // Skip totals, because Prometheus can compute them from the labelled series.
+            // `framework_series` returns `None` for totals. They are skipped, because Prometheus can compute them from
+            // the labelled series.
             let Some((kind, name, mut labels)) = framework_series(rest) else { return };
             labels.extend([("framework", decoded.as_str()), ("framework_id", id)]);
             Some((kind, format!("master_framework_{name}"), labels))

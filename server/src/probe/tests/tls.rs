@@ -28,7 +28,7 @@ n3ZVje8gAJzPfIs=\n\
 -----END CERTIFICATE-----\n\
 ";
 
-/// The key of that certificate.
+/// The private key for `CERTIFICATE`.
 const KEY: &str = "\
 -----BEGIN PRIVATE KEY-----\n\
 MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgXHnL9E1N/lP0SroY\n\

@@ -83,7 +83,8 @@ fn streams_and_jsonp_are_limited_to_pages_inside_the_network() {
     assert_eq!(check("GET", "/state?jsonp=f", &[host, browser, same]), Ok(()));
 }
 
-/// The headers that common proxies send when a page behind them posts a form.
+/// Each case uses the headers that a common reverse proxy sends when it forwards a form submission from one of our
+/// pages.
 #[test]
 fn our_own_pages_are_recognised_behind_a_reverse_proxy() {
     let post = |headers: &[(&str, &str)]| check("POST", "/v2/apps", headers);
@@ -99,7 +100,7 @@ fn our_own_pages_are_recognised_behind_a_reverse_proxy() {
     assert!(post(&[backend, with_port, proxy_headers[0]]).is_err(), "a page on another port");
     // nginx replaces the Host header, and drops the original.
     assert_eq!(post(&[backend, page]), Ok(()));
-    // With TLS the browser itself says whether the page is of the same origin.
+    // Over TLS, the browser sends `Sec-Fetch-Site`, which says whether the page has the same origin as the server.
     let same = ("sec-fetch-site", "same-origin");
     assert_eq!(post(&[backend, ("origin", "https://a.example.org"), same]), Ok(()));
     // A site that has pointed its own host name at the proxy (DNS rebinding) is refused despite these headers.

@@ -11,7 +11,7 @@ use crate::zk_cli::failure::failure;
 use crate::zk_cli::reads::child;
 use crate::zk_cli::stdio;
 
-/// How many counters are raised concurrently.
+/// Maximum number of sequence counters to raise concurrently.
 pub(super) const IN_FLIGHT: usize = 8;
 const DIGITS: usize = 10;
 /// Size of one transaction, well below the usual `jute.maxbuffer`.
@@ -21,7 +21,9 @@ const PAIR_BYTES: usize = 65;
 /// Raising a counter by this much is slow enough to warrant a message to the user.
 const LARGE_GAP: u32 = 100_000;
 
-/// The sequence number of the node's next sequential child. `cversion` counts both creates and deletes.
+/// The sequence number of the node's next sequential child, which equals the number of children ever created.
+/// `cversion` is creates plus deletes, and `num_children` is creates minus deletes, so half their sum is the number of
+/// creates.
 pub(super) fn of(stat: &Stat) -> u32 {
     stat.cversion.wrapping_add(stat.num_children).cast_unsigned() / 2
 }

@@ -74,7 +74,7 @@ impl Tree {
         Ok(tree)
     }
 
-    /// Paths whose parents are not copied. Those parents may be missing at the destination.
+    /// The paths of the nodes whose parent is not part of the import. Such a parent may be missing at the destination.
     pub(super) fn top_paths(&self) -> impl Iterator<Item = &str> {
         let mut paths = self.nodes.iter().map(|node| node.path.as_str());
         let first = paths.next();

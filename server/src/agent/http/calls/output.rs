@@ -133,8 +133,9 @@ struct Tail {
 impl Tail {
     /// The next bytes; empty if there are none yet.
     async fn read(&mut self, api: &Api) -> io::Result<Vec<u8>> {
-        // Reopen the path before reading the old handle. If the path now names a new file, rotation has already
-        // happened, so the read cannot miss any final writes to the old file.
+        // Reopen the path first, and only then read from the old handle. If the path now names a new file, the old file
+        // has already been rotated and gets no more writes. The read that follows therefore cannot miss any of its
+        // data.
         let latest = files::open_if_present(api, &self.path).await.map_err(io::Error::other)?;
         let bytes = self.read_open_file().await?;
         let Some((latest, size)) = latest.filter(|_| bytes.is_empty()) else { return Ok(bytes) };

@@ -16,7 +16,7 @@ use tokio_util::io::ReaderStream;
 use super::{Refusal, number, open, path_in, refused};
 use crate::agent::http::{Api, Query};
 
-/// Upper limit of `wait`.
+/// Upper limit of the `wait` query parameter.
 const MAX_WAIT: Duration = Duration::from_secs(5);
 /// Polling interval while waiting.
 const POLL: Duration = Duration::from_millis(20);

@@ -22,7 +22,7 @@ pub(in crate::agent::http) fn shown(name: &[u8]) -> String {
     text
 }
 
-/// The inverse of [`shown`]; `None` if the text needs no unescaping.
+/// Converts text produced by [`shown`] back to the original path. Returns `None` if the text contains no escaped bytes.
 pub(super) fn unescape(text: &str) -> Option<PathBuf> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut parts = text.split(MARK);

@@ -36,7 +36,8 @@ impl SandboxFile {
             return Err(not_found());
         }
         let real = fs::canonicalize(sandbox.join(&inside)).or_else(|error| {
-            // The text may contain the escaped bytes of a name that is not valid UTF-8.
+            // The requested path may contain escapes for a file name that is not valid UTF-8. Unescape the path and try
+            // again.
             let raw = inside.to_str().and_then(names::unescape);
             raw.map_or(Err(error), |raw| fs::canonicalize(sandbox.join(raw)))
         });

@@ -84,7 +84,8 @@ fn any_corrupt_byte_is_reported_at_the_offset_of_its_record() {
                 other => panic!("byte {at} changed by {change}: {other:?}"),
             };
             let owner = starts.iter().rev().find(|start| **start <= at).copied();
-            // A file without the magic is parsed in the legacy format, which starts with a record.
+            // If the damage hits the magic number, the file is parsed in the legacy format. That format has its first
+            // record at offset 0, so the damage is reported there.
             assert_eq!(offset, owner.unwrap_or(0), "byte {at} changed by {change}");
         }
     }
@@ -105,7 +106,7 @@ fn a_tail_zeroed_by_a_power_loss_is_dropped() {
         assert_eq!(decode(&bytes).unwrap().valid_length, valid_length, "zeros from {from}");
         bytes = file(&records, 2);
     }
-    // Zeros in the middle are damage.
+    // Zeros in the middle of the file count as corruption.
     bytes[valid_length + 100..valid_length + 300].fill(0);
     assert_eq!(decode(&bytes), Err(Refusal::Damaged { offset: valid_length }));
 }

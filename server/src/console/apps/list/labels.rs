@@ -7,7 +7,8 @@ use wire::console::LabelCount;
 
 /// Maximum number of labels in the filter's options, not counting the selected labels.
 const MAX_OPTIONS: usize = 20;
-/// Longer labels, such as configuration templates, are not offered.
+/// Maximum length of a label that is offered as a filter option. This leaves out values such as configuration
+/// templates.
 const MAX_BYTES: usize = 200;
 
 /// The labels that occur most often in `labels`, sorted by name. Selected labels are always included, so that they can

@@ -1,4 +1,5 @@
-//! The bare core behind the API. Tests send it offers and status updates.
+//! A test backend for the API that consists of just Marathon's core. Tests send offers and status updates directly to
+//! the core.
 
 use std::sync::{Arc, Mutex};
 

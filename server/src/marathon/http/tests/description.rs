@@ -16,7 +16,7 @@ use super::{Cluster, get, send};
 use crate::history::apps_routes;
 use crate::marathon::http::{Api, all_routes};
 
-/// A router with all routes. Its cluster has the app `/shop/web`, and its history is closed.
+/// A router with all routes. The cluster behind it has the app `/shop/web`. The history store has no writer running.
 pub(super) async fn routes() -> Router {
     let folder = tempfile::tempdir().unwrap();
     let (history, _) = store::open(store::Settings::new(folder.path().join("h"), Arc::new(|| 0)));
@@ -63,8 +63,8 @@ async fn each_described_path_serves_exactly_the_described_methods() {
     let document = document().await;
     let mut differences = Vec::new();
     for (template, operations) in document["paths"].as_object().unwrap() {
-        // A path marked `x-also-an-id` also serves undocumented methods. For those methods, the last segment is treated
-        // as part of an app or group id.
+        // A path marked `x-also-an-id` may accept methods that are not documented for it. With those methods, the
+        // path's last segment is read as part of an app or group id, so the request goes to a different endpoint.
         let is_ambiguous = operations["x-also-an-id"] == true;
         for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
             let is_described = operations.get(method.to_lowercase()).is_some();

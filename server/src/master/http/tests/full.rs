@@ -29,7 +29,7 @@ async fn on_a_full_disk_calls_that_must_be_stored_get_503_until_space_is_freed()
     for call in [teardown_call, update] {
         assert_eq!(cluster.post(Some(&stream), &call).await, refused, "{call}");
     }
-    // Reads still work, and so do the calls of a subscribed framework.
+    // Reads still work, and so do framework calls that store nothing, such as REVIVE.
     let state = cluster.get_json("/state").await;
     assert_eq!(state["frameworks"][0]["id"], *framework);
     let revive = json!({"type": "REVIVE", "framework_id": {"value": framework}});

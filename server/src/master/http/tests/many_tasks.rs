@@ -27,7 +27,7 @@ fn reregistration(agent: &pb::AgentId, description: link::AgentDescription) -> A
     AgentFrame { epoch: 0, link: 0, body }
 }
 
-/// Registers an agent, subscribes, and lets the agent re-register with its tasks.
+/// Registers an agent, subscribes a framework, and then re-registers the agent with its tasks.
 async fn with_tasks(cluster: &Cluster) -> (Agent, String, Events) {
     let _first = cluster.agent().await;
     let (stream, mut events) = cluster.subscribe(PROTOBUF).await;

@@ -135,7 +135,7 @@ pub(super) fn assert_golden(name: &str, media: &str, mut actual: Vec<Value>) {
     }
 }
 
-/// Makes the sample call of this type, and returns it with its answer.
+/// Sends the sample call of type `name`, and returns the call together with the response.
 async fn exchange(cluster: &Cluster, media: &str, name: &str) -> Value {
     let call = sample(name);
     let response = send_call(cluster, media, &call).await;
