@@ -29,7 +29,7 @@ pub struct Entry {
     pub action: Option<String>,
     /// Names of the apps, agents, frameworks or users that the request applied to.
     pub subjects: Vec<String>,
-    /// Versions that identify the Marathon change records created by this request.
+    /// The Marathon change records that this request created. Each record is identified by its version.
     pub changes: Vec<String>,
     /// Number of names omitted from `subjects`. If `action` is `TOO_MANY_FAILURES`, this is instead the number of
     /// failed anonymous requests that were not recorded because of the rate limit.

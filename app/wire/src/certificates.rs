@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 /// `GET` on this path returns [`List`]. The subpath `/NAME` supports `GET`, `DELETE` and `PUT`. The body of a `PUT` is
 /// PEM text.
 pub const PATH: &str = "/ekiden/v1/certificates";
-/// `GET` returns a sealed [`State`], or 204 if the tag in `?known=TAG` is still the current one. `POST` takes a sealed
-/// [`Write`].
+/// `GET` on this path returns an encrypted [`State`]. If the request has `?known=TAG` and `TAG` is still the store's
+/// current version tag, the response is 204 instead. `POST` takes an encrypted [`Write`].
 pub const STORE_PATH: &str = "/ekiden/v1/certificate_store";
 
 /// All certificates, including those whose ACME order is still pending.

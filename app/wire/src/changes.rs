@@ -63,7 +63,8 @@ pub enum Outcome {
     RolledBack,
     /// A canary or blue/green upgrade failed and was rolled back.
     Failed,
-    /// The deployment ended while the leader was running a release that does not record outcomes.
+    /// The outcome was not recorded, because the deployment ended while the leader was running a release that does not
+    /// record outcomes.
     Unknown,
 }
 

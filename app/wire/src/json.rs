@@ -40,7 +40,7 @@ pub(crate) trait Codec {
     fn write<S: Serializer>(value: &Self::Value, serializer: S) -> Result<S::Ok, S::Error>;
 }
 
-/// Decoding of a single value of a field. Values that count as unset are read as `None`.
+/// Decodes a single value of a field. If the JSON value means "not set", the methods return `None`.
 pub(crate) trait Decode<'de>: Codec {
     /// Reads the value from a JSON string.
     fn text<E: de::Error>(text: &str) -> Result<Option<Self::Value>, E> {

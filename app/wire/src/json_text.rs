@@ -108,7 +108,8 @@ pub fn read(body: &[u8]) -> Result<Value, Mistake> {
 pub fn repair(text: &str) -> Option<String> {
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
     let is_json = |text: &str| serde_json::from_str::<IgnoredAny>(text).is_ok();
-    // Replacing a full-width comma may produce a trailing comma, so a second pass is needed.
+    // Two passes may be needed. The first pass replaces full-width commas with ordinary ones. That may produce a
+    // trailing comma, which the second pass removes.
     let once = without_mistakes(text);
     if is_json(&once) {
         return Some(once);
@@ -146,7 +147,8 @@ fn explain(body: &[u8], error: &serde_json::Error) -> Mistake {
             return mistake_at(text, text.len(), kind);
         }
     };
-    // A mistake can have caused the parse error only if it lies before the position where the parser stopped.
+    // Report a mistake found by `mistakes` only if it lies before the position where the parser stopped. A later
+    // mistake cannot have caused the parse error.
     let (line, column) = (error.line(), error.column());
     let before: usize = text.split_inclusive('\n').take(line.saturating_sub(1)).map(str::len).sum();
     match mistakes(text, 1).into_iter().next().filter(|found| found.span.start < before + column) {

@@ -63,8 +63,10 @@ pub enum StageKind {
 pub enum Phase {
     /// The deployment is paused, or has not started upgrading this app yet.
     Pending,
-    /// The new instances are starting. If they are not ready by `until`, the upgrade is rolled back.
+    /// The new instances are starting. If they are not ready by the time given in the `until` field, the upgrade is
+    /// rolled back.
     Starting,
-    /// The new instances are ready. The stage ends at `until`, or when the deployment is promoted.
+    /// The new instances are ready. The stage ends at the time given in the `until` field, or when the deployment is
+    /// promoted.
     Holding,
 }

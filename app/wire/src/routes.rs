@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 /// `GET` returns [`Routes`]. With `?after=REVISION` it waits until the revision changes, and returns 204 on timeout.
 pub const ROUTES_PATH: &str = "/ekiden/v1/routes";
-/// A balancer uses `PUT` to send its [`Report`] to `/NAME` below this path, and deletes the report when it shuts down.
+/// A balancer sends its [`Report`] with a `PUT` to this path followed by `/NAME`. It deletes the report when it shuts
+/// down.
 pub const BALANCERS_PATH: &str = "/ekiden/v1/balancers";
 
 /// The routing table for all apps.

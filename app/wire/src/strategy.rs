@@ -14,7 +14,8 @@ pub struct Strategy {
     pub upgrade: Upgrade,
     /// Whether instances are rebalanced when a machine joins or rejoins the cluster.
     pub rebalance: bool,
-    /// Maximum time to delay killing an instance while the load balancers finish its in-flight requests.
+    /// The maximum time, in seconds, that Marathon waits before killing an instance, so that the load balancers can
+    /// finish the requests already sent to that instance.
     pub drain_seconds: u32,
 }
 
@@ -28,8 +29,8 @@ impl Default for Strategy {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Upgrade {
-    /// A rolling upgrade, as in the original Marathon. The variant has empty braces because serde would not reject
-    /// unknown members for a unit variant.
+    /// A rolling upgrade, as in the original Marathon. The empty braces make serde reject unknown fields, which it
+    /// would not do for a unit variant.
     Rolling {},
     /// A growing share of the instances runs the new definition.
     Canary {

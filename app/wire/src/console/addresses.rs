@@ -22,7 +22,8 @@ pub struct PortAddresses {
     pub endpoints: Vec<String>,
     /// Total number of instances that receive traffic.
     pub endpoint_count: usize,
-    /// The port on which load balancers listen for this app port; `None` if no load balancer would serve it.
+    /// The port on which load balancers accept connections for this port of the app; `None` if no load balancer would
+    /// serve it.
     pub service_port: Option<u16>,
     /// The load balancer groups named in the app's labels, separated by commas.
     pub groups: Option<String>,

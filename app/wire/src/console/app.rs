@@ -1,4 +1,5 @@
-//! One app, as returned by `/ui/api/v1/app` on port 8080. A page requests only the part that it shows.
+//! Data about one app, as returned by `/ui/api/v1/app` on port 8080. Each console page requests only the part of the
+//! data that it shows.
 
 use serde::{Deserialize, Serialize};
 
@@ -31,8 +32,8 @@ pub enum AppPart {
     Task(String),
 }
 
-/// The query parameters that request one app, such as `id=/nginx&show=instances`. They also include the parameters of
-/// the app's instance list.
+/// The query parameters of a request for one app, such as `id=/nginx&show=instances`. This struct also holds the
+/// parameters that filter, sort and paginate the app's instance list.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AppQuery {
     /// Absolute id of the app.
@@ -169,7 +170,8 @@ pub struct TaskDetail {
     pub earlier: Option<Trouble>,
 }
 
-/// `GET /ui/api/v1/app?id=&show=`: one app. Fields that the requested part does not need are empty.
+/// `GET /ui/api/v1/app?id=&show=`: the details of one app. `show` selects a part of the app's page, and fields that
+/// this part does not need are left empty.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct AppDetail {
     /// The same data as in the list of apps.

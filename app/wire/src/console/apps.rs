@@ -443,8 +443,8 @@ pub struct AppList {
     /// The cluster's masters; empty if there is only one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub masters: Vec<crate::members::Member>,
-    /// An error that prevents writes to the replicated log, unless the cause is a full disk. Changes are rejected while
-    /// the error lasts.
+    /// The error that is preventing writes to the replicated log, if any. A full disk is reported in `disk_full`
+    /// instead. Changes are rejected while the error lasts.
     #[serde(default)]
     pub log_problem: Option<String>,
 }

@@ -341,7 +341,7 @@ pub struct FrameworkRow {
     pub used: Amount,
     /// Resources in its current offers.
     pub offered: Amount,
-    /// Its dominant share: the largest fraction of any cluster resource that it uses, from 0 to 1.
+    /// The framework's dominant share: the largest fraction that it uses of any one cluster resource, from 0 to 1.
     pub max_share: f64,
     /// Time of the first subscription.
     pub registered_ms: Option<u64>,

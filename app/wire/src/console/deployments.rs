@@ -56,8 +56,8 @@ pub struct ActionRow {
     pub tally: Option<Tally>,
     /// Number of instances before and after the action.
     pub instances: (u32, u32),
-    /// Number of instances that have reached the action's target. If the app is being removed, the number of instances
-    /// that are left.
+    /// Number of instances that have reached the action's target. If the app is being removed, this is instead the
+    /// number of instances that remain.
     #[serde(default)]
     pub ready: u32,
 }

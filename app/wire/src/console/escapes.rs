@@ -4,7 +4,7 @@
 //! A character that is invalid inside a sequence ends the sequence and counts as text. Therefore a malformed sequence
 //! never hides the text after it.
 
-/// Maximum length of a sequence in bytes. Anything beyond that counts as text.
+/// Maximum length of an escape sequence in bytes. Any further bytes count as text.
 pub const MAX_ESCAPE: u16 = 4_096;
 
 const ESCAPE: u8 = 0x1b;
@@ -81,8 +81,8 @@ impl Escapes {
             (State::Control, 0x20..=0x3f) => (State::Control, Role::Escape),
             (State::Control, 0x40..=0x7e) => (State::Text, Role::Final),
             (State::String, BELL) => (State::Text, Role::Escape),
-            // U+001A is a control character, but it does not end the string, because it stands for an invalid byte (see
-            // `SUBSTITUTE`).
+            // U+001A is a control character, but here it stands for an invalid byte (see `SUBSTITUTE`). It therefore
+            // does not end the escape sequence's string.
             (State::String, 0x1a | 0x20..=0x7e | 0x80..) => (State::String, Role::Escape),
             _ => (State::Text, Role::Text),
         }

@@ -11,7 +11,7 @@ pub const STREAMS: [&str; 2] = ["stdout", "stderr"];
 /// `GET /ui/api/v1/agents/{id}/files/folder?path=&q=&sort=&page=`: one page of a folder's entries.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Folder {
-    /// The entries. By default, folders come first, and the entries are otherwise sorted by name.
+    /// The folder's entries. By default, subfolders come before files, and each kind is sorted by name.
     pub page: Page<FileEntry>,
     /// The files from [`STREAMS`] that exist in the folder, even if they are not on this page of entries.
     pub streams: Vec<String>,
@@ -46,7 +46,8 @@ pub struct SearchQuery {
     pub path: String,
     /// The search text; see [`super::search`] for the rules.
     pub text: String,
-    /// Finds matches that start at or after this offset, or before it if `is_backward` is set.
+    /// The file offset at which the search starts. A forward search finds matches that start at or after this offset. A
+    /// backward search finds matches that start before it.
     pub offset: u64,
     /// Whether to search towards the start of the file.
     pub is_backward: bool,

@@ -119,8 +119,8 @@ impl ListQuery {
         Self { page, ..self.clone() }
     }
 
-    /// The same request sorted by `column`, on page 1. A newly selected column is sorted in descending order, and
-    /// selecting it again reverses the order.
+    /// The same request, sorted by `column` and on page 1. A newly selected column is sorted in descending order.
+    /// Selecting the `current` column again reverses the order.
     #[must_use]
     pub fn sorted_by(&self, column: &str, current: &str) -> Self {
         let dir = if current == column && self.dir == Direction::Desc {
@@ -145,7 +145,8 @@ pub struct Page<T> {
     pub page: u32,
     /// Maximum number of rows on a page.
     pub size: u32,
-    /// Number of rows in each state, ignoring the state filter; in the order of the filter buttons.
+    /// Number of rows in each state, counted without applying the state filter. The entries are in the same order as
+    /// the filter buttons.
     #[serde(default)]
     pub states: Vec<StateCount>,
 }

@@ -29,7 +29,8 @@ pub enum InvalidSearchText {
     /// The text is too long.
     #[error("the search text has more than {MAX_TEXT} bytes")]
     Long,
-    /// The text contains control characters. The search skips these in the file, so the text could never match.
+    /// The text contains control characters. The search ignores control characters in the file, so this text could
+    /// never match.
     #[error("the search text has control characters, which never match")]
     Control,
 }
@@ -103,8 +104,8 @@ impl Needle {
         found
     }
 
-    /// Extends the current partial match by one byte. On a mismatch, shortens the partial match to its longest suffix
-    /// that still matches the start of the pattern when `byte` is appended.
+    /// Extends the current partial match by `byte`. If `byte` does not continue the match, the match is first shortened
+    /// to the longest suffix that `byte` does continue. If there is no such suffix, the match becomes empty.
     fn advance(&self, partial: &mut VecDeque<usize>, byte: u8, at: usize) {
         while self.bytes[partial.len()] != byte {
             if partial.is_empty() {
@@ -174,7 +175,8 @@ fn shown(escapes: &mut Escapes, byte: u8, next: Option<&u8>) -> Shown {
 #[derive(Debug, Clone)]
 pub struct Search {
     pub needle: Needle,
-    /// Finds matches that start at or after this offset, or before it if `is_backward` is set.
+    /// The search finds matches that start at or after this offset. If `is_backward` is set, it finds matches that
+    /// start before this offset.
     pub offset: u64,
     /// Whether to search towards the start of the file.
     pub is_backward: bool,
@@ -183,9 +185,9 @@ pub struct Search {
 impl Search {
     /// Searches a file of `size` bytes piece by piece.
     ///
-    /// `read` fills a buffer from an offset and returns the number of bytes read. At the end of the file, that may be
-    /// fewer than the buffer holds. After each piece, `should_continue` is called with the total number of bytes
-    /// searched. It decides whether to continue in the same request.
+    /// `read` fills a buffer from an offset and returns the number of bytes read. At the end of the file, it may fill
+    /// only part of the buffer. After each piece, `should_continue` is called with the total number of bytes searched
+    /// so far. If `should_continue` returns false, the search stops for the current request.
     pub fn run<E>(
         &self,
         size: u64,

@@ -183,8 +183,8 @@ pub struct FailureRow {
 /// The effects that a rollback would have if it were started now.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RollbackPreview {
-    /// The query that this preview answers. A dialog compares it with its own query, so that it never shows the preview
-    /// of another rollback.
+    /// The query that this preview answers. The rollback dialog compares this field with its current query, so that it
+    /// never shows the preview of a different rollback.
     pub query: String,
     /// Instance counts summed over all apps.
     pub total: InstanceCounts,

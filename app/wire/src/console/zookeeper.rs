@@ -96,7 +96,7 @@ pub enum ZnodeKind {
     Ephemeral,
     /// Deleted once its last child has been deleted.
     Container,
-    /// Deleted when it has no children and its data has not been written for this many milliseconds.
+    /// The znode is deleted once it has no children and its data has not been written for this many milliseconds.
     Ttl(u64),
 }
 

@@ -6,9 +6,8 @@
 /// A message from an agent to the master.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct AgentFrame {
-    /// The master epoch of the link. In Register and Reregister, it is the highest epoch that the
-    /// agent has accepted so far, or 0. A master with a lower epoch is outdated and must refuse the
-    /// agent.
+    /// The epoch of the master at the other end of the link. In Register and Reregister, this is instead the highest epoch
+    /// that the agent has accepted so far, or 0. A master with a lower epoch is outdated and must refuse the agent.
     #[prost(uint64, required, tag = "1")]
     pub epoch: u64,
     /// The number that the master assigned to this link; 0 in Register and Reregister.
@@ -92,7 +91,8 @@ pub struct AgentDescription {
     /// Optional protocol features that the agent supports.
     #[prost(message, repeated, tag = "4")]
     pub capabilities: ::prost::alloc::vec::Vec<crate::mesos::v1::agent_info::Capability>,
-    /// Identifies the boot of the machine. If it has changed, all containers are gone.
+    /// Identifies the machine's current boot. If the id has changed, the machine has rebooted and all its containers are
+    /// gone.
     #[prost(string, optional, tag = "5")]
     pub boot_id: ::core::option::Option<::prost::alloc::string::String>,
     /// Identifies the agent process. If it has changed, the agent was restarted.
@@ -128,10 +128,12 @@ pub struct Reregister {
 }
 /// One part of a Reregister message that is too large for a single frame. The parts are sent consecutively, with no
 /// other frames in between. Joining their tasks and frameworks in order gives the whole message. A master that does not
-/// support parts does not admit the agent, so such a master never mistakes one part for the complete list.
+/// support this message type does not admit the agent at all, so it cannot mistake one part for the complete list of
+/// tasks.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ReregisterPart {
-    /// Some of the tasks and frameworks. All other fields are the same in every part.
+    /// A copy of the Reregister message that lists only some of the tasks and frameworks. Its other fields are the same in
+    /// every part.
     #[prost(message, required, tag = "1")]
     pub part: Reregister,
     /// Whether this is the last part.
@@ -145,15 +147,16 @@ pub struct HeldTask {
     /// oldest update that has not been acknowledged.
     #[prost(message, required, tag = "1")]
     pub task: crate::mesos::v1::Task,
-    /// Updates that have not been acknowledged, oldest first, without their `data`. The first one is
-    /// sent again immediately and in full.
+    /// The updates that have not been acknowledged, oldest first. Their `data` field is omitted here. The agent
+    /// immediately resends the oldest update separately, including its `data`.
     #[prost(message, repeated, tag = "2")]
     pub unacknowledged: ::prost::alloc::vec::Vec<crate::mesos::v1::TaskStatus>,
     /// The launch that started the task.
     #[prost(string, optional, tag = "3")]
     pub launch_id: ::core::option::Option<::prost::alloc::string::String>,
 }
-/// A status update of a task. If it is not acknowledged, it is sent again on the next link.
+/// A status update of a task. If the update is not acknowledged, the agent sends it again on its next connection to a
+/// master.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct UpdateStatus {
     /// The framework of the task.
@@ -179,8 +182,8 @@ pub struct Terms {
     /// How long the master waits for a Pong.
     #[prost(uint64, required, tag = "1")]
     pub ping_timeout_ms: u64,
-    /// Number of unanswered pings after which the agent is considered unreachable. An agent that
-    /// receives nothing for the same time closes the link and looks for the leading master again.
+    /// Number of unanswered pings after which the master considers the agent unreachable. If the agent receives nothing
+    /// for as long as that many pings take, it closes the link and looks for the leading master again.
     #[prost(uint32, required, tag = "2")]
     pub max_pings: u32,
 }
@@ -219,7 +222,7 @@ pub struct Refused {
     /// The reason as text.
     #[prost(string, required, tag = "2")]
     pub message: ::prost::alloc::string::String,
-    /// How long to wait before the next attempt. Without it, the agent uses its own back-off.
+    /// How long the agent should wait before its next attempt. If this field is not set, the agent uses its own back-off.
     #[prost(uint64, optional, tag = "3")]
     pub retry_after_ms: ::core::option::Option<u64>,
 }
@@ -299,7 +302,7 @@ pub struct RunTask {
     #[prost(string, required, tag = "3")]
     pub launch_id: ::prost::alloc::string::String,
 }
-/// Kills a task. If the agent does not have it, it responds with TASK_DROPPED.
+/// Kills a task. If the agent does not have the task, the agent responds with TASK_DROPPED.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct KillTask {
     /// The framework of the task.
@@ -347,8 +350,8 @@ pub struct Shutdown {
     #[prost(string, optional, tag = "1")]
     pub message: ::core::option::Option<::prost::alloc::string::String>,
 }
-/// Starts, changes or ends the drain of the agent. It is repeated after every registration, and sent
-/// only to agents with the capability AGENT_DRAINING.
+/// Starts, changes or ends the drain of the agent. The master sends this message again after every registration. It is
+/// sent only to agents with the capability AGENT_DRAINING.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct UpdateDrain {
     /// The settings of the drain; absent once the agent has been reactivated.

@@ -1,5 +1,5 @@
-//! Request, response and result types for an app's `check` field. Mesos runs the check. Unlike a health check, its
-//! result is informational only.
+//! Request, response and result types for an app's `check` field. Mesos runs the check. Unlike the result of a health
+//! check, the result of this check is for information only.
 
 use serde::{Deserialize, Serialize};
 

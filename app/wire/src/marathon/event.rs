@@ -339,7 +339,7 @@ pub struct GroupChangeFailed {
     pub timestamp: String,
 }
 
-/// `deployment_info`, `deployment_step_success` and `deployment_step_failure`.
+/// The body of the events `deployment_info`, `deployment_step_success` and `deployment_step_failure`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DeploymentInfo {

@@ -43,8 +43,8 @@ pub struct PostedGroup {
     pub dependencies: Option<Vec<String>>,
     /// Scale factor for all apps, at least 0. Cannot be combined with any member except `id`.
     pub scale_by: Option<f64>,
-    /// If this member is sent alone, it names the version to restore. If it is sent with other members, it must match
-    /// the current version.
+    /// If the request contains only this field, it names the version to restore. If the request contains other fields
+    /// too, this field must match the group's current version.
     pub version: Option<String>,
     /// Must be empty.
     pub pods: Option<Vec<Value>>,

@@ -1,7 +1,8 @@
 //! An app definition or update as sent by clients, in the current and in older formats.
 //!
-//! As in Marathon, every member is optional, `null` counts as absent, and unknown members are ignored. Members that are
-//! not implemented yet are kept as raw JSON, so that validation can report them instead of silently dropping them.
+//! As in Marathon, every member is optional, `null` counts as absent, and unknown members are ignored. Members that
+//! Marathon defines but Ekiden does not implement yet are kept as raw JSON, so that validation can report them instead
+//! of silently dropping them.
 
 use std::collections::BTreeMap;
 
@@ -91,7 +92,8 @@ pub struct PostedApp {
     /// Health checks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub health_checks: Option<Vec<PostedHealthCheck>>,
-    /// A check that the agent runs. Unlike a health check, its result is informational only.
+    /// A check that the agent runs. Unlike the result of a health check, the result of this check is for information
+    /// only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<PostedCheck>,
     /// Readiness checks.
@@ -136,7 +138,8 @@ pub struct PostedApp {
     /// Whether to attach a terminal.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tty: Option<bool>,
-    /// The version to roll back to. It is used in a PUT whose body has no other member except `id`.
+    /// The version to roll back to. It applies only in a PUT whose body contains nothing but `version` and, optionally,
+    /// `id`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Set by the server and ignored in requests.

@@ -67,10 +67,11 @@ pub struct OffersSummary {
     /// Time of the last offer that matched.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_used_offer_at: Option<String>,
-    /// Rejection counts, considering only each agent's latest unmatched offer. Always lists all ten reasons, in a fixed
-    /// order.
+    /// Rejection counts, considering only each agent's latest unmatched offer. Always lists all ten rejection reasons,
+    /// in a fixed order.
     pub reject_summary_last_offers: Vec<RejectStep>,
-    /// Rejection counts over all offers considered. Always lists all ten reasons, in a fixed order.
+    /// The number of offers that were rejected for each reason, counting every offer that was considered. The list
+    /// always contains all ten reasons, in a fixed order.
     pub reject_summary_launch_attempt: Vec<RejectStep>,
 }
 

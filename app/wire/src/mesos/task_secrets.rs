@@ -77,9 +77,9 @@ impl TaskInfo {
         self.secret_variables().next().is_some() || sources.any(|source| source.secret.is_some())
     }
 
-    /// Ensures that an agent without secret support rejects a task that has secrets. Such an agent would ignore a
-    /// Docker task's secret volumes, but it does reject a task with secret variables. This method therefore adds a
-    /// dummy secret variable if the task has no secret variable yet.
+    /// Ensures that an agent without support for secrets rejects this task if the task has secrets. Such an agent
+    /// rejects tasks with secret variables, but silently ignores a Docker task's secret volumes. So if the task's only
+    /// secrets are volumes, this method adds a dummy secret variable.
     pub fn require_secret_support(&mut self) {
         if self.has_secrets() && self.secret_variables().next().is_none() {
             let marker =

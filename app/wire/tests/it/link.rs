@@ -33,7 +33,8 @@ fn an_unknown_body_from_a_newer_version_decodes_as_none() {
     assert_eq!((frame.epoch, frame.link, frame.body), (7, 2, None));
 }
 
-/// A re-registration that lists tasks and frameworks. The arguments give the lengths of their names.
+/// Builds a re-registration message with one task for each item of `tasks` and one framework for each item of
+/// `frameworks`. Each item sets how many characters of padding the name gets.
 fn reregistration(tasks: &[usize], frameworks: &[usize]) -> AgentFrame {
     let name = |(number, length): (usize, &usize)| number.to_string() + &"x".repeat(*length);
     let task = |name| HeldTask { task: Task { name, ..Task::default() }, ..HeldTask::default() };

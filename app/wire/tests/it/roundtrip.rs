@@ -9,7 +9,8 @@ use serde::de::DeserializeOwned;
 
 use crate::arbitrary::{call, event, framework_info, offer, task_info, task_status};
 
-/// Checks that both encodings preserve the message and can be converted to each other.
+/// Checks that the message survives a round trip through JSON and through protobuf, and that the two encodings can be
+/// converted to each other.
 fn check_round_trip<M>(message: &M) -> Result<(), TestCaseError>
 where
     M: Message + Default + PartialEq + Debug + Serialize + DeserializeOwned,

@@ -179,7 +179,7 @@ proptest! {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
-    /// Covers reads whose boundaries fall in the middle of lines, escape sequences and matches.
+    /// Covers reads that begin or end in the middle of a line, an escape sequence or a match.
     #[test]
     fn the_search_agrees_with_the_naive_implementation_on_large_files(
         part in file(), text in text(), from in 0_usize..150_000, piece in 5_000_u64..20_000,

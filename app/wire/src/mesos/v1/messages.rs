@@ -145,7 +145,7 @@ pub struct Unavailability {
     #[prost(message, required, tag = "1")]
     #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
     pub start: TimeInfo,
-    /// If the duration is missing, the machine stays out of service until further notice.
+    /// How long the machine stays out of service. If this is unset, the machine stays out of service until further notice.
     #[prost(message, optional, tag = "2")]
     #[serde(
         default,
@@ -1420,7 +1420,8 @@ pub struct Resource {
         with = "crate::json::Optional::<crate::json::Object<_>>"
     )]
     pub allocation_info: ::core::option::Option<resource::AllocationInfo>,
-    /// Deprecated: the resource's dynamic reservation in the old format, which allows only one.
+    /// Deprecated: the resource's dynamic reservation in the old format. That format allows only one reservation per
+    /// resource.
     #[prost(message, optional, tag = "8")]
     #[serde(
         default,
@@ -2753,7 +2754,7 @@ pub struct Task {
         with = "crate::json::Repeated::<crate::json::Object<_>>"
     )]
     pub resources: ::prost::alloc::vec::Vec<Resource>,
-    /// The history, oldest first. Consecutive updates with the same state are one entry.
+    /// The task's status history, oldest first. Consecutive updates with the same state share one entry.
     #[prost(message, repeated, tag = "8")]
     #[serde(
         default,
@@ -5045,8 +5046,8 @@ pub enum TaskState {
     TaskKilled = 4,
     /// Terminal: the description was invalid or not allowed.
     TaskError = 7,
-    /// Terminal: sent to frameworks without PARTITION_AWARE instead of the next four states and
-    /// TASK_UNKNOWN.
+    /// Terminal. Frameworks without the PARTITION_AWARE capability receive this state instead of TASK_DROPPED,
+    /// TASK_UNREACHABLE, TASK_GONE, TASK_GONE_BY_OPERATOR and TASK_UNKNOWN.
     TaskLost = 5,
     /// Terminal: never launched, because of a temporary problem.
     TaskDropped = 9,

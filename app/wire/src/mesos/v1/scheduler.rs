@@ -409,7 +409,7 @@ pub mod attribute_constraint {
         serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
     )]
     pub struct Predicate {
-        /// Exactly one condition. Text conditions are always true for attributes that are not text.
+        /// Holds exactly one condition. If an attribute's value is not text, any condition on its text is true.
         #[prost(oneof = "predicate::Predicate", tags = "1, 2, 3, 4, 5, 6")]
         #[serde(flatten)]
         pub predicate: ::core::option::Option<predicate::Predicate>,
@@ -462,7 +462,7 @@ pub mod attribute_constraint {
             #[serde(with = "crate::json::Required::<crate::json::Text>")]
             pub regex: ::prost::alloc::string::String,
         }
-        /// Exactly one condition. Text conditions are always true for attributes that are not text.
+        /// Holds exactly one condition. If an attribute's value is not text, any condition on its text is true.
         #[derive(serde::Serialize, serde::Deserialize)]
         #[serde(rename_all = "snake_case")]
         #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
@@ -765,7 +765,7 @@ pub mod call {
         )]
         pub filters: ::core::option::Option<super::super::Filters>,
     }
-    /// Removes all filters and requests offers again, for the given roles or else for all.
+    /// Removes all filters and requests offers again. Applies to the given roles, or to all roles if none are given.
     #[derive(
         serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
     )]
