@@ -120,7 +120,8 @@ pub struct Boot {
     pub theme: Theme,
     /// URL of the cluster console for this browser; `/` on the cluster console itself.
     pub cluster_url: String,
-    /// URL of the application console for this browser; `/ui/apps` on the application console itself.
+    /// URL at which this browser can reach the application console. On pages of the application console itself, it is
+    /// just `/ui/apps`.
     pub apps_url: String,
     /// This console's origin as seen by the browser, such as `http://host:8080`.
     pub origin: String,
@@ -130,7 +131,8 @@ pub struct Boot {
     pub deployments: u64,
     /// Whether the server has the WebAssembly bundle. Without it, pages reload themselves periodically.
     pub has_script: bool,
-    /// Token embedded in this page's forms, so that the server can verify that it issued them.
+    /// A token that is embedded in this page's forms. The server uses the token to verify that a submitted form came
+    /// from one of its own pages.
     pub form_token: String,
     /// The reason for the rejection, if the user just submitted a form and it was rejected.
     pub refused: Option<Refused>,
@@ -146,7 +148,7 @@ pub struct Boot {
 pub struct Refused {
     /// The server's message.
     pub message: String,
-    /// The submitted fields. Present if the form can be resubmitted to force the change.
+    /// The submitted form fields. Set only if the user can resubmit the form to force the change.
     pub again: Option<Vec<(String, String)>>,
 }
 
@@ -177,8 +179,8 @@ impl Boot {
     }
 }
 
-/// The current time, as used for rendering. The server supplies it until hydration; after that, the browser's clock
-/// does.
+/// The current time, as used for rendering. It comes from the server until hydration, and from the browser's clock
+/// after that.
 #[derive(Debug, Clone, Copy)]
 pub struct Now(pub RwSignal<u64>);
 

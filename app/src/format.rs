@@ -70,7 +70,7 @@ pub fn short_id(id: &str) -> String {
     }
 }
 
-/// Maximum length of a name within a task id before it is shortened for display.
+/// Maximum number of characters displayed for the name part of a task id. A longer name is shortened.
 const MAX_TASK_NAME_CHARS: usize = 20;
 
 /// Shortens a task id to the parts that distinguish the tasks of one app: the start of the UUID, the container name,

@@ -36,8 +36,8 @@ mod browser {
 
     /// Uses a response to update the session's state. Returns whether the user has to sign in.
     pub(crate) fn observe(response: &web_sys::Response) -> bool {
-        // A 401 response to a console request includes `WWW-Authenticate` only if the server has no user accounts. In
-        // that case nobody can sign in, so the response is not taken to mean that the session has ended.
+        // A 401 response to a console request includes `WWW-Authenticate` only if the server has no user accounts. Such
+        // a server has no sign-in sessions, so a 401 with that header does not mean that a session has ended.
         let has_challenge = response.headers().has("WWW-Authenticate").unwrap_or(false);
         let is_ended = response.status() == 401 && !has_challenge;
         HAS_ENDED.with(|has_ended| {

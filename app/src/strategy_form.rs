@@ -81,7 +81,7 @@ pub type Problems = Vec<(Field, Expected)>;
 pub struct StrategyForm(BTreeMap<Field, String>);
 
 impl StrategyForm {
-    /// Fills the form from `strategy`. Fields for the other kinds of upgrade get default values.
+    /// Fills the form from `strategy`. Fields that do not apply to the strategy's kind of upgrade get default values.
     pub fn of(strategy: &Strategy) -> Self {
         let optional =
             |seconds: Option<u32>| seconds.map(|value| value.to_string()).unwrap_or_default();
@@ -223,7 +223,8 @@ impl StrategyForm {
     }
 }
 
-/// Shifts the decimal point right by `places`. Multiplying instead would turn 0.07 into 7.000000000000001%.
+/// Moves the decimal point `places` digits to the right. This is done on the number's text, because floating-point
+/// multiplication would turn 0.07 into 7.000000000000001%.
 fn move_point(number: f64, places: i8) -> f64 {
     format!("{number}e{places}").parse().unwrap_or(number)
 }

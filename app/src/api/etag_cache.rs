@@ -1,7 +1,8 @@
 //! Caches responses by their `ETag`, so that the server need not send unchanged data again.
 //!
-//! The browser's own cache cannot be used. It is stored on disk and app definitions may contain passwords, so the
-//! server disables it for these responses. This module's cache is kept in memory only.
+//! The browser's own cache cannot be used, because the server disables it for these responses. The reason is that the
+//! browser stores its cache on disk, and app definitions may contain passwords. This module's cache is kept in memory
+//! only.
 
 use std::collections::VecDeque;
 use std::rc::Rc;

@@ -58,8 +58,8 @@ async fn text(path: &str) -> Result<(u16, String), JsValue> {
     Ok((response.status(), body))
 }
 
-/// Builds a 401 response that tells the user their session has ended. It replaces the server's message, which is
-/// written for API clients.
+/// Builds a 401 response that tells the user that their session has ended. This response replaces the server's own
+/// message, which is written for API clients.
 fn signed_out() -> (u16, String) {
     (401, serde_json::json!({"message": AccountWords::of(page_language()).ended}).to_string())
 }

@@ -46,7 +46,8 @@ pub struct Opened {
     pub part: FilePart,
 }
 
-/// URL for a file operation on an agent. `operation` is its path segment (read, list, download).
+/// URL for a file operation on an agent. `operation` is the URL path segment that names the operation: `read`, `list`
+/// or `download`.
 pub fn address(agent: &str, operation: &str, path: &str) -> String {
     format!("/ui/api/v1/agents/{}/files/{operation}?path={}", escape(agent), escape(path))
 }

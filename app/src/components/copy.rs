@@ -82,9 +82,9 @@ mod browser {
         clipboard.is_truthy().then(|| clipboard.unchecked_into())
     }
 
-    /// Selects the text in a temporary field next to the button and copies it. If a dialog is open, the field must be
-    /// inside it to receive focus. If the browser refuses to copy, the field stays until it loses focus, so that the
-    /// user can copy manually.
+    /// Puts the text in a temporary field next to the button, then selects and copies it. The field goes next to the
+    /// button because, while a dialog is open, only elements inside the dialog can receive focus. If the browser
+    /// refuses to copy, the field stays until it loses focus, so that the user can copy the text manually.
     fn copy_selected(text: &str, button: &HtmlElement, hint: &str) -> Result<bool, JsValue> {
         let field: HtmlTextAreaElement = document().create_element("textarea")?.unchecked_into();
         field.set_class_name("copy-me");

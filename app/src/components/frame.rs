@@ -92,7 +92,8 @@ fn is_tab_active(href: &str, path: &str) -> bool {
 /// Where the navigation is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Placement {
-    /// In the top bar. Only this copy of the navigation has `data-testid` attributes.
+    /// In the top bar. The navigation is rendered in several places, but only the copy in the top bar has `data-testid`
+    /// attributes.
     Bar,
     /// In the menu that the menu button opens.
     Menu,
@@ -123,12 +124,12 @@ fn Tabs(place: Placement) -> impl IntoView {
         .collect_view()
 }
 
-/// Number of deployments in progress, for the badge. The server supplies the initial value.
+/// Number of deployments in progress, shown as a badge in the navigation. The server supplies the initial value.
 #[derive(Debug, Clone, Copy)]
 struct DeploymentCount(RwSignal<u64>);
 
 impl DeploymentCount {
-    /// Provides the deployment count in the leptos context and, in a browser, keeps it up to date.
+    /// Puts the deployment count into the leptos context. In a browser, also keeps the count up to date.
     fn provide() {
         let boot = Boot::here();
         let count = RwSignal::new(boot.deployments);

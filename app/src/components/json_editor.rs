@@ -46,7 +46,7 @@ pub fn JsonLines(
     view! { <ol>{lines}</ol> }
 }
 
-/// The editor. Tab inserts an indent, Shift+Tab moves to the previous control.
+/// The JSON editor. Tab inserts an indent; Shift+Tab moves the focus to the previous control.
 #[component]
 pub fn JsonEditor(
     /// The edited text.

@@ -140,7 +140,8 @@ fn listen(kind: ConsoleKind) {
         if is_chord && chord(&event.key()) == Some(Action::Search) {
             event.prevent_default();
             match element("dialog[open]").and_then(|el| el.dyn_into::<HtmlDialogElement>().ok()) {
-                // Closing the search dialog makes the browser return focus to the previously focused element.
+                // If the search dialog is already open, close it. The browser then returns focus to the previously
+                // focused element.
                 Some(dialog) if dialog.class_list().contains("palette") => dialog.close(),
                 Some(_) => {}
                 None => palette.open(),
@@ -169,8 +170,8 @@ fn listen(kind: ConsoleKind) {
             Some(Action::Go(NEW_APP)) if !may_create => {}
             Some(Action::Go(url)) => {
                 event.prevent_default();
-                // Prefer the page's create button if there is one, because it creates the app in the group being
-                // viewed.
+                // To create an app, click the page's own create button if the page has one. That button creates the app
+                // in the group that the user is viewing.
                 match element("[data-testid='btn-create-app']").filter(|_| url == NEW_APP) {
                     Some(button) => button.click(),
                     None => navigate(url, NavigateOptions::default()),

@@ -60,7 +60,8 @@ const APPS_PAGES: &[PageLink] = &[
     (|words| words.key_create, "plus", NEW_APP),
 ];
 
-/// Pages whose name in either language contains `text`. This console's pages come first.
+/// The pages whose English or Chinese name contains `text`. Pages of the current console are listed before those of the
+/// other console.
 fn pages(boot: &Boot, text: &str) -> Vec<Entry> {
     let text = text.to_lowercase();
     let contains_text = |word: &str| word.to_lowercase().contains(&text);

@@ -11,9 +11,9 @@ use crate::format;
 pub struct Times(RwSignal<bool>);
 
 impl Times {
-    /// Provides the time format in the leptos context. Times are shown as relative at first, even if the user has
-    /// chosen exact times. This is because the browser's first render must match the server's, and the server does not
-    /// know the user's choice.
+    /// Provides the choice between relative and exact times as a leptos context. At first, times are relative even if
+    /// the user has chosen exact times. This is because the browser's first render must match the server's, and the
+    /// server does not know the user's choice.
     pub fn provide() {
         let times = Self(RwSignal::new(false));
         provide_context(times);

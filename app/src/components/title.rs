@@ -11,9 +11,11 @@ pub fn PageTitle(
     #[prop(into)]
     text: TextProp,
 ) -> impl IntoView {
-    // On the server, evaluate the text now. The title is written only after rendering, and may come from an earlier
-    // render pass. By then, the signals used in the text may have been disposed. Also escape the text, because titles
-    // contain user-chosen names and the server writes them into the HTML verbatim.
+    // On the server, evaluate `text` now rather than when the title is written. The title is written only after
+    // rendering has finished, and it may come from an earlier render pass. By then, the signals that `text` reads may
+    // have been disposed of.
+    //
+    // Also escape the text. Titles contain names chosen by users, and the server writes titles into the HTML verbatim.
     #[cfg(feature = "ssr")]
     let text =
         untrack(|| TextProp::from(text.get().as_str().replace('&', "&amp;").replace('<', "&lt;")));

@@ -202,8 +202,8 @@ impl Field {
         }
     }
 
-    /// The field's JSON path in the definition. The network mode has no single path, because its location depends on
-    /// the definition's format. For that field, this is the path under which errors are reported.
+    /// The field's JSON path in the app definition. The network mode is an exception: where it is stored depends on the
+    /// definition's format. For the network mode, this method returns the path under which its errors are reported.
     pub fn keys(self) -> &'static [&'static str] {
         match self {
             Self::Id => &["id"],

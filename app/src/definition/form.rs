@@ -223,8 +223,8 @@ impl Form {
                 out = list.write(&out, now.as_deref()).unwrap_or(out);
             }
         }
-        // Write the secrets last. The code above rewrites the environment variables and volumes, which drops any that
-        // refer to secrets. This step adds them back.
+        // Write the secrets last. The code above rewrites the environment variables and the volumes, and in doing so
+        // drops any variable or volume that refers to a secret. This step adds those back.
         let out = secrets::write(out, read.list(List::Secrets), &self.included_rows(List::Secrets));
         let is_container_new = self.secret_files().len() != read.secret_files().len()
             || differs(Field::Image)

@@ -197,8 +197,8 @@ impl List {
         rows
     }
 
-    /// Returns one row per entry in the list's JSON, including entries that the form shows in its secrets section
-    /// instead.
+    /// Returns one row for each entry in the list's JSON. This includes the entries that the form shows in its secrets
+    /// section rather than in this list.
     fn all_rows(self, text: &str, root: &Node) -> Vec<Row> {
         let Some(list) = root.at(self.keys_in(root)) else { return Vec::new() };
         let slice = |node: &Node| text[node.span.clone()].to_owned();
@@ -215,7 +215,8 @@ impl List {
             if raw.starts_with('{') {
                 return Row { key: 0, cells: self.cells(&raw), raw: Some(raw) };
             }
-            // Old-format items are plain values. They are converted to the new format when the list is edited.
+            // An item in the old format is a plain value rather than an object. Such items are converted to the new
+            // format when the list is edited.
             let mut cells = self.cells("{}");
             cells[0] = self.columns()[0].kind.show(Some(&raw), "");
             Row { key: 0, raw: None, cells }

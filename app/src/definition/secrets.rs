@@ -34,7 +34,8 @@ impl Declared {
         self.0.get(&member(raw, "secret")?)?["source"].as_str()
     }
 
-    /// Returns the name of the row's secret, adding a declaration if there is none yet.
+    /// Returns the name under which the app declares the secret that `row` refers to. If the app does not declare that
+    /// secret yet, adds a declaration.
     fn name_for(&mut self, row: &Row) -> String {
         let source = row.cells[SOURCE].as_str();
         let has_source =

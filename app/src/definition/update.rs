@@ -5,8 +5,8 @@ use serde_json::Value;
 use super::compare::is_same;
 use crate::json::{Node, parse, pretty, value_at};
 
-/// JSON members that are never sent. `id` is already in the URL. Sending `version` would make Marathon roll back to
-/// that version.
+/// JSON members that are never sent. `id` is left out because it is already in the URL. `version` is left out because
+/// it would make Marathon roll back to that version.
 const NOT_SENT: [&str; 2] = ["id", "version"];
 
 /// An app update.

@@ -21,7 +21,7 @@ use super::stream::{Stream, StreamState, reconnect_delay};
 const URL: &str = "/ui/api/v1/events";
 /// Name of the lock and of the channel. Both are scoped to the origin, so each console has its own lock and channel.
 const NAME: &str = "ekiden-events";
-/// Control messages that tabs exchange in addition to topic names. `OPEN` and `BROKEN` match the names of the
+/// Browser tabs send each other topic names and these control messages. `OPEN` and `BROKEN` match the names of the
 /// corresponding `EventSource` events.
 const OPEN: &str = "open";
 const BROKEN: &str = "error";
@@ -30,7 +30,8 @@ const STATE_REQUEST: &str = "who";
 const REFUSED: &str = "refused";
 
 impl Stream {
-    /// Starts receiving change events, either from this tab's own stream or from the tab that holds the lock.
+    /// Starts receiving change events. The tab either opens its own event stream, or gets the events from the tab that
+    /// holds the Web Lock and shares its stream.
     pub fn connect(self) {
         self.set_hidden(document().hidden());
         let shared = locks().zip(BroadcastChannel::new(NAME).ok());

@@ -15,7 +15,8 @@ pub fn Rows<T, F, V>(
     rows: Memo<Vec<T>>,
     /// Returns a row's key, which must stay stable across updates.
     key: fn(&T) -> String,
-    /// Returns the value of the `data-key` attribute, which tests use to find a row. Defaults to the row's key.
+    /// Returns the value of the row's `data-key` attribute, which tests use to find the row. If this function is
+    /// omitted, the row's key is used.
     #[prop(optional)]
     hook: Option<fn(&T) -> String>,
     /// Creates the cells of one row.
@@ -27,8 +28,8 @@ where
     V: IntoView + 'static,
 {
     let keys = move || rows.with(|rows| rows.iter().map(key).collect::<Vec<_>>());
-    // Index the rows by key. Every row looks up its data after each change, so a linear search would make an update
-    // quadratic.
+    // Build a map from each row's key to its position. Every row looks up its data after each change. With a linear
+    // search, an update would therefore take quadratic time.
     let indices = Memo::new(move |_| {
         let indices =
             rows.with(|rows| (0..).zip(rows).map(|(position, row)| (key(row), position)).collect());

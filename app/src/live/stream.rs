@@ -42,7 +42,8 @@ impl Visibility {
         !self.is_hidden
     }
 
-    /// Records that the page was hidden or shown. Returns whether it must reload data that changed while it was hidden.
+    /// Records that the page was hidden or shown. Returns true if the page must now reload its data, because the data
+    /// changed while the page was hidden.
     fn set_hidden(&mut self, is_hidden: bool) -> bool {
         self.is_hidden = is_hidden;
         !is_hidden && std::mem::take(&mut self.has_missed)

@@ -19,9 +19,9 @@ pub fn RefusedPage() -> impl IntoView {
         return view! { <NotFound/> }.into_any();
     };
     let action = use_location().pathname;
-    // A bulk action may have partly succeeded, so its page gets a different title. Actions on groups or on several apps
-    // also omit the general notice about a blocking deployment, because their error message already says what is
-    // blocked.
+    // A bulk action may have partly succeeded, so its page gets a different title. For actions on groups or on several
+    // apps, the page also omits the general notice that a deployment is blocking the action. The error message of such
+    // an action already says what is blocked.
     let operation = action.with_untracked(|path| Operation::from_name(path.rsplit('/').next()?));
     let is_bulk = operation.is_some_and(Operation::is_bulk);
     let title = if is_bulk { FolderWords::here().incomplete } else { words.refused };

@@ -72,8 +72,8 @@ fn sandbox(query: Memo<SandboxQuery>, live: Live<Sandbox>) -> impl IntoView {
     let open_path = live.pick(|sandbox| sandbox.opened.as_ref().map(|opened| opened.path.clone()));
     let start_offset = Memo::new(move |_| query.with(|query| query.offset));
     let viewer = move || {
-        // Read `start_offset` now, although its value is not needed here. Otherwise leptos would treat the memo's first
-        // evaluation as a change, which would recreate the viewer and lose the user's search.
+        // Read `start_offset` now, although its value is not needed here. If this memo were first evaluated later,
+        // leptos would treat that as a change. It would then recreate the viewer, and the user's search would be lost.
         start_offset.with(|_| ());
         if open_path.with(Option::is_none) {
             return view! { <section class="panel empty"><p>{words.pick_file}</p></section> }

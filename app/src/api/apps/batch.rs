@@ -63,7 +63,8 @@ impl Operation {
     }
 }
 
-/// An operation and the apps or group that it applies to (its subjects). Each subject gets one request.
+/// An operation and its subjects, which are either a set of apps or a single group. One request is sent for each
+/// subject.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Batch {
     pub operation: Operation,
@@ -184,13 +185,14 @@ impl Report {
         self.refusals().next().is_some()
     }
 
-    /// Whether a deployment blocked any request, so that the next attempt needs force.
+    /// Whether any request was refused because a deployment has locked its target. If so, the next attempt must use
+    /// `force`.
     pub fn is_locked(&self) -> bool {
         self.refusals().any(|refusal| !refusal.locked_by.is_empty())
     }
 
-    /// Whether the request for `subject` still needs to be sent. A retry with `force` resends only requests that a
-    /// deployment blocked.
+    /// Whether the request for `subject` still needs to be sent. When the user retries with `force`, only the requests
+    /// that were blocked by a deployment are sent again.
     pub fn is_due(&self, subject: &str) -> bool {
         match self.0.get(subject) {
             None => true,

@@ -12,8 +12,8 @@ pub fn return_focus() {
     let Ok(previous) = previous.dyn_into::<HtmlElement>() else { return };
     let previous = SendWrapper::new(previous);
     on_cleanup(move || {
-        // Defer restoring the focus. During cleanup the component is still in the DOM, and if it is a modal dialog, no
-        // element outside it can be focused.
+        // Restore the focus after cleanup, not during it. During cleanup the component is still in the DOM. If the
+        // component is a modal dialog, no element outside the dialog can be focused yet.
         let restore = move || {
             let is_lost =
                 document().active_element().is_none_or(|active| active.tag_name() == "BODY");

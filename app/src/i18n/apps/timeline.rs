@@ -1,4 +1,4 @@
-//! Strings about change records, timelines, rollbacks, and what a deployment waits for.
+//! UI text for change records, timelines and rollbacks, and for explaining what a deployment is waiting for.
 
 use wire::console::{
     ChangeKind, ChangedGroup, Effect, InstanceCounts, Operation, Side, StagePhase, StageSplit,

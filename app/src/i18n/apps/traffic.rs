@@ -1,4 +1,4 @@
-//! Strings about an app's addresses and its strategy (upgrade, rebalancing and drain settings).
+//! UI text for an app's addresses and for its strategy (upgrade, rebalancing and drain settings).
 
 use wire::strategy::MAX_SECONDS;
 

@@ -113,7 +113,8 @@ pub fn month(lang: Lang, year: usize, month: usize) -> String {
     }
 }
 
-/// "3 tasks left · deadline 2026-11-22 14:12 UTC", followed by the settings of the drain.
+/// Describes a drain in progress, for example "3 tasks left · deadline 2026-11-22 14:12 UTC", followed by the drain's
+/// settings.
 pub fn draining(lang: Lang, tasks: u64, drain: RunningDrain) -> String {
     let deadline = minute(drain.deadline_ms);
     let grace = drain.max_grace_ms.map(|ms| duration(lang, ms));

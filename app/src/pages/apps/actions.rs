@@ -67,8 +67,8 @@ pub(super) fn ActionDialogs(
         if app_param.is_empty() { app.get() } else { app_param }
     });
     let is_allowed = viewer::may_deploy_any();
-    // Read the app's or deployment's details only when the dialog opens, so that live updates do not change the open
-    // dialog.
+    // Read the details of the app or deployment only once, when the dialog opens. Otherwise live updates would change
+    // the dialog while it is open.
     let action = Memo::new(move |_| {
         let subject = subject.get();
         let facts = untrack(|| facts.run(subject.clone()));
@@ -138,8 +138,8 @@ fn ActionDialog(
                         if let Some(folder) = folder {
                             navigate(&folder, NavigateOptions::default());
                         } else {
-                            // The user may have left the page in the meantime, which disposes of the callback. Hence
-                            // `try_run`.
+                            // Use `try_run` because the user may have left the page in the meantime, in which case the
+                            // `close` callback has been disposed of.
                             close.try_run(());
                         }
                     }

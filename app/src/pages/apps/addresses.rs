@@ -7,7 +7,8 @@ use crate::boot::{Boot, Lang};
 use crate::components::{CopyButton, Icon};
 use crate::i18n::apps::traffic::{self, TrafficWords};
 
-/// A row for one kind of address. Rows are keyed by content, so unchanged rows keep their focus across updates.
+/// A row that lists one kind of address. Rows are keyed by their content, so an update does not recreate unchanged
+/// rows, and they keep the keyboard focus.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct Line {
     test_id: &'static str,

@@ -33,7 +33,8 @@ use crate::viewer::ForDeployers;
 #[component]
 pub fn AppPage() -> impl IntoView {
     let location = use_location();
-    // While the user navigates away, the URL no longer names an app, so keep the last query.
+    // While the user is navigating away from this page, the URL no longer names an app. Keep the last query in that
+    // case.
     let query = Memo::new(move |last: Option<&AppQuery>| {
         let place = location.pathname.with(|path| AppRoute::from_path(path));
         let query = place.map(|place| location.search.with(|search| place.into_query(search)));
@@ -130,7 +131,7 @@ fn AppView(detail: Memo<AppDetail>, query: Memo<AppQuery>) -> impl IntoView {
     }
 }
 
-/// Returns a callback that gives the action dialogs the app details they need.
+/// Returns a callback that supplies the action dialogs with details of the app.
 pub(super) fn facts_of(detail: Memo<AppDetail>) -> Callback<String, Facts> {
     Callback::new(move |_: String| Facts {
         instances: detail.with(|detail| detail.row.tally.wanted),

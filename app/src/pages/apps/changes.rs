@@ -30,7 +30,8 @@ pub fn ChangePage() -> impl IntoView {
     live_page(page_query, TOPICS, api::apps::changes, move |live| detail::page(live, page_query))
 }
 
-/// Parses the page's query from the URL. While the user navigates away, the last query is kept.
+/// Parses the page's query from the URL. If the URL no longer matches this page because the user is navigating away,
+/// the previous query is kept.
 fn query(has_version: bool) -> Memo<ChangesQuery> {
     let location = use_location();
     Memo::new(move |last: Option<&ChangesQuery>| {

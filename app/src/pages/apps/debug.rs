@@ -85,7 +85,8 @@ fn Sentence(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
     }
 }
 
-/// For each requirement, shows how many of the agents' latest offers were checked against it, and how many met it.
+/// Shows two numbers for each of the app's placement requirements: how many offers were checked against the
+/// requirement, and how many met it. Only the latest offer from each agent is counted.
 #[component]
 fn Funnel(item: Memo<QueueItem>) -> impl IntoView {
     let words = AppWords::here();

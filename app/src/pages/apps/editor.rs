@@ -36,11 +36,12 @@ use summary_panel::SummaryPanel;
 pub(super) struct Running {
     /// The definition when the dialog was opened.
     pub(super) now: App,
-    /// The earlier version that the user is restoring. Set only if the user restores it without editing it.
+    /// The earlier version of the app that the user is restoring. `None` unless that version is being restored
+    /// unedited.
     pub(super) applied: Option<App>,
     /// Number of running instances.
     pub(super) instances: u32,
-    /// The current definition, including changes by others since the dialog was opened.
+    /// The app's current definition, including any changes that other users have made since the dialog was opened.
     pub(super) latest: Memo<Option<String>>,
 }
 
@@ -145,8 +146,8 @@ pub(super) fn Editor(
         editing.change().map(|change| curl(&origin, &change)).unwrap_or_default()
     });
     let switch = move || view! { <Switch draft=draft is_hidden=is_reviewing/> };
-    // Without JavaScript the editor is hidden, because it cannot handle input. The dialog that restores a version takes
-    // no input and only shows a diff, so it stays visible.
+    // Without JavaScript the editor cannot handle input, so it is hidden. The exception is the dialog that restores a
+    // version: there the editor only shows a diff and takes no input, so it stays visible.
     let takes_input = purpose != Purpose::Apply;
     view! {
         <Dialog title=purpose.title(words).to_owned() size="wide" on_close=request_close head=switch>

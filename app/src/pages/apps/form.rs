@@ -38,8 +38,8 @@ pub(super) struct FormState {
 }
 
 impl FormState {
-    /// Sets a field's value. If this fixes an error, the field counts as untouched again, so that no new error appears
-    /// while the user is still typing.
+    /// Sets a field's value. If the new value fixes the field's error, the field is treated as untouched again. This
+    /// keeps a new error from appearing while the user is still typing.
     fn put(self, place: Place, text: String) {
         self.form.update(|form| form.put(place, text));
         if self.flagged.with_untracked(|flagged| flagged.contains(&place))
@@ -61,8 +61,8 @@ impl FormState {
     }
 
     fn show_problem(self, place: Place) {
-        // Closing the dialog also blurs the field. In that case the form's signals have been disposed by the time this
-        // runs, so read them with `try_`.
+        // Closing the dialog also blurs the field, which calls this function after a delay. By then the form's signals
+        // have been disposed, so read them with a `try_` method.
         let is_flagged = self.flagged.try_with_untracked(|flagged| flagged.contains(&place));
         if is_flagged == Some(false) && self.has_problem(place) {
             self.flagged.update(|flagged| flagged.push(place));

@@ -56,8 +56,9 @@ fn list_url(query: &AppsQuery) -> String {
     if query.is_empty() { "/ui/apps".to_owned() } else { format!("/ui/apps?{query}") }
 }
 
-/// The HTML id and CSS anchor name of the menu for an app or group. CSS names cannot contain slashes or dots, so each
-/// is escaped with its character code. This gives `/a.b` and `/a/b` different names.
+/// Builds the name that serves as both HTML id and CSS anchor name for an app's or group's menu. CSS names cannot
+/// contain slashes or dots, so these characters are replaced with their character codes. That way, `/a.b` and `/a/b`
+/// get different names.
 fn menu_id(prefix: &str, id: &str) -> String {
     let mut name = prefix.to_owned();
     for character in id.chars() {

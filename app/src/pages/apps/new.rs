@@ -39,7 +39,7 @@ fn prefix_id_with_group(group: &str, template: &str) -> String {
     }
 }
 
-/// Renders the "Edit Application" or "Apply Older Version" dialog if the URL names it.
+/// Renders the "Edit Application" or "Apply Older Version" dialog if the URL asks for that dialog.
 #[component]
 pub(super) fn EditApp(detail: Memo<AppDetail>) -> impl IntoView {
     let modal = Modal::here();

@@ -81,8 +81,8 @@ pub(super) fn diff(before: &str, after: &str) -> AnyView {
     }.into_any()
 }
 
-/// Lists the tasks to be killed. If only some of the running tasks will be killed, shows nothing, because Marathon has
-/// not yet chosen those tasks.
+/// Lists the tasks to be killed. The list is shown only if all running tasks will be killed. Otherwise it is not known
+/// yet which tasks Marathon will choose.
 #[component]
 fn Ended(tasks: Vec<RunningTask>, count: u32) -> impl IntoView {
     let is_known = tasks.len() == count as usize;

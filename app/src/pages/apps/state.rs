@@ -1,4 +1,4 @@
-//! An app's status and current problem. They look the same in the app list and on the app's page.
+//! Renders an app's status and its current problem, if any. Both look the same in the app list and on the app's page.
 
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;

@@ -29,7 +29,8 @@ pub(super) fn Entries(scope: Memo<String>, entries: Memo<Vec<TimelineEntry>>) ->
     let words = TimelineWords::here();
     let each =
         move || entries.get().into_iter().map(|entry| (scope.get(), entry)).collect::<Vec<_>>();
-    // Rebuild an entry only when its state changes, so that a focused link in any other entry keeps the focus.
+    // An entry is rebuilt only when its key changes, so the key includes the entry's state. All other entries stay in
+    // place, so a link in one of them does not lose the keyboard focus.
     let key = |(scope, entry): &(String, TimelineEntry)| match entry {
         TimelineEntry::Change(row) => format!("{scope} {} {:?}", row.version, row.state),
         TimelineEntry::Failure(row) => format!("{} {}", row.task, row.state),
@@ -65,7 +66,8 @@ pub(super) fn state_label(lang: Lang, state: ChangeState) -> (Tone, &'static str
     }
 }
 
-/// The outcome, duration, client and deployment of a change. For an automatic rollback, also shows the reason.
+/// Renders a summary of a change: its outcome, its duration, the client that made it, and a link to its deployment. For
+/// an automatic rollback, also shows the reason.
 pub(super) fn summary(row: &ChangeRow) -> AnyView {
     let lang = Boot::here().lang;
     let (tone, word) = state_label(lang, row.state);

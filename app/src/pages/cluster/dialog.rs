@@ -84,10 +84,10 @@ impl Action {
     }
 }
 
-/// Shows the dialog that the URL names, if it is one of `actions`.
+/// Shows the dialog that the URL names, if that dialog is for one of `actions`.
 ///
-/// `fields` renders the inputs for an action and its target, or returns `None` if the target is unknown. It is called
-/// only once, so that live updates do not discard the user's input.
+/// `fields` renders the inputs for an action and its target, or returns `None` if the target is unknown. `fields` is
+/// called only once, so that live updates do not discard the user's input.
 pub(super) fn dialogs(
     actions: &'static [Action],
     fields: impl Fn(Action, String) -> Option<AnyView> + Send + Sync + 'static,

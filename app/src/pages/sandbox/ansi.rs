@@ -32,7 +32,8 @@ pub(super) fn read(raw: &str) -> (String, Vec<Span>) {
     let mut spans: Vec<Span> = Vec::new();
     let (mut style, mut begin) = (Style::default(), 0);
     let mut escapes = Escapes::default();
-    // The parameters of the current sequence, without the escape character and the character that follows it.
+    // Collects the current escape sequence without its leading escape character. For a style sequence, this is `[`
+    // followed by the parameters.
     let mut parameters = String::new();
     let mut chars = raw.chars();
     while let Some(c) = chars.next() {

@@ -103,8 +103,8 @@ impl FollowedFile {
         }
     }
 
-    /// Records that the user has started to scroll up. The record expires after [`USER_SCROLL_WINDOW`], in case no
-    /// scroll event follows.
+    /// Sets the flag that says that the user has started to scroll up. The flag is cleared after
+    /// [`USER_SCROLL_WINDOW`], so that it does not stay set if no scroll event follows.
     pub(super) fn mark_scrolling_up(&self) {
         self.is_scrolling_up.set_value(true);
         let flag = self.is_scrolling_up;
@@ -195,8 +195,9 @@ impl FollowedFile {
         });
     }
 
-    /// Shows the last lines of the file and turns follow mode on. The mode is set explicitly, although scrolling to the
-    /// end normally turns it on. A file that was just replaced may still be empty, and then there is nothing to scroll.
+    /// Shows the last lines of the file and turns follow mode on. Scrolling to the end normally turns follow mode on by
+    /// itself. But a file that was just replaced may still be empty, so there may be nothing to scroll. This method
+    /// therefore sets the mode explicitly.
     pub(super) fn show_end(&self, log: Log) {
         self.log.try_set(log);
         self.scroll_to_end();
@@ -243,7 +244,7 @@ impl FollowedFile {
             return (false, BATCH_DELAY);
         }
         let end = self.log.try_with_untracked(|log| log.end).unwrap_or_default();
-        // The file was replaced, or grew by more than the viewer can hold, so skip to its end.
+        // Skip to the end of the file if the file was replaced, or if it grew by more than the viewer can hold.
         if part.size < end || part.size - end > MAX_BYTES {
             return (true, Duration::ZERO);
         }

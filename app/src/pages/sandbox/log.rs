@@ -13,8 +13,8 @@ const MAX_LINES: usize = 2_000;
 pub(super) const MAX_BYTES: u64 = 1 << 20;
 /// Maximum line length in bytes. Longer lines are split.
 const MAX_LINE: usize = 8_192;
-/// A chunk of the file may start in the middle of a UTF-8 character. It then starts with at most this many continuation
-/// bytes.
+/// A chunk of the file may start in the middle of a UTF-8 character. Such a chunk begins with at most this many
+/// continuation bytes.
 const MAX_CONTINUATION_BYTES: usize = 3;
 
 /// Severity of a line.
@@ -132,8 +132,8 @@ impl Log {
         if part.offset == 0 || has_line_end {
             return Self::untrimmed(part);
         }
-        // The requested line starts before this part of the file. `Log::of` would drop such a partial line, so build
-        // the log here instead.
+        // The requested line starts before `part` does, so `part` holds only a fragment of the line. `Log::of` would
+        // drop that fragment, so build the log here instead.
         let is_cut = |byte: &u8| *byte == SUBSTITUTE as u8;
         let cut = part.data.bytes().take(MAX_CONTINUATION_BYTES).take_while(is_cut).count();
         let start = part.offset + cut as u64;
@@ -161,7 +161,8 @@ impl Log {
         }
     }
 
-    /// Prepends the part of the file before the first loaded line. Ignores `part` if that would leave a gap.
+    /// Prepends `part`, which comes from earlier in the file than the first loaded line. Ignores `part` if it would
+    /// leave a gap before that line.
     pub(super) fn prepend(&mut self, part: &FilePart) {
         let Some(distance) = self.start.checked_sub(part.offset).filter(|distance| *distance > 0)
         else {

@@ -14,7 +14,7 @@ use crate::boot::Boot;
 use crate::components::{Icon, reason};
 use crate::i18n::{ClusterWords, phrases};
 
-/// Debounce delay after the last keystroke. When it ends, the unloaded parts of the file are searched.
+/// How long to wait after the last keystroke before searching the parts of the file that have not been loaded.
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(300);
 /// Maximum length of the search text in UTF-16 units. The agent accepts up to 512 bytes, which is 170 three-byte (for
 /// example, Chinese) characters.
@@ -60,7 +60,8 @@ impl KnownMatches {
         Self { needle: needle.to_owned(), lines }
     }
 
-    /// Formats the match counter: "2 / 5", or "2 / 5+" if unloaded parts may have more. `None` if nothing matches.
+    /// Formats the match counter: "2 / 5", or "2 / 5+" if only part of the file is loaded, so there may be more
+    /// matches. Returns `None` if nothing matches.
     fn counter(&self, at: Option<u64>, is_whole: bool) -> Option<String> {
         let at = at.and_then(|at| self.lines.binary_search(&at).ok());
         let more = if is_whole { "" } else { "+" };
@@ -82,7 +83,8 @@ pub(super) struct Search {
     state: RwSignal<State>,
     /// Identifies the current search. Responses to a cancelled search are ignored.
     generation: StoredValue<u32>,
-    /// The user's position before they started typing. It is saved because the search scrolls the view as they type.
+    /// The position in the file that the user was viewing before typing a search. It is saved because the search
+    /// scrolls the view while the user types.
     origin: StoredValue<Option<u64>>,
 }
 
@@ -162,7 +164,8 @@ impl Search {
         }
     }
 
-    /// Selects the closest match in the loaded lines. Returns whether there is one.
+    /// Searches the loaded lines from the offset `bound` in the given direction, and selects the nearest match. Returns
+    /// whether a match was found.
     fn step_loaded(self, file: &FollowedFile, bound: u64, is_backward: bool) -> bool {
         if !file.log.with_untracked(|log| is_loaded(log, bound)) {
             return false;
@@ -228,8 +231,8 @@ impl Search {
         });
     }
 
-    /// Selects the line that contains this offset. If necessary, loads the surrounding lines. Does nothing if this
-    /// search has been cancelled or replaced in the meantime.
+    /// Selects the line that contains the file offset `byte`. If necessary, loads the surrounding lines first. Does
+    /// nothing if this search has been cancelled or replaced in the meantime.
     async fn select_match(
         self,
         file: &FollowedFile,
@@ -248,7 +251,8 @@ impl Search {
                 Err(error) => return Some(State::Failed(error)),
             }
         }
-        // The agent has just reported a match here. If the line is missing, the file must have been replaced.
+        // The agent has just reported a match at this position. If the file has no line there, the file must have been
+        // replaced.
         let Some(offset) = line() else { return Some(State::FileReplaced) };
         self.at.set(Some(offset));
         file.bring_into_view(offset);
@@ -257,7 +261,8 @@ impl Search {
     }
 }
 
-/// The first offset at or after `bound`, or the last one before it if `is_backward` is set.
+/// Returns the first offset in `found` that is at or after `bound`. If `is_backward` is set, returns the last offset
+/// before `bound`.
 fn nearest(found: &[u64], bound: u64, is_backward: bool) -> Option<u64> {
     let at = found.partition_point(|offset| *offset < bound);
     if is_backward { found.get(at.checked_sub(1)?).copied() } else { found.get(at).copied() }
@@ -268,8 +273,8 @@ fn is_loaded(log: &Log, offset: u64) -> bool {
     (log.start..=log.end).contains(&offset)
 }
 
-/// For a search that starts at `bound`, returns the file offset at which to continue after the loaded lines have been
-/// searched.
+/// Returns the file offset at which a search continues once it has covered the loaded lines. `bound` is the offset at
+/// which the search started.
 fn beyond(log: &Log, bound: u64, is_backward: bool) -> u64 {
     match is_backward {
         _ if !is_loaded(log, bound) => bound,
@@ -413,7 +418,8 @@ mod tests {
         assert_eq!(next.counter(Some(900), false).as_deref(), Some("2 / 2+"));
         let before = next.with("x", &[10, 20], (0, 100));
         assert_eq!(before.counter(Some(20), false).as_deref(), Some("2 / 4+"));
-        // Lines that are loaded again are not counted twice, and lines that no longer match are forgotten.
+        // If a part of the file is loaded again, its matching lines are not counted twice. Lines in that part that no
+        // longer match are dropped from the count.
         assert_eq!(before.with("x", &[900], (450, 1_000)).lines, [10, 20, 900]);
         assert_eq!(before.with("y", &[], (0, 1_000)).counter(None, true), None);
         assert_eq!(first.counter(None, true).as_deref(), Some("0 / 1"));

@@ -23,7 +23,7 @@ pub(in crate::pages::apps) struct Facts {
 /// An action with its own dialog.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::pages::apps) enum Action {
-    /// Change the number of instances. The value is the initial content of the input.
+    /// Change the number of instances. The value is the number that the dialog's input field shows initially.
     Scale(u32),
     /// Replace all instances.
     Restart,
@@ -93,7 +93,7 @@ impl Action {
         }
     }
 
-    /// Label of the button that forces the action when a deployment blocks that action.
+    /// Label of the button that forces this action to run even though a deployment is blocking it.
     pub(super) fn forced(&self, lang: Lang) -> &'static str {
         let words = AppWords::of(lang);
         match self {

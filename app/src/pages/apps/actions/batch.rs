@@ -92,7 +92,7 @@ impl State {
         self.batch.with_value(|batch| batch.changes(self.lang, &self.typed.get()))
     }
 
-    /// Sends the remaining requests one at a time. Closing the dialog does not stop them.
+    /// Sends the remaining requests one at a time. Sending continues even if the dialog is closed.
     fn submit(self) {
         let Ok(mut changes) = untrack(|| self.changes()) else { return };
         if self.is_busy.get_untracked() {

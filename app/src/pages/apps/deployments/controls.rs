@@ -78,8 +78,8 @@ pub(in crate::pages::apps) fn Waits(row: Memo<DeploymentRow>) -> impl IntoView {
     }
 }
 
-/// Measures the time since `waits` last changed, to drive the countdowns. Unlike comparing against an absolute
-/// deadline, this works even if the browser's clock is wrong.
+/// Measures the time since `waits` last changed, which drives the countdowns. Counting elapsed time works even if the
+/// browser's clock is wrong, whereas comparing the clock with an absolute deadline would not.
 #[cfg(feature = "hydrate")]
 fn count_from_last_change(waits: Memo<Vec<Wait>>, elapsed_ms: RwSignal<u64>) {
     use std::time::Duration;

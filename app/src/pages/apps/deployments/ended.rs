@@ -94,8 +94,8 @@ pub(super) fn EndedTable(live: Live<DeploymentList>) -> impl IntoView {
 fn Cells(row: Memo<EndedDeployment>) -> impl IntoView {
     let words = DeploymentWords::here();
     let lang = Boot::here().lang;
-    // Re-render all cells together, because updates are rare. A row changes only if the deployment's end is recorded
-    // late.
+    // Re-render all cells together, which is acceptable because updates are rare. A row changes only if the end of its
+    // deployment is recorded late.
     move || {
         let row = row.get();
         let (tone, word) = outcome(lang, &row);

@@ -24,8 +24,8 @@ pub(super) struct Draft {
     pub(super) mistake: Memo<Option<Mistake>>,
     /// Fields whose errors are shown.
     pub(super) flagged: RwSignal<Vec<Place>>,
-    /// Two JSON texts: the one that was used to fill the form, and the one that the form produced. They are saved on
-    /// entering JSON mode, so that switching back can restore the form.
+    /// Two JSON texts that are saved when the dialog enters JSON mode: the text that the form was filled from, and the
+    /// text that the form produced. They are used to restore the form when the user switches back to it.
     form_snapshot: StoredValue<(String, String)>,
 }
 
@@ -72,7 +72,8 @@ impl Draft {
             match self.form_snapshot.get_value() {
                 (source, produced) if produced == text => self.text.set(source),
                 _ => {
-                    // The form is rebuilt with new rows, and `flagged` still refers to the old ones, so clear it.
+                    // Clear `flagged`, because it refers to the form's old rows, and the form is about to be rebuilt
+                    // with new rows.
                     self.flagged.set(Vec::new());
                     self.form.set(read(&text));
                 }

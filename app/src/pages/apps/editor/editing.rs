@@ -67,8 +67,8 @@ impl Editing {
         })
     }
 
-    /// Whether a deployment blocked the last attempt. If so, submitting again forces the change and cancels that
-    /// deployment.
+    /// Whether a running deployment blocked the last attempt to submit the form. If so, submitting again forces the
+    /// change and cancels that deployment.
     pub(super) fn is_locked(self) -> bool {
         let definition = self.draft.definition.get();
         self.refused.with(|refused| {
@@ -157,7 +157,8 @@ impl Editing {
             self.is_busy.try_set(false);
             match result {
                 Ok(outcome) => {
-                    // The user may have left the page in the meantime, which disposes of the callback. Hence `try_run`.
+                    // Use `try_run`, because the user may have left the page during the request. Leaving the page
+                    // disposes of the callback.
                     on_sent.try_run((change, outcome));
                 }
                 // A deployment blocks the change. Keep the review open; the submit button now offers to force the

@@ -33,8 +33,9 @@ impl Refused {
         Refusal { violations: vec![violation], ..Refusal::default() }
     }
 
-    /// Whether the request was blocked by a deployment and the definition (`current`) has not been edited since.
-    /// If so, resubmitting forces the change. After an edit, the user must confirm again.
+    /// Whether a deployment blocked the request, and the definition (`current`) has not been edited since. If so,
+    /// submitting again forces the change. If the user edits the definition first, they must confirm the forced change
+    /// again.
     pub(super) fn is_locked(&self, current: &str) -> bool {
         !self.refusal.locked_by.is_empty() && self.definition == current
     }

@@ -8,7 +8,8 @@ use crate::definition::summary;
 use crate::i18n::FormWords;
 use crate::i18n::apps::phrases;
 
-/// Renders a summary of the definition. While the JSON is invalid, it keeps showing the last valid summary.
+/// Renders a summary of the app definition. While the definition's JSON is invalid, the panel keeps showing the last
+/// valid summary.
 #[component]
 pub(super) fn SummaryPanel(definition: Memo<String>) -> impl IntoView {
     let words = FormWords::here();

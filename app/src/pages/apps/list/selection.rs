@@ -18,7 +18,8 @@ use crate::i18n::AppWords;
 use crate::i18n::apps::folders::{self, FolderWords};
 use crate::i18n::apps::instances;
 
-/// HTML id of the form that owns the checkboxes. Without JavaScript, submitting it opens the dialog.
+/// HTML id of the form that the checkboxes belong to. Without JavaScript, submitting the form opens the dialog that
+/// acts on the selected apps.
 const FORM: &str = "selection";
 
 /// Ids of the selected apps.

@@ -34,7 +34,8 @@ pub(super) fn Table(
         let mem = format::bytes_iec(totals.mem * 1_048_576.0, 2);
         phrases::totals(lang, &format::number(totals.cpus), &mem, totals.running, totals.wanted)
     };
-    // Inside a group, ids are shown relative to it. In filtered results they are shown in full.
+    // When a group is being viewed, app ids are shown relative to that group. In filtered results, ids are shown in
+    // full.
     let query = current_query();
     let id_prefix = Memo::new(move |_| {
         query.with(|query| match &query.group {

@@ -42,8 +42,8 @@ impl Draft {
         let parsed = Memo::new(move |_| shown.with(StrategyForm::parse));
         let (saved, refusal) = (RwSignal::new(None), RwSignal::new(None));
         let draft = Self { stored, typed, shown, parsed, saved, shows_errors, refusal };
-        // Keep showing the newly saved values until the page's data includes them. Otherwise the old values would
-        // briefly reappear.
+        // After a save, discard the draft only once the page's data includes the saved values. Otherwise the old values
+        // would briefly reappear.
         Effect::new(move |_| {
             let saved = draft.saved.get();
             if saved.is_some() && saved == typed.get() && draft.is_in_effect() {

@@ -13,7 +13,8 @@ use crate::pages::cluster::links;
 #[component]
 pub(super) fn DataPanel(query: Memo<ZnodeQuery>, data: Memo<Option<ZnodeData>>) -> impl IntoView {
     let (words, lang) = (ZnodeWords::here(), Boot::here().lang);
-    // Use separate memos, so that a data update does not reset the focus or the scroll position.
+    // Keep the format and the placeholder in separate memos, so that a data update does not rebuild the whole panel.
+    // Rebuilding it would reset the focus and the scroll position.
     let current = Memo::new(move |_| data.with(|data| data.as_ref().map(|value| value.format)));
     let placeholder = Memo::new(move |_| {
         data.with(|data| match data {

@@ -16,7 +16,8 @@ fn tokens_of(property: &str) -> Vec<&'static str> {
 fn every_text_colour_is_readable_on_every_background_in_both_themes() {
     let (mut foregrounds, mut backgrounds) = (tokens_of("fg"), tokens_of("back"));
     assert_eq!((foregrounds.len(), backgrounds.len()), (7, 8), "{foregrounds:?} {backgrounds:?}");
-    // The default colours. Inverse video uses the same pairs, but swaps text and background.
+    // Add the default text and background colours. Inverse video needs no separate check, because it only swaps the two
+    // colours of a pair.
     foregrounds.push("text");
     backgrounds.push("well");
     for foreground in &foregrounds {

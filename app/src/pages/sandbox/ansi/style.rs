@@ -152,8 +152,8 @@ fn from_rgb(parts: [&str; 3]) -> Option<Colour> {
     Some(nearest(red?, green?, blue?))
 }
 
-/// Maps one of a terminal's 256 colours to the palette. The 256 consist of 16 named colours, a 6×6×6 colour cube, and
-/// shades of grey.
+/// Maps one of a terminal's 256 colours to the nearest colour in the console's palette. The terminal's colours consist
+/// of 16 named colours, a 6×6×6 colour cube, and shades of grey.
 fn from_256(colour: u16) -> Option<Colour> {
     let level = |step: u8| if step == 0 { 0 } else { 55 + 40 * step };
     let colour = u8::try_from(colour).ok()?;
@@ -171,7 +171,8 @@ fn from_256(colour: u16) -> Option<Colour> {
     })
 }
 
-/// Maps an RGB colour to the palette by its strongest channels. If no channel stands out, returns black, white or grey.
+/// Maps an RGB colour to a palette colour, based on which of the red, green and blue channels are strongest. If no
+/// channel stands out, returns black, white or grey.
 fn nearest(red: u8, green: u8, blue: u8) -> Colour {
     let (brightest, darkest) = (red.max(green).max(blue), red.min(green).min(blue));
     if brightest < 64 {
@@ -254,7 +255,8 @@ mod tests {
             assert_eq!(class(&parameters.replacen('4', "3", 1)), "c1", "{parameters}");
             assert_eq!(class(&format!("1;{parameters};3")), "ab ai g1", "{parameters}");
         }
-        // Underline colours are ignored, and their values must not be read as attributes.
+        // Underline colours (code 58) are ignored. The numbers that specify the colour must not be mistaken for style
+        // codes.
         assert_eq!(class("4;58;5;1"), "au");
         assert_eq!(class("4;58;2;1;3;9"), "au");
         assert_eq!(class("4;58:5:1;3"), "ai au");
