@@ -71,7 +71,7 @@ pub struct Browser {
 }
 
 impl Browser {
-    /// Runs `work` in a new browser. If it fails, a screenshot is kept as `<name>.png`.
+    /// Runs `work` in a new browser. If `work` fails, a screenshot is saved as `<name>.png`.
     pub async fn run(
         name: &str,
         profile: BrowserProfile,
@@ -80,9 +80,9 @@ impl Browser {
         Self::run_with_hosts(name, profile, None, work).await
     }
 
-    /// Like [`Self::run`], but with a custom hosts file, so that pages can be opened by host name. Browsers treat every
-    /// loopback address as a secure context. A page that is opened by host name instead gets the same restrictions as a
-    /// page that another machine serves over plain HTTP.
+    /// Like [`Self::run`], but with a custom hosts file, so that pages can be opened by host name. This matters because
+    /// browsers treat a page at a loopback address as a secure context. A page that is opened by host name is not a
+    /// secure context, so it has the same restrictions as a page that another machine serves over plain HTTP.
     pub async fn run_with_hosts(
         name: &str,
         profile: BrowserProfile,
@@ -160,7 +160,7 @@ impl Browser {
     }
 
     /// Waits until the page is hydrated. Returns at once for pages that load no WebAssembly, such as the sign-in page
-    /// or an app's own page.
+    /// or a page that is served by a deployed app.
     async fn hydrated(&self) -> Result<()> {
         let script = "return !document.querySelector('html[data-boot]:not([data-hydrated]) link[rel=modulepreload]');";
         until("the page is hydrated", HYDRATION_TIMEOUT, async || {
@@ -175,8 +175,9 @@ impl Browser {
         until(&format!("`{css}` is shown"), TIMEOUT, async || self.find_now(css).await).await
     }
 
-    /// Like [`Self::find`], but for a browser without JavaScript: reloads the page until it shows the element. If data
-    /// loads too slowly, the server sends the page without that data, and only a reload can then fetch it.
+    /// Like [`Self::find`], but for a browser without JavaScript: reloads the page until the element appears. If the
+    /// page's data takes too long to load, the server sends the page without the data. Without JavaScript, a reload is
+    /// the only way to get that data.
     pub async fn find_by_reloading(&self, css: &str) -> Result<WebElement> {
         until(&format!("`{css}` is shown"), TIMEOUT, async || match self.find_now(css).await {
             Ok(found) => Ok(found),
@@ -198,9 +199,9 @@ impl Browser {
         .await
     }
 
-    /// Clicks a form's submit button in a browser without JavaScript, and waits until the form has been accepted.
-    /// Reloading any earlier could cancel the request, and reloading a page that rejects the form would submit the form
-    /// again.
+    /// Clicks a form's submit button in a browser without JavaScript, and waits until the form has been accepted. The
+    /// page must not be reloaded before then. A reload could cancel the request or, if the form was rejected, submit
+    /// the form again.
     pub async fn submit(&self, button: &str) -> Result<()> {
         self.click(button).await?;
         self.gone(button, TIMEOUT).await?;
@@ -318,7 +319,8 @@ impl Browser {
         Ok(self.driver.active_element().await?.send_keys(keys).await?)
     }
 
-    /// Returns the test hook of the focused element, or its tag name if it has none.
+    /// Returns the `data-testid` attribute of the focused element, or the element's tag name if it has no such
+    /// attribute.
     pub async fn focused(&self) -> Result<String> {
         let script = "const at = document.activeElement; return at.dataset.testid ?? at.tagName;";
         Ok(self.script(script).await?.as_str().unwrap_or_default().to_owned())

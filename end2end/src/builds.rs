@@ -53,7 +53,7 @@ impl Installed {
         self.folder.path().join("ekiden")
     }
 
-    /// Replaces the program with the later build: writes a new file and renames it over the old one.
+    /// Upgrades the installed program by writing the later build to a new file and renaming that file over the program.
     pub fn upgrade(&self) -> Result<()> {
         let new = self.folder.path().join("ekiden.new");
         fs::copy(&self.later, &new)?;

@@ -97,7 +97,8 @@ impl Cluster {
         self.options.masters = Some(masters);
     }
 
-    /// Sets an environment variable for the cluster's next start, for example to pass a flag to the agents.
+    /// Sets an environment variable that takes effect the next time the cluster starts. This can be used to pass a flag
+    /// to the agents, for example.
     pub fn set(&mut self, name: &str, value: &str) {
         self.variables.push((name.to_owned(), value.to_owned()));
     }
@@ -133,7 +134,8 @@ impl Cluster {
         let log = fs::OpenOptions::new().create(true).append(true).open(self.log())?;
         let starts = self.printed().matches("Ctrl-C").count();
         let mut command = self.command()?;
-        // The cluster shuts down when this pipe closes, so it is stopped even if the test crashes.
+        // With `--follow_stdin`, the cluster shuts down when its standard input closes. The pipe closes when the test
+        // process exits, so the cluster stops even if the test crashes.
         command.arg("--follow_stdin").stdin(Stdio::piped());
         command.stdout(log.try_clone()?).stderr(log).process_group(0);
         self.process = Some(
@@ -354,7 +356,8 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // List the nodes first, because they can be found only while their parent process is running.
+        // List the node processes before stopping `ekiden local`. They are its children, and can be found only while it
+        // is running.
         let nodes: Vec<OwnedFd> =
             self.nodes().unwrap_or_default().into_iter().filter_map(open_process).collect();
         if let Some(mut process) = self.process.take() {
@@ -388,7 +391,8 @@ fn exits_in_time(process: &OwnedFd) -> bool {
     retry_on_intr(|| poll(&mut watched, Some(&EXIT_TIMEOUT))).is_ok_and(|ready| ready > 0)
 }
 
-/// Path of the binary built by `cargo xtask test`. If none was provided, builds it now in the same way.
+/// Returns the path of the `ekiden` binary that `cargo xtask test` has built. If the tests were started without such a
+/// binary, this function builds one in the same way.
 pub fn program() -> Result<PathBuf> {
     match env::var_os("EKIDEN_PROGRAM") {
         Some(program) => Ok(PathBuf::from(program)),

@@ -130,8 +130,8 @@ pub fn end_all(data: &Path) {
     }
     for parent in cgroups(data) {
         for cgroup in entries(&parent).into_iter().chain([parent]) {
-            // This call fails for plain files, and for cgroups that are still in use. [`left`] then reports such
-            // cgroups.
+            // Ignore errors. The removal fails for plain files, and for cgroups that are still in use. [`left`] reports
+            // any cgroups that remain.
             let _ = fs::remove_dir(cgroup);
         }
     }

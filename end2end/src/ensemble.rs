@@ -155,7 +155,7 @@ impl Ensemble {
         self.machines[number].path(name(number))
     }
 
-    /// Starts the agent and whichever masters are not running, and waits for the cluster.
+    /// Starts the agent and any masters that are not running, and waits until the cluster is ready.
     pub async fn start_all(&mut self, containerizers: &str) -> Result<Leaders> {
         self.launch(
             0,

@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Context, Result};
 
-/// Exclusive use of the file. Its previous content is restored when this value is dropped.
+/// Gives its holder exclusive use of a file. The file's previous content is restored when the lock is dropped.
 #[derive(Debug)]
 pub struct GuideFileLock {
     path: PathBuf,

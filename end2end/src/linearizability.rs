@@ -1,9 +1,10 @@
 //! Checks that the history of one register is linearizable. Assumes that no value is written twice.
 //!
-//! A write and the reads of its value form a group. If one operation in a group ends before another begins, the
-//! register held that value throughout the gap. A history is linearizable if and only if both of these hold:
+//! Each write forms a group with the reads that return its value. If one operation in a group ends before another
+//! operation in that group begins, the register must have held the group's value for the whole time between them. A
+//! history is linearizable if and only if both of these conditions hold:
 //! * No read precedes the write whose value it returns.
-//! * There is no pair of groups in which each group would have to come before the other.
+//! * No two groups would each have to come before the other.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -13,7 +13,7 @@ use crate::waiting::until;
 /// How long to wait for a network that another test is using.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// A test reserves a network by listening on this port of the network's last address.
+/// A test reserves a loopback /24 network by listening on this port at the network's last host address (.254).
 const GUARD_PORT: u16 = 5050;
 
 /// A /24 inside 127.0.0.0/8 that no other test on this machine uses.

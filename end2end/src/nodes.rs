@@ -50,7 +50,8 @@ impl Nodes {
         self.network.address(host).to_string()
     }
 
-    /// Starts the subcommand `role`, listening on the address whose last octet is `host`.
+    /// Starts the `ekiden` subcommand named by `role`. The process listens on an address in the cluster's network, and
+    /// `host` is the last octet of that address.
     pub fn start(&self, role: &str, host: u8, extra_args: &[&str]) -> Result<Child> {
         let log = fs::OpenOptions::new().create(true).append(true).open(self.log_path(role))?;
         Command::new(&self.program)

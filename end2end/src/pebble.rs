@@ -29,7 +29,8 @@ pub struct Pebble {
 }
 
 impl Pebble {
-    /// Starts the CA on `ip`. It sends all challenge requests to `entry` and issues certificates valid for `lifetime`.
+    /// Starts the certificate authority on `ip`. The authority sends all challenge requests to `entry`, and issues
+    /// certificates that are valid for `lifetime`.
     pub async fn start(ip: Ipv4Addr, entry: SocketAddrV4, lifetime: Duration) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let server_pem = folder.path().join("own.pem");

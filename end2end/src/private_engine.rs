@@ -87,8 +87,8 @@ impl PrivateEngine {
             .with_context(|| fs::read_to_string(self.file("log")).unwrap_or_default())
     }
 
-    /// Stops the engine with SIGTERM, like the service manager. Its containers stop too, unless the engine is set to
-    /// keep them alive.
+    /// Stops the Docker engine with SIGTERM, as a service manager would. The engine's containers stop too, unless it is
+    /// configured to keep them alive.
     pub async fn stop(&mut self) -> Result<()> {
         self.signal("-TERM").await
     }
@@ -96,8 +96,8 @@ impl PrivateEngine {
     /// Kills the engine's process and its containerd.
     pub async fn kill(&mut self) -> Result<()> {
         self.signal("-KILL").await?;
-        // Remove containerd's PID file. Although containerd dies with the engine, its PID exists until the process is
-        // reaped. The next engine would read the file and wait for that PID to disappear.
+        // Remove containerd's PID file. containerd dies with the engine, but its PID exists until the process is
+        // reaped. If the file were left, the next engine would read it and wait for that PID to disappear.
         let pid_file = self.file("exec/containerd/containerd.pid");
         let pid = fs::read_to_string(&pid_file)
             .context("could not read the process id of the engine's containerd")?;

@@ -30,7 +30,8 @@ pub const USER: &str = "puller";
 /// Password of [`USER`].
 pub const PASSWORD: &str = "correct horse";
 
-/// The user's line in the registry's htpasswd file: the bcrypt hash of the password, with the lowest cost.
+/// The user's line in the registry's htpasswd file. It contains the bcrypt hash of the password, computed with a low
+/// cost factor.
 const PASSWORD_LINE: &str = "puller:$2y$05$EkidenEkidenEkidenEki.MLlgdIME70ynuldWZ6q3UyzTq0VggIu\n";
 
 /// A registry with its proxy. Dropping it stops both and removes the registry's images from the Docker Engine.

@@ -34,7 +34,7 @@ impl SmallDisk {
     /// Uses up all free space, to the last byte.
     pub fn fill(&self) -> Result<()> {
         let mut file = File::options().create(true).append(true).open(self.filler())?;
-        // Start with large pieces for speed, and finish with single bytes so that really nothing is left.
+        // Write large pieces first, for speed. Finish with single bytes, so that no free space remains.
         for bytes in [1 << 20, 1 << 12, 1] {
             let piece = vec![7; bytes];
             loop {

@@ -29,8 +29,9 @@ const INSTANCES: usize = 3;
 /// Shortest time between two writes.
 const PACE: Duration = Duration::from_millis(10);
 
-/// Upgrades three masters and an agent one at a time, and returns the number of acknowledged writes. `writes` is the
-/// minimum number of writes in each phase: before a node stops, while it is down, and after it is back.
+/// Upgrades three masters and an agent one at a time, while a client keeps writing. Returns the number of acknowledged
+/// writes. Each node's upgrade has three phases: before the node stops, while it is down, and after it is back.
+/// `writes` is the minimum number of writes in each phase.
 pub async fn from(earlier: &Path, writes: usize) -> Result<usize> {
     let mut cluster = Ensemble::prepare().await?;
     let later = cluster.machine(AGENT).program().to_owned();
@@ -43,8 +44,8 @@ pub async fn from(earlier: &Path, writes: usize) -> Result<usize> {
     for (step, number, program, fault) in [
         ("upgrading the first follower", next(leader), later.as_path(), Fault::Stop),
         ("upgrading the second follower", next(next(leader)), later.as_path(), Fault::Stop),
-        // While the last old master is down, an upgraded master leads. The old master must then catch up on log entries
-        // written by the new version.
+        // While the last old master is down, an upgraded master takes over as leader. After its restart, the old master
+        // must catch up on log entries written by the new version.
         ("restarting the last earlier master", leader, earlier, Fault::Kill),
         ("upgrading the last master", leader, later.as_path(), Fault::Stop),
         ("upgrading the agent", AGENT, later.as_path(), Fault::Stop),
@@ -70,7 +71,8 @@ async fn restart(cluster: &mut Ensemble, number: usize, fault: Fault, load: &Loa
     load.wait_for_writes().await
 }
 
-/// Continuous writes through all masters in turn. Each write creates a separate app, so every lost write is noticed.
+/// A load generator that writes continuously, using each master in turn. Each write creates a separate app, so any lost
+/// write shows up as a missing app.
 #[derive(Default)]
 struct Load {
     per_phase: usize,
@@ -98,7 +100,8 @@ impl Load {
         }
     }
 
-    /// Waits until the minimum number of writes for one upgrade phase has been acknowledged.
+    /// Waits until `per_phase` more writes have been acknowledged. That is the minimum number of writes for one phase
+    /// of the upgrade.
     async fn wait_for_writes(&self) -> Result<()> {
         let goal = self.acknowledged.borrow().len() + self.per_phase;
         until(&format!("{goal} writes are acknowledged"), TIMEOUT, async || {
@@ -159,7 +162,8 @@ async fn compare_states() -> Result<()> {
 }
 
 async fn check_outcome(acknowledged: &BTreeSet<String>, tasks: &BTreeSet<String>) -> Result<()> {
-    // Launch an app as a barrier: once its tasks run, the upgraded agent has also reported the state of its old tasks.
+    // Launch another app and wait for its tasks to run. By then, the upgraded agent must also have reported the state
+    // of its old tasks.
     launch("after").await?;
     let now = running("before").await?;
     ensure!(now == *tasks, "the tasks were {tasks:?} and are now {now:?}");

@@ -19,7 +19,8 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Describes the group tree, the strategy, and every change with its differences.
+/// Returns a JSON description of the group tree, the strategy of `SUSPENDED_APP`, and every recorded change, including
+/// its diff.
 pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
     let tree = get(&cluster.marathon("/v2/groups?embed=group.groups")).await?.expect(200)?;
     let strategy = get(&strategy_url(cluster)).await?.expect(200)?;

@@ -10,7 +10,7 @@ use crate::{
     curl::{get, get_from_leader, send},
 };
 
-/// Sets a fixed encryption key before the cluster starts, so that later builds can decrypt its secrets.
+/// Sets a fixed encryption key before the cluster starts, so that later builds can decrypt the cluster's secrets.
 pub(super) fn use_fixed_key(cluster: &Cluster) -> Result<()> {
     let path = cluster.data().join("cluster_secret");
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
@@ -36,7 +36,8 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Returns the weights, maintenance windows and secrets. A secret has `changed_at` only if it can be decrypted.
+/// Returns the cluster's weights, maintenance windows and secrets. A secret's `changed_at` field is set only if the
+/// cluster can decrypt that secret.
 pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
     let weights = get_from_leader(&cluster.master("/weights")).await?.expect(200)?;
     let schedule = get_from_leader(&cluster.master("/maintenance/schedule")).await?.expect(200)?;

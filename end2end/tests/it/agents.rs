@@ -80,8 +80,8 @@ fn starts(cluster: &Cluster, agent: &str, id: &str) -> usize {
     sandboxes(cluster, agent, id).iter().map(|sandbox| marks(sandbox).lines().count()).sum()
 }
 
-/// Waits until the app's containers have been started `times` times in total. Waiting is needed because a new container
-/// takes a moment to write its marker.
+/// Waits until the app's containers have been started `times` times in total. Each container records its start in a
+/// marker file, and a new container takes a moment to do so.
 async fn started(cluster: &Cluster, agent: &str, id: &str, times: usize) -> Result<()> {
     until(&format!("`{id}` was started {times} times"), Duration::from_secs(60), async || {
         let starts = starts(cluster, agent, id);
@@ -162,7 +162,8 @@ async fn engine_log(container: &Container) -> Result<String> {
     docker(&["logs", container.name()]).await
 }
 
-/// Number of lines in a sandbox's `stdout`. Fails if a line is missing or repeated.
+/// Returns the number of lines in a sandbox's `stdout`. The lines must count up in sequence; this function fails if a
+/// line is missing or repeated.
 fn counted_lines(sandbox: &Path) -> Result<usize> {
     let text = fs::read_to_string(sandbox.join("stdout"))?;
     let lines: Vec<&str> = text.lines().filter(|line| *line != "bye").collect();

@@ -58,8 +58,9 @@ async fn an_id_is_copied_over_plain_http(browser: &Browser) -> Result<()> {
     is_live(browser).await?;
     let id = format!("{} .kid", hook("table-agents"));
     browser.find(&id).await?;
-    // The button is visible only when its row is hovered or when the button has the focus. It confirms a copy by
-    // changing its `title`, but so briefly that polling could miss it. The script therefore records every title.
+    // The copy button is visible only when its row is hovered or when the button has the focus. The button confirms a
+    // copy by changing its `title`, but the change is so brief that polling could miss it. The script therefore records
+    // every title.
     let focus_and_record = "
         const button = document.querySelector('.kid .copy');
         window.titles = [];
@@ -208,8 +209,8 @@ async fn without_scripts_an_application_is_created_scaled_and_destroyed() -> Res
     .await
 }
 
-/// Types into a dialog in a browser without JavaScript. If the page was sent without its data, the dialog appears only
-/// after a reload.
+/// Types into a dialog in a browser without JavaScript. The server may send a page before its data has loaded. Such a
+/// page has no dialog, so this reloads the page until the dialog appears.
 async fn type_into_dialog(browser: &Browser, text: &str) -> Result<()> {
     browser.find_by_reloading(&hook("dialog-input")).await?;
     browser.type_into(&hook("dialog-input"), text).await

@@ -19,7 +19,8 @@ async fn ended(cluster: &Cluster) -> Result<Vec<Value>> {
     Ok(serde_json::from_value(tasks["rows"].take())?)
 }
 
-/// Checks that ids, definitions and versions are unchanged, and that the history still has all tasks that had ended.
+/// Checks that ids, definitions and versions match `recorded`, and that the history still lists every task that had
+/// ended when `recorded` was collected.
 async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     let now = data_folders::collect_state(cluster).await?;
     for part in ["framework", "agent", "apps", "znodes"] {
@@ -40,8 +41,8 @@ async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     Ok(())
 }
 
-/// The old data folder records a task whose container does not exist here. Checks that the task is reported as failed
-/// and is replaced.
+/// Checks that the task recorded in the old data folder is reported as failed and is replaced. The task must fail
+/// because its container does not exist on this machine.
 async fn is_replaced(cluster: &Cluster, recorded: &Value, id: &str) -> Result<()> {
     let before =
         recorded["running"][id][0].as_str().context("the recorded state has no running task")?;

@@ -26,8 +26,8 @@ struct PortCase {
 }
 
 impl PortCase {
-    /// The round in which the app is started. Apps with fixed host ports go first, so that no other app gets one of
-    /// their ports.
+    /// The round in which this case's app is started. Apps with fixed host ports go first, so that those ports cannot
+    /// be assigned to another app.
     fn round(&self) -> usize {
         let has_fixed = self.expected_ports.iter().any(|spec| matches!(spec.host, Fixed(_)));
         let has_any = self.expected_ports.iter().any(|spec| spec.host == Any);
@@ -188,7 +188,7 @@ fn host_cases() -> Vec<PortCase> {
     ]
 }
 
-/// The expected values of a running app, computed from its definition and its task.
+/// The values that the test expects for a running app. They are computed from the app's definition and its task.
 struct Expected<'a> {
     case: &'a PortCase,
     task: Value,

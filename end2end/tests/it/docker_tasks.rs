@@ -51,7 +51,7 @@ async fn the_guides_volume_app_serves_a_file_from_the_host() -> Result<()> {
     cluster.post(&fixture("guide/nginx-volume.json")).await?.expect(201)?;
     let app = cluster.settled("nginx", 1).await?;
     let task = &app["tasks"][0];
-    // Docker has already created the volume's host folder. The file written here is removed later in the test.
+    // Write a file into the volume's host folder, which Docker has already created. The test removes the file later.
     let page = format!("/opt/web/www/ekiden-{}.html", std::process::id());
     std::fs::write(&page, "from the host").with_context(|| format!("could not write {page}"))?;
     let name = page.rsplit('/').next().unwrap_or_default();
@@ -294,8 +294,8 @@ async fn container_output_is_rotated_according_to_the_agents_flags() -> Result<(
         Ok(())
     })
     .await?;
-    // A rotated `stdout` file holds 40 lines (4,000 bytes). Only two rotated files are kept, so the first 40 lines are
-    // gone.
+    // The task wrote 140 lines, and each rotated `stdout` file holds 40 of them (4,000 bytes). Only two rotated files
+    // are kept, so the first 40 lines are gone.
     let lengths =
         ["stdout.2", "stdout.1", "stdout", "stderr"].map(|name| read(name).map(|it| it.len()).ok());
     ensure!(lengths == [Some(4_000), Some(4_000), Some(2_000), Some(14_000)], "{lengths:?}");

@@ -93,8 +93,8 @@ async fn every_field_accepts_typing(cluster: &Cluster, browser: &Browser) -> Res
     for field in ["command", "delaySeconds"] {
         browser.type_into(&hook(&format!("field-healthChecks.0.{field}")), "8080").await?;
     }
-    // Clicking the button takes the focus from the invalid field, so an error appears below that field. The error must
-    // not push the button away in the middle of the click.
+    // Type an invalid value, then click a button. The click takes the focus away from the invalid field, so an error
+    // message appears below that field. The message must not move the button before the click completes.
     browser.type_into(&hook("field-healthChecks.0.timeoutSeconds"), "x").await?;
     browser.click(&hook("add-containerVolumes")).await?;
     browser.find(&hook("field-containerVolumes.1.containerPath")).await?;
@@ -137,7 +137,8 @@ async fn going_back_asks_before_discarding_input(
     browser.gone(&hook("dialog-keep"), TIMEOUT).await?;
     let kept = browser.value(&hook("field-appId")).await?;
     ensure!(kept == "half", "the form contains `{kept}`");
-    // Pressing Esc also asks for confirmation before closing the dialog. Pressing Esc again returns to the form.
+    // Like the Back button, Esc asks for confirmation before it closes the dialog. Pressing Esc again returns to the
+    // form.
     wait_for_focus(browser, "field-appId").await?;
     browser.press(Key::Escape).await?;
     wait_for_focus(browser, "dialog-keep").await?;
@@ -248,7 +249,8 @@ async fn roll_nginx_back_to_its_first_version(cluster: &Cluster, browser: &Brows
     Ok(())
 }
 
-/// On a phone, in Chinese and with dark colours: changing the number of instances in the form restarts nothing.
+/// Checks that changing the number of instances in the form restarts no task. The browser uses a phone-sized window,
+/// Chinese and the dark theme.
 #[tokio::test]
 async fn a_change_is_reviewed_in_chinese_on_a_narrow_screen() -> Result<()> {
     let cluster = Cluster::start(1).await?;

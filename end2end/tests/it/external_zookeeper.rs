@@ -157,7 +157,8 @@ async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
     daemons.leader().await?;
     ensure!(get(&daemons.url(1, 8080, "/ping")).await.is_err(), "the built-in Marathon runs");
 
-    // The credentials protect the master's znode, and the master recreates the znode if it is deleted.
+    // Only a client with the ZooKeeper credentials may delete the master's znode. If the znode is deleted, the master
+    // recreates it.
     let (node, info) = daemons.node(path, "json.info_").await?;
     assert_eq!(serde_json::from_str::<Value>(&info)?["address"]["port"], MASTER_PORT);
     assert_eq!(client.delete(&node, None).await, Err(Error::NoAuth));
@@ -186,7 +187,7 @@ async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
         ensure!(!text.contains("sesame"), "the password is shown: {text}");
     }
 
-    // Marathon steps down when it loses the latch, and leads again after reacquiring it.
+    // Marathon steps down when it loses the leader latch, and becomes leader again once it has reacquired the latch.
     client.delete(&node, None).await?;
     daemons.wait_for_log(21, "Marathon is no longer the leader").await?;
     daemons.still_runs_the_app(21).await?;
@@ -213,8 +214,8 @@ async fn three_masters_form_one_cluster_and_the_agent_follows_a_failover() -> Re
 
     let _fourth = master(&daemons, 4)?;
     daemons.wait_for_log(4, "`ekiden member add 4 ").await?;
-    // This master is given its own address in `--zk`. It must then treat the URL as the list of masters, not as an
-    // external ZooKeeper.
+    // Give this master its own address in `--zk`. The master must then treat the URL as the list of masters, not as the
+    // address of an external ZooKeeper.
     let itself = format!("--zk=zk://{}/mesos", daemons.network.address(5));
     let _mistaken = daemons.start("master", 5, &[&itself, "--quorum=2"])?;
     daemons.wait_for_log(5, "`--quorum=2` does not match").await?;

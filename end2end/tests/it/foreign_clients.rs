@@ -34,8 +34,8 @@ async fn an_unmodified_pymesos_framework_runs_and_kills_a_container() -> Result<
     .await
 }
 
-/// A webhook subscription survives a leader change, events carry full deployment plans, and a real launch shows up in
-/// the metrics.
+/// Checks that a webhook subscription survives a leader change, that events carry full deployment plans, and that a
+/// real launch shows up in the metrics.
 #[tokio::test]
 async fn marathons_python_library_gets_full_plans_by_webhook() -> Result<()> {
     let client = Client::install("marathon", "marathon_webhooks.py").await?;
@@ -75,7 +75,8 @@ async fn an_unmodified_pymesos_framework_finds_the_leader_through_zookeeper() ->
     Ok(())
 }
 
-/// A script based on the Python library `marathon`, whose classes reject unknown members.
+/// Runs a script that uses the Python library `marathon`. The library's classes reject any JSON member that they do not
+/// know.
 #[tokio::test]
 async fn marathons_unmodified_python_library_parses_every_response() -> Result<()> {
     let client = Client::install("marathon", "marathon_client.py").await?;

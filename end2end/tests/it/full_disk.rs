@@ -16,12 +16,13 @@ use tempfile::TempDir;
 use tokio::process::Child;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Enough space for two log segments of 64 MiB each. The next segment is created when the current one is half full.
+/// The disk size in MiB: enough for two log segments of 64 MiB each. The master creates the second segment when the
+/// first is half full.
 const DISK_MIB: u32 = 160;
 /// Minimum number of bytes that one app adds to the log.
 const APP_BYTES: usize = 700_000;
-/// The master needs a new log segment once the current one is half full, and this many apps take up more than half a
-/// segment. On a full disk, the master must therefore reject a write before this many apps have been posted.
+/// Enough apps to fill more than half a log segment. The master needs a new segment once the current one is half full.
+/// On a full disk it cannot create one, so it must reject a write before this many apps have been posted.
 const MAX_APPS: usize = 64;
 /// Error message that clients receive.
 const REASON: &str = "the disk is full: the log cannot grow";
@@ -70,7 +71,7 @@ impl Scenario {
         self.wait_until_ready().await
     }
 
-    /// Posts a large app without instances and returns whether it was acknowledged.
+    /// Posts a large app definition that has zero instances. Returns whether Marathon accepted the app.
     async fn post(&mut self, number: usize) -> Result<bool> {
         let body = self.body(number)?;
         let data = format!("@{}", body.display());
@@ -144,8 +145,8 @@ impl Scenario {
         Ok(shown)
     }
 
-    /// Waits until both consoles show the warning, or neither does. Retrying is needed because a page omits the warning
-    /// if its data loads too slowly.
+    /// Waits until both consoles show the full-disk warning or, if `wanted` is false, until neither does. Retrying is
+    /// needed because a page omits the warning if its data loads too slowly.
     async fn wait_for_banners(&self, wanted: bool) -> Result<()> {
         until("the consoles show the state of the disk", TIMEOUT, async || {
             let shown = self.banners().await?;

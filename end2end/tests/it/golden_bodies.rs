@@ -1,4 +1,4 @@
-//! Response bodies and errors are the same as those of the original Marathon, member for member.
+//! Tests that response bodies and errors match those of the original Marathon in every JSON field.
 
 use std::fs;
 

@@ -100,8 +100,8 @@ async fn the_guides_files_start_a_master_and_an_agent() -> Result<()> {
     let log = fs::read_to_string(logs.join("mesos-master.INFO"))?;
     ensure!(log.contains("flags from files:"), "{log}");
 
-    // The only step that is not in the guide: a master that is reachable from other machines requires a secret from its
-    // agents.
+    // This is the only step that is not in the guide. It is needed because a master that is reachable from other
+    // machines requires a secret from its agents.
     let secret = machine.path("master").join("cluster_secret").display().to_string();
     fs::write(on_slave.join("etc/mesos-slave/cluster_secret_file"), secret)?;
     // Point the agent at a Docker socket that does not exist: it can register without a Docker Engine.

@@ -364,8 +364,8 @@ impl Walkthrough<'_> {
         Ok(())
     }
 
-    /// Reads both logs of every instance, from the agent and in both consoles. The log named by `stream` must contain
-    /// `wanted`.
+    /// Reads the `stdout` and `stderr` of every instance, both directly from the agent and through each of the two
+    /// consoles. The log named by `stream` must contain `wanted`.
     async fn view_and_download_logs(&self, app: &str, stream: &str, wanted: &str) -> Result<()> {
         let tasks = self.cluster.app(app).await?["tasks"].clone();
         for task in tasks.as_array().context("no tasks")? {

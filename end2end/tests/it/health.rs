@@ -89,7 +89,8 @@ async fn an_unhealthy_instance_is_replaced_and_an_upgrade_waits_for_health() -> 
         "{failure}"
     );
 
-    // The new version stays unhealthy until the test creates its page. Until then the old version must keep running.
+    // The new version's health check requests `/next.html`, so that version stays unhealthy until the test creates the
+    // page. Until then, the old version must keep running.
     let old = app["tasks"][0]["id"].clone();
     let next = check("HTTP", json!({"path": "/next.html", "gracePeriodSeconds": 600}));
     let update = json!({"healthChecks": [next]});

@@ -15,7 +15,8 @@ use serde_json::json;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Posts an app with one sleeping container on this agent and waits until it runs.
+/// Posts an app that runs one sleeping container on the agent numbered `agent`, and waits until the container is
+/// running.
 async fn run(cluster: &Cluster, id: &str, image: &str, agent: u8) -> Result<()> {
     let app = json!({
         "id": format!("/{id}"), "cpus": 0.01, "mem": 32, "instances": 1, "cmd": "exec sleep 600",
@@ -82,7 +83,8 @@ async fn disk_pressure_removes_only_unused_images_that_the_agent_pulled() -> Res
     ] {
         run(&cluster, id, image, 1).await?;
     }
-    // Give `named` a second tag by hand, and run `shared` on the agent that did not pull it.
+    // Give the image `named` a second tag by hand. Also run the image `shared` on the second agent, which is not the
+    // agent that pulled it.
     let second_tag = format!("ekiden-test/named-{}", std::process::id());
     docker(&["tag", &named, &second_tag]).await?;
     run(&cluster, "also", &shared, 2).await?;

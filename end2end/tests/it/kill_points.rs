@@ -31,7 +31,8 @@ struct Scenario {
     agent: Child,
     master: Child,
     master_has_exited: bool,
-    /// Must be dropped last, because dropping it releases the cluster's IP addresses for the next run.
+    /// This field must be dropped last, because dropping it releases the cluster's IP addresses for the next run to
+    /// use.
     nodes: Nodes,
 }
 

@@ -75,8 +75,8 @@ impl Load {
 #[tokio::test]
 async fn no_request_fails_while_an_app_is_scaled_upgraded_rolled_back_and_moved() -> Result<()> {
     let mut cluster = Cluster::prepare(3, &["--containerizers=mesos"])?;
-    // An agent is declared lost after five missed pings. This timeout is short enough for `lost_agent`, but long enough
-    // that a busy machine does not cause a false alarm.
+    // An agent is declared lost after five missed pings. This ping timeout is short enough that the `lost_agent` step
+    // does not wait long, but long enough that a busy machine does not cause a false alarm.
     cluster.set("MESOS_AGENT_PING_TIMEOUT", "2secs");
     cluster.run().await?;
     let mut web = app("/web", WEB, 2, &json!({}));
@@ -96,8 +96,9 @@ async fn changes(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
     change(cluster, &json!({"instances": 3}), 3).await?;
     change(cluster, &json!({"instances": 2}), 2).await?;
     ensure!(balancer.admin("/_haproxy_getpids").await? == workers, "scaling reloaded HAProxy");
-    // Adding the label reloads HAProxy. The load includes an idle keep-alive client, which stays connected to the old
-    // HAProxy worker. Although that worker knows only the old tasks, the client's next request must still succeed.
+    // Adding a label makes the balancer reload HAProxy. The background traffic includes an idle keep-alive client,
+    // which stays connected to the old HAProxy worker. That worker knows only the old tasks, but the client's next
+    // request must still succeed.
     let mut upgrade = release("second");
     upgrade["labels"] = json!({"HAPROXY_0_VHOST": "web.example"});
     change(cluster, &upgrade, 2).await?;
@@ -191,8 +192,8 @@ async fn labels_route_requests_and_failures_stay_contained() -> Result<()> {
         post(&cluster, &app).await?;
     }
     cluster.idle().await?;
-    // The first Marathon URL is deliberately dead. No other test may bind a balancer to `::1`, because there is only
-    // one IPv6 loopback address.
+    // Nothing listens at the first Marathon URL; this is deliberate. The balancer also binds to `::1`. No other test
+    // may bind a balancer to that address, because there is only one IPv6 loopback address.
     let ip = cluster.network().address(100);
     let masters = format!("--marathon=http://{ip}:8080,{}", cluster.marathon(""));
     let mut balancer =

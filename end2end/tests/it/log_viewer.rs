@@ -137,12 +137,14 @@ async fn number(browser: &Browser, script: &str) -> Result<f64> {
     browser.script(script).await?.as_f64().with_context(|| format!("`{script}` returned no number"))
 }
 
-/// Lines of Chinese text, arranged so that the page's first chunk starts in the middle of a character.
+/// Lines of Chinese text. The text is padded so that the first chunk that the log viewer loads starts in the middle of
+/// a character.
 fn chinese_lines() -> String {
     let lines = (0..1_500).map(|number| format!("第{number}行:日志一切正常,没有错误\n"));
     let mut text: String = lines.collect();
     while text.is_char_boundary(text.len() - WINDOW) {
-        // The chunk is measured from the end of the file, so the only way to shift its start is to append text.
+        // The first chunk begins a fixed distance before the end of the file, so the only way to shift its start is to
+        // append text.
         text.push('\n');
     }
     text
@@ -181,7 +183,8 @@ async fn check_following(sandbox: &Sandbox, browser: &Browser, name: &str) -> Re
     follows(browser, true).await?;
     let line = "新行结束\n".as_bytes();
     for cut in [1, 2] {
-        // Each round has its own prefix, so that it cannot match the line of an earlier round.
+        // Start the line with a prefix that is unique to this iteration. Otherwise the checks below could match a line
+        // from an earlier iteration.
         sandbox.append(name, format!("{cut}=").as_bytes())?;
         // This write ends in the middle of the line's second character.
         sandbox.append(name, &line[..3 + cut])?;
@@ -304,7 +307,8 @@ async fn check_search_survives_a_refresh(
     follows(browser, false).await
 }
 
-/// Scrolling to the top loads older lines, back to the first one, without moving the visible lines.
+/// Checks that scrolling to the top loads older lines until the file's first line is reached. Loading older lines must
+/// not move the lines that are on screen.
 async fn check_scrolling_back(browser: &Browser) -> Result<()> {
     until("the first line is shown", TIMEOUT, async || {
         scroll(browser, "0").await?;

@@ -27,7 +27,7 @@ fn sleeper(instances: usize) -> Value {
     json!({"cmd": "sleep 1000", "cpus": 0.01, "mem": 16, "instances": instances})
 }
 
-/// Waits until the app has no deployment and runs this many tasks; returns their ids.
+/// Waits until the app has no deployment and runs `instances` tasks. Returns the ids of those tasks.
 async fn running(master: usize, id: &str, instances: usize) -> Result<Vec<String>> {
     until(&format!("{instances} instances of {id} run"), TIMEOUT, async || {
         let app = get(master, 8080, &format!("/v2/apps/{id}")).await?["app"].take();
@@ -86,7 +86,8 @@ async fn followers_forward_requests_and_the_history_survives_a_leader_change() -
             "etc/mesos-master/allowed_hosts",
             &format!("m{master}.example.com"),
         )?;
-        // The leaders must change only when the test says so, even if other tests keep the machine busy.
+        // Use a long election timeout, so that other tests loading the machine cannot trigger an election. The leaders
+        // must change only when this test causes a failover.
         cluster.configure(master, "etc/mesos-master/election_timeout", "2secs")?;
     }
     let leaders = cluster.start_all("noop").await?;
@@ -97,8 +98,8 @@ async fn followers_forward_requests_and_the_history_survives_a_leader_change() -
             && redirect.headers["location"]
                 == format!("//{}/state?a=b", address(leaders.mesos, 5050))
     );
-    // The follower must accept and forward a request whose `Host` header names the follower, even though the leader
-    // does not allow that host name.
+    // Send the follower a request whose `Host` header is the follower's own host name. The follower must accept and
+    // forward the request, even though the leader does not allow that host name.
     let follower = next(leaders.marathon);
     let get_with_host_of = async |name: usize| {
         curl::curl(&[

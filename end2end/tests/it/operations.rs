@@ -113,7 +113,8 @@ async fn the_console_shows_why_an_app_fails() -> Result<()> {
         browser
             .text(&hook("trouble"), |text| shows_cause(text) && text.contains("Attempt "))
             .await?;
-        // The app's tasks keep getting killed. The debug page must report that even while the next task is starting.
+        // The app's tasks keep getting killed for failing their health check. The debug page must show that failure
+        // even while the next task is starting.
         browser.go(&cluster.marathon("/ui/apps/sick/-/debug")).await?;
         browser.text(&hook("last-failure"), |text| text.contains("health check failed")).await?;
         browser.text(&hook("trouble"), |text| text.contains("Attempt ")).await?;
@@ -210,7 +211,8 @@ async fn long_instance_lists_are_paginated_and_unchanged_data_is_not_resent() ->
         browser.mark().await?;
         browser.click(&format!("{} a:last-child", hook("pager"))).await?;
         wait_for_rows(10).await?;
-        // Creating an unrelated app makes the page request its data again, and the server must answer 304.
+        // Creating an unrelated app makes the page request its data again. The page's data has not changed, so the
+        // server must answer 304.
         post(&cluster, "/elsewhere", "sleep 1000", 1).await?;
         let count_304s =
             "return performance.getEntriesByType('resource').filter(one => one.responseStatus === 304).length;";

@@ -1,4 +1,5 @@
-//! The Debian package on a machine with systemd: installed, upgraded while tasks run, removed and purged.
+//! Tests the Debian package on a machine with systemd: installs the package, upgrades it while tasks are running,
+//! removes it and purges it.
 
 use std::{
     path::{Path, PathBuf},
@@ -107,7 +108,8 @@ async fn serves(machine: &DebianMachine) -> Result<String> {
     }
 }
 
-/// Starts the services as in the guide, first on a master and then on an agent, and posts two apps.
+/// Starts the services with the commands from the deployment guide: first the master's services and then the agent, all
+/// on the same machine. Then posts two apps.
 async fn start(machine: &DebianMachine) -> Result<()> {
     machine.run(&settings(machine)).await?;
     machine

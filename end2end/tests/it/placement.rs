@@ -1,4 +1,4 @@
-//! The queue says why an app is waiting, and the app starts as soon as it can.
+//! Tests that the launch queue says why an app is waiting, and that the app starts as soon as it can be placed.
 
 use std::time::Duration;
 

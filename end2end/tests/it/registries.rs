@@ -59,7 +59,7 @@ async fn archive(folder: &Path, config: &str) -> Result<String> {
     Ok(format!("file://{}", file.display()))
 }
 
-/// Writes a file that only its owner may read, because it contains a password.
+/// Writes a file that only the file's owner may read, because `text` contains a password.
 fn private_file(path: &Path, text: &str) -> Result<()> {
     fs::write(path, text)?;
     Ok(fs::set_permissions(path, fs::Permissions::from_mode(0o600))?)
@@ -254,7 +254,7 @@ async fn a_slow_pull_shows_its_progress_in_both_consoles() -> Result<()> {
         Ok(())
     })
     .await?;
-    // Marathon receives the progress too and shows it in the application console.
+    // Marathon also receives the progress of the image pull, and shows it in the application console.
     let detail = get(&cluster.marathon("/ui/api/v1/app?id=/slow")).await?.expect(200)?;
     let progress = detail["instances"][0]["news"].as_str().unwrap_or_default();
     ensure!(progress.starts_with("Pulling image"), "{detail}");

@@ -1,5 +1,5 @@
-//! A secret reaches a Docker task and a command task, and does not leak anywhere else. The master needs no setup for
-//! this.
+//! Tests that a secret reaches a Docker task and a command task, and does not leak anywhere else. Secrets work without
+//! any extra configuration of the master.
 
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, time::Duration};
 
@@ -16,8 +16,8 @@ use tokio::process::Command;
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The common prefix of all secret values, as text and in Base64.
 const TRACES: [&str; 2] = ["open-sesame-", "b3Blbi1zZXNhbWUt"];
-/// Prints the secret variable and the secret file in upper case, so that the search for leaked secrets does not match
-/// the output.
+/// Prints the secret variable and the secret file in upper case. The test later searches for leaked secrets, and upper
+/// case keeps that search from matching this output.
 const SCRIPT: &str = r#"echo "$DB $(cat $MESOS_SANDBOX/keys/db)" | tr a-z A-Z; trap exit TERM; for i in $(seq 900); do sleep 0.2; done"#;
 
 #[tokio::test]
@@ -80,7 +80,7 @@ async fn secret(nodes: &Nodes, args: &[&str], line: &str) -> Result<String> {
     Ok(String::from_utf8(output.stdout)?)
 }
 
-/// Checks that both apps are deployed with `value`, and returns the URL of their agent.
+/// Checks that both apps are deployed and have printed the secret `value`. Returns the URL of their agent.
 async fn both_print(nodes: &Nodes, value: &str) -> Result<String> {
     let apps = get(&nodes.marathon("/v2/apps?embed=apps.lastTaskFailure")).await?.body;
     ensure!(get(&nodes.marathon("/v2/deployments")).await?.expect(200)? == json!([]), "{apps}");

@@ -18,8 +18,8 @@ const TIMEOUT: Duration = Duration::from_secs(90);
 /// A small web server that serves the files of its sandbox on the task's port.
 const SERVER: &str = "echo fine > good; exec busybox httpd -f -p $HOST:$PORT0 -h .";
 
-/// Like [`SERVER`], but listens on loopback. For tasks on the host network, that is where the agent sends its HTTP and
-/// TCP checks.
+/// Like [`SERVER`], but listens on loopback. If a task uses the host network, the agent sends the task's HTTP and TCP
+/// checks to loopback.
 fn local_server() -> String {
     SERVER.replace("$HOST:", "127.0.0.1:")
 }
@@ -75,7 +75,7 @@ fn sandbox(cluster: &Cluster, task: &str) -> Result<std::path::PathBuf> {
 async fn an_unhealthy_command_is_replaced_whether_the_agent_or_marathon_checks_it() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     let inside = "test -e good && test \"$KEEP\" = this && test \"$PWD\" = \"$MESOS_SANDBOX\"";
-    // First start the app that has the fixed port, so that no other app can get that port at random.
+    // Start the app with the fixed port first. Otherwise another app could be assigned that port at random.
     let fixed = app("/mesos-http", &local_server(), check("MESOS_HTTP", json!({"path": "/good"})));
     let fixed = with(fixed, local_port(&cluster, 0));
     send("POST", &cluster.marathon("/v2/apps"), &fixed).await?.expect(201)?;
@@ -94,7 +94,8 @@ async fn an_unhealthy_command_is_replaced_whether_the_agent_or_marathon_checks_i
         let name = task["id"].as_str().context("no task id")?;
         std::fs::remove_file(sandbox(&cluster, name)?.join("good"))?;
         let after = healthy(&cluster, id, &task["id"]).await?;
-        // The app's `lastTaskFailure` is set whether the agent or Marathon ran the health check.
+        // The app's `lastTaskFailure` must be set in both cases: when the agent ran the health check, and when Marathon
+        // did.
         let failure = &after["lastTaskFailure"];
         ensure!(failure["taskId"] == task["id"], "{id}: {failure}");
     }

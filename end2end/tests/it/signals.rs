@@ -27,7 +27,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// A pause that is long enough for the master to log a lapsed lease. The lease expires after a third of a second, and
 /// the master logs a lapse only if it lasts at least a second.
 const LONGER_THAN_THE_LEASE: Duration = Duration::from_millis(1_500);
-/// After 15 s of silence, agents look for another master, and the master declares agents lost.
+/// Longer than the agent time-out of 15 s. After that much silence, agents look for another master, and the master
+/// declares agents lost.
 const LONGER_THAN_AGENT_TIMEOUT: Duration = Duration::from_secs(17);
 /// Part of the message that the master logs when it regains a lease that had lapsed for at least a second.
 const SUSPENDED: &str = "this node has regained its lease";

@@ -1,5 +1,5 @@
-//! The master's disk stalls for longer than agents wait for a silent master. Writes must block until the disk recovers,
-//! everything else must keep working, and nothing may fail.
+//! Stalls the master's disk for longer than the time that agents wait for an unresponsive master. Writes must block
+//! until the disk recovers, everything else must keep working, and nothing may fail.
 
 use std::{
     fs,
@@ -20,7 +20,8 @@ use tokio::time::Instant;
 use crate::start_counts::{self, app, settled};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Longer than the 15 s of silence after which agents look for another master and the master declares agents lost.
+/// Longer than the 15 s time-out between agent and master. After that much silence, an agent looks for another master,
+/// and the master declares the agent lost.
 const LONGER_THAN_AGENT_TIMEOUT: Duration = Duration::from_secs(17);
 
 /// Sends read requests, which must succeed even while the master's disk is stalled.

@@ -58,7 +58,7 @@ fn starts(nodes: &Nodes) -> Result<BTreeMap<String, usize>> {
     Ok(starts)
 }
 
-/// Checks that `wanted` tasks ran, each of them once and in a single container.
+/// Checks that exactly `wanted` tasks ran, and that each task started only once and has only one container.
 pub(crate) async fn check(nodes: &Nodes, wanted: usize) -> Result<()> {
     marked(nodes, wanted).await?;
     let mut containers: BTreeMap<String, usize> = BTreeMap::new();

@@ -66,8 +66,9 @@ async fn a_canary_is_typed(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.press(Key::Tab).await?;
     browser.press(" ").await?;
 
-    // A strategy change through the API must not overwrite the half-filled form. Scale the app afterwards: once the
-    // page shows the new instance count, it has also loaded the new strategy.
+    // Change the strategy through the API. This must not overwrite what the user has already typed into the form. Then
+    // scale the app, to detect when the page has updated: once the page shows the new instance count, it has also
+    // loaded the new strategy.
     send("PUT", &cluster.marathon(STRATEGY), &json!({"drain_seconds": 99})).await?.expect(200)?;
     send("PUT", &cluster.marathon("/v2/apps/web"), &json!({"instances": 2})).await?.expect(200)?;
     browser.text(&hook("tab-instances"), |text| text.contains('2')).await?;

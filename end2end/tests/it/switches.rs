@@ -41,7 +41,7 @@ async fn drains_maintenance_and_weights_set_by_the_cli_survive_a_master_restart(
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
     cluster.settled("web", 1).await?;
 
-    // No other agent can take the app's instance, so these drains cannot finish yet.
+    // No other agent can take the app's instance, so the drains started below cannot finish yet.
     let drain = format!("agents drain {old} --max_grace_period=1secs --mark_gone");
     run(&drain, "is draining").await?;
     run(&format!("agents reactivate {old}"), &format!("error: {old} is still draining")).await?;
@@ -59,7 +59,8 @@ async fn drains_maintenance_and_weights_set_by_the_cli_survive_a_master_restart(
     run("roles list", "web 2.5").await?;
     run("maintenance list", &format!("{spare} down")).await?;
 
-    // Omit `--mark_gone`, so that the agent still exists for the next command even if it drains quickly.
+    // Omit `--mark_gone` here. Otherwise an agent that drains quickly would be marked gone, and the later commands for
+    // that agent would fail.
     run(&format!("agents drain {old}"), "is draining").await?;
     run(&format!("agents reactivate {new}"), "is active").await?;
     run(&format!("agents drain {old} --wait"), "is drained").await?;

@@ -21,7 +21,8 @@ const BROKEN: &str = "echo no such table >&2; exit 3";
 #[tokio::test]
 async fn failed_paused_and_canary_upgrades_stay_in_the_timeline_after_a_restart() -> Result<()> {
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
-    // Without the health check, a command that fails immediately could count as deployed.
+    // The app needs a health check. Without one, an upgrade to a command that fails immediately could still count as
+    // successfully deployed.
     let check = json!({"protocol": "COMMAND", "command": {"value": "test -e ready"}, "intervalSeconds": 1, "delaySeconds": 0});
     let app = json!({"id": "/shop/web", "cmd": "touch ready; sleep 1000", "cpus": 0.01, "mem": 16, "instances": 2,
         "healthChecks": [check]});
@@ -91,8 +92,8 @@ async fn finish_the_canary(browser: &Browser, cluster: &Cluster) -> Result<()> {
     open(browser, cluster, "/ui/deployments").await?;
     shows(browser, "waits", &["Paused.", "Canary at 50%"]).await?;
     browser.click(&hook("btn-resume")).await?;
-    // Wait until the resume has taken effect. Resuming makes Marathon evaluate the stage again, and Marathon refuses a
-    // promotion until it has done so.
+    // Wait for the pause button to reappear, which shows that the deployment has resumed. On resuming, Marathon
+    // evaluates the canary stage again, and it refuses a promotion until that evaluation is done.
     browser.find(&hook("btn-pause")).await?;
     browser.click(&hook("btn-promote")).await?;
     cluster.idle().await

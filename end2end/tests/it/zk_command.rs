@@ -195,7 +195,8 @@ async fn protected_nodes_keep_their_acls(old: &Zk, new: &Zk) -> Result<()> {
     from.set_acl("/safe", &shared, None).await?;
     new.fails(&anonymous, "masked as `digest:me:x").await?;
 
-    // Simulate an interrupted import: create a znode that has the marker ACL that such an import leaves behind.
+    // Simulate an interrupted import. Such an import leaves a marker in a znode's ACL, so create a znode with that
+    // marker.
     new.run("create /safe --acl world:anyone:cdrwa,digest:ekiden-import:unfinished:r").await?;
     let import = format!("import zk://me:secret@{}/safe", old.0);
     new.prints(&import, "3 created").await?;

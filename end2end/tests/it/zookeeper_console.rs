@@ -115,7 +115,8 @@ async fn use_the_forms(browser: &Browser, page: &str) -> Result<()> {
     Ok(())
 }
 
-/// Submits a field with Enter and waits for the next page, so that a reload cannot cancel the submission.
+/// Types `text` into a field and presses Enter. Then waits for the next page to load, so that a later reload cannot
+/// cancel the form submission.
 async fn submit(browser: &Browser, field: &str, text: &str) -> Result<()> {
     browser.find_by_reloading(&hook(field)).await?;
     browser.type_into(&hook(field), text).await?;

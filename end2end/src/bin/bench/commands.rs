@@ -135,8 +135,8 @@ async fn run(folder: &Path, args: &[&str]) -> Result<()> {
         .arg(folder.join("state"))
         .args(args)
         .stdin(Stdio::null())
-        // Discard the output instead of capturing it: the container inherits stdout and stderr, so pipes would stay
-        // open after `runc` exits.
+        // Discard the output instead of capturing it. The container inherits stdout and stderr, so it would keep the
+        // pipes open after `runc` exits, and reading them would block.
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .status()

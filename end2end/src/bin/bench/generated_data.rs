@@ -220,7 +220,7 @@ impl Cluster {
         }
     }
 
-    /// Ticks Marathon until it has written all its deferred records, then waits until the writes are durable.
+    /// Sends ticks to Marathon until it has written all its deferred records, then waits until the writes are durable.
     async fn finish(&mut self) -> Result<()> {
         loop {
             self.now = self.now + Duration::from_secs(1);

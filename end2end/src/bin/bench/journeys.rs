@@ -36,8 +36,8 @@ pub(crate) async fn launch_and_keep(cluster: &Cluster, instances: usize) -> Resu
     let authority = authority(cluster)?;
     let mut events = Events::subscribe(&authority).await?;
     let app = json!({
-        // The resource requests are so small that 1,000 instances fit within the machine's memory and within the
-        // agent's 1,001 ports.
+        // Each instance requests few enough resources for 1,000 instances to fit: the limits are the machine's memory
+        // and the agent's 1,001 ports.
         "id": "bench", "cmd": COMMAND, "cpus": 0.001, "mem": 16, "instances": instances,
         "container": {"type": "DOCKER", "docker": {"image": IMAGE, "network": "BRIDGE",
             "portMappings": [{"containerPort": 80, "hostPort": 0}]}},

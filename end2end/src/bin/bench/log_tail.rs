@@ -1,5 +1,5 @@
-//! Latency of tailing a log: the time from when a task writes a line until readers receive it. The readers send the
-//! same requests as the application console, and pause for the same times.
+//! Measures the latency of tailing a log: the time from when a task writes a line until readers receive that line. The
+//! readers imitate the application console: they send the same requests, with the same pauses in between.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -18,8 +18,8 @@ const READERS: usize = 20;
 const LINES: usize = 300;
 /// Prints the current time in nanoseconds, ten times a second.
 const COMMAND: &str = "while true; do date +%s%N; sleep 0.1; done";
-/// These constants mirror `app/src/pages/sandbox/follow.rs`. They are the query string of each request, the pause after
-/// a response that contains data, and the pause after an empty response.
+/// These three constants copy the values in `app/src/pages/sandbox/follow.rs`. `QUERY` is the query string of each
+/// request. `PACE` is the pause after a response that contains data, and `IDLE` is the pause after an empty response.
 const QUERY: &str = "length=32768&wait=2";
 const PACE: Duration = Duration::from_millis(50);
 const IDLE: Duration = Duration::from_millis(100);

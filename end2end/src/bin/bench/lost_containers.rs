@@ -1,4 +1,5 @@
-//! Time to replace lost containers: when a whole machine is killed, and when a container is removed by hand.
+//! Measures how long it takes to replace lost containers in two cases: a whole machine is killed, or a container is
+//! removed by hand.
 
 use std::time::Duration;
 
@@ -58,7 +59,8 @@ async fn lost_machine() -> Result<f64> {
     Ok(start.elapsed().as_secs_f64() * 1e3)
 }
 
-/// Milliseconds from the removal of each container until the failure of its task is published as an event.
+/// For each removed container, measures the milliseconds from its removal until Marathon publishes the event that
+/// reports the task's failure.
 async fn removed_containers() -> Result<Vec<f64>> {
     let cluster = Cluster::start(1).await?;
     let (_, mut events) = launch_and_keep(&cluster, REMOVALS).await?;

@@ -51,7 +51,7 @@ enum Journey {
     Groups,
     Failover,
     Bundle,
-    /// Runs only when named on the command line, because it needs an older build to upgrade from.
+    /// This benchmark runs only when it is named on the command line, because it needs an older build to upgrade from.
     Upgrade,
     /// The comparison with Apache ZooKeeper, which prints separate tables instead of adding rows to the main table.
     ZooKeeper,

@@ -35,7 +35,8 @@ pub(crate) async fn master() -> Result<Vec<Row>> {
     }])
 }
 
-/// Milliseconds from each start of the process until it answers; the process is killed after each round.
+/// Starts the master repeatedly, killing it after each round. Returns, for each round, the milliseconds from the start
+/// until the master answered.
 async fn rounds(nodes: &Nodes, apps: u32) -> Result<Vec<f64>> {
     // The first start creates the data folder and is not measured.
     start(nodes, apps).await?;

@@ -1,9 +1,9 @@
-//! Time to start an app's containers, on the host network and on the bridge network, compared with direct Docker Engine
-//! API calls.
+//! Measures how long Ekiden takes to start an app's containers, compared with direct calls to the Docker Engine API.
+//! Both the host network and the bridge network are measured.
 //!
-//! Ekiden and the direct calls take turns on one engine; each waits until the other's containers are gone. Ekiden's run
-//! ends when Marathon has reported every task as running; the direct run ends when the engine has answered the last
-//! call.
+//! Ekiden runs and direct runs alternate on the same engine. Each run waits until the previous run's containers are
+//! gone. An Ekiden run ends when Marathon has reported every task as running. A direct run ends when the engine has
+//! answered the last call.
 
 use std::time::Duration;
 
@@ -113,8 +113,8 @@ async fn start_ours(
     Ok(took)
 }
 
-/// Milliseconds until the engine has created and started `count` containers that have the same settings as the app's
-/// containers. Removes the containers afterwards.
+/// Creates and starts `count` containers directly through the engine, with the same settings as the benchmark app's
+/// containers. Returns how many milliseconds that took. Removes the containers afterwards.
 async fn start_plain(engine: &Engine, network: Network, count: usize) -> Result<f64> {
     let (name, value) = LABEL.split_once('=').context("`LABEL` has no value")?;
     let mut body = json!({

@@ -1,13 +1,13 @@
 //! Compares how fast Ekiden and Docker Swarm start, scale down, update and destroy containers. Both use the same engine
 //! in the same run.
 //!
-//! The benchmark starts its own engine with a single-node swarm. Three sides take turns: Ekiden, Swarm, and direct
-//! Docker Engine API calls, which give the lower bound. All use the same image, command, memory limit, bind mount and
-//! published port, and each starts on an engine without containers.
+//! The benchmark starts its own engine with a single-node swarm. It measures three variants in turn: Ekiden, Swarm, and
+//! direct Docker Engine API calls. The direct calls give the lower bound. All variants use the same image, command,
+//! memory limit, bind mount and published port, and each starts on an engine without containers.
 //!
 //! A start is complete when the orchestrator reports all containers as running (Ekiden's `status_update_event`s, or
 //! Swarm's count of running tasks). A stop is complete when the engine reports the last container's exit and the
-//! orchestrator confirms it (Ekiden's deployment has succeeded, or Swarm lists no other running task).
+//! orchestrator confirms the stop (Ekiden's deployment has succeeded, or Swarm lists no other running task).
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -46,7 +46,8 @@ struct Samples {
     start: Vec<f64>,
     scale: Vec<f64>,
     destroy: Vec<f64>,
-    /// Step durations up to the last container's exit event, excluding the wait for the orchestrator's confirmation.
+    /// Like `scale` and `destroy`, but measured only until the last container's exit event, without waiting for the
+    /// orchestrator to confirm the exit.
     scale_to_exit: Vec<f64>,
     destroy_to_exit: Vec<f64>,
 }
@@ -143,8 +144,8 @@ fn row(what: String, ours: Vec<f64>, swarm: Vec<f64>, notes: &str) -> Result<Row
     Ok(Row { what, ours, floor })
 }
 
-/// Compares Ekiden with Swarm on the time until the engine reports the last container's exit. This excludes the time
-/// that each orchestrator takes to confirm the exit.
+/// Compares how long Ekiden and Swarm take until the engine reports that the last container has exited. This excludes
+/// the time that each orchestrator takes to confirm the exit.
 fn compare_exits(ours: Vec<f64>, swarm: Vec<f64>) -> String {
     let ratio = middle(&ours) / middle(&swarm);
     format!(
@@ -188,8 +189,8 @@ async fn wait_for_containers(engine: &Engine, count: usize) -> Result<()> {
     }
 }
 
-/// Waits until every running container has printed `up`. Before that, a container's shell may not have installed the
-/// SIGTERM handler yet and would ignore the signal.
+/// Waits until every running container has printed `up`. Until a container prints that, its shell may not have
+/// installed the SIGTERM handler, and would ignore a SIGTERM.
 async fn wait_until_up(engine: &Engine) -> Result<()> {
     let all = engine.call("GET", "/containers/json", &Value::Null).await?;
     for container in all.as_array().into_iter().flatten() {

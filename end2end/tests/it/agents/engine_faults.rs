@@ -150,7 +150,8 @@ async fn an_abandoned_start_call_leaves_no_container_behind() -> Result<()> {
         Ok::<_, anyhow::Error>(found.map(|container| container.state().to_owned()))
     };
 
-    // The engine starts the container after the agent has given up, but before the agent removes it.
+    // The engine starts the container late: after the agent has given up on the start request, but before the agent
+    // removes the container.
     let mut start = proxy.hold("POST", "/start", HoldPoint::BeforeEngine);
     let mut removal = proxy.hold("DELETE", "/containers/mesos-", HoldPoint::BeforeEngine);
     post(&cluster, "early").await?;
@@ -174,11 +175,11 @@ async fn an_abandoned_start_call_leaves_no_container_behind() -> Result<()> {
     })
     .await?;
 
-    // Wait until the replacement for `early` has started. The proxy is about to hold back the next start call for any
-    // container, and it must not catch the replacement's call.
+    // Wait until the replacement task for `early` has started. The proxy is about to hold back the next start call,
+    // whichever container it is for. That call must not be the one for the replacement.
     running_task(&cluster, "early").await?;
 
-    // The engine receives the start call only after the container has been removed.
+    // Hold back the start call, so that it reaches the engine only after the container has been removed.
     let mut start = proxy.hold("POST", "/start", HoldPoint::BeforeEngine);
     post(&cluster, "late").await?;
     start.reached().await?;
@@ -190,8 +191,9 @@ async fn an_abandoned_start_call_leaves_no_container_behind() -> Result<()> {
     })
     .await?;
     start.release();
-    // `early` may have been started twice: first in its original container, and then in the replacement. The original
-    // container ran until it was removed, so it usually had time to write its marker file.
+    // The app `early` may have been started twice: first in its original container, and then in the replacement
+    // container. The original container ran until it was removed, so it usually had time to record its start in the
+    // marker file.
     for (id, max_starts) in [("early", 2), ("late", 1)] {
         running_task(&cluster, id).await?;
         until("the new container has been started", Duration::from_secs(60), async || {

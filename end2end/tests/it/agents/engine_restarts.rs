@@ -1,5 +1,5 @@
-//! The Docker Engine is stopped, killed and started again. Tasks are reported correctly, and those that ended are
-//! replaced exactly once.
+//! Tests that stop, kill and restart the Docker Engine. The state of each task must be reported correctly, and each
+//! task that ended must be replaced exactly once.
 
 use std::time::Duration;
 

@@ -74,7 +74,7 @@ async fn a_task_starts_exactly_once_if_the_agent_dies_at_any_launch_step() -> Re
         );
         ran_once(&cluster, "agent-1", id).await?;
     }
-    // The containers of earlier steps must have survived every later crash of the agent.
+    // Each step crashed the agent again. Check that the containers from earlier steps survived those later crashes.
     for (id, ..) in steps {
         ran_once(&cluster, "agent-1", id).await?;
         counted_lines(&sandboxes(&cluster, "agent-1", id)[0]).context(id)?;
@@ -125,8 +125,9 @@ async fn a_launch_cancelled_while_the_agent_is_down_leaves_nothing_running() -> 
     cluster.control("start", "agent-1").await?;
     held.release();
     cluster.idle().await?;
-    // On its own, the check below could pass just because the agent has not resumed its work yet. So launch a second
-    // app first. Once that app runs, the agent has recovered and has had its chance to start the cancelled task.
+    // The check below verifies that the cancelled task was not started. That check could pass merely because the agent
+    // has not resumed its work yet. So launch a second app first. Once that app runs, the agent has recovered and has
+    // had its chance to start the cancelled task.
     post(&cluster, "wanted").await?;
     running_task(&cluster, "wanted").await?;
     until("no container of the app is left running", Duration::from_secs(30), async || {
@@ -189,7 +190,7 @@ async fn repeated_agent_restarts_during_launches_lose_and_duplicate_no_task() ->
     });
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
     let mut running = 0;
-    // Each time, the agent receives SIGTERM while some tasks are running and others are still starting.
+    // In each iteration, the agent receives SIGTERM while some tasks are running and others are still starting.
     for wanted in [1, 3, 6, 9] {
         until("more containers exist", Duration::from_secs(60), async || {
             running = states(&cluster, "many").await?.len();

@@ -1,4 +1,5 @@
-//! Machines that are lost and come back, and several agents and clusters that share one Docker Engine.
+//! Tests machines that are lost and later come back. Also tests sharing one Docker Engine between several agents or
+//! clusters.
 
 use std::time::Duration;
 
@@ -61,8 +62,8 @@ async fn killing_a_machine_spares_the_containers_of_other_agents_and_clusters() 
     );
     ran_once(&other, "agent-1", "both").await?;
 
-    // The machine comes back before the master has declared it lost. Its dead tasks are reported as failed and
-    // replaced.
+    // Restart the machine before the master has declared its agent lost. The tasks that died with the machine are
+    // reported as failed, and are then replaced.
     cluster.control("start", "agent-1").await?;
     until("the lost task is reported as failed", Duration::from_secs(30), async || {
         let state = master_state_of(&cluster, &lost).await?;
@@ -84,7 +85,8 @@ async fn killing_a_machine_spares_the_containers_of_other_agents_and_clusters() 
     })
     .await?;
 
-    // The other cluster's agent is restarted on the same engine. It must only pick up its own containers.
+    // Restart the other cluster's agent, which uses the same Docker Engine. That agent must recover only its own
+    // containers.
     other.kill_process("agent-1").await?;
     other.control("start", "agent-1").await?;
     until_active(&other, 1).await?;

@@ -44,8 +44,8 @@ async fn an_agent_killed_during_a_pull_runs_the_task_once_after_restarting() -> 
     let manifests = registry.manifests();
     cluster.control("start", "agent-1").await?;
     until_active(&cluster, 1).await?;
-    // Detect the new pull by its manifest request, which every pull sends. There may be no new layer download, because
-    // the engine may let the new pull share the stalled one.
+    // Detect the new pull by counting manifest requests, because every pull sends one. Counting layer downloads would
+    // not work: the engine may let the new pull share the earlier pull's stalled download.
     until("the restarted agent pulls the image", Duration::from_secs(30), async || {
         ensure!(registry.manifests() > manifests, "the manifest was not requested again");
         Ok(())
@@ -72,8 +72,8 @@ async fn a_task_killed_while_its_image_is_pulled_ends_at_once_and_never_starts()
     let state = master_state_of(&cluster, &task).await?;
     ensure!(state == "TASK_KILLED", "{task} is {state}");
     registry.open();
-    // Post a second app with the same image. Once it runs, the pull has finished, so if the agent were going to start
-    // the killed task's container, it would have done so by then.
+    // Post a second app with the same image, and wait until the app runs. By then the pull has finished, so the agent
+    // has had its chance to wrongly start the killed task's container.
     post_image(&cluster, "wanted", &image, 1).await?;
     running_task(&cluster, "wanted").await?;
     let unwanted = containers(&cluster, "unwanted").await?;
@@ -87,8 +87,9 @@ async fn a_hung_or_failed_pull_does_not_block_other_apps() -> Result<()> {
     let mut registry = Registry::start().await?;
     let cluster = Cluster::start(1).await?;
     registry.close();
-    // Launch more tasks than an agent starts concurrently. They all use one image, so that only one layer download
-    // stalls. This matters because all tests share the engine, and it downloads at most three layers at a time.
+    // Launch more tasks than an agent starts concurrently. The tasks all use one image, so that only one layer download
+    // stalls. More stalled downloads could block other tests, because all tests share the Docker engine, which
+    // downloads at most three layers at a time.
     let image = registry.push("slow").await?;
     post_image(&cluster, "slow", &image, 20).await?;
     registry.wait_for_stalls(1).await?;

@@ -26,8 +26,8 @@ const GRACE: Duration = Duration::from_secs(2);
 /// Prints numbered lines and takes a second to exit on SIGTERM.
 const SLOW_TO_EXIT: &str = "echo started >> marker; trap 'sleep 1; echo bye; exit 0' TERM; \
                                  i=0; while true; do i=$((i+1)); echo line $i; sleep 0.1; done";
-/// A command that exits when the test creates the file `go` in its sandbox. The replacement task keeps running, because
-/// its sandbox has no such file.
+/// A command that exits when the test creates the file `go` in its sandbox. The task that replaces it gets a new
+/// sandbox without that file, and so keeps running.
 const EXITS_ON_REQUEST: &str =
     "echo started >> marker; until mv go gone 2> /dev/null; do sleep 0.1; done; exit 7";
 const STUBBORN: &str = "echo started >> marker; trap '' TERM; while true; do sleep 0.1; done";
@@ -260,7 +260,7 @@ async fn upgrade_agent(end: End) -> Result<()> {
         let file = binary_of(*pid)?;
         ensure!(file.ends_with(&format!("{OLD_EXECUTOR} (deleted)")), "{file}");
     }
-    // A task that still runs under the old executor has its health checks run by the new binary.
+    // Check that the new binary runs the health checks of a task that still runs under the old executor.
     let check_log = sandboxes(&cluster, "agent-1", "counts").remove(0).join("asked");
     let check_count = || fs::read_to_string(&check_log).unwrap_or_default().lines().count();
     let checks_before = check_count();

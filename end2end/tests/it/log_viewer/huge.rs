@@ -59,7 +59,8 @@ async fn viewing_a_ten_gibibyte_log_uses_bounded_memory() -> Result<()> {
     .await
 }
 
-/// Writes 40 MiB while the viewer follows the file. The viewer must show the last line without accumulating content.
+/// Writes 40 MiB while the viewer follows the file. The viewer must show the last line, and must discard old lines so
+/// that the page stays small.
 async fn check_following_fast_output(sandbox: &Sandbox, browser: &Browser) -> Result<()> {
     let line = format!("{}\n", "日志".repeat(40));
     let piece = line.repeat(usize::try_from(MIB)? / line.len());

@@ -18,8 +18,9 @@ struct Recorder {
     last_value: Cell<u64>,
     acknowledged: Cell<usize>,
     history: RefCell<Vec<Operation>>,
-    /// The same history as a buggy client would have recorded it. Whenever a master cannot answer, that client reports
-    /// the last value that it read. This history is used to show that the linearizability check detects stale reads.
+    /// The same history of operations, as a buggy client would have recorded it. Whenever a master cannot answer, the
+    /// buggy client reports the last value that it read. The test uses this history to show that the linearizability
+    /// check detects stale reads.
     with_cache: RefCell<Vec<Operation>>,
 }
 

@@ -4,8 +4,8 @@ use end2end::data_folders;
 
 use super::*;
 
-/// Waits until the output of `ekiden member list` satisfies `wanted`. Waiting is needed because, if the Raft leader is
-/// slow, a master answers with the last list that it knows.
+/// Waits until the output of `ekiden member list` satisfies `wanted`. The first answer may be out of date: if the Raft
+/// leader is slow to respond, a master answers with the last member list that it knows.
 async fn lists(cluster: &Ensemble, wanted: impl Fn(&str) -> bool) -> Result<()> {
     until("the list of members is as expected", TIMEOUT, async || {
         let list = cluster.ekiden(&["member", "list"]).await?;

@@ -77,8 +77,9 @@ impl View {
 }
 
 impl Recorder {
-    /// Runs one round of reads and writes. The round ends by setting a watch on the client's ephemeral node. That watch
-    /// does not fire until the next round's write, which tests that watches survive any reconnect in between.
+    /// Runs one round of reads and writes. The round ends by setting a watch on the client's ephemeral node, and that
+    /// watch does not fire until the next round writes to the node. This tests that watches survive a reconnect between
+    /// the two rounds.
     async fn round(&self, client: &Client, [register, own]: &mut [View; 2]) -> Result<()> {
         let start = self.started_at.elapsed();
         let (sync, read) = (client.sync(REGISTER), client.get_data(REGISTER));

@@ -49,7 +49,8 @@ async fn a_bad_packet_affects_only_its_own_connection() -> Result<()> {
     Ok(())
 }
 
-/// Truncated bodies, lengths that exceed the packet, and opcodes that are unknown or internal.
+/// Builds malformed requests: some have a truncated body, some declare a length that exceeds the packet, and some use
+/// an unknown or internal opcode.
 fn malformed_requests() -> Result<Vec<(i32, Vec<u8>)>> {
     let mut requests = Vec::new();
     for request in [

@@ -10,8 +10,8 @@ use tokio::time::Instant;
 
 use super::raw_client::{CLOSED, RawClient, Session};
 
-/// Options that avoid spurious elections on a busy machine. An election may close connections, and the raw client does
-/// not reconnect.
+/// Options that avoid spurious elections on a busy machine. Such an election could fail a test, because it may close
+/// connections and the raw client does not reconnect.
 const STEADY: Options<'static> = Options {
     observers: 0,
     settings: &["tickTime=500", "maxSessionTimeout=120000"],

@@ -42,9 +42,9 @@ async fn four_letter_word_responses_have_the_same_format_as_apaches() -> Result<
         let mut client = RawClient::connect(address).await?;
         client.expect("create /e x - 1", "Ok").await?;
         client.expect("getData /e watch", "Ok").await?;
-        // `cons` reports each connection's last request, but Apache sometimes records a request only after replying to
-        // it. Send a second `getData`, so that `cons` reports the same operation whether or not the latest request has
-        // been recorded.
+        // `cons` reports each connection's last request. But Apache ZooKeeper sometimes records a request only after
+        // replying to it, so `cons` may show the request before the last. Send a second `getData`, so that the last two
+        // requests are the same operation and `cons` reports `getData` either way.
         client.expect("getData /e", "Ok").await?;
         for word in ["srvr", "stat", "cons", "dirs"] {
             transcript

@@ -75,7 +75,8 @@ async fn a_full_tree_refuses_only_growth_by_clients() -> Result<()> {
 
 #[tokio::test]
 async fn ten_thousand_connections_leave_the_leaders_in_place() -> Result<()> {
-    // The master inherits a low file descriptor limit, so it must either raise the limit or reject clients.
+    // Start the master with a file descriptor limit that is too low for 10,000 connections. The master must then either
+    // raise the limit or reject clients.
     let limit = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: Some(4096), ..limit })?;
     let mut platform = Platform::start(&[]).await?;
@@ -90,8 +91,8 @@ async fn ten_thousand_connections_leave_the_leaders_in_place() -> Result<()> {
     let mut clients: Vec<RawClient> = Vec::new();
     while let Some(client) = connections.try_next().await? {
         clients.push(client);
-        // Keep the witness's session alive. The raw client does not ping by itself, so on a busy machine the session
-        // could expire during this loop.
+        // Keep the session of the `witness` client alive. That client does not ping by itself, so on a busy machine its
+        // session could expire during this loop.
         if clients.len().is_multiple_of(1000) {
             platform.witness.expect("ping", "Ok").await?;
         }

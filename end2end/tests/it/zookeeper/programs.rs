@@ -27,7 +27,8 @@ async fn kazoo_and_its_recipes_see_no_difference() -> Result<()> {
 async fn zk_cli_sees_no_difference() -> Result<()> {
     let script = include_str!("scripts/zk_cli.txt");
     compare("zk_cli", async |address, transcript| {
-        // `zkCli.sh` prints no prompt, so run `version` between commands and split the output on its response.
+        // `zkCli.sh` prints no prompt, so nothing separates one command's output from the next. Run `version` between
+        // commands, and use the line that it prints as the separator.
         let input = format!("version\n{}", script.replace('\n', "\nversion\n"));
         let (stdout, errors) = zk_cli(address, &input).await?;
         let (stdout, events) = separate_events(&stdout);

@@ -85,7 +85,8 @@ async fn nodes(client: &Client, seen: &mut Transcript) {
 }
 
 async fn transactions(client: &Client, seen: &mut Transcript) -> Result<()> {
-    // Apache 3.8 leaves out the stat of a node that was created by a multi request.
+    // Compare only the path of a created node. Apache ZooKeeper 3.8 omits the node's stat if the node was created by a
+    // multi request.
     let describe = |result| match result {
         MultiWriteResult::Create { path, .. } => path,
         other => format!("{other:?}"),

@@ -1,8 +1,8 @@
 //! The load generator: one thread that keeps a number of operations in flight on several sessions.
 //!
-//! The generator is built without optimisation and shares the machine with the servers. To keep its overhead low, it
-//! encodes requests before the clock starts, so that only their xids are filled in later. It also loops over packets by
-//! plain indexing. The xid and the error code of every reply are checked.
+//! The generator is built without optimisation and shares the machine with the servers, so it must keep its own
+//! overhead low. It encodes the requests before the measurement starts, and fills in only their xids later. It also
+//! loops over packets by plain indexing. It still checks the xid and the error code of every reply.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -19,7 +19,8 @@ use super::usage;
 
 /// Number of sessions, chosen to divide evenly among three servers.
 const SESSIONS: usize = 6;
-/// Number of znodes that each session cycles through. It is larger than a session's number of in-flight operations.
+/// Number of znodes that each session cycles through. This exceeds the number of operations that a session has in
+/// flight at once.
 const NODES_PER_SESSION: usize = 200;
 /// Number of nodes that [`Generator::connect`] creates.
 pub(super) const INITIAL_NODES: usize = SESSIONS * (1 + NODES_PER_SESSION);
@@ -148,7 +149,8 @@ fn drive(pipelines: &mut [Pipeline<'_>], max_time: Duration) -> Result<()> {
 struct Pipeline<'a> {
     stream: &'a TcpStream,
     load: Load,
-    /// Pre-encoded requests for one operation on each znode. Every operation takes up the same number of bytes.
+    /// Pre-encoded requests that perform the benchmarked operation once on each znode. The requests for each znode take
+    /// up the same number of bytes.
     ring: Box<[u8]>,
     requests_per_operation: usize,
     input: Box<[u8]>,

@@ -15,7 +15,7 @@ const TIMEOUT_MS: i32 = 10_000;
 /// The Java and C clients ping after a third of the time-out.
 const PING_PERIOD: Duration = Duration::from_millis(TIMEOUT_MS as u64 / 3);
 const WARM_UP_ROUNDS: usize = 10;
-/// Three rounds of pings last ten seconds. The kernel counts CPU time in 10 ms ticks, so the measurement has a
+/// Three rounds of pings take ten seconds. The kernel counts CPU time in 10 ms ticks, so a ten-second measurement has a
 /// resolution of 0.1 % of a core.
 const MEASURED_ROUNDS: usize = 3;
 
@@ -43,7 +43,8 @@ async fn percent_of_a_core(servers: &Servers) -> Result<f64> {
     for _ in 0..WARM_UP_ROUNDS {
         ping_all(&sessions)?;
     }
-    // Spread the pings out: real clients are not synchronised, so each ping wakes the server separately.
+    // Spread the pings evenly over time. Real clients are not synchronised, so each of their pings wakes the server
+    // separately, and the benchmark should do the same.
     let mut pace = interval(PING_PERIOD / u32::try_from(SESSIONS)?);
     let (start, before) = (Instant::now(), usage::cpu(&pids)?);
     for session in sessions.iter().cycle().take(MEASURED_ROUNDS * SESSIONS) {

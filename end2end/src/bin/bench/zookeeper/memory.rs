@@ -19,8 +19,9 @@ use crate::machine;
 
 const SMALL: usize = 10_000;
 const LARGE: usize = 1_000_000;
-/// Znodes to create per batch. A session that has finished its share stays silent until the other sessions finish.
-/// Batches must therefore be small enough that such a session does not expire.
+/// Number of znodes to create per batch. Several sessions share the work of a batch. A session that finishes early
+/// sends nothing until the other sessions have finished too. Batches must therefore be small enough that the idle
+/// session does not expire.
 const STEP: usize = 90_000;
 const PAUSE_BETWEEN_WRITES: Duration = Duration::from_millis(20);
 
@@ -59,8 +60,8 @@ async fn measure_apache(servers: &Servers) -> Result<Vec<f64>> {
     Ok(sizes)
 }
 
-/// Returns Ekiden's memory use for each tree size. Also returns cells for the results table, which show how growing the
-/// tree affected Mesos and Marathon.
+/// Returns Ekiden's memory use for each tree size. Also returns a string of cells for the results table. Those cells
+/// show how Mesos and Marathon were affected while the tree was growing.
 async fn measure_ekiden(servers: &Servers) -> Result<([f64; 2], String)> {
     let generator = create_small_tree(servers.addresses()).await??;
     let small = mean_mib(servers)?;

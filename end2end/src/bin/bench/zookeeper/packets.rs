@@ -20,7 +20,8 @@ pub(super) enum Mode {
     Sequential = 2,
 }
 
-/// Asks for a new session, so the last zxid, the session id and the password are all zero.
+/// Builds a handshake that asks for a new session. In such a request, the last zxid, the session id and the password
+/// are all zero.
 pub(super) fn handshake(timeout_ms: i32) -> Vec<u8> {
     Packet::default().int(0).long(0).int(timeout_ms).long(0).buffer([0; 16]).flag(false).framed()
 }

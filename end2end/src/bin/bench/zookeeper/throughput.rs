@@ -107,7 +107,8 @@ fn warm_up(generator: &Generator, time: Duration) -> Result<()> {
         for (_, mut load) in rows() {
             load.max_time = Duration::from_millis(150);
             if load.operation == Operation::Create {
-                // Create few znodes during warm-up: a large tree would slow down snapshots during the measurement.
+                // Limit the number of znodes created during warm-up. A large tree would slow down snapshots during the
+                // measurement.
                 load.max_operations = 1_000;
             }
             generator.run(load)?;
