@@ -95,8 +95,8 @@ impl Core for Agent {
     #[expect(clippy::wildcard_enum_match_arm, reason = "every other effect is for the driver")]
     fn classify(effect: Effect) -> Output<Self::Write, Self::Timer, Effect> {
         match effect {
-            // The second field is the size of the write. It can be 0, because the journal does not limit the size of a
-            // batch.
+            // The second field of `Output::Write` is the size of the write. Passing 0 is fine, because the journal does
+            // not limit the size of a batch.
             Effect::Journal(record) => Output::Write(record, 0),
             Effect::ArmTimer { at, timer } => Output::Timer(at, timer),
             other => Output::Other(other),

@@ -252,7 +252,9 @@ fn seconds(number: f64) -> Result<Duration, String> {
         .map_err(|_| format!("{number} is not a valid number of seconds"))
 }
 
-/// Compat: Mesos probes without any pause if the interval is 0; here the minimum is 100 ms.
+/// Converts a check interval, given in seconds, to a duration.
+///
+/// Compat: if the interval is 0, Mesos probes without any pause. Here the minimum interval is 100 ms.
 fn interval(number: f64) -> Result<Duration, String> {
     const MIN_INTERVAL: Duration = Duration::from_millis(100);
     Ok(seconds(number)?.max(MIN_INTERVAL))
@@ -281,9 +283,11 @@ pub(crate) enum Verdict {
 }
 
 impl HealthCount {
-    /// Creates the counter from the last reported health. `reported` is `None` for a task that has just started.
+    /// Creates the failure counter from the task's last reported health. `reported` is `None` for a task that has just
+    /// started.
     ///
-    /// The count is lost when the agent restarts. If the task was last reported unhealthy, the count resumes at 1.
+    /// The exact failure count is lost when the agent restarts. If the task was last reported unhealthy, the count
+    /// resumes at 1.
     pub(crate) fn resumed(reported: Option<bool>) -> Self {
         Self { failures: u32::from(reported == Some(false)), is_initial: reported.is_none() }
     }

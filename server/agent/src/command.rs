@@ -110,7 +110,8 @@ pub enum Timer {
     AwaitAdmission(ConnectionId),
     /// Timeout for the master's next ping.
     AwaitPing(ConnectionId),
-    /// Timeout for the engine's container listing. Registration on this connection waits for that listing.
+    /// Timeout for the engine to list its containers. The agent waits for that list before it registers on this
+    /// connection.
     AwaitRecovery(ConnectionId),
     /// List the engine's containers and compare them with the tasks.
     RescanContainers,

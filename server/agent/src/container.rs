@@ -11,7 +11,8 @@ use crate::engine_options::EngineOptions;
 /// Everything an engine needs to create one container.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ContainerSpec {
-    /// Name in the engine, `mesos-<agent id>.<container id>`; chosen and journalled before the engine is called.
+    /// The container's name in the engine: `mesos-<agent id>.<container id>`. The agent chooses the name and writes it
+    /// to the journal before calling the engine.
     pub name: String,
     /// Image reference as the framework wrote it.
     pub image: String,
@@ -38,7 +39,7 @@ pub struct ContainerSpec {
     pub cpu_quota: Option<i64>,
     /// Hard memory limit in bytes; 0 means no limit.
     pub memory_bytes: i64,
-    /// Soft memory limit in bytes: what the container keeps under memory pressure.
+    /// Soft memory limit in bytes: the amount of memory that the container may keep when the host runs low on memory.
     pub memory_reservation_bytes: Option<i64>,
     /// Whether the container gets all devices and capabilities of the host.
     pub privileged: bool,
@@ -164,7 +165,7 @@ pub enum Network {
     Bridge,
     /// Loopback only.
     None,
-    /// The name of a network in the engine, or `container:` followed by the name of another container.
+    /// The name of a Docker network, or `container:` followed by the name of another container.
     Named(String),
 }
 

@@ -47,7 +47,7 @@ pub enum Effect {
     Probe(Box<Probe>),
     /// Ask a container to stop, and kill it after the grace period.
     Stop {
-        /// The task that owns the container, so that a failure to stop it can be reported.
+        /// The task that owns the container. It is needed to report a failure to stop the container.
         task: Option<(TaskKey, ContainerId)>,
         /// The container's name in the engine.
         name: String,
@@ -56,9 +56,9 @@ pub enum Effect {
     },
     /// Remove an ended container.
     Remove(String),
-    /// Remove the container of a failed or cancelled launch, whatever its state, and report the removal. The removal is
-    /// needed because the agent may have sent a start request before it restarted, and the engine could act on that
-    /// request for as long as the container exists.
+    /// Remove the container of a failed or cancelled launch, whatever state the container is in, and report the
+    /// removal. The removal is needed because the agent may have sent a start request and then restarted. The engine
+    /// could still act on that request for as long as the container exists.
     Discard {
         /// The task.
         task: TaskKey,

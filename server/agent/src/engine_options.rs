@@ -1,7 +1,7 @@
-//! Container options that only the engine interprets, named as in `docker run`.
+//! Container options that only the Docker Engine interprets. They have the same names as in `docker run`.
 //!
-//! They come from the parameters of a Docker task ([`crate::docker_task`]) and are passed on as they are. Defaults are
-//! the engine's own.
+//! The options come from the parameters of a Docker task ([`crate::docker_task`]) and are passed to the engine
+//! unchanged. If an option is not set, the engine's own default applies.
 
 use std::collections::BTreeMap;
 

@@ -37,6 +37,8 @@ const MIN_MEMORY: u64 = 32 << 20;
 const MIN_CPU_SHARES: u64 = 2;
 const MIN_CPU_QUOTA: u64 = 1_000;
 
+/// The default `PATH` of a command task.
+///
 /// Source: apache/mesos: 3rdparty/stout/include/stout/os/posix/… (`host_default_path`).
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -225,7 +227,7 @@ fn allocation_role(task: &TaskInfo) -> &str {
     roles.next().unwrap_or("*")
 }
 
-/// Formats a duration as Mesos does, in the largest unit that needs no fraction.
+/// Formats a duration as Mesos does, using the largest unit in which the duration is a whole number.
 fn duration(time: Duration) -> String {
     let nanos = time.as_nanos();
     let units = [
@@ -352,8 +354,8 @@ pub(crate) fn ending(exit: &ProcessExit, is_killed: bool) -> StatusChange {
         ProcessExit::OutOfProcesses { end, limit, refused } => {
             let change = ending(end, is_killed);
             let message = change.message.clone().unwrap_or_default();
-            // Compat: Mesos never reports this failure, because it does not limit the number of processes in a task's
-            // cgroup.
+            // Compat: Mesos never reports that a task has run out of processes, because Mesos does not limit the number
+            // of processes in a task's cgroup.
             change.with_message(format!(
                 "{message}; starting another process or thread failed {refused} times, because a task may \
                  have at most {limit} (--max_processes_per_task)"
@@ -384,7 +386,7 @@ fn memory(bytes: u64) -> Resource {
     }
 }
 
-/// Formats an amount as Mesos does: in the largest unit that needs no fraction.
+/// Formats a number of bytes as Mesos does: in the largest unit that gives a whole number.
 ///
 /// Source: apache/mesos: 3rdparty/stout/include/stout/bytes.hpp.
 fn bytes(amount: u64) -> String {

@@ -81,7 +81,8 @@ pub enum Entry {
     },
     /// The agent has left its cluster. All earlier records become obsolete, except for the epoch and the boot ID.
     Left,
-    /// The machine was booted. Containers of tasks accepted before this record are no longer running.
+    /// The machine was booted. Any task that was accepted before this record was written no longer has a running
+    /// container.
     Booted {
         /// The boot ID reported by the operating system.
         boot: String,

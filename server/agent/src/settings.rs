@@ -13,7 +13,8 @@ use crate::network_dns::NetworkDns;
 pub struct Settings {
     /// How the agent describes itself to the master; the id is filled in later.
     pub description: AgentDescription,
-    /// Address on which ports are published. It is also reported for containers that have no address of their own.
+    /// The IP address on which containers' ports are published. If a container has no address of its own, the agent
+    /// reports this address for it.
     pub ip: String,
     /// Absolute path of the work directory.
     pub work_dir: String,

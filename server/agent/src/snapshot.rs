@@ -38,7 +38,7 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// Whether the agent knows the state of every container left from before its restart.
+    /// Whether the agent has found out the state of every container that existed before the agent restarted.
     #[must_use]
     pub fn is_recovered(&self) -> bool {
         !self.tasks.values().any(|task| task.is_recovering)

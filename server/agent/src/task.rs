@@ -68,8 +68,9 @@ pub struct Task {
     pub is_timed_out: bool,
     /// Whether the agent has restarted and is still waiting for the engine to report the container's state.
     pub is_recovering: bool,
-    /// Whether the machine has rebooted since the task was accepted. If so, the task must not be started again. The
-    /// last journal records may have been lost, and one of them may have recorded the end of the task.
+    /// Whether the machine has rebooted since the task was accepted. If so, the task must not be started again, because
+    /// it may already have ended. The reboot may have lost the last journal records, including the record of the task's
+    /// end.
     pub is_from_earlier_boot: bool,
     /// Whether the engine may hold a container for the task.
     pub container_may_exist: bool,

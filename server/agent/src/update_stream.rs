@@ -79,7 +79,7 @@ impl UpdateStream {
         self.attempts = 0;
     }
 
-    /// Whether the update `uuid` is still the head and has been sent exactly `attempt` times.
+    /// Whether the update `uuid` is still at the head of the queue and has been sent exactly `attempt` times.
     pub(crate) fn is_in_flight(&self, uuid: &[u8], attempt: u32) -> bool {
         self.attempts == attempt
             && self.head().and_then(|head| head.uuid.as_ref()).is_some_and(|head| head == uuid)

@@ -124,7 +124,8 @@ impl Agent {
                 let deadline = self.arm_deadline(now, key);
                 [watch].into_iter().chain(stop).chain(checks).chain(deadline).collect()
             }
-            // The previous agent process did not journal the start. Inspect the container to complete the launch.
+            // The container is running, but the previous agent process did not record the container's start in the
+            // journal. Inspect the container to complete the launch.
             (Some(FoundState::Running), Phase::Pulling | Phase::Starting) => {
                 vec![Effect::Describe(watched(task))]
             }
@@ -220,8 +221,8 @@ fn is_auto_removed(task: &v1::TaskInfo) -> bool {
 /// Builds the terminal status update for a task whose container has ended.
 fn terminal_change(exit: &Exit, is_killed: bool, info: &v1::TaskInfo) -> StatusChange {
     match exit {
-        // Compat: when a Docker task runs out of memory, Mesos reports only an ordinary exit with status 137, without a
-        // reason that names the memory limit.
+        // Compat: when a Docker task runs out of memory, Mesos reports only an ordinary exit with status 137. Ekiden
+        // also gives the memory limit as the reason.
         Exit::Exited { status, out_of_memory: true } if *status != 0 && !is_killed => {
             let message = format!(
                 "Container exited with status {status}: it needed more memory than its limit"

@@ -12,7 +12,8 @@ use crate::Agent;
 use crate::effect::Effect;
 
 impl Agent {
-    /// Starts, changes or ends the drain, and caps the grace periods of kills in progress at the drain's limit.
+    /// Starts, changes or ends the draining of this agent. If the drain sets a maximum grace period, that maximum also
+    /// applies to tasks that are already being killed.
     pub(super) fn update_drain(&mut self, now: Instant, update: UpdateDrain) -> Vec<Effect> {
         self.drain = update;
         let kills: Vec<_> =

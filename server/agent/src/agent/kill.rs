@@ -70,7 +70,8 @@ impl Agent {
         live.into_iter().flat_map(|(key, grace)| self.end_task(now, &key, grace)).collect()
     }
 
-    /// Kills a task within `grace`. Does nothing if a kill with the same or a shorter grace period is in progress.
+    /// Kills a task with the grace period `grace`. Does nothing if the task is already being killed with the same or a
+    /// shorter grace period.
     pub(super) fn end_task(&mut self, now: Instant, key: &TaskKey, grace: Duration) -> Vec<Effect> {
         let grace = self.limit_grace(grace);
         let Some(task) = self.task_mut(key) else {
@@ -111,7 +112,8 @@ impl Agent {
             name: task.container_name.clone(),
             grace,
         };
-        // Compat: no TASK_KILLING when the time limit is reached, because nobody requested that kill.
+        // Compat: do not send TASK_KILLING for a task that has reached its time limit, because nobody requested that
+        // kill.
         let skips_update = task.state == TaskState::Killing || task.is_timed_out;
         let mut effects = Vec::new();
         if !skips_update && self.has_capability(&key.framework, Capability::TaskKillingState) {
@@ -208,8 +210,8 @@ impl Agent {
         }
     }
 
-    /// Registers as a new agent because the master does not know this agent. Any running tasks are orphaned, so
-    /// they are stopped.
+    /// Registers under a new agent id, because the master does not know this agent. Also stops any running tasks,
+    /// because they would be orphaned.
     pub(super) fn register_as_new_agent(&mut self) -> Vec<Effect> {
         tracing::warn!(
             "the master does not know this agent; stopping its tasks and registering as a new agent"
@@ -233,8 +235,8 @@ impl Agent {
         ended: Option<f64>,
     ) -> Option<Effect> {
         if Kind::of_name(&name) == Kind::Process {
-            // Remove a command task's container immediately. Only the task's output is worth keeping, and the output is
-            // in the sandbox.
+            // Remove a command task's container without the usual delay. Only the task's output is worth keeping, and
+            // the output is in the sandbox.
             return Some(Effect::Remove(name));
         }
         self.removals.insert(name.clone()).then(|| self.removal(now, name, ended))

@@ -59,8 +59,8 @@ impl Agent {
             return self.update_unknown_task(&key, change);
         }
         if self.is_disk_full {
-            // Compat: report TASK_FAILED, because after TASK_DROPPED Marathon would relaunch the task without any
-            // back-off.
+            // Compat: report TASK_FAILED rather than TASK_DROPPED, because Marathon would relaunch a dropped task
+            // without any back-off.
             let text = format!(
                 "Failed to launch container: the disk of agent {agent} is full (work directory {}); free some space to launch tasks here again",
                 self.settings.work_dir
@@ -80,8 +80,8 @@ impl Agent {
         request: RunTask,
     ) -> Vec<Effect> {
         let mut effects = Vec::new();
-        // Compat: a newly elected master does not know that a framework was shut down, so that framework may launch
-        // tasks again.
+        // Compat: accept the task even if its framework was shut down earlier. A newly elected master does not know
+        // about the shutdown, so it may let that framework launch tasks again.
         let was_shut_down = self.ended_frameworks.contains(&key.framework);
         self.ended_frameworks.retain(|ended| *ended != key.framework);
         let is_known =
@@ -146,8 +146,8 @@ impl Agent {
         }
     }
 
-    /// Returns the effect that launches a task's container from scratch. Unlike `task`, `info` includes the secret
-    /// values.
+    /// Returns the effect that launches a task's container from scratch. `info` includes the values of the task's
+    /// secrets; `task.info` does not.
     pub(super) fn launch_effect(&self, task: &Task, mut info: TaskInfo) -> Result<Effect, Refusal> {
         check::validate(&task.info).map_err(Refusal::Unsupported)?;
         let folder =
@@ -369,18 +369,20 @@ impl Agent {
         };
         let mut effects = self.update_status(now, key, change);
         if container_may_exist {
-            // The engine has not answered, so it may still start the container. The failure was reported above without
-            // waiting for the engine, which may stay unresponsive for a long time. Remove the container as soon as the
-            // engine responds, so that a delayed start request fails. If the agent restarts before then, it sees from
-            // the reason in the journalled status update that the launch failed, and requests the removal again.
+            // The engine has not answered, so it may still start the container. We reported the failure above without
+            // waiting, because the engine may stay unresponsive for a long time. Remove the container as soon as the
+            // engine responds, so that a delayed start request fails. If the agent restarts before the removal, the
+            // reason in the journalled status update tells the agent that the launch failed. The agent then requests
+            // the removal again.
             effects.push(Effect::Remove(name));
         }
         effects.extend(self.exit_if_empty());
         effects
     }
 
-    /// Reports a failed launch without waiting for the container's removal, because the engine is unresponsive. This
-    /// lets the framework relaunch the task elsewhere. A cancelled launch is still reported only after the removal.
+    /// Called when the engine is taking too long to remove the container of a launch that did not succeed. A failed
+    /// launch is reported now, without waiting for the removal, so that the framework can relaunch the task elsewhere.
+    /// A cancelled launch is still reported only after the removal.
     pub(super) fn discard_delayed(
         &mut self,
         now: Instant,
@@ -395,8 +397,8 @@ impl Agent {
         }
     }
 
-    /// Sends the terminal update for a failed or cancelled launch, now that its container is removed and can no longer
-    /// start.
+    /// Sends the terminal status update for a failed or cancelled launch. Called once the task's container has been
+    /// removed, so the container can no longer start.
     pub(super) fn container_discarded(
         &mut self,
         now: Instant,

@@ -364,8 +364,9 @@ impl Agent {
 }
 
 fn held(task: &Task, agent: &AgentId) -> HeldTask {
-    // Omit `data`, which holds kilobytes of `docker inspect` output. The master still receives `data` when the updates
-    // themselves are sent. That starts right after registration, with each task's oldest pending update.
+    // Omit each status's `data` field, which holds kilobytes of `docker inspect` output. The master still receives
+    // `data` later, when the agent sends the pending updates in full. The agent starts sending them right after
+    // registration, beginning with each task's oldest pending update.
     let slim = |status: &v1::TaskStatus| v1::TaskStatus { data: None, ..status.clone() };
     HeldTask {
         task: task.to_v1(agent),

@@ -110,7 +110,8 @@ impl Agent {
     pub fn checkpoint(&self) -> Vec<Record> {
         let mut entries = Vec::new();
         entries.extend(self.id.clone().map(|agent| Entry::Admitted { agent }));
-        // Keep the epoch even if the agent has no id, so that it still rejects masters with an older epoch.
+        // Keep the epoch even if the agent has no id, so that after a restart the agent still rejects masters with an
+        // older epoch.
         if self.epoch > Epoch::default() {
             entries.push(Entry::Follows { epoch: self.epoch });
         }
@@ -150,7 +151,8 @@ impl Agent {
                 let info: v1::FrameworkInfo = info.read()?;
                 let id = info.id.as_ref().map(|id| FrameworkId::new(id.value.as_str()));
                 if let Some(id) = id {
-                    // A framework record after a shutdown record means that the framework is active again.
+                    // In the journal, a framework record that follows that framework's shutdown record means that the
+                    // framework is active again.
                     self.ended_frameworks.retain(|ended| *ended != id);
                     self.frameworks.insert(id, Arc::new(info));
                 }
@@ -195,8 +197,8 @@ impl Agent {
     }
 
     /// Replays a change of the boot ID by marking all live tasks as belonging to an earlier boot. These tasks must not
-    /// be started again, because they may already have ended: a power failure may have lost the journal records that
-    /// said so.
+    /// be started again. They may already have ended, and the journal records of their ending may have been lost in a
+    /// power failure.
     fn replay_booted(&mut self, boot: String) {
         if self.boot.as_ref() == Some(&boot) {
             return;

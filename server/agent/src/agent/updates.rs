@@ -1,4 +1,5 @@
-//! Status updates: created, journalled, sent one at a time per task, and resent until acknowledged.
+//! Creates status updates, records them in the journal and sends them, one at a time per task. Each update is resent
+//! until it is acknowledged.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -52,7 +52,7 @@ fn failures_are_counted_as_in_mesos() {
         (10, 2, None, vec![(1, good), (2, bad), (3, bad)], "huk"),
         // A success in between resets the count, and is reported.
         (0, 2, None, vec![(1, bad), (2, good), (3, bad), (4, bad)], "uhuk"),
-        // After a restart of the agent, the last reported health is known, but the count is lost.
+        // After the agent restarts, it knows the last reported health, but has lost the count of consecutive failures.
         (10, 2, Some(true), vec![(1, good), (2, bad), (3, bad)], ".uk"),
         (10, 2, Some(false), vec![(1, bad)], "k"),
         (10, 2, Some(false), vec![(1, good), (2, bad)], "hu"),

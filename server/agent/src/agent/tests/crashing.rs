@@ -114,8 +114,8 @@ impl Engine {
 
     fn execute_late_calls(&mut self) {
         for call in std::mem::take(&mut self.late) {
-            // Skip a delayed start call if the container has been started in the meantime, because the engine would
-            // ignore it.
+            // Skip a delayed start call if the container has been started in the meantime. A real engine would ignore
+            // such a call.
             let has_run = matches!(&call, Call::Start(name)
                 if !matches!(self.containers.get(name), None | Some(State::Created)));
             if !has_run {
@@ -288,7 +288,7 @@ impl World {
         self.release(effects)
     }
 
-    /// As in the driver: writes the records before it carries out any other effect.
+    /// Carries out the effects in the same order as the real driver: first the journal writes, then all other effects.
     fn release(&mut self, effects: Vec<Effect>) -> Result<(), Crashed> {
         let (records, others): (Vec<_>, Vec<_>) =
             effects.into_iter().partition(|effect| matches!(effect, Effect::Journal(_)));

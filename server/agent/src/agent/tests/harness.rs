@@ -123,7 +123,8 @@ impl Harness {
         self.apply(Command::FrameArrived(ConnectionId(self.connection), Box::new(frame)))
     }
 
-    /// Opens a new link and re-registers. If the agent is waiting for the engine, lets that wait time out.
+    /// Opens a new link and re-registers. If the agent is waiting for the engine to answer, advances the clock until
+    /// the wait times out.
     pub(super) fn reconnect(&mut self) -> (Reregister, Vec<Effect>) {
         let mut opened = self.open();
         if frames(&opened).is_empty() {

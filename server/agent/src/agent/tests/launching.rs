@@ -287,7 +287,8 @@ fn a_framework_shutdown_kills_its_tasks_without_status_updates() {
     assert!(harness.reconnect().0.tasks.is_empty());
 }
 
-/// Simulates a failover after a framework teardown: the new master does not know about the teardown.
+/// A framework is torn down, and then a new master takes over. The new master does not know about the teardown, so it
+/// launches another task of that framework.
 #[test]
 fn a_framework_that_returns_after_a_shutdown_gets_updates_again() {
     for restarts in [false, true] {
@@ -364,7 +365,8 @@ fn an_exited_container_is_removed_after_the_delay() {
 fn a_cancelled_launch_is_reported_only_after_its_container_is_removed() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    // The kill arrives before `ImageReady`, so container creation may already be under way.
+    // The kill request reaches the agent's core before `ImageReady` does. By then, the creation of the container may
+    // already be under way.
     harness.kill("nginx.1", None);
     harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
     let (task, container) = (launch.task, launch.container);
@@ -386,7 +388,8 @@ fn a_cancelled_launch_is_reported_only_after_its_container_is_removed() {
 fn a_failed_launch_is_reported_only_after_its_container_is_removed() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    // The engine may still be processing a start request from before the agent restarted.
+    // The failure must not be reported while the container exists. If the agent has restarted, the engine may still be
+    // processing a start request from before the restart.
     harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
     let (task, container) = (launch.task, launch.container);
     let failure = LaunchFailure::Failed("no such image".to_owned());

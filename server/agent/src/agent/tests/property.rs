@@ -168,8 +168,8 @@ proptest! {
     #[test]
     fn updates_arrive_in_order_and_containers_start_once(steps in prop::collection::vec(step(), 1..60)) {
         let mut harness = Harness::with_completed_limit(10);
-        // The agent's limit on completed tasks is high enough that it forgets none, so a task number always identifies
-        // the same task.
+        // The harness's limit on completed tasks is high enough that the agent never forgets a task. A task number is
+        // therefore never reused for a different task.
         let mut world = World::default();
         for step in &steps {
             let effects = run_step(&mut harness, &mut world, step);

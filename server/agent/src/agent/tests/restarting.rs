@@ -139,7 +139,8 @@ fn a_kill_is_reported_only_once_a_pre_restart_start_cannot_take_effect() {
         .apply(Command::ContainersFound(vec![found(&before.container, FoundState::Created)]));
     assert!(updates(&effects).is_empty(), "{effects:?}");
     assert_eq!(discarded(&effects), Some(&before.container));
-    // If the agent crashes before the engine has answered, it starts over after the restart.
+    // If the agent crashes before the engine has confirmed that the container is discarded, the agent asks the engine
+    // again after the restart.
     harness.restart();
     let effects = harness.apply(Command::ContainersFound(Vec::new()));
     assert_eq!(discarded(&effects), Some(&before.container));
@@ -227,7 +228,8 @@ fn a_launch_interrupted_by_a_power_loss_is_not_resumed() {
         };
         harness.apply(Command::ContainerDiscarded(task.clone(), container.clone()));
         assert_eq!(harness.state("nginx.1"), TaskState::Failed);
-        // A task accepted after the reboot is launched again if the agent process restarts without another reboot.
+        // Accept a new task after the reboot. If the agent process then restarts, but the machine does not reboot, the
+        // agent launches that task again.
         harness.reconnect();
         let accepted = launch(&harness.run("nginx.2"));
         harness.boot("second", usize::MAX);
@@ -294,7 +296,7 @@ fn an_unresponsive_engine_delays_registration_by_only_five_seconds() {
         reregistration(&harness.open()).is_some(),
         "the next master does not have to wait again"
     );
-    // Even if the engine's container listing arrives late, the agent processes it.
+    // The agent still processes the engine's list of containers, even though the list arrives late.
     let effects = harness.apply(Command::ContainersFound(Vec::new()));
     assert!(effects.iter().any(|e| matches!(e, Effect::Journal(_))));
     assert_eq!(harness.state("nginx.1"), TaskState::Failed);

@@ -103,9 +103,9 @@ pub const SUPPORTED: &[&str] = &[
     "log-opt",
 ];
 
-/// Options that are accepted but ignored, because even in `docker run` they have no effect on the container. They
-/// control either the terminal behaviour of the `docker` command or the kernel memory limit. Linux no longer supports
-/// that limit.
+/// Options that are accepted but ignored, because even in `docker run` they have no effect on the container. Most of
+/// them control only how the `docker` command uses the terminal. `kernel-memory` sets a limit that Linux no longer
+/// supports.
 pub(super) const IGNORED: [&str; 6] =
     ["attach", "detach", "detach-keys", "sig-proxy", "quiet", "kernel-memory"];
 
