@@ -35,7 +35,8 @@ pub struct Settings {
     ///
     /// This prevents a large cluster from being offered to one framework all at once.
     pub batch: usize,
-    /// Delay between filling a batch and starting the next, even if the offers are still unanswered.
+    /// How long the allocator waits after a batch of offers is full before it starts the next batch. After this delay,
+    /// the next batch starts even if the framework has not answered the earlier offers.
     pub interval: Duration,
 }
 
@@ -81,8 +82,8 @@ struct Demand {
     takes_gpus: bool,
     /// How many grants of the current batch have not been answered.
     open: usize,
-    /// When the next batch of offers starts, even if earlier offers are unanswered. This is set as soon as the current
-    /// batch is full.
+    /// The time at which the next batch of offers starts, even if earlier offers are still unanswered. It is set as
+    /// soon as the current batch is full.
     next_batch: Option<Instant>,
     /// The queue position of the last agent considered for this share. Not updated while the share is in
     /// [`Race::Level`].
@@ -97,7 +98,8 @@ impl Demand {
     }
 }
 
-/// Tracks who holds which resources and who wants more, and decides who gets the next agent.
+/// Tracks which frameworks hold which resources and which frameworks want more. Decides which framework is offered the
+/// next agent's free resources.
 #[derive(Debug)]
 pub struct Allocator {
     settings: Settings,
@@ -113,9 +115,11 @@ pub struct Allocator {
     queue: BTreeMap<u64, AgentSlot>,
     /// The most recently assigned queue position; positions start at 1.
     last_position: u64,
-    /// Every agent up to this queue position has been considered for all shares in [`Race::Level`].
+    /// A position in `queue`. Every agent up to this position has been considered for all shares that are up to date
+    /// (those in [`Race::Level`]).
     level: u64,
-    /// Shares that can take grants but have not reached queue position `level`, ordered by their own position (`seen`).
+    /// Shares that can be granted resources but have not yet been considered for every agent up to queue position
+    /// `level`. They are ordered by the position that each has reached (`seen`).
     lagging: BTreeSet<(u64, ShareSlot)>,
     /// The shares whose current batch is full, each with the time at which its next batch starts. An entry is stale if
     /// that time differs from the share's `next_batch`.
@@ -304,8 +308,8 @@ impl Allocator {
         true
     }
 
-    /// Reports that one of the share's grants was answered or rescinded. This makes room for another grant in the
-    /// share's current batch.
+    /// Reports that one of the share's grants was answered or rescinded. A share may have only a limited number of
+    /// outstanding grants, so this makes room for another one.
     pub fn answered(&mut self, share: &Share) {
         let Some(&share) = self.by_share.get(share) else { return };
         if let Some(demand) = self.demand_mut(share) {
@@ -406,8 +410,8 @@ impl Allocator {
         self.count_holding(share, false, false);
     }
 
-    /// Updates the count of agents where a share holds resources. Removes the share once it neither holds nor wants
-    /// anything.
+    /// Updates the number of agents on which `share` holds resources. Removes the share once it holds no resources and
+    /// wants none.
     fn count_holding(&mut self, share: ShareSlot, had: bool, has: bool) {
         let Some(holder) = self.holders.get_mut(share.0) else { return };
         match (had, has) {
@@ -435,8 +439,8 @@ impl Allocator {
         self.tree.set_total(total);
     }
 
-    /// If an agent has enough free resources for an offer, moves it to the back of the queue, so that it is considered
-    /// again for every share.
+    /// If the agent has enough free resources for an offer, moves the agent to the back of the queue. Every share
+    /// (framework and role pair) then gets another chance to be offered those resources.
     fn enqueue(&mut self, agent: AgentSlot) {
         let Some(account) = self.agents.get_mut(agent.0) else { return };
         if let Some(position) = account.position.take() {
@@ -481,8 +485,7 @@ impl Allocator {
         self.lagging.remove(&(seen, share));
     }
 
-    /// Puts the share into [`Race::Level`], into `lagging` or into neither, as the invariant of this module
-    /// requires.
+    /// Puts the share into the group that this module's invariant requires: [`Race::Level`], `lagging`, or neither.
     fn regroup(&mut self, share: ShareSlot) {
         self.stop_competing(share);
         let (level, batch_size) = (self.level, self.settings.batch);

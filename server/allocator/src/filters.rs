@@ -1,4 +1,5 @@
-//! Offer filters: which share refused which resources of which agent, and until when.
+//! Offer filters. Each filter records that a share has refused certain resources on an agent, and when that refusal
+//! expires.
 //!
 //! **Invariant:** `expiries` holds exactly the expiry times of the filters in `by_share`. `by_agent` holds the same
 //! (share, agent) pairs as `by_share`, but indexed by agent.
@@ -60,8 +61,9 @@ impl Filters {
             keep
         });
         filters.push(Filter { refused, until });
-        // Dropping a filter also removed its entry from `expiries`. A remaining filter may still need that entry if it
-        // has the same expiry time, so reinsert the entries of all remaining filters.
+        // Dropping a filter above also removed that filter's entry from `expiries`. Filters with the same expiry time
+        // share one entry, so a remaining filter may have lost its entry too. Reinsert the entries of all remaining
+        // filters.
         self.expiries.extend(filters.iter().map(|filter| (filter.until, share, agent)));
         self.by_agent.entry(agent).or_default().insert(share);
     }

@@ -21,7 +21,8 @@ pub enum MalformedMinimum {
     /// Only scalars can have a minimum.
     #[error("minimum allocatable resources: `{0}` is not a scalar resource")]
     NotScalar(String),
-    /// The minimum applies to reserved and unreserved amounts together, so it cannot name a role.
+    /// The named resource specifies a role. That is not allowed, because a minimum applies to the sum of the reserved
+    /// and unreserved amounts.
     #[error("minimum allocatable resources: `{0}` cannot name a role")]
     Reserved(String),
 }
@@ -49,7 +50,8 @@ impl MinimumAllocatable {
         Ok(Self(alternatives))
     }
 
-    /// Creates a minimum from alternative scalar amounts. An empty list means that there is no minimum.
+    /// Creates a minimum that is met if any one of `alternatives` is available. Each alternative is a set of scalar
+    /// amounts. An empty list means that there is no minimum.
     pub const fn any_of(alternatives: Vec<Resources>) -> Self {
         Self(alternatives)
     }

@@ -59,7 +59,8 @@ impl DominantShare {
                 largest = largest.max(held as f64 / total as f64);
             }
         }
-        // Non-negative floating-point numbers have the same order as their bit patterns.
+        // Store the bit pattern, so that shares can be compared as integers. Non-negative floating-point numbers sort
+        // in the same order as their bit patterns.
         Self((largest * 1_000.0 / weight.max(1) as f64).to_bits())
     }
 }

@@ -23,10 +23,11 @@ use crate::weights::Weight;
 /// A group of shares that compete with each other for agents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Race {
-    /// Shares that are up to date. They have been considered for every agent in the allocator's queue up to position
-    /// `level`.
+    /// Shares that are up to date. The allocator has considered these shares for every agent in its queue, up to the
+    /// position stored in the allocator's `level` field.
     Level,
-    /// Shares that lag behind. They have not yet been considered for some of the agents up to queue position `level`.
+    /// Shares that lag behind. They have not yet been considered for some of the agents in the allocator's queue up to
+    /// position `level`.
     CatchUp,
 }
 
@@ -56,7 +57,8 @@ struct Account {
 #[derive(Debug, Default)]
 struct Branch {
     account: Account,
-    /// The role that this branch represents; `None` for the root and for a branch that holds a role's own frameworks.
+    /// The role that this branch represents. `None` for the root, and for a branch that only groups the frameworks that
+    /// belong directly to a role.
     role: Option<String>,
     /// The child branch for frameworks that are directly in this role, not in a sub-role.
     own: Option<usize>,
@@ -212,7 +214,7 @@ impl Tree {
         was_competing
     }
 
-    /// Whether the group `race` has no competing shares (framework and role pairs).
+    /// Whether no shares (framework and role pairs) are competing for agents in the group identified by `race`.
     pub(crate) fn is_empty(&self, race: Race) -> bool {
         self.branches.get(ROOT).is_none_or(|root| root.children[race as usize].is_empty())
     }

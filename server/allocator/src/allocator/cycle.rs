@@ -8,20 +8,22 @@ use crate::quantities::Quantities;
 use crate::tree::Race;
 
 impl Allocator {
-    /// Drops expired filters, then allocates every agent for which there is an eligible share (framework and role
-    /// pair).
+    /// Drops expired filters, then allocates the resources of every agent that has an eligible share. A share is a pair
+    /// of a framework and a role.
     ///
-    /// Each agent goes to the eligible pair that has the lowest dominant share. That pair gets all of the agent's free
-    /// resources, except those reserved for other roles. Those reserved resources then go to their own roles. The
-    /// returned grants are already recorded as held.
+    /// Each agent goes to the eligible pair with the lowest dominant share. That pair gets all of the agent's free
+    /// resources, except resources reserved for other roles. The reserved resources are then allocated to the roles
+    /// that they are reserved for. The allocator has already recorded the returned grants as held.
     pub fn allocate(&mut self, now: Instant) -> Vec<Grant> {
         self.allocate_where(now, |_, _| true)
     }
 
-    /// Like [`Self::allocate`], but grants an agent to a share only if `eligible(share, agent)` returns true.
+    /// Like [`Self::allocate`], but grants an agent's resources to a share only if `eligible(share, agent)` returns
+    /// true.
     ///
-    /// An unchanged agent is not considered twice for the same share. If the result of `eligible` changes, call
-    /// [`Self::set_framework`] for the affected share or [`Self::update_agent`] for the affected agent.
+    /// The allocator does not reconsider an agent for the same share unless the agent has changed. So if the result of
+    /// `eligible` changes, you must tell the allocator. Call [`Self::set_framework`] for the affected share, or
+    /// [`Self::update_agent`] for the affected agent.
     pub fn allocate_where(
         &mut self,
         now: Instant,
@@ -39,8 +41,8 @@ impl Allocator {
         cycle.grants
     }
 
-    /// Starts a new batch for each share whose previous batch is full and whose wait between batches is over. The share
-    /// can then be granted more agents.
+    /// A share (a framework in one role) is granted agents in batches. If a share has filled its batch and has waited
+    /// out the interval between batches, this starts its next batch, so that it can be granted more agents.
     fn begin_batches(&mut self, now: Instant) {
         while let Some(&(at, share)) = self.next_batches.first().filter(|(at, _)| *at <= now) {
             self.next_batches.pop_first();
@@ -52,8 +54,8 @@ impl Allocator {
         }
     }
 
-    /// Lets the lagging shares catch up. These shares are considered for the queued agents that have already been
-    /// considered for the other shares. Continues until each lagging share has caught up or filled its batch.
+    /// Lets the lagging shares catch up: tries them against the queued agents for which the up-to-date shares have
+    /// already been considered. Continues until each lagging share has caught up or has filled its batch.
     fn serve_lagging(&mut self, cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>) {
         let mut lagging = std::mem::take(&mut self.lagging).into_iter().peekable();
         let mut competing = Vec::new();
@@ -97,8 +99,8 @@ impl Allocator {
     /// Grants the agent's resources to the first eligible share in the given `Race`, and any remainder to the next
     /// eligible share.
     ///
-    /// A grant takes all free resources that the share's role may use. That share cannot use any of the remainder, so
-    /// it is never granted the same agent twice.
+    /// A grant takes all the free resources that the share's role may use. Nothing that the share can use is left on
+    /// the agent, so the loop never picks the same share twice.
     fn try_agent(
         &mut self,
         cycle: &mut Cycle<impl Fn(&Share, &AgentId) -> bool>,
@@ -135,7 +137,7 @@ impl Allocator {
         if account.free.iter().any(|(_, reserved_for, _)| reserved_for.is_none()) {
             return self.tree.first(race, &wanted);
         }
-        // Everything left is reserved, so only the roles that have reservations need to be searched.
+        // All of the agent's free resources are reserved, so search only the roles that they are reserved for.
         let roles = account.free.reservations();
         roles.into_iter().find_map(|role| self.tree.first_within(role, race, &wanted))
     }

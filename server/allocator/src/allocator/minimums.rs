@@ -35,8 +35,8 @@ impl Allocator {
         let is_first = self.minimums.0.is_empty();
         self.minimums.0.insert(id.clone(), minimums);
         if is_first {
-            // This is the first per-framework minimum, and it may be lower than the general minimum. Until now, agents
-            // with fewer free resources than the general minimum were left out of the queue, so requeue all agents.
+            // Until now no framework had its own minimum, so agents with fewer free resources than the general minimum
+            // were left out of the queue. The new minimum may be lower than the general one, so requeue all agents.
             for agent in self.by_agent.values().copied().collect::<Vec<_>>() {
                 self.enqueue(agent);
             }

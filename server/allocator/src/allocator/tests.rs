@@ -462,8 +462,8 @@ enum Step {
     RemoveFramework(u8),
     Suppress(u8),
     Revive(u8),
-    /// Answers the outstanding grant with index `n`: uses `used` thousandths of a CPU and declines the rest for `wait`
-    /// seconds.
+    /// Answers an outstanding grant by using part of it and declining the rest. The fields are the grant's index, the
+    /// amount to use in thousandths of a CPU, and the number of seconds for which the rest is declined.
     Answer(usize, u32, u64),
     Finish(usize),
     Allocate(u64),
@@ -618,8 +618,8 @@ impl Harness {
         self.allocator.answered(&grant.share);
     }
 
-    /// Finds an agent whose free resources should have been granted but were not: an eligible share still has room in
-    /// its batch for another grant.
+    /// Finds a grant that the allocator should have made but did not. Returns an agent with free resources, and a share
+    /// that is eligible for them and is still below its limit of outstanding grants.
     fn missed_grant(&self) -> Option<(AgentId, Share)> {
         let allocator = &self.allocator;
         for (agent, account) in allocator.agents.iter() {
@@ -725,7 +725,8 @@ proptest! {
         }
     }
 
-    /// Identical frameworks that always return everything get the same number of offers.
+    /// If identical frameworks always return all the resources that they are offered, they get the same number of
+    /// offers.
     #[test]
     fn equal_frameworks_are_served_equally_often(agents in 1usize..6, frameworks in 1usize..6, rounds in 1usize..20) {
         let agents: Vec<_> = (0..agents).map(|n| format!("A{n}")).collect();

@@ -10,7 +10,8 @@ fn cpus(amount: u64) -> Quantities {
     Quantities::new([amount * 1_000, 0, 0, 0])
 }
 
-/// A cluster of 12 CPUs with one competing share for each of `roles`, numbered in that order.
+/// Builds the tree for a cluster of 12 CPUs. Each role in `roles` gets one share that competes for resources. The
+/// shares are numbered in the order of `roles`.
 fn tree(roles: &[&str]) -> Tree {
     let mut tree = Tree::default();
     tree.set_total(cpus(12));
@@ -197,8 +198,8 @@ impl Model {
         (DominantShare::new(&held, &self.total, weight), grants)
     }
 
-    /// Whether the share `first` ranks first in the race, ties included. Two shares are compared at the branch where
-    /// their paths in the role tree diverge.
+    /// Whether no share in the group `race` ranks ahead of the share `first`. Ties are allowed. Two shares are compared
+    /// at the branch where their paths in the role tree diverge.
     fn is_first(&self, race: usize, first: usize) -> bool {
         let mine = Self::path(self.shares[&first].role, first);
         self.shares.iter().filter(|(_, expected)| expected.races[race]).all(|(share, expected)| {
