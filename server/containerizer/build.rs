@@ -56,7 +56,8 @@ fn main() -> io::Result<()> {
     fs::remove_dir_all(&folder)
 }
 
-/// 64-bit FNV-1a. It tells versions apart, but does not protect against tampering.
+/// Computes the 64-bit FNV-1a hash. The hash is good enough to tell two versions of a file apart, but it does not
+/// protect against tampering.
 fn sum(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |sum, byte| {
         (sum ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)

@@ -95,14 +95,15 @@ pub struct Docker {
     api: Arc<Mutex<Option<ApiVersion>>>,
     /// Containers that this process has created but not started.
     created: Arc<Mutex<BTreeMap<String, CreatedContainer>>>,
-    /// Output streams that are attached to newly started containers. Each is kept here until the agent begins copying
-    /// it to the sandbox.
+    /// The output streams of newly started containers. Each stream is kept here until the agent begins copying it to
+    /// the sandbox.
     live: Arc<Mutex<BTreeMap<String, Live>>>,
     stagger: Arc<Stagger>,
 }
 
 impl Docker {
-    /// Configures the engine without connecting to it; the first call shows whether it answers.
+    /// Creates a client for the engine, but does not connect yet. An unreachable engine is therefore detected only by
+    /// the first call.
     #[must_use]
     pub fn new(config: DockerConfig) -> Self {
         Self {
@@ -154,7 +155,8 @@ impl Docker {
             &client_version,
         )
         .map_err(|source| self.error(operation, header_timeout, source))?;
-        // This version of bollard accepts an API version but does not put it into the request.
+        // Add the API version to each request's path ourselves. This version of bollard accepts an API version as a
+        // setting, but does not put it into requests.
         Ok(client.with_request_modifier(move |mut request| {
             if let Ok(uri) = version.prefixed(request.uri()) {
                 *request.uri_mut() = uri;
@@ -245,6 +247,8 @@ fn unknown_container(name: &str) -> impl FnOnce(Error) -> Error {
     }
 }
 
+/// Whether the engine's error message says that a container does not exist.
+///
 /// Source: moby/moby: daemon/container.go (`containerNotFound`), daemon/errors.go.
 fn is_about_container(message: &str) -> bool {
     message.to_ascii_lowercase().contains("no such container")
@@ -316,8 +320,8 @@ impl Backoff {
         Self { next: Self::FIRST.min(max_delay), max_delay }
     }
 
-    /// Waits before the next attempt; `attempt` is how long the last one took. The delay grows while attempts fail
-    /// quickly, and resets after an attempt that lasted longer than `max_delay`.
+    /// Waits before the next attempt. `attempt` is the duration of the previous attempt. The delay grows while attempts
+    /// fail quickly, and resets after an attempt that lasted longer than `max_delay`.
     async fn next(&mut self, attempt: Duration) {
         if attempt > self.max_delay {
             *self = Self::up_to(self.max_delay);

@@ -99,7 +99,8 @@ pub trait Containerizer: std::fmt::Debug + Send + Sync + 'static {
     /// Creates the container without starting it; does nothing if this agent has already created it.
     fn create<'a>(&'a self, spec: &'a ContainerSpec) -> BoxFuture<'a, Result<(), Error>>;
 
-    /// Prepares a command task's process without starting it; does nothing if it is already prepared.
+    /// Prepares a command task's process without starting the process. Does nothing if the process has already been
+    /// prepared.
     fn create_process<'a>(&'a self, spec: &'a ProcessSpec) -> BoxFuture<'a, Result<(), Error>> {
         let _ = spec;
         Box::pin(async { Err(Error::Unsupported { what: "commands without a container" }) })

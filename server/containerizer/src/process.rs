@@ -91,10 +91,10 @@ impl Process {
         Ok(Self(Arc::new(Inner { tasks, program, cgroups })))
     }
 
-    /// Lists the commands, including ended ones.
+    /// Lists this agent's command tasks, including those that have ended.
     ///
     /// # Errors
-    /// When the folder cannot be read.
+    /// When the folder that holds the tasks cannot be read.
     pub async fn list(&self) -> Result<Vec<FoundContainer>, Error> {
         self.blocking(Inner::list).await
     }
@@ -359,8 +359,8 @@ fn volume(given: &VolumeMount) -> Volume {
 async fn wait_for_process(process: &Identity) {
     let pid = i32::try_from(process.pid).ok().and_then(Pid::from_raw);
     let handle = pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok());
-    // The pid may have been reused before the pidfd was opened. If the original process is still alive now, the pidfd
-    // refers to that process.
+    // Another process may have reused the pid before the pidfd was opened. If the original process is still alive now,
+    // that cannot have happened, so the pidfd refers to the original process.
     if !process.is_alive() {
         return;
     }
@@ -433,7 +433,8 @@ impl Containerizer for Process {
         self.remove_command(name).boxed()
     }
 
-    /// Lists all commands in the folder. They all belong to this agent, so the label is ignored.
+    /// Lists all command tasks in this containerizer's folder. They all belong to this agent, so there is no need to
+    /// filter by label.
     fn containers<'a>(
         &'a self,
         _label: &'a str,

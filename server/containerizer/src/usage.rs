@@ -53,8 +53,9 @@ pub(crate) struct Location {
 }
 
 impl Location {
-    /// Locates the Docker container `id`. Returns `None` if `pid` is not one of its processes, which happens when the
-    /// engine runs in another pid namespace.
+    /// Locates the Docker container `id`. Returns `None` if `pid` is not one of the container's processes. That happens
+    /// when the Docker engine runs in a different pid namespace from the agent, so that its pids mean something else
+    /// here.
     pub(crate) fn of_container(id: &str, pid: u32, has_own_network: bool) -> Option<Self> {
         let root = Identity::of(pid).ok().filter(|_| !id.is_empty())?;
         let membership = procfs::read(pid, "cgroup");
@@ -70,7 +71,7 @@ impl Location {
 pub struct Meter {
     docker: Option<Docker>,
     process: Option<Process>,
-    /// Cached process and cgroup locations of Docker containers, by container name.
+    /// A cache of where to find each Docker container's process and cgroups, keyed by container name.
     located: BTreeMap<String, Location>,
 }
 

@@ -122,7 +122,7 @@ fn container(
     }
 }
 
-/// The engine's health check; `None` leaves the image's health check unchanged.
+/// Builds the health check configuration for the Docker Engine. `None` leaves the image's own health check unchanged.
 fn health_config(options: &EngineOptions) -> Option<HealthConfig> {
     let health = &options.health;
     if *health == HealthCheck::default() {

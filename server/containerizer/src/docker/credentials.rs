@@ -45,7 +45,7 @@ impl std::fmt::Debug for CredentialFiles {
 pub(super) struct Found {
     /// The value of `X-Registry-Auth`.
     pub(super) header: Option<String>,
-    /// Why credentials may be missing; added to the error if the registry refuses the pull.
+    /// A note that explains why credentials may be missing. It is added to the error if the registry refuses the pull.
     pub(super) note: Option<String>,
 }
 

@@ -52,7 +52,8 @@ impl Docker {
         tokio::pin!(exchange);
         let connection = connection.with_upgrades();
         tokio::pin!(connection);
-        // Poll the connection here, concurrently with the request, so that no background task outlives the call.
+        // Poll the connection here, alongside the request, instead of spawning a task for it. A spawned task could
+        // outlive this call.
         tokio::select! {
             biased;
             done = &mut exchange => done,

@@ -66,7 +66,7 @@ impl Drop for ExecGuard<'_> {
 }
 
 impl Docker {
-    /// Kills a command again and again until the engine reports that it has ended.
+    /// Kills an exec command repeatedly, until the engine reports that the command has ended.
     async fn kill_exec(&self, id: &str) {
         let operation = "inspect a hung exec command";
         let mut backoff = Backoff::up_to(Duration::from_secs(1));
@@ -151,6 +151,8 @@ fn is_in_container(pid: u32, container: &str) -> bool {
     mentions_container(&cgroups, container)
 }
 
+/// Whether `cgroups`, the text of a process's cgroup file, contains the container's id.
+///
 /// Source: Linux: Documentation/admin-guide/cgroup-v2.rst (`/proc/$PID/cgroup`); moby/moby: daemon/oci_linux.go
 /// (`WithCgroups`).
 fn mentions_container(cgroups: &str, container: &str) -> bool {

@@ -68,7 +68,8 @@ impl Docker {
         Ok(Live { stream: TokioIo::new(attached), has_terminal })
     }
 
-    /// Stores an output stream until copying begins. The stream was attached before the container started.
+    /// Keeps a container's output stream until copying of the output begins. The agent attached to this stream before
+    /// it started the container.
     pub(super) fn keep_live(&self, name: &str, live: Live) {
         self.live_streams().insert(name.to_owned(), live);
     }

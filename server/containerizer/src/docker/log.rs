@@ -1,9 +1,12 @@
-//! The engine's log of a container's output, and whether that log can restore output that is missing from the sandbox.
+//! The engine's log of a container's output. Also determines whether that log can restore output that is missing from
+//! the sandbox.
 //!
-//! A container uses the engine's default log driver unless its task names another, so log collectors on this machine
-//! find the container's output in the usual place. After a restart, the agent reads any missed output from this log.
-//! That works only if the log is complete, so a log stored on this machine has no size limit unless the task sets one.
-//! The log is removed together with its container.
+//! A container uses the engine's default log driver unless its task names another driver. Log collectors on this
+//! machine therefore find the container's output in the usual place.
+//!
+//! After a restart, the agent reads any output that it missed from the engine's log. That works only if the log is
+//! complete. So a log that is stored on this machine has no size limit, unless the task sets one. The log is removed
+//! together with its container.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, BufRead as _, BufReader, Read};
@@ -13,9 +16,11 @@ use bollard::models::HostConfigLogConfig;
 
 /// The driver that stores every byte unchanged.
 const BINARY_DRIVER: &str = "local";
-/// The driver that stores text: a byte that is not valid UTF-8 becomes U+FFFD, which takes three bytes.
+/// The Docker log driver that stores output as text. It replaces each byte that is not valid UTF-8 with U+FFFD, which
+/// takes three bytes.
 const TEXT_DRIVER: &str = "json-file";
-/// An unreachably large log size, used because the log drivers have no value for "unlimited".
+/// A log size limit so large that it is never reached. The log drivers have no value for "unlimited", so this is used
+/// instead.
 const NO_LIMIT: &str = "1000000t";
 
 /// The engine splits longer lines into log entries of this size, possibly in the middle of a character.

@@ -62,8 +62,8 @@ impl Docker {
         }
     }
 
-    /// Whether the stream closed because the container ended, in which case no output was missed. False if it closed
-    /// because the engine restarted.
+    /// Returns true if the container's output stream closed because the container ended. In that case, no output was
+    /// missed. Returns false if the stream closed because the engine restarted.
     async fn closed_by_exit(&self, name: &str) -> bool {
         let closed_at = Instant::now();
         let mut backoff = Backoff::up_to(MIN_RESTART_TIME);
@@ -83,9 +83,9 @@ impl Docker {
         if output_state.log != LogCoverage::Part {
             let mut copy = Copies::open(self, name, sandbox).await?;
             let is_text = copy.skip_copied(output_state.log).await?;
-            // Follow the log only if the output is text, because the engine stores its log as text, which corrupts
-            // binary output. For binary output, read the log and then attach to the container; a line written between
-            // those two steps may be lost.
+            // Follow the log only if the output is text. The engine stores its log as text, so binary output is
+            // corrupted there. For binary output, read the existing log and then attach to the container. A line
+            // written between those two steps may be lost.
             let follows = !output_state.has_ended && is_text;
             match self.copy_log(name, copy, output_state.has_terminal, follows).await? {
                 // The log stream has ended, but the container may have exited before its last lines were read. Return
@@ -125,7 +125,8 @@ impl Docker {
         Ok(())
     }
 
-    /// Copies log output that is not in the files yet. If `follows` is set, keeps following the log.
+    /// Copies output from the engine's log to the sandbox's output files, skipping anything that those files already
+    /// contain. If `follows` is set, keeps following the log.
     async fn copy_log(
         &self,
         name: &str,
@@ -167,7 +168,8 @@ impl<'a> Copies<'a> {
         })
     }
 
-    /// Skips the part of the log that the files already contain. Returns whether the skipped output was all text.
+    /// Skips the part of the log that the sandbox's `stdout` and `stderr` files already contain. Returns whether the
+    /// skipped output was all text.
     async fn skip_copied(&mut self, log: LogCoverage) -> Result<bool, Error> {
         Ok(self.stdout.skip_copied(log).await? & self.stderr.skip_copied(log).await?)
     }

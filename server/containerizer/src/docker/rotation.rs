@@ -60,7 +60,7 @@ impl OutputFile {
         self.base.saturating_add(self.length)
     }
 
-    /// Runs `work` on a blocking thread, passing it a handle positioned at the start of the file.
+    /// Runs `work` on a blocking thread. `work` receives its own handle to the file, positioned at the start.
     pub(super) async fn read<T: Send + 'static>(
         &self,
         work: impl FnOnce(std::fs::File) -> std::io::Result<T> + Send + 'static,
@@ -141,7 +141,8 @@ impl OutputFile {
     }
 }
 
-/// Maximum number of bytes read from the state file. A valid one (two lines of two numbers) is far shorter.
+/// Maximum number of bytes read from the state file. A valid state file is far shorter: it has two lines, each with two
+/// numbers.
 const MAX_STATE_BYTES: u64 = 4_096;
 
 /// Opens a file for appending.
@@ -244,7 +245,8 @@ mod tests {
         let next = append(&path("stdout.next")).await.unwrap();
         file.write_state(&next).await.unwrap();
         assert_eq!(open(&folder).await.position(), 14);
-        // Simulate a rotation interrupted after the old file was renamed, but before the new file took its name.
+        // Simulate a crash in the middle of a rotation: the old file has been renamed to `stdout.1`, but the new file
+        // has not yet been renamed to `stdout`.
         std::fs::rename(path("stdout"), path("stdout.1")).unwrap();
         let mut file = open(&folder).await;
         assert_eq!((file.position(), file.length), (14, 0));

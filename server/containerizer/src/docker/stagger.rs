@@ -18,8 +18,8 @@ use crate::Error;
 /// The API version of Docker 23.0, which fixed the deadlock.
 const FIRST_SAFE: ApiVersion = ApiVersion(1, 42);
 
-/// How long one call may hold up the next. Without this limit, a container that ignores SIGTERM would delay all other
-/// containers by its whole grace period.
+/// The longest time that one call to the engine may delay the next call. Without this limit, a container that ignores
+/// SIGTERM would delay the stopping of all other containers by its whole grace period.
 const HEAD_START: Duration = Duration::from_millis(250);
 
 /// Starts calls in order. Each call starts when the previous one has finished or has run for [`HEAD_START`].
@@ -27,7 +27,8 @@ const HEAD_START: Duration = Duration::from_millis(250);
 pub(super) struct Stagger(Mutex<()>);
 
 impl Stagger {
-    /// Runs `call`. It waits for its turn only if an engine with this API version can deadlock.
+    /// Runs `call`. If an engine with this API version can deadlock on simultaneous calls, `call` first waits for its
+    /// turn. Otherwise it runs at once.
     async fn run<T>(&self, engine: ApiVersion, call: impl Future<Output = T>) -> T {
         if engine >= FIRST_SAFE {
             return call.await;
@@ -43,7 +44,8 @@ impl Stagger {
 }
 
 impl Docker {
-    /// Like [`Self::call`], for a call that stops a container. The time limit starts when the call gets its turn.
+    /// Like [`Self::call`], but for a call that stops a container. Such a call may first have to wait behind other stop
+    /// calls. That wait does not count towards the time limit.
     pub(super) async fn staggered_call<F>(
         &self,
         operation: &str,

@@ -15,12 +15,13 @@ use super::inspect::CreatedContainer;
 use super::{Docker, create, unknown_container};
 use crate::Error;
 
-/// The number of polls, and the delay between them, while an earlier attempt is still creating the container.
+/// While an earlier attempt is still creating the container, poll up to `NAME_ATTEMPTS` times, waiting `NAME_RETRY`
+/// between polls.
 const NAME_ATTEMPTS: u32 = 100;
 const NAME_RETRY: Duration = Duration::from_millis(100);
 
-/// Extra start timeout per published port, since the engine starts a proxy process and writes firewall rules for each
-/// port.
+/// Time added to a container's start timeout for each published port. The engine needs this time to start a proxy
+/// process and write firewall rules for the port.
 const START_TIME_PER_PORT: Duration = Duration::from_secs(2);
 
 /// Cached engine settings. They are queried again only if the engine may have been replaced.
@@ -57,7 +58,8 @@ impl Docker {
                 {
                     return Ok(());
                 }
-                // An earlier attempt has taken the name, but the engine has not finished creating that container yet.
+                // An earlier attempt to create the container has reserved its name, but the engine has not finished
+                // creating the container yet.
                 Err(Error::UnknownContainer { .. }) if attempts < NAME_ATTEMPTS => {
                     tokio::time::sleep(NAME_RETRY).await;
                 }
@@ -114,7 +116,8 @@ impl Docker {
         *self.facts.lock().unwrap_or_else(PoisonError::into_inner) = Arc::default();
     }
 
-    /// Starts a container that has never run. Attaches to its output first, so that nothing is missed.
+    /// Starts a container that has never run. Attaches to the container's output before starting it, so that no output
+    /// is missed.
     pub(super) async fn start_container(&self, name: &str) -> Result<(), Error> {
         // Starting an exited container would run it again, so first find out whether it has already been started. An
         // earlier agent process may have sent a start request and exited before the response arrived.
@@ -133,8 +136,9 @@ impl Docker {
             }
             Err(error) => return Err(error),
         }
-        // A start request sent before the agent restarted may have just taken effect. In that case we attached too late
-        // to see the first output, so all output is read from the engine's log.
+        // The agent may have sent a start request before it restarted, and that request may have taken effect just now.
+        // In that case we attached too late to see the container's first output. So discard the attached stream, and
+        // read all output from the engine's log instead.
         if known.is_none() && self.inspect_created(name).await?.has_started {
             self.take_live(name);
             return Ok(());

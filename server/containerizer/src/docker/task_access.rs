@@ -1,4 +1,5 @@
-//! Access to running containers: runs commands through `exec`, and opens connections through the network namespace.
+//! Access to running containers. Runs commands in a container through `exec`, and opens connections from inside a
+//! container's network namespace.
 
 use std::path::PathBuf;
 
@@ -67,7 +68,8 @@ impl Docker {
         if let StartExecResults::Attached { mut output, input: _input } = started {
             while let Some(Ok(_line)) = output.next().await {}
         }
-        // The stream may have ended before the command did, or the engine may not have recorded the exit code yet.
+        // Poll until the engine reports that the command has ended. The end of the output stream is not enough: the
+        // command may still be running, or the engine may not have recorded the exit code yet.
         let mut backoff = Backoff::up_to(self.config.retry_pause);
         let ended = loop {
             let attempt_start = tokio::time::Instant::now();

@@ -37,7 +37,8 @@ impl ApiVersion {
         Some(Self(major.parse().ok()?, minor.parse().ok()?))
     }
 
-    /// The newest version that both sides support. `oldest` and `newest` bound the range that the engine accepts.
+    /// The newest API version that both the agent and the engine support. The engine accepts the versions from `oldest`
+    /// to `newest`.
     fn agreed(oldest: Self, newest: Self) -> Result<Self, String> {
         let version = newest.min(NEWEST);
         if version < oldest || version < OLDEST {

@@ -178,7 +178,8 @@ impl UnpackJob {
         Ok(is_target)
     }
 
-    /// Makes a folder writable by the agent for the duration of the unpacking. Returns its path with symlinks resolved.
+    /// Makes a folder writable by the agent while the archive is being unpacked. Returns the folder's path with
+    /// symlinks resolved.
     fn make_writable(&self, relative: &Path) -> io::Result<PathBuf> {
         let path = confined::path_in(&self.sandbox, relative)?;
         // Set the mode by path rather than through a descriptor, because even the folder's owner may lack permission to

@@ -30,9 +30,9 @@ pub(super) struct Cache {
     /// Reserved bytes, including those of unfinished files.
     used: Arc<AtomicU64>,
     contents: Mutex<Contents>,
-    /// Lock that is held until an evicted file is deleted, even if the fetch that triggered the eviction is cancelled.
-    /// Until then, the file still occupies space although it is no longer in the cache's index, so other fetches that
-    /// need space wait for this lock.
+    /// Held while an evicted file is being deleted, even if the fetch that triggered the eviction is cancelled. During
+    /// the deletion, the file is no longer in the cache's index but still occupies disk space. Other fetches that need
+    /// space therefore wait for this lock.
     removing: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -57,7 +57,7 @@ struct Contents {
     uses: u64,
     /// Counts the fetches, so that each gets its own file name.
     fetches: u64,
-    /// While a file is being fetched, other tasks that want it wait for this lock.
+    /// One lock per file, held while the file is being fetched. Other tasks that want the same file wait for the lock.
     fetch_locks: BTreeMap<Name, Arc<tokio::sync::Mutex<()>>>,
 }
 
@@ -169,7 +169,8 @@ impl Cache {
             else {
                 return false;
             };
-            // Even if this future is dropped, the removal runs to completion and then releases the space.
+            // The blocking task finishes removing the file and then releases the reserved space, even if the calling
+            // future is dropped.
             let removal = tokio::task::spawn_blocking(move || {
                 partial_file::remove(&path, reservation);
                 drop(removal_guard);
@@ -271,8 +272,9 @@ impl Contents {
         Cached(path)
     }
 
-    /// Removes the least recently used file from the index and returns it. Returns `None` if even evicting all unused
-    /// files would free fewer than `missing` bytes.
+    /// Removes the least recently used file from the cache's index, and returns the file's entry. `missing` is the
+    /// number of bytes that the caller needs to free. If evicting every unused file would still not free that much,
+    /// removes nothing and returns `None`.
     fn evict_oldest(&mut self, missing: u64) -> Option<CacheEntry> {
         let unused =
             || self.files.iter().filter(|(_, cached)| Arc::strong_count(&cached.path) == 1);

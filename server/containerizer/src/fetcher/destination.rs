@@ -121,7 +121,7 @@ impl<'a> Destination<'a> {
 
     /// Unpacks the archive `file` into the sandbox.
     ///
-    /// If the future is dropped, unpacking stops when the next piece is to be written.
+    /// If the future is dropped, unpacking stops before the next write.
     pub(super) async fn unpack(
         &self,
         archive: Archive,
@@ -167,8 +167,8 @@ pub(super) async fn chown_all(
     changed_owner.await.map_err(failed("change the owner of the files in", sandbox, source))
 }
 
-/// Changes a folder's owner recursively. Handles the contents before the folder itself, because the folder's new owner
-/// could otherwise tamper with them.
+/// Changes a folder's owner recursively. The folder itself is changed last, because its new owner could otherwise
+/// tamper with the contents while they are being processed.
 fn chown_folder(mut folder: Dir, user: Uid, group: Gid) -> Result<(), Errno> {
     while let Some(entry) = folder.next() {
         let entry = entry?;

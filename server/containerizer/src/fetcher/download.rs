@@ -125,7 +125,8 @@ fn refused(source: &Source, error: &reqwest::Error) -> FetchError {
     FetchError::Server { uri: source.display_uri(), why }
 }
 
-/// The innermost cause of an error; the outermost message only repeats the URL.
+/// Returns the message of an error's innermost cause. The outermost message is of no use, because it only repeats the
+/// URL.
 fn innermost(error: &reqwest::Error) -> String {
     let mut why = match error.is_timeout() {
         true => "timed out".to_owned(),

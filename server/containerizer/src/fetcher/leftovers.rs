@@ -1,8 +1,9 @@
-//! Removes what an earlier attempt to launch the same task has left in its sandbox.
+//! Removes any files that an earlier attempt to launch the same task has left in the task's sandbox.
 //!
-//! If an agent exits during a fetch, it starts over after restarting. By then the sandbox may contain incomplete or
-//! temporary files, links that would be followed, or folders in place of expected files. So everything is removed
-//! before the fetch begins. Only the output files are kept, because they may contain diagnostics.
+//! If an agent exits during a fetch, it starts the fetch again after restarting. By then the sandbox may contain
+//! incomplete or temporary files, links that the new fetch would follow, or folders in place of expected files. So
+//! everything is removed before the fetch begins. Only the task's output files are kept, because they may contain
+//! diagnostics.
 
 use std::fs::{self, DirEntry, Permissions};
 use std::io::{self, ErrorKind};
@@ -28,7 +29,7 @@ pub(super) fn clear(sandbox: &Path) -> io::Result<()> {
             continue;
         }
         match remove(&entry) {
-            // A cancelled fetch removes its partial file in the background, and may get there first.
+            // A cancelled fetch removes its partial file in the background, and may already have removed this entry.
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             removed => removed?,
         }

@@ -26,8 +26,8 @@ pub(super) struct Sparse {
     pub(super) name: Option<PathBuf>,
     /// Its size including all holes.
     pub(super) size: u64,
-    /// The offset and length of each piece of data. `None` if this map is stored in the tar entry's content, ahead of
-    /// the data.
+    /// The sparse map: the offset and length of each piece of data. `None` if the archive stores the map at the start
+    /// of the tar entry's content instead.
     map: Option<Vec<Piece>>,
 }
 
@@ -77,8 +77,8 @@ impl Sparse {
     }
 }
 
-/// Reads the map of format 1.0: the number of pieces, then their offsets and lengths. Each number is on its own line,
-/// and the map is padded to whole blocks.
+/// Reads the map of a sparse file in tar's sparse format 1.0. The map holds the number of pieces, followed by each
+/// piece's offset and length. Each number is on its own line, and the map is padded to whole blocks.
 fn map_in_front(content: &mut impl Read) -> io::Result<Vec<Piece>> {
     let (mut numbers, mut digits) = (Vec::new(), Vec::new());
     let mut count = None;

@@ -1,9 +1,9 @@
-//! Cgroups (v1 or v2) for command tasks. They enforce limits and track which processes belong to a command.
+//! Cgroups (v1 or v2) for command tasks. The cgroups enforce limits and track which processes belong to a command.
 //!
-//! Every agent has its own parent cgroup below the cgroup `ekiden`. The parent is created along with the agent's first
-//! command, and removed along with the last command. If systemd has delegated a subtree to the agent's unit
-//! (`Delegate=yes`), `ekiden` is inside that subtree ([`delegated`]). If no cgroup is writable, as in many containers,
-//! commands run without limits, and the agent logs a warning at startup.
+//! Every agent has its own parent cgroup below the cgroup `ekiden`. The parent cgroup is created when the agent's first
+//! command starts, and removed when the last command is removed. If systemd has delegated a subtree to the agent's unit
+//! (`Delegate=yes`), `ekiden` is inside that subtree ([`delegated`]). If no cgroup is writable, which is common when
+//! the agent itself runs in a container, commands run without limits. The agent then logs a warning at startup.
 
 mod delegated;
 
@@ -23,8 +23,8 @@ const PERIOD: u64 = 100_000;
 /// Controllers that are used where available.
 const CONTROLLERS: [&str; 3] = ["cpu", "memory", "pids"];
 
-/// How many times we try to create a command's cgroups. Removing the agent's last command also removes the parent
-/// cgroup. An attempt can fail if that happens at the same time.
+/// How many times we try to create a command's cgroups. When the agent's last command is removed, the parent cgroup is
+/// removed too. Creating a new command's cgroups can fail if the parent is being removed at that moment.
 const ATTEMPTS: u32 = 5;
 
 /// The hierarchies in which the agent's commands have cgroups.
@@ -39,7 +39,7 @@ pub(crate) struct Cgroups {
 enum Hierarchy {
     /// A version 1 hierarchy that has one of the controllers we use.
     One { mount: PathBuf, controller: &'static str },
-    /// The unified hierarchy of version 2, or the part of it that is delegated to the agent.
+    /// The unified cgroup v2 hierarchy, or the part of it that is delegated to the agent.
     Two { mount: PathBuf },
 }
 
@@ -159,7 +159,8 @@ impl Cgroups {
         all
     }
 
-    /// Removes a command's cgroups, which must be empty. Also removes the parent if this was the last command.
+    /// Removes a command's cgroups, which must be empty. If no other command is left, also removes the agent's parent
+    /// cgroups.
     pub(crate) fn remove(&self, name: &str) -> Result<(), Error> {
         for hierarchy in &self.hierarchies {
             let folder = self.folder(hierarchy, name);
@@ -187,8 +188,8 @@ impl Cgroups {
         for folder in parent.ancestors().take_while(|folder| *folder != mount) {
             let sum =
                 folders(folder).iter().map(|child| memory_low(child)).fold(0, u64::saturating_add);
-            // Ignore errors: the cgroup may have been removed along with its last command, or may lack the memory
-            // controller.
+            // Ignore errors. The cgroup may not have the memory controller, or it may have been removed when its last
+            // command ended.
             let _ = fs::write(folder.join("memory.low"), sum.to_string());
         }
     }
@@ -325,8 +326,8 @@ fn memory_low(folder: &Path) -> u64 {
     if text.trim() == "max" { u64::MAX } else { text.trim().parse().unwrap_or(0) }
 }
 
-/// Converts version 1 CPU shares (range [2, 262144]) to a version 2 weight (range [1, 10000]); 1024 becomes 100. Since
-/// runc 1.3.2, Docker containers get the same weights.
+/// Converts cgroup v1 CPU shares (range [2, 262144]) to a cgroup v2 weight (range [1, 10000]); 1024 becomes 100. From
+/// version 1.3.2 on, runc uses the same conversion for Docker containers.
 ///
 /// Source: opencontainers/cgroups: utils.go (`ConvertCPUSharesToCgroupV2Value`).
 #[expect(clippy::cast_precision_loss, reason = "shares are below 2^18")]

@@ -2,11 +2,11 @@
 
 use std::fs;
 
-/// The `oom_score_adj` of a command that may use more memory than it requested: the less it requested, the earlier
-/// it is killed.
+/// The `oom_score_adj` for a command that is allowed to use more memory than it requested. The smaller the request, the
+/// sooner the kernel kills the command when the machine runs out of memory.
 ///
-/// Source: apache/mesos: src/slave/containerizer/mesos/isolators/cgroups/subsystems/memory.cpp (only where the
-/// limit is above the request).
+/// Source: apache/mesos: src/slave/containerizer/mesos/isolators/cgroups/subsystems/memory.cpp (only where the limit is
+/// above the request).
 pub(super) fn oom_score_adj(request: u64) -> Option<i32> {
     score(request, total(&fs::read_to_string("/proc/meminfo").ok()?)?)
 }

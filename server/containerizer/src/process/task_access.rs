@@ -2,8 +2,9 @@
 //! the same limits.
 //!
 //! The extra command runs under the executor binary, which is connected to the agent by a pipe. The executor kills the
-//! extra command's process tree when the task ends, or when the agent closes the pipe (for example because the future
-//! is dropped). HTTP and TCP checks connect through the host's network, because all command tasks use that network.
+//! extra command's process tree when the task ends or when the agent closes the pipe. The pipe is closed, for example,
+//! when the caller drops the future that awaits the command. HTTP and TCP checks connect through the host's network,
+//! because all command tasks use that network.
 
 use std::process::Stdio;
 

@@ -36,7 +36,8 @@ pub(super) enum State {
     Running(Identity),
     /// The command has ended, and its executor has recorded how.
     Ended(ProcessExit),
-    /// The executor ended without recording an exit, or the agent wrote a placeholder claim to prevent the start.
+    /// The executor ended without recording how the command exited. Alternatively, the agent claimed the command with a
+    /// placeholder, so that no executor can start the command.
     Abandoned,
 }
 
@@ -90,7 +91,8 @@ impl TaskFolder {
                 if executor.is_alive() {
                     return Ok(State::Running(executor));
                 }
-                // Check for the exit again: the executor may have recorded it and ended since the first check.
+                // Check again for a recorded exit. Since the first check, the executor may have recorded the task's
+                // exit and then terminated.
                 Ok(self.exit()?.map_or(State::Abandoned, State::Ended))
             }
             None if self.path.exists() => Ok(State::Created),
@@ -125,9 +127,10 @@ impl TaskFolder {
         }))
     }
 
-    /// Returns a file's parsed content, or logs the parse error and returns `None`. A power failure can leave a file
-    /// empty. If we ignore that file, we lose only this command's exit status. If we returned an error, the agent could
-    /// not manage any of its command tasks.
+    /// Returns a file's parsed content, or logs the parse error and returns `None`.
+    ///
+    /// A power failure can leave a file empty. Ignoring such a file loses only this command's exit status, whereas
+    /// returning an error would prevent the agent from managing any of its command tasks.
     fn ok_or_warn<T>(&self, name: &str, read: Result<T, Malformed>) -> Option<T> {
         let log_error =
             |error| warn!("could not parse `{}`: {error}", self.path.join(name).display());
@@ -142,7 +145,8 @@ impl TaskFolder {
         }
     }
 
-    /// Writes a placeholder claim so that no executor starts the command. Does nothing if it is already claimed.
+    /// Claims the task with a placeholder, so that no executor can claim the task and start its command. Does nothing
+    /// if the task is already claimed.
     pub(super) fn fence(&self) -> io::Result<()> {
         let placeholder = Identity { pid: 0, start: 0, boot: boot_id() };
         let new = self.path.join(format!("{}.fence", file::CLAIM));
@@ -163,8 +167,8 @@ impl TaskFolder {
         let flags = OFlags::NONBLOCK.bits().cast_signed();
         let control =
             OpenOptions::new().write(true).custom_flags(flags).open(self.path.join(file::CONTROL));
-        // The pipe does not exist, or nobody has opened it. This happens when the executor has just started or just
-        // ended.
+        // The executor is not listening if the control pipe does not exist, or if nobody has opened it for reading.
+        // This happens when the executor has just started or just ended.
         let is_not_listening = |error: &io::Error| {
             error.kind() == ErrorKind::NotFound
                 || error.raw_os_error() == Some(rustix::io::Errno::NXIO.raw_os_error())
@@ -198,7 +202,8 @@ impl TaskFolder {
         killed.count()
     }
 
-    /// Processes in the command's original session, and processes whose `MESOS_SANDBOX` is the command's sandbox.
+    /// Finds the processes that belong to the task's command. A process belongs to the command if it is in the
+    /// command's original session, or if its `MESOS_SANDBOX` variable names the command's sandbox.
     fn processes_of_session(&self) -> Vec<u32> {
         let first = self.read(file::TASK).ok().flatten();
         let first = first.and_then(|bytes| Identity::from_bytes(&bytes).ok());

@@ -22,8 +22,9 @@ const UNLIMITED: u64 = 1 << 62;
 pub(super) static MOUNTS: LazyLock<String> =
     LazyLock::new(|| super::procfs::read(std::process::id(), "mountinfo"));
 
-/// Returns the cgroup folders of the container `id`, given the `/proc/PID/cgroup` of one of its processes. Ignores a
-/// cgroup if its path does not contain the id, because such a cgroup is shared with other processes.
+/// Returns the cgroup folders of the container `id`. `membership` is the content of `/proc/PID/cgroup` for one of the
+/// container's processes. A cgroup whose path does not contain `id` is ignored, because such a cgroup is shared with
+/// processes outside the container.
 pub(super) fn folders(mounts: &str, membership: &str, id: &str) -> Vec<PathBuf> {
     let folder = |line: &str| {
         let (controllers, path) = line.split_once(':')?.1.split_once(':')?;

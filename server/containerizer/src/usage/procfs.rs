@@ -104,7 +104,8 @@ impl Processes {
     }
 }
 
-/// Adds the traffic of all interfaces but the loopback, given the content of `net/dev`.
+/// Sums the traffic counters of all network interfaces except loopback, and stores the sums in `statistics`. `table` is
+/// the content of the `net/dev` file in procfs.
 pub(super) fn add_traffic(table: &str, statistics: &mut ResourceStatistics) {
     let rows = table.lines().filter_map(|line| line.split_once(':'));
     let rows: Vec<&str> =

@@ -77,7 +77,7 @@ impl Drop for Fixture {
     }
 }
 
-/// Runs the `docker` client and returns its output, which is empty if it fails.
+/// Runs the `docker` client and returns its standard output. The result is empty if the command fails.
 pub(crate) fn docker(arguments: &[&str]) -> String {
     let output = Command::new("docker").args(arguments).stderr(Stdio::null()).output().unwrap();
     String::from_utf8_lossy(&output.stdout).trim().to_owned()

@@ -286,7 +286,8 @@ fn frame(stream: char, text: &str) -> String {
     format!("{stream}\0\0\0\0\0\0{length}{text}")
 }
 
-/// When the disk is full, the log is left with an incomplete entry. The engine can never read past that entry.
+/// A full disk leaves an incomplete entry in the Docker engine's log of a container. The engine can never read past
+/// that entry.
 #[tokio::test]
 async fn copying_continues_with_live_output_after_a_damaged_log_entry() {
     let mut has_exited = false;

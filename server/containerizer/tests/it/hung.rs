@@ -97,7 +97,8 @@ async fn an_exec_that_starts_only_after_its_cancellation_is_killed() {
     let running = format!(r#"{{"Running":true,"Pid":{pid},"ContainerID":"{id}"}}"#);
     let starting = Arc::new(Notify::new());
     let notifier = Arc::clone(&starting);
-    // The requests are: create the command, start it, and then inspect it again and again.
+    // The mock engine expects three kinds of request, in this order: create the exec instance, start it, and then
+    // inspect it repeatedly.
     let engine = MockEngine::start(move |_, number| match number {
         0 => json("201 Created", r#"{"Id":"e"}"#),
         1 => {

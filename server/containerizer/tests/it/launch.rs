@@ -1,4 +1,5 @@
-//! Starting and stopping containers, publishing their ports, and errors on the way.
+//! Tests starting and stopping containers and publishing their ports, including the errors that these operations can
+//! return.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -48,8 +49,8 @@ async fn a_port_is_published_on_the_agents_address_only() {
     let fixture = Fixture::new();
     std::fs::write(fixture.sandbox.path().join("index.html"), "It works").unwrap();
     let mut spec = fixture.shell("serves", "httpd -f -p 80 -h /mnt/mesos/sandbox");
-    // Reserve the port by binding it on another address, without listening. Other programs then cannot bind it on the
-    // wildcard address.
+    // Reserve the port by binding it, without listening, on an address that the container does not use. Other programs
+    // then cannot bind the port on the wildcard address.
     let reserved = tokio::net::TcpSocket::new_v4().unwrap();
     reserved.bind("127.0.0.78:0".parse().unwrap()).unwrap();
     let host_port = reserved.local_addr().unwrap().port();

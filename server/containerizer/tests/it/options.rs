@@ -54,8 +54,8 @@ fn inspected(spec: &ContainerSpec) -> Value {
     all[0].clone()
 }
 
-/// For each option: its name, its value, the field in the engine's description, and the expected value. If the
-/// field is a list, it must contain the value.
+/// Each entry holds an option's name, the value to give it, the affected field in the engine's inspect output, and the
+/// value expected in that field. If the field is a list, it must contain the expected value.
 fn options() -> Vec<(&'static str, &'static str, &'static str, Value)> {
     vec![
         ("add-host", "db:10.0.0.9", "/HostConfig/ExtraHosts", json!(["db:10.0.0.9"])),
@@ -427,9 +427,10 @@ async fn a_missing_host_folder_is_created() {
 #[tokio::test]
 async fn an_oom_kill_is_reported_in_the_exit() {
     let fixture = Fixture::new();
-    // The engine watches for OOM kills only after it has finished starting the container, so the script waits for the
-    // file `go` before it uses up its memory. Also, the engine may learn of the exit before it learns of the kill. So
-    // only a subshell is killed, and the script waits for the file `end` before it exits with the subshell's status.
+    // The engine watches for OOM kills only after it has finished starting the container. So the script waits for the
+    // file `go` before it uses up its memory. Also, if the container exited at once, the engine might learn of the exit
+    // before it learnt of the OOM kill. So the script uses up the memory in a subshell, and only that subshell is
+    // killed. The script then waits for the file `end`, and exits with the subshell's status.
     let script = "cd /mnt/mesos/sandbox; until [ -e go ]; do sleep 0.05; done; \
         (x=0123456789; while true; do x=$x$x; done); status=$?; \
         until [ -e end ]; do sleep 0.05; done; exit $status";

@@ -25,10 +25,10 @@ async fn both_streams_are_copied_to_their_last_byte() {
     assert_eq!(fixture.file("stderr"), "oops\n");
 }
 
-/// Copies output for a moment, like an agent that then exits.
+/// Copies a container's output briefly and then stops, to simulate an agent that exits in the middle of the copy.
 ///
-/// A cancelled copy may still have a write in flight. In a real agent, such a write cannot outlive the process. To
-/// match that, the copy gets a runtime of its own, and dropping the runtime waits for such writes.
+/// A cancelled copy may still have a write in flight. In a real agent, such a write cannot outlive the process. To get
+/// the same behaviour here, the copy runs on its own runtime. Dropping that runtime waits for any such write to finish.
 async fn copy_until_interrupted(fixture: &Fixture, name: &str) {
     let (docker, name) = (fixture.docker.clone(), name.to_owned());
     let sandbox = fixture.sandbox.path().to_owned();

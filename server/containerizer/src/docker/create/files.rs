@@ -16,8 +16,8 @@ use crate::Error;
 /// Maximum size of a file in bytes.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// The variables and labels read from host files, and the security options. Any seccomp profile is inlined in those
-/// options.
+/// Container options that are read from files on the host: environment variables, labels and security options. If a
+/// security option names a seccomp profile, the profile's content replaces the file name.
 #[derive(Debug, Default)]
 pub(super) struct FileOptions {
     /// Environment variables in the form `NAME=VALUE`.

@@ -142,13 +142,15 @@ fn pairs(map: &std::collections::BTreeMap<String, String>) -> Option<HashMap<Str
     (!map.is_empty()).then(|| map.clone().into_iter().collect())
 }
 
-/// Whether a volume can be written as `source:target:mode`. That form is preferred, because with any other form the
-/// engine does not create a missing folder on the host.
+/// Whether a volume can be written as `source:target:mode`. That form is preferred, because it is the only one for
+/// which the engine creates the source folder on the host if the folder is missing.
 fn is_bind(volume: &VolumeMount) -> bool {
     !volume.source.contains(':') && !volume.target.contains(':')
 }
 
-/// Compat: as with `docker run --volume`, a missing folder on the host is created.
+/// Formats the container's volumes as `source:target:mode` binds.
+///
+/// Compat: as with `docker run --volume`, the source folder is created on the host if it is missing.
 fn binds(spec: &ContainerSpec) -> Vec<String> {
     let volumes = spec.volumes.iter().filter(|volume| is_bind(volume)).map(|volume| {
         let mode = if volume.is_writable { "rw" } else { "ro" };

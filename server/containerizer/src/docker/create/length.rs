@@ -11,7 +11,8 @@ const PAGE: usize = if cfg!(target_arch = "x86_64") { 4 << 10 } else { 64 << 10 
 /// Source: Linux: include/uapi/linux/binfmts.h (`MAX_ARG_STRLEN`).
 const MAX_ARG_BYTES: usize = 32 * PAGE - 1;
 
-/// The maximum combined length of all arguments and variables. A small stack limit lowers it.
+/// The maximum combined length of all arguments and variables. The actual maximum is lower if the process has a small
+/// stack limit.
 ///
 /// Source: Linux: fs/exec.c (`bprm_stack_limits`).
 const MAX_TOTAL_BYTES: usize = 6 << 20;

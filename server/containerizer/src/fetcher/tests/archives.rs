@@ -134,7 +134,7 @@ async fn tar_files_are_unpacked_and_kept_for_every_compression() {
     }
 }
 
-/// Sparse entries must be supported, because `tar` on macOS stores ordinary programs that way.
+/// Sparse tar entries must be supported, because `tar` on macOS stores ordinary executables as sparse entries.
 #[tokio::test]
 async fn sparse_files_are_unpacked_correctly() {
     let content = [&SCRIPT.repeat(100)[..], &[0; 100_000], b"end"].concat();

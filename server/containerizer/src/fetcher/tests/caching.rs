@@ -160,7 +160,8 @@ async fn cache_space_is_reserved_before_a_download_is_written() {
     let (fixture, web) = (Fixture::with(|config| config.cache_size = 20_000), Web::start().await);
     let others = async {
         until(|| fixture.fetcher.cache.used() == 1_000).await;
-        // The first file is known in advance to be too large; the second exceeds the limit only during the download.
+        // The next two files both exceed the cache's free space. The first file's size is known in advance; the second
+        // file turns out to be too large only during its download.
         let large = fixture.file("large", &[b'x'; 19_001]);
         assert_eq!(get(&fixture, large.display().to_string()).await.unwrap(), None);
         let check_bounds = async {

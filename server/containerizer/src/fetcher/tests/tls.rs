@@ -20,8 +20,8 @@ use super::*;
 /// The environment variable that tells the child process which test case to run.
 const CASE: &str = "EKIDEN_TEST_AUTHORITIES";
 
-/// The certificates of two certificate authorities, followed by a server's certificate and key. They are valid for a
-/// hundred years and used only in this test.
+/// The next four constants are the certificates of two certificate authorities, then a server's certificate and key.
+/// The certificates are valid for a hundred years and are used only in this test.
 const AUTHORITY: &str = "\
 -----BEGIN CERTIFICATE-----\n\
 MIIBZTCCAQugAwIBAgIBATAKBggqhkjOPQQDAjAZMRcwFQYDVQQDDA5Fa2lkZW4g\n\

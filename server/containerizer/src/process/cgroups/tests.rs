@@ -36,8 +36,8 @@ fn unified() -> Hierarchy {
 
 #[test]
 fn limits_are_set_for_the_controllers_that_the_unified_hierarchy_has() {
-    // Give this test two ancestor cgroups of its own to check, because other tests overwrite the memory protection of
-    // `ekiden`.
+    // Create two ancestor cgroups that only this test uses, and check those. The shared `ekiden` cgroup cannot be
+    // checked, because other tests overwrite its memory protection.
     let parent = PathBuf::from(format!("ekiden/test-unified-{}/agent", std::process::id()));
     let cgroups = Cgroups { hierarchies: vec![unified()], parent };
     let spec = ProcessSpec {
