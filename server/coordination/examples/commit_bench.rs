@@ -127,8 +127,8 @@ async fn measure(folder: &Path, writes: usize, entries: usize) -> Outcome {
     restarts(&folder.join("snapshot"), "with a snapshot", 4 << 20, entries).await
 }
 
-/// Interleaves commits and baseline syncs, so that background load affects both equally. Also measures batches, where a
-/// single log entry holds many commands.
+/// Alternates between commits and plain disk syncs, which serve as the baseline, so that background load affects both
+/// measurements equally. Also measures batches, where a single log entry holds many commands.
 async fn one_proposer(
     folder: &Path,
     session: &Session,
@@ -196,8 +196,8 @@ async fn three_voters(folder: &Path, writes: usize) -> Outcome {
         let (mut plain, mut floor, mut commits) =
             (Plain::create(folder, writes)?, Vec::new(), Vec::new());
         for index in 0..writes {
-            // Pause, because the third voter may still be syncing the last entry, which would inflate the baseline
-            // measurement.
+            // Pause before the baseline write. A commit needs only two of the three voters, so the third may still be
+            // syncing the last entry to disk, which would slow down the baseline write.
             tokio::time::sleep(Duration::from_millis(1)).await;
             floor.push(plain.write()?);
             let start = Instant::now();

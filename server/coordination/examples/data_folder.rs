@@ -66,7 +66,7 @@ async fn write(folder: &Path, round: u32) -> Outcome {
         }
         session.write(&leadership.fence, writes).await?;
     }
-    // Wait until this round has written a snapshot and the beginning of the log is deleted.
+    // Wait until a snapshot has been written in this round, and the log's first segment has been deleted.
     let snapshots = folder.join("snapshots");
     while count_snapshots(&snapshots)? <= round || folder.join("log/0000000001.segment").exists() {
         tokio::time::sleep(PAUSE).await;

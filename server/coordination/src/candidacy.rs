@@ -55,8 +55,8 @@ impl Drop for Candidacy {
     }
 }
 
-/// Deletes the election znode, retrying for as long as the raft log is full. If the znode were left behind, it would
-/// block the other candidates although no process acts as leader.
+/// Deletes this process's election znode, retrying for as long as the raft log is full. If the znode were left behind,
+/// no other candidate could be elected, even though this process no longer acts as leader.
 async fn withdraw(proposer: Proposer, storage: Storage, node: Arc<str>) {
     loop {
         let delete = Operation::Delete { path: Arc::clone(&node), version: None };

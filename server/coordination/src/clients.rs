@@ -135,7 +135,8 @@ impl Clients {
         let log = &self.replica.log;
         let reservation = log.space().reserve(batch.weight() as u64);
         let admitted = match log.storage().no_space() {
-            // Refuse the batch: the remaining log space is reserved for Mesos and Marathon.
+            // The disk is full, so refuse the batch. The space that is left in the log is reserved for Mesos and
+            // Marathon.
             Some(full) => Err(full),
             None => log.make_space(reservation.bytes(), Purpose::Change).await,
         };
@@ -197,7 +198,8 @@ impl Clients {
                 if let Some(quota) = exceeded {
                     warn!("ZooKeeper quota exceeded: {quota}");
                 }
-                // Each quota check walks a subtree, so pause between checks to let the connections run.
+                // Each quota check walks a whole subtree, so pause between checks to give the client connections time
+                // to be served.
                 sleep(REPORT_INTERVAL).await;
             }
         }

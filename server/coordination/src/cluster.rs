@@ -144,8 +144,8 @@ impl Cluster {
         self.members.clone()
     }
 
-    /// Like [`Self::members`], but also reflects a change that was just made. That change may be missing if the raft
-    /// leader is slow to answer.
+    /// Like [`Self::members`], but asks the raft leader, so that the list includes a membership change that was just
+    /// made. If the leader is slow to answer, returns this master's own list, which may lack that change.
     pub async fn current_members(&self) -> Vec<Member> {
         let query = self.run(|replica| async move {
             let timeout = replica.config.timing.renewal_interval();
@@ -180,7 +180,8 @@ impl Cluster {
         })
     }
 
-    /// A hash of the whole state, which is the same on all masters at the same zxid. Costs O(n).
+    /// The current zxid and a hash of the whole state. All masters that are at the same zxid have the same hash. Takes
+    /// time proportional to the size of the state.
     pub fn digest(&self) -> (Zxid, [u8; 32]) {
         let state = self.published.state();
         let pieces = state.pieces().map(|piece| postcard::to_stdvec(&piece).unwrap_or_default());

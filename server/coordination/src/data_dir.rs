@@ -75,7 +75,7 @@ pub(crate) struct Identity {
     pub(crate) is_founder: bool,
 }
 
-/// The number of the master whose data is in `folder`; `None` if the folder holds no master's data.
+/// The node number of the master whose data is in `folder`; `None` if the folder does not hold data from any master.
 pub fn stored_node(folder: &Path) -> Option<NodeId> {
     let text = fs::read_to_string(folder.join("identity")).ok()?;
     Identity::parse(&text).ok().map(|identity| node_of(identity.id))
@@ -83,7 +83,8 @@ pub fn stored_node(folder: &Path) -> Option<NodeId> {
 
 impl Identity {
     /// Parses the identity file. The founder of a cluster writes format 1, and a member that joined later writes
-    /// format 2. Older Ekiden versions reject format 2, so they cannot mistakenly run that member as its own cluster.
+    /// format 2. Older Ekiden versions reject format 2, so they cannot mistakenly start such a member as a separate
+    /// cluster.
     fn parse(text: &str) -> Result<Self, &'static str> {
         let mut fields = text.split_whitespace();
         let is_founder = match (fields.next(), fields.next()) {
@@ -243,7 +244,8 @@ fn lock(folder: &Path) -> Result<File, DataDirError> {
         writeln!(file, "{}", std::process::id())
     };
     match write_pid() {
-        // The process id is only informational, so a full disk must not keep the node from starting.
+        // Ignore a full disk here. The process id is written only for information, so failing to write it must not keep
+        // the node from starting.
         Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
         result => result.map_err(failed("write", &path))?,
     }

@@ -12,8 +12,8 @@ pub enum Execution {
     /// Raft has a runtime of its own, and disk operations run on separate threads.
     #[default]
     Threads,
-    /// Everything runs as tasks on the caller's runtime. With a single thread and a paused clock, runs are
-    /// deterministic.
+    /// Everything runs as tasks on the caller's runtime. If that runtime has a single thread and a paused clock, the
+    /// node behaves deterministically.
     Stepped(Stepped),
 }
 
@@ -54,8 +54,8 @@ pub(crate) fn compute<T>(may_be_slow: bool, work: impl FnOnce() -> T) -> T {
     if may_be_slow && has_threads() { tokio::task::block_in_place(work) } else { work() }
 }
 
-/// Drops a large value on another thread. Freeing a state with a million znodes on raft's thread would block lease
-/// renewals for so long that the lease would expire.
+/// Drops a large value on another thread. Freeing a state with a million znodes is slow. On raft's thread, that would
+/// hold up lease renewals for so long that the lease would expire.
 pub(crate) fn free(value: impl Send + 'static) {
     if has_threads() {
         tokio::task::spawn_blocking(move || drop(value));

@@ -1,8 +1,8 @@
-//! The cluster's feature level: the newest entry format that every member understands.
+//! The cluster's feature level: the newest log entry format that every member understands.
 //!
-//! A command is proposed only once the feature level has reached its format, so a member that runs an older
-//! version never receives an entry that it cannot apply. The raft leader raises the level once all
-//! members have reported a newer format.
+//! A command is proposed only if its format is no newer than the feature level. A member that runs an older version
+//! therefore never receives an entry that it cannot apply. The raft leader raises the level once all members have
+//! reported that they understand a newer format.
 
 use model::RecordWrite;
 use serde::{Deserialize, Serialize};

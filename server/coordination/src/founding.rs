@@ -41,8 +41,8 @@ pub(crate) struct Newcomer {
 }
 
 impl Newcomer {
-    /// Restores the state saved before a restart, if any. The pledge to support a founder is kept only if the list of
-    /// masters is unchanged.
+    /// Creates this master's state from `earlier`, the state that it saved before a restart, if any. If the master had
+    /// pledged to support a founder, that pledge is kept only if the list of masters is unchanged.
     pub(crate) fn new(config: &Config, earlier: Option<Self>) -> Self {
         let (node, masters) = (config.node, config.masters.clone());
         let folder = earlier.as_ref().map_or_else(|| random::generator().random(), |it| it.folder);
@@ -84,7 +84,8 @@ pub(crate) async fn find_cluster(
                 continue;
             }
             Decision::Join(members) => {
-                // A cluster already exists, so never create a second one, even if its members stop responding.
+                // A cluster already exists. This node must therefore never create a second cluster, even if the members
+                // of the existing cluster stop responding.
                 may_found_cluster = false;
                 let member = members[round as usize % members.len()];
                 match apply(config, network, member, &own).await {
@@ -93,8 +94,9 @@ pub(crate) async fn find_cluster(
                     Admission::Postponed(reason) => reason,
                 }
             }
-            // A configuration conflict is fatal only in the first polling round. So when two masters conflict, the one
-            // that started later exits, and the other keeps waiting.
+            // A configuration conflict is fatal only in a master's first polling round. When two masters conflict, the
+            // master that started later sees the conflict in its first round and exits. The earlier master is already
+            // past its first round, so it keeps waiting.
             Decision::Conflict(reason) if round == 0 => return Err(StartError::Refused(reason)),
             Decision::Wait(_) if config.is_observer => {
                 "waiting for the voting masters to start the cluster".to_owned()

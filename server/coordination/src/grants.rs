@@ -39,19 +39,19 @@ pub(crate) struct Renewal {
     /// The commit index of the raft log.
     pub(crate) committed: u64,
     pub(crate) members: Vec<Member>,
-    /// The current leader of each election in [`Election::ALL`]. They are sent to an unhealthy member, because that
-    /// member's own log may be out of date.
+    /// The current leader of each election in [`Election::ALL`]. This field is set when the renewing member is
+    /// unhealthy, because that member's own log may be out of date.
     pub(crate) leaders: Option<[Option<Leader>; 2]>,
 }
 
-/// Tracks the leases that this node has helped to create: as raft leader by granting them, or as a voter by
-/// acknowledging the leader.
+/// Tracks the leases that this node has helped to create. As raft leader, the node grants leases. As a voter, it
+/// supports them by acknowledging the leader.
 #[derive(Debug)]
 pub(crate) struct Grants {
     /// When this node last acknowledged a leader. After a restart, the node assumes that it has only just acknowledged
     /// one.
     heard_leader_at: Instant,
-    /// When this node, as raft leader, last asked a quorum to renew its own lease.
+    /// When this node, as raft leader, last asked a quorum to renew the node's own lease.
     asked_quorum_at: Instant,
     leading: Option<Leading>,
     /// The last raft leadership that this node transferred to another node.
@@ -97,14 +97,15 @@ impl Replica {
         (id == leader).then_some(Tenure { id, since, confirmed_at })
     }
 
-    /// Records contact with the raft leader. Must be called before the leader's message is acknowledged.
+    /// Records that this node has just heard from the raft leader. Call this before acknowledging the leader's message.
     pub(crate) fn note_leader_contact(&self) {
         lock(&self.grants).heard_leader_at = self.now();
     }
 
-    /// Whether this node may vote. When this node acknowledges a raft leader, that leader may go on to renew leases.
-    /// This node must therefore not help to elect a new leader until those leases have expired. Openraft has a similar
-    /// rule, but does not enforce it after a restart, during a leadership transfer, or when a leader is deposed.
+    /// Whether this node may vote. After this node has acknowledged a raft leader, that leader may renew leases on the
+    /// strength of the acknowledgement. This node must therefore not help to elect a new leader until those leases have
+    /// expired. Openraft has a similar rule, but does not enforce it after a restart, during a leadership transfer, or
+    /// when a leader is deposed.
     pub(crate) fn may_vote(&self) -> bool {
         let (grants, timing, now) = (lock(&self.grants), self.config.timing, self.now());
         now >= grants.heard_leader_at + timing.election_timeout
@@ -112,8 +113,9 @@ impl Replica {
     }
 
     /// Stops renewing leases for the current raft leadership, because that leadership is being transferred. Once a
-    /// transfer has begun, raft never resumes the old leadership, so a new election is needed if the transfer fails. If
-    /// this node kept renewing leases, it could not vote in that election.
+    /// transfer has begun, raft never resumes the old leadership, so a new election is needed if the transfer fails. A
+    /// node may not vote until the leases that it renewed have expired. So if this node kept renewing leases, it could
+    /// not vote in that election.
     pub(crate) fn stop_granting(&self) {
         lock(&self.grants).given_up = self.leader();
     }
@@ -154,8 +156,8 @@ impl Replica {
         }
     }
 
-    /// Updates and returns the other masters' session deadlines. Call this right after a quorum has confirmed this node
-    /// as leader. `id` identifies the confirmed leadership.
+    /// Updates and returns the session deadlines of the other masters. Call this right after a quorum has confirmed
+    /// that this node is the raft leader. `id` identifies the leadership term that was confirmed.
     fn deadlines_of<'a>(
         &self,
         id: LeaderId,
@@ -182,8 +184,8 @@ impl Replica {
                 leading.deadlines.leader_replaced(id, grants.heard_leader_at);
             }
         } else if now >= leading.confirmed_at + timing.quorum_lease() {
-            // This node was stalled or had no quorum, so the other masters could not renew their sessions. Extend all
-            // their deadlines.
+            // This node was stalled or had no quorum, so the other masters had no chance to renew their sessions.
+            // Extend the deadlines of all those sessions.
             for (id, _) in others() {
                 leading.deadlines.renewed(id, now);
             }

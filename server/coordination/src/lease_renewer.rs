@@ -84,9 +84,9 @@ impl LeaseRenewer {
         let mut lapse = Lapse::default();
         loop {
             let leader = replica.leader();
-            // Renew the lease before checking it. If the lease has expired at this point, the usual cause is just that
-            // this task was scheduled late. Checking first would report the lease as expired, although the renewal is
-            // about to restore it.
+            // Renew the lease first, and check it afterwards. If the lease has expired at this point, the usual cause
+            // is just that this task was scheduled late. Checking first would report an expiry even though the renewal
+            // is about to restore the lease.
             if let Some(leader) = leader
                 && let Some(renewal) = self.renew(leader).await
             {
@@ -150,8 +150,8 @@ impl LeaseRenewer {
         }
     }
 
-    /// Whether to give up leading. True if this node's disk is full and the other members form a healthy majority.
-    /// Without such a majority, the node keeps leading so that reads still work.
+    /// Whether this node should step down as leader. True if its disk is full and the other members form a healthy
+    /// majority. Without such a majority, the node remains the leader so that reads still work.
     fn should_step_down(&self, members: &[Member]) -> bool {
         self.replica.log.storage().is_full()
             && has_healthy_majority(members, self.replica.config.node)
@@ -207,7 +207,8 @@ impl LeaseRenewer {
         self.session_lease.notice_lapse();
     }
 
-    /// Publishes election winners that this node's log does not show yet, so that requests can be forwarded to them.
+    /// Publishes the election winners in `leaders`, even if this node's log does not show them yet. This lets the node
+    /// forward requests to the new leaders without waiting for its log.
     fn follow(&self, leaders: [Option<Leader>; 2]) {
         for (election, leader) in Election::ALL.into_iter().zip(leaders) {
             let Some(leader) = leader else { continue };
@@ -226,7 +227,8 @@ impl LeaseRenewer {
         crate::raft::send_if_changed(&self.replica.members, members);
     }
 
-    /// Suspends this node's Mesos and Marathon leaders while it has no lease, and logs a warning if the lapse persists.
+    /// While this node has no lease, suspends any Mesos or Marathon leader that runs on it. Logs a warning if the lapse
+    /// persists.
     fn check_lease(&self, lapse: &mut Lapse) {
         let now = self.session_lease.now();
         self.session_lease.notice_lapse();
@@ -246,7 +248,8 @@ impl LeaseRenewer {
 /// Tracks how long this node has been without its lease, to decide what to log.
 #[derive(Debug, Default)]
 struct Lapse {
-    /// The time of the last check at which the lease was held. If it has never been held, the time of the first check.
+    /// The time of the last check that found the lease held. If the lease has never been held, this is the time of the
+    /// first check.
     since: Option<Instant>,
     is_logged: bool,
 }
@@ -262,8 +265,9 @@ impl Lapse {
         let time = now.duration_since(*self.since.get_or_insert(now));
         let is_long = time >= LAPSE_WARNING_THRESHOLD;
         if is_held {
-            // Report the end of a long lapse even if its start was never logged. That can happen if the process was
-            // paused: on resuming, it may renew the lease before any check sees that the lease had expired.
+            // Report the end of a long lapse even if the start of the lapse was never logged. The start goes unlogged
+            // if the process was paused, and then renewed the lease on resuming, before any check saw that the lease
+            // had expired.
             *self = Self { since: Some(now), is_logged: false };
             return is_long.then_some(LapseReport::Ended(time));
         }

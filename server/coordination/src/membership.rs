@@ -70,8 +70,8 @@ impl Replica {
         self.roster().retired().filter(|id| membership.get_node(id).is_none()).collect()
     }
 
-    /// Forwards a join request to the raft leader. Even if no leader can be reached, this node uses its local roster to
-    /// refuse a member that has lost its data.
+    /// Forwards a join request to the raft leader. If no leader can be reached, this node still checks its own copy of
+    /// the roster, and refuses the request if it comes from a member that has lost its data.
     pub(crate) async fn relay_application(
         &self,
         application: Application,
@@ -96,8 +96,8 @@ impl Replica {
             if features::level(&self.published.state()).is_ok_and(|level| level > *newest_format) {
                 return Admission::Refused("the cluster runs a newer version of Ekiden; upgrade this master".to_owned());
             }
-            // Postpone a replacement master until the old master's session has ended. By joining now, the replacement
-            // would close that session while the old master's lease may still be valid.
+            // If this master replaces an old master, postpone its admission until the old master's session has ended.
+            // Joining now would close that session, although the old master's lease may still be valid.
             let has_session = self.published.state().sessions().any(|(_, it)| it.node == *node);
             if has_session && !roster.joined().any(|id| node_of(id) == *node) {
                 return Admission::Postponed(format!("waiting for the session of the former master {node} to end"));
@@ -151,8 +151,8 @@ impl Replica {
         if higher().is_none() {
             return Ok(());
         }
-        // Hold the roster lock, so that no master with an older version can join between choosing the new level and
-        // writing it.
+        // Hold the roster lock while choosing and writing the new feature level, so that no master with an older
+        // version can join between those two steps.
         let _guard = self.roster_lock.lock().await;
         let leader = self.confirm().await?.leader_id;
         if let Some(level) = higher() {

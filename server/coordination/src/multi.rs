@@ -54,14 +54,14 @@ impl Multi {
 }
 
 impl Session {
-    /// Changes the znode tree. Ephemeral nodes belong to this session. If a fence is given, the change applies only
-    /// while the leadership that issued the fence lasts.
+    /// Changes the znode tree. Any ephemeral nodes that are created belong to this session. If a fence is given, the
+    /// change is applied only if the leadership that issued the fence has not ended.
     ///
     /// Returns one result per operation, in order.
     ///
     /// # Errors
-    /// If the write was refused, nothing was changed, and the refusal names the failed operation and the reason. After
-    /// [`WriteError::Stopped`] the write may still be applied at the next start.
+    /// If the write is refused, nothing is changed, and the error names the failed operation and the reason. If the
+    /// error is [`WriteError::Stopped`], the write may still be applied the next time the node starts.
     pub async fn multi(
         &self,
         fence: Option<&Fence>,

@@ -95,8 +95,8 @@ impl Drop for RaftRuntime {
 }
 
 impl Node {
-    /// Starts the node and returns once its new session is open. This requires a majority of the masters, so it may
-    /// wait indefinitely; [`Config::waiting_for`] reports the reason.
+    /// Starts the node and returns once the node's new session is open. Opening a session requires a majority of the
+    /// masters, so this function may wait indefinitely. [`Config::waiting_for`] reports what it is waiting for.
     ///
     /// When this function returns, all previously acknowledged writes have been applied, and the sessions of this
     /// node's earlier processes have been closed.
@@ -201,7 +201,8 @@ async fn close(replica: &Replica) {
         // Wait for the snapshots last, so that a slow snapshot cannot prevent the log from being closed.
         replica.snapshots.released().await;
     };
-    // Acknowledged writes are durable already, so do not wait for a writer that is stuck on a full disk.
+    // Do not wait indefinitely: the log's writer may be stuck on a full disk. Giving up is safe, because all
+    // acknowledged writes are already durable.
     if timeout(LOG_CLOSE_TIMEOUT, close).await.is_err() {
         warn!("timed out closing the data folder; writes that were not acknowledged may be lost");
     }

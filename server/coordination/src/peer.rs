@@ -100,8 +100,8 @@ pub(crate) struct Peers {
     network: Option<Arc<dyn Network>>,
     identity: Identity,
     published: Arc<Published>,
-    /// For each member, the address from which it has answered. These addresses take precedence over this node's
-    /// roster, which may be out of date.
+    /// For each member, the address from which it has answered. This node prefers these addresses to the ones in its
+    /// roster (the list of masters), which may be out of date.
     found: Mutex<BTreeMap<RaftId, String>>,
     /// For each unresponsive member, the kind of error that was last logged.
     failing: Mutex<BTreeMap<RaftId, io::ErrorKind>>,

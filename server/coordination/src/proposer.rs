@@ -1,11 +1,11 @@
 //! The single task that proposes this process's writes, in the order in which they were requested.
 //!
-//! It numbers the writes of the node session, so that the state machine can tell a retry from a new write,
-//! and keeps many writes in flight. When the queue is full, callers wait.
+//! The task keeps many writes in flight. It gives each write of the node's session a sequence number, so that the state
+//! machine can tell a retry from a new write. When the task's queue is full, callers wait.
 //!
-//! Invariant: the committed writes of a leadership are always a prefix of its requested writes. An invalid write is
-//! refused here, before it enters the log, and so are all later writes of that leadership. Once the state machine
-//! rejects a write's fence, that leadership has ended permanently.
+//! Invariant: within one leadership term, the committed writes are always a prefix of the requested writes. This task
+//! refuses an invalid write before the write enters the log, and then refuses all later writes of the same term. Once
+//! the state machine rejects a write's fence, that term has ended permanently.
 //!
 //! A change is proposed only once the log has room for all of it.
 
@@ -79,10 +79,10 @@ pub enum WriteError {
     Stopped,
 }
 
-/// A write that has been queued for proposal. The future resolves to its outcome.
+/// A future for a write that has been queued for proposal. It resolves to the write's outcome.
 ///
-/// The write's position in the order of writes is fixed once this value is returned. Dropping it does not cancel the
-/// write.
+/// By the time the caller receives a `PendingWrite`, the write's order relative to other writes is fixed. Dropping the
+/// `PendingWrite` does not cancel the write.
 #[derive(Debug)]
 pub struct PendingWrite {
     answer: oneshot::Receiver<Result<Done, WriteError>>,
@@ -157,11 +157,13 @@ impl Proposer {
         (Self { queue, space }, Inbox(requests))
     }
 
-    /// Queues changes for the proposing task. Their position in the order of writes is fixed when this returns.
+    /// Queues changes for the task that proposes them to raft. Once this function returns, the changes have a fixed
+    /// position in the order of writes.
     pub(crate) async fn propose(&self, changes: Changes) -> PendingWrite {
         let (answer, pending) = oneshot::channel();
         let reservation = self.space.reserve(changes.bytes());
-        // If the task has ended, the request is dropped together with its reply channel, and the caller gets `Stopped`.
+        // Ignore a send error, which means that the proposing task has ended. The request is then dropped together with
+        // its reply channel, so the caller gets `Stopped`.
         let _ = self.queue.send(WriteRequest { changes, reservation, answer }).await;
         PendingWrite { answer: pending }
     }
@@ -178,8 +180,8 @@ pub(crate) struct Inbox(mpsc::Receiver<WriteRequest>);
 
 #[cfg(test)]
 impl Inbox {
-    /// Stands in for the proposing task: answers one write and returns its changes. Returns `None` once every
-    /// [`Proposer`] is gone.
+    /// Stands in for the proposing task in tests. Answers the next write request, and returns the changes in that
+    /// request. Returns `None` once every [`Proposer`] is gone.
     pub(crate) async fn answer(&mut self, answer: Result<Done, WriteError>) -> Option<Changes> {
         let request = self.0.recv().await?;
         let _ = request.answer.send(answer);
@@ -204,8 +206,8 @@ struct InFlight {
     broken: Broken,
 }
 
-/// Leaderships in which a write has failed. All later writes of such a leadership must fail too, because they may
-/// depend on the failed write and may already be queued.
+/// The leaderships (terms as leader) during which a write has failed. All later writes in such a leadership must fail
+/// too: they may depend on the failed write, and may have been queued before the failure was known.
 struct Broken {
     /// The election nodes that identify these leaderships.
     nodes: BTreeSet<Arc<str>>,
@@ -213,8 +215,8 @@ struct Broken {
 }
 
 impl Broken {
-    /// Marks a leadership as failed. Also forgets failed leaderships whose election nodes are gone, because the state
-    /// machine rejects their writes anyway.
+    /// Marks a leadership as failed. Also forgets any failed leadership whose election znode is gone. There is no need
+    /// to remember it, because the state machine rejects its writes anyway.
     fn add(&mut self, leadership: Arc<str>) {
         let state = self.published.state();
         self.nodes.retain(|node| state.client().get(node).is_some());
@@ -226,7 +228,8 @@ impl Broken {
 struct Decided {
     sequence: u64,
     bytes: u64,
-    /// Set if this write's failure means that its leader must not write any more. The value identifies that leadership.
+    /// Set if this write failed in a way that forbids any further writes under the same leadership. The value is the
+    /// path of that leadership's election node.
     broken: Option<Arc<str>>,
 }
 
@@ -296,8 +299,8 @@ impl Proposals {
                     let Some(WriteRequest { changes, reservation, answer }) = request else { break };
                     let leadership = changes.fence.as_ref().map(|fence| Arc::clone(&fence.node));
                     if !self.log.space().has_space(in_flight.bytes + reservation.bytes()) {
-                        // The write might not fit. The sizes of the writes in flight are only estimates, so wait for
-                        // those writes to finish. That shows exactly how much space is left.
+                        // The write might not fit into the log. The sizes of the writes in flight are only estimates,
+                        // so wait for those writes to finish. Only then is the exact amount of free space known.
                         in_flight.settle().await;
                     }
                     let is_broken = |node| in_flight.broken.nodes.contains(node);
@@ -368,8 +371,8 @@ impl Proposals {
         Ok(async move { done(applied.await?) })
     }
 
-    /// Proposes a large change in chunks, up to but not including its final log entry. The chunks take effect only when
-    /// that entry is applied. Returns the number of chunks.
+    /// Proposes the chunks of a large change, and returns the number of chunks. It does not propose the change's final
+    /// log entry. The chunks take effect only when that final entry is applied.
     async fn stage(
         &self,
         session: SessionId,
@@ -379,8 +382,8 @@ impl Proposals {
         let mut in_flight = FuturesUnordered::new();
         let mut count = 0;
         for (index, records) in (0..).zip(parts) {
-            // Limit the number of chunks in flight, but ignore their outcomes. If a chunk is missing, the final write
-            // is refused anyway.
+            // Wait for a chunk to finish, to limit the number of chunks in flight. Its outcome can be ignored: if any
+            // chunk fails to reach the log, the change's final write is refused.
             if in_flight.len() >= CHUNKS_IN_FLIGHT {
                 in_flight.next().await;
             }

@@ -34,8 +34,8 @@ pub(crate) type LogId = openraft::type_config::alias::LogIdOf<TypeConfig>;
 /// One raft leadership: a term and the node that won it. Later leaderships compare as greater.
 pub(crate) type LeaderId = openraft::type_config::alias::LeaderIdOf<TypeConfig>;
 
-/// A member's raft id. A replacement master starts with an empty log, and raft does not allow an existing id to lose
-/// its log, so the replacement gets a new id.
+/// A member's raft id. A master that replaces another master gets a new id. It cannot reuse the old id, because it
+/// starts with an empty log, and raft does not allow an existing member to lose its log.
 pub(crate) type RaftId = u64;
 
 /// One more than the highest master number. Masters are numbered from 1 to 255, as in ZooKeeper.

@@ -1,6 +1,8 @@
-//! A member whose raft instance is running: the state that its tasks share, and basic raft queries.
+//! A cluster member whose raft instance is running. This file holds the state that the member's tasks share, and basic
+//! raft queries.
 //!
-//! Its other methods are grouped by topic in `grants.rs`, `submitter.rs`, `membership.rs` and `peer/service.rs`.
+//! The other methods of `Replica` are grouped by topic in `grants.rs`, `submitter.rs`, `membership.rs` and
+//! `peer/service.rs`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -126,8 +128,9 @@ impl Replica {
         stored.voter_ids().filter(|id| parts.iter().all(|part| part.contains(id))).collect()
     }
 
-    /// Asks a quorum to confirm this node's leadership, and waits until all entries committed by then are applied
-    /// locally. Returns a log id that belongs to this leadership and is at or after all of those entries.
+    /// Asks a quorum to confirm this node's leadership. Then waits until this node has applied all the entries that
+    /// were committed by that point. The returned log id belongs to the confirmed leadership, and is at or after the
+    /// last of those entries.
     pub(crate) async fn confirm(&self) -> Result<LogId, Unavailable> {
         let confirmed = self.raft.ensure_linearizable(ReadPolicy::ReadIndex);
         match timeout(self.config.timing.quorum_lease(), confirmed).await {
@@ -160,9 +163,8 @@ impl Replica {
             .expect("commands hold only types that postcard can encode")
     }
 
-    /// Commits commands that this node issued while it was raft leader, in the term identified by `leader`. If the
-    /// leader changes, a session's writes are passed on to the new leader. These commands are not, because they may be
-    /// out of date by then.
+    /// Commits commands that this node issued while it was raft leader, in the term identified by `leader`. Unlike a
+    /// session's writes, these commands are not passed on to a new leader, because they may be out of date by then.
     pub(crate) async fn commit_as(
         &self,
         leader: LeaderId,

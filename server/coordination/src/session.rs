@@ -36,10 +36,11 @@ pub enum SessionError {
     Stopped,
 }
 
-/// The node session of this process. Clones share it. It ends with [`crate::Node::shutdown`].
+/// This process's session on the coordination node. All clones share the same session. The session ends with
+/// [`crate::Node::shutdown`].
 ///
-/// If the session is closed while the process is running, it is replaced by a new one: leaderships held with
-/// the closed session are lost, and campaigns continue with the new one.
+/// If the session is closed while the process is running, a new session replaces it. The process then loses any
+/// leadership that it held under the closed session. Its election campaigns continue under the new session.
 #[derive(Debug, Clone)]
 pub struct Session {
     pub(crate) session_lease: Arc<SessionLease>,
@@ -69,9 +70,10 @@ impl Session {
                 self.session_lease.ended().cancelled().await;
                 return Err(SessionError::Stopped);
             }
-            // Create the election node in a separate task. Otherwise, if this future were dropped halfway, the node
-            // would be left behind and could win the election. The task always runs to completion. If nobody awaits it
-            // any more, the `Candidacy` that it returns is dropped, which deletes the node.
+            // Create the election znode in a separate task. Otherwise, if this future were dropped halfway, the znode
+            // would be left behind and could win the election. The separate task always runs to completion. If nobody
+            // is waiting for its result any more, the resulting `Candidacy` is dropped, and dropping a `Candidacy`
+            // deletes the znode.
             let (session, content) = (self.clone(), content.clone());
             let created = self
                 .runtime
@@ -111,8 +113,8 @@ impl Session {
         }
     }
 
-    /// Waits until the candidate leads. Returns `None` if the candidate's session ended, because that deletes its
-    /// election node.
+    /// Waits until the candidate becomes the leader. Returns `None` if the candidate's session ends first, because the
+    /// candidate's election node is deleted with the session.
     async fn until_elected(
         &self,
         election: Election,
@@ -209,8 +211,8 @@ impl Session {
     /// Subscribes to the changes at and below `prefix`. The first event is a resync, which holds the full current
     /// state.
     ///
-    /// A reader that falls behind by more than [`crate::EVENT_QUEUE`] changes gets another resync. It never
-    /// delays writers.
+    /// A subscriber that falls behind by more than [`crate::EVENT_QUEUE`] changes gets another resync, so a slow
+    /// subscriber never delays writers.
     pub fn subscribe(&self, namespace: Namespace, prefix: &str) -> Subscription {
         let ended = self.session_lease.ended().clone();
         Subscription::new(Arc::clone(&self.published), ended, namespace, prefix)
@@ -255,12 +257,13 @@ impl Session {
         self.published.election_status(election).content.subscribe()
     }
 
-    /// The leader's election node, with its epoch; `None` while there is no leader.
+    /// Watches the leader's election node and its epoch. The value is `None` while there is no leader.
     pub fn election(&self, election: Election) -> watch::Receiver<Option<Leader>> {
         self.published.election_status(election).leader.subscribe()
     }
 
-    /// The id of the session, as `ephemeralOwner` shows it. It changes when a closed session is replaced.
+    /// The id of the session, as shown in a znode's `ephemeralOwner`. The id changes when a closed session is replaced
+    /// with a new one.
     pub fn id(&self) -> SessionId {
         self.session_lease.session()
     }

@@ -85,9 +85,9 @@ impl SessionLease {
 
     /// Whether the lease is currently valid, so that the process may act as a leader.
     pub(crate) fn is_held(&self) -> bool {
-        // Load the deadline first, then read the clock. If the process is suspended between the two reads, the first
-        // value is stale. A stale clock reading could make an expired lease look valid, whereas a stale deadline errs
-        // on the safe side.
+        // Load the deadline first, then read the clock. If the process is suspended between the two reads, whichever
+        // value was read first is stale. A stale deadline errs on the safe side, whereas a stale clock reading could
+        // make an expired lease look valid.
         let until = self.until.load(Ordering::Acquire);
         self.now().as_nanos() < until
     }
@@ -132,7 +132,7 @@ impl SessionLease {
         self.is_closing.load(Ordering::Acquire)
     }
 
-    /// Marks the process as replaced by a newer one: it will get no other session.
+    /// Records that a newer process has replaced this one. This process will not get another session.
     pub(crate) fn superseded(&self) {
         self.identity.send_modify(|identity| identity.is_superseded = true);
     }
@@ -140,9 +140,9 @@ impl SessionLease {
 
 /// Tells whether the winner of an election may act as leader right now. Cheap to clone.
 ///
-/// Without the lease a leader is *suspended*: it keeps its state, but sends nothing and does not use that state to
-/// answer requests. When the lease is renewed, the leader resumes where it left off. Once its leadership is over, it
-/// never holds the lease again.
+/// A leader that does not hold the lease is *suspended*: it keeps its state, but sends nothing and does not use that
+/// state to answer requests. When the lease is renewed, the leader resumes where it left off. After the leader's term
+/// has ended, this lease is never held again.
 #[derive(Debug, Clone)]
 pub struct Lease(Option<Arc<Leased>>);
 

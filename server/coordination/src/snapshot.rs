@@ -53,10 +53,11 @@ struct Shared {
     stop: CancellationToken,
     /// The task that decides when a snapshot is due.
     scheduler: Mutex<Option<JoinHandle<()>>>,
-    /// Keeps the data folder locked until the node stops. The thread that writes a snapshot holds a clone.
+    /// Keeps the data folder locked until the node stops. A thread that is writing a snapshot holds a clone of this
+    /// guard, so the folder also stays locked until that thread finishes.
     guard: Mutex<Option<Arc<dyn Any + Send + Sync>>>,
-    /// Counts the threads that hold a clone of `guard`. Each one takes a token before it clones `guard`, and drops the
-    /// token after it drops the clone.
+    /// Counts the threads that hold a clone of `guard`. Each thread takes a token from this tracker before it clones
+    /// `guard`, and drops the token after it drops the clone.
     writers: TaskTracker,
     incoming: Mutex<Option<transfer::Incoming>>,
     execution: Execution,
@@ -85,9 +86,9 @@ impl std::fmt::Debug for Shared {
 }
 
 impl Snapshots {
-    /// Opens the folder, or creates it. Removes snapshots that an earlier process did not finish.
+    /// Opens the snapshot folder, or creates it. Removes snapshots that an earlier process did not finish.
     ///
-    /// `guard` keeps the folder locked and is held until the last byte is written.
+    /// `guard` holds the lock on the folder, and is kept until all writes have finished.
     pub(crate) fn open(
         folder: &Path,
         cluster: u64,
@@ -114,8 +115,8 @@ impl Snapshots {
         })))
     }
 
-    /// Loads the newest snapshot from which the log continues without a gap. `None` means that the state is rebuilt
-    /// from the log alone.
+    /// Loads the newest usable snapshot, and checks that the log continues from it without a gap. `None` means that the
+    /// state is rebuilt from the log alone.
     pub(crate) fn restore(&self, log: &LogBounds) -> Result<Option<Image>, LogError> {
         let mut damage = None;
         loop {
@@ -199,7 +200,8 @@ impl Snapshots {
         let thread = std::thread::Builder::new().name("snapshot".into()).spawn(move || {
             lower_priority();
             let result = snapshots.write(&image);
-            // Drop the guard before reporting the result, so that the folder is unlocked by then.
+            // Drop the guard that locks the folder before reporting the result. The folder is then already unlocked
+            // when the caller sees the result.
             drop((snapshots, guard, token, image));
             let _ = finished.send(result);
         });
@@ -227,7 +229,8 @@ impl Snapshots {
             let _ = fs::remove_file(&temporary);
         })?;
         sync_folder(&self.0.folder).inspect_err(|_| {
-            // The file has its final name but may not be durable, so it must not be used.
+            // Syncing the folder failed. The file has its final name but may not be durable, so it must not be used as
+            // a snapshot.
             self.files().surplus.push(path.clone());
         })?;
         self.keep(Kept { index, bytes, path });
@@ -249,16 +252,18 @@ impl Snapshots {
         Ok(out.file.metadata()?.len())
     }
 
-    /// Registers a durable snapshot and deletes the surplus ones.
+    /// Registers a snapshot that is durably on disk. If there are now too many snapshots, deletes the oldest ones.
     ///
-    /// The new snapshot is valid even if deleting an old one fails. The deletion is retried after the next snapshot.
+    /// The new snapshot is valid even if an old snapshot cannot be deleted. A failed deletion is retried after the next
+    /// snapshot.
     fn keep(&self, snapshot: Kept) {
         let mut to_delete = Vec::new();
         {
             let mut files = self.files();
             to_delete.extend(files.surplus.drain(..).filter(|path| *path != snapshot.path));
             files.kept.push(snapshot);
-            // A newer snapshot from the leader may have arrived while this node was still writing an older one.
+            // Snapshots may be added out of order, so sort them. A newer snapshot from the leader may have arrived
+            // while this node was still writing an older one.
             files.kept.sort_by_key(|kept| kept.index);
             files.kept.dedup_by_key(|kept| kept.index);
             let surplus = files.kept.len().saturating_sub(KEPT);
@@ -300,9 +305,10 @@ impl Snapshots {
         *self.0.scheduler.lock().unwrap_or_else(PoisonError::into_inner) = Some(scheduler);
     }
 
-    /// Stops the scheduler. If a snapshot is being written, cancels the write and removes the file.
+    /// Stops the snapshot scheduler. If a snapshot is being written, cancels the write and removes the partial file.
     ///
-    /// This does not wait for the disk, so the folder may stay locked until [`Self::released`] resolves.
+    /// This function does not wait for disk operations to finish, so the data folder may stay locked until
+    /// [`Self::released`] resolves.
     pub(crate) async fn close(&self) {
         self.0.stop.cancel();
         let scheduler = self.0.scheduler.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -315,8 +321,8 @@ impl Snapshots {
         self.0.writers.close();
     }
 
-    /// Resolves once [`Self::close`] has been called and no snapshot is being written or downloaded any more. Until
-    /// then, such work keeps the folder locked. Callers should apply a time-out, because the disk may be stalled.
+    /// Resolves once [`Self::close`] has been called and all snapshot writes and downloads have ended. The data folder
+    /// stays locked while any of them is in progress. Callers should apply a time-out, because the disk may be stalled.
     pub(crate) async fn released(&self) {
         self.0.writers.wait().await;
     }

@@ -43,8 +43,8 @@ impl State {
     }
 }
 
-/// Tracks the space left in a log. The log's threads report whenever that space changes, and writers wait until space
-/// is free. Clones share the same state.
+/// Tracks the free space in a log. The log's threads report every change in free space, and writers wait until there is
+/// enough. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct LogSpace {
     state: watch::Sender<State>,
@@ -86,7 +86,8 @@ impl LogSpace {
         });
     }
 
-    /// Reports that a segment was created. Returns the previous failure reason, if any.
+    /// Records that a log segment was created. If the previous attempt to create a segment failed, returns the reason
+    /// for that failure.
     pub(crate) fn segment_created(&self) -> Option<NoSpace> {
         let mut before = None;
         self.change(|state| {
@@ -116,8 +117,8 @@ impl LogSpace {
         let mut is_changed = false;
         self.state.send_modify(|state| {
             change(state);
-            // Publish the reason before waking the tasks that wait on `state`. That way, `Storage` already shows that
-            // the disk is full by the time those tasks report the error.
+            // Publish the reason why space ran out before waking the tasks that wait on `state`. That way, `Storage`
+            // already shows that the disk is full by the time those tasks report the error.
             let why = state.why().cloned();
             is_changed = self
                 .no_space
@@ -141,8 +142,8 @@ impl LogSpace {
         Reservation { space: self.clone(), bytes }
     }
 
-    /// Returns the reason why the log is out of space, but only if even the writes needed for an election no longer
-    /// fit. Those writes may use half of the emergency reserve.
+    /// If the log has no room even for the writes that an election needs, returns the reason. Otherwise returns `None`.
+    /// Election writes may use half of the log's emergency reserve.
     pub(crate) fn is_exhausted(&self) -> Option<NoSpace> {
         let state = self.state.borrow();
         if state.write_error.is_some() {
@@ -165,8 +166,8 @@ impl LogSpace {
         state.left.max(self.in_spares(state.spares)).saturating_sub(self.emergency_reserve())
     }
 
-    /// How many bytes are guaranteed to fit into `spares` spare log segments. The end of a segment is wasted if the
-    /// next write group does not fit there.
+    /// How many bytes are guaranteed to fit into `spares` spare log segments. This can be less than their total size,
+    /// because the end of a segment is wasted if the next group of writes does not fit there.
     fn in_spares(&self, spares: u64) -> u64 {
         let wasted = spares.saturating_sub(1).saturating_mul(self.segment / 8);
         spares.saturating_mul(self.segment).saturating_sub(wasted)
@@ -179,10 +180,10 @@ impl LogSpace {
         1 + beyond_one.div_ceil((self.segment - self.segment / 8).max(1))
     }
 
-    /// Waits until changes of this many bytes fit, requesting more segments if necessary.
+    /// Waits until the log has room for `bytes` bytes of changes. Asks the writer for more log segments if necessary.
     ///
     /// # Errors
-    /// If one of those segments cannot be created.
+    /// If a required segment cannot be created.
     pub(crate) async fn make_space(
         &self,
         bytes: u64,
@@ -212,12 +213,13 @@ impl LogSpace {
                 state if fits(state) => return,
                 state => (state.reserved, state.spares),
             };
-            // The reference to the log is dropped before waiting, so that a waiter does not keep the log open.
+            // Drop the strong reference to the log writer before waiting, so that a waiting task does not keep the log
+            // open.
             if let Some(writer) = writer.upgrade() {
                 writer.spares(self.spares_for(bytes));
             }
-            // Writes that are ahead of this change may use up the new segments. So wake up whenever the reserved bytes
-            // or the spare segments change, and request segments again.
+            // Earlier writes may use up the segments that were just requested. So wake up whenever the number of
+            // reserved bytes or of spare segments changes, and request segments again.
             let _ = states
                 .wait_for(|state| fits(state) || (state.reserved, state.spares) != before)
                 .await;
@@ -254,10 +256,10 @@ impl Drop for Reservation {
 /// Tells whether the log has space for more writes. Clones refer to the same log.
 ///
 /// The log is out of space when another segment cannot be created, usually because the disk is full. The Mesos and
-/// Marathon servers then refuse client changes up front with [`crate::WriteError::NoSpace`]. Internally triggered
-/// writes (a task has ended, an agent is gone) may still use what is left of the current segment, except for a reserve.
-/// Once that space is used up, callers must wait for more before they propose such a write, because a write that does
-/// not fit is refused.
+/// Marathon servers then immediately refuse changes from clients with [`crate::WriteError::NoSpace`]. Writes that the
+/// servers trigger themselves, for example because a task has ended or an agent is gone, may still use the rest of the
+/// current segment, except for a reserve. Once that space is used up, callers must wait for more space before they
+/// propose such a write, because a write that does not fit is refused.
 #[derive(Debug, Clone, Default)]
 pub struct Storage {
     no_space: Option<watch::Receiver<Option<NoSpace>>>,
@@ -267,8 +269,8 @@ pub struct Storage {
 }
 
 impl Storage {
-    /// Creates a handle from a channel that reports why the log cannot grow. No writes are allowed while the channel
-    /// holds a reason.
+    /// Creates a handle from the channel `no_space`. While the log cannot grow, the channel holds the reason, and no
+    /// writes are allowed.
     pub fn new(no_space: watch::Receiver<Option<NoSpace>>) -> Self {
         Self { no_space: Some(no_space), log: None }
     }
@@ -306,7 +308,8 @@ impl Storage {
 
     /// Waits until another log segment can be created. Returns immediately if that is already possible.
     pub async fn wait_for_segment(&self) {
-        // Once the log is closed there is no need to wait, because every write will fail.
+        // The wait also ends if the log is closed. Waiting any longer would be pointless, because every write will then
+        // fail.
         match (&self.log, &self.no_space) {
             (Some((space, _)), _) => space.wait_for_segment().await,
             (None, Some(no_space)) => {
@@ -396,8 +399,8 @@ mod tests {
         let storage = Storage::of_log(space.clone(), Weak::new());
         assert!(is_ready(storage.wait_for_space(1 << 20)).await);
         let other = space.reserve(2 << 20);
-        // Space that is reserved for another write must not count as free. There is no guarantee of more space, because
-        // the disk may fill up before another segment is created.
+        // Space that is reserved for another write must not count as free. The log cannot count on gaining more space
+        // later, because the disk may fill up before another segment is created.
         let mut waiting = std::pin::pin!(storage.wait_for_space(1 << 20));
         assert!(futures_util::poll!(waiting.as_mut()).is_pending());
         drop(other);

@@ -1,10 +1,11 @@
 //! Submits this node's proposals to the current raft leader, in order.
 //!
 //! All waiting proposals form one batch, which the leader appends atomically. The batch is retried until a leader
-//! commits it; only then is the next one sent. The state machine deduplicates writes by sequence number.
+//! commits it; only then is the next batch sent. Retrying is safe, because the state machine deduplicates writes by
+//! sequence number.
 //!
-//! Invariant: proposals are applied in order and without gaps, and a proposal's outcome is reported only after it was
-//! applied on this node. A change of leader is never an error.
+//! Invariant: proposals are applied in order and without gaps. A proposal's outcome is reported only after the proposal
+//! has been applied on this node. A change of leader is never an error.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -73,8 +74,8 @@ pub(crate) struct Committed {
 /// The last batch that the leader has accepted from each member.
 ///
 /// A batch that was delayed in the network must not be appended after a newer batch, because the delayed batch could
-/// reopen a closed session. The leader recognises a delayed batch because its `applied` index is lower than the log
-/// index at which the newer batch was committed.
+/// reopen a closed session. To recognise a delayed batch, the leader checks the batch's `applied` index: it is lower
+/// than the log index at which the newer batch was committed.
 #[derive(Debug, Default)]
 pub(crate) struct Accepted(BTreeMap<(LeaderId, RaftId), LastBatch>);
 

@@ -53,7 +53,8 @@ impl Replica {
         metrics
     }
 
-    /// The `server.N` lines for `/zookeeper/config`. As in ZooKeeper, a single server has none.
+    /// The `server.N` lines for `/zookeeper/config`. As in ZooKeeper, there are no such lines if the cluster has only
+    /// one server.
     pub(super) fn server_lines(&self) -> String {
         let roster = self.roster();
         let lines = roster.seats().map(|(id, seat)| {

@@ -21,8 +21,8 @@ pub(crate) struct Feed {
 #[derive(Debug, Default)]
 struct Backlog {
     state: Arc<StateMachine>,
-    /// The changes made by each log entry up to `state`; `None` if some reports are missing or no ZooKeeper server is
-    /// running.
+    /// One report for each log entry up to `state`, listing the changes that the entry made. `None` if some reports are
+    /// missing or no ZooKeeper server is running.
     reports: Option<Vec<Report>>,
     bytes: usize,
 }

@@ -39,7 +39,7 @@ pub(super) fn decide(own: &Newcomer, may_found_cluster: bool, answers: &Answers)
                     None => drop(pledges.insert(*node, other.pledge)),
                 }
             }
-            // The handshake was rejected, so we cannot rule out that this peer already belongs to a cluster.
+            // The peer rejected our handshake, so we cannot learn its status. It might already belong to a cluster.
             Err(CallError::Network(error)) if error.kind() == ErrorKind::PermissionDenied => {
                 return Decision::Conflict(format!(
                     "cannot work with master {node} at {address}: {error}"
@@ -75,7 +75,8 @@ pub(super) fn decide(own: &Newcomer, may_found_cluster: bool, answers: &Answers)
     }
 }
 
-/// Follows the chain of pledges from `node`, and returns the master that it ultimately supports as founder.
+/// Returns the master that `node` ultimately supports as the cluster's founder. A master can pledge its support to
+/// another master, which may have pledged to a third, so this follows the chain of pledges to its end.
 fn supported_founder(pledges: &BTreeMap<NodeId, Option<NodeId>>, mut node: NodeId) -> NodeId {
     while let Some(next) = pledges.get(&node).copied().flatten().filter(|next| *next < node) {
         node = next;

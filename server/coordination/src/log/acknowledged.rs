@@ -1,12 +1,15 @@
-//! Records how far the log and the vote were acknowledged, which is a lower bound for what recovery must find.
+//! Keeps a file that records the last write group and the last vote that were acknowledged. Recovery must find at least
+//! these on disk.
 //!
-//! Once a write group or a vote is durable, and before it is acknowledged, its sequence number is written here without
-//! a sync. The stored number is therefore never too high. It is exact after the process was killed, and may be too low
-//! after a power failure. If the end of the log is missing at startup, the number tells whether acknowledged data was
-//! lost or only an unfinished write was cut off.
+//! Once a write group or a vote is durable, and before it is acknowledged, its sequence number is written to this file
+//! without a sync. The stored number is therefore never too high. It is exact if the process was killed, but may be too
+//! low after a power failure. If the end of the log is missing at startup, the number tells whether acknowledged data
+//! was lost or only an unfinished write was cut off.
+//!
+//! The file has two slots, at bytes 0 and 512. The first slot is used for even-numbered groups.
 //!
 //! ```text
-//! slot  at byte 0 and 512, the first for even groups: group u64 | segment bytes u64 | vote u64 | crc u32
+//! slot  group u64 | segment bytes u64 | vote u64 | crc u32
 //! ```
 
 use std::fs::File;
@@ -36,8 +39,8 @@ pub(crate) struct Acknowledged {
 #[derive(Debug)]
 pub(crate) struct AcknowledgedFile {
     path: PathBuf,
-    /// `None` if the log predates this file and the disk was too full to create it. The file is then created at the
-    /// next start.
+    /// `None` if the log was created before this file was introduced, and the disk was too full to add the file. The
+    /// file is then created at the next start.
     file: Option<File>,
     seed: Seed,
 }
@@ -49,8 +52,8 @@ enum Slot {
 }
 
 impl AcknowledgedFile {
-    /// Opens and reads the `acknowledged` file. Creates the file if it is missing, as it is in logs written by older
-    /// versions.
+    /// Opens and reads the `acknowledged` file. Logs written by older versions do not have this file, so it is created
+    /// if it is missing.
     pub(crate) fn open(
         folder: &Path,
         cluster: u64,

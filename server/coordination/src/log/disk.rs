@@ -10,7 +10,7 @@ use super::LogError;
 use crate::config::Config;
 use crate::execution::Execution;
 
-/// The status with which the process exits after the durable write that `--exit_after_durable_write` selects.
+/// The exit status that the process uses when `--exit_after_durable_write` makes it exit.
 pub(crate) const EXIT_AFTER_WRITE: i32 = 86;
 
 /// How often a sync that a test has stalled checks whether it may continue.
@@ -62,8 +62,9 @@ pub(crate) trait Disk: Clone + Send + 'static {
 
 /// Retries a write until the disk has space for it. Calls `on_full` after each attempt that fails on a full disk.
 ///
-/// Copy-on-write file systems (btrfs, ZFS) need new space even to overwrite existing data. The whole write is repeated,
-/// because it is not known what a failed sync has left on the disk.
+/// Even a write that only overwrites existing data can fail this way, because copy-on-write file systems (btrfs, ZFS)
+/// need new space for it. Each retry repeats the whole write, because we cannot know how much of it reached the disk
+/// after a failed sync.
 pub(super) fn retry_on_full_disk<D: Disk>(
     disk: &mut D,
     mut write: impl FnMut(&mut D) -> Result<(), LogError>,

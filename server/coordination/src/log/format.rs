@@ -165,8 +165,8 @@ pub(crate) fn header(seed: Seed, bytes: &[u8]) -> Option<Header> {
     })
 }
 
-/// Returns the payload of the group at the beginning of `bytes`, provided that the group's checksum and end mark are
-/// valid.
+/// Returns the payload of the group at the beginning of `bytes`. Returns `None` if the group's checksum or end mark is
+/// invalid.
 pub(crate) fn payload(seed: Seed, header: Header, bytes: &[u8]) -> Option<&[u8]> {
     let payload = bytes.get(HEADER..HEADER + header.payload)?;
     let is_valid = bytes.get(HEADER + header.payload) == Some(&END)

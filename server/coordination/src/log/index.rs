@@ -32,8 +32,8 @@ pub(crate) struct Location {
 pub(crate) struct LogIndex {
     pub(crate) vote: Option<VoteOf<TypeConfig>>,
     pub(crate) committed: Option<LogIdOf<TypeConfig>>,
-    /// Whether the commit position still has to be sent to the writer thread. It is sent with the next write, to avoid
-    /// waking that thread just for this.
+    /// Whether the commit position still has to be sent to the writer thread. The position is sent along with the next
+    /// write, so that the thread is not woken for the position alone.
     pub(crate) is_commit_unsent: bool,
     purged: Option<LogIdOf<TypeConfig>>,
     last: Option<LogIdOf<TypeConfig>>,
@@ -48,7 +48,8 @@ pub(crate) struct LogIndex {
 
 /// The result of looking up a range of entries.
 pub(crate) struct Found {
-    /// The groups that must be read from disk, because they hold requested entries that were evicted from memory.
+    /// The write groups that must be read from disk. They hold the requested entries that have been evicted from
+    /// memory.
     pub(crate) on_disk: Vec<(Location, Arc<File>)>,
     /// The requested indexes whose entries are only on disk.
     pub(crate) disk_range: Range<u64>,
@@ -79,7 +80,8 @@ impl LogIndex {
         self.last = self.last.min(after).max(self.purged);
     }
 
-    /// Drops the entries up to `upto` from memory. Their segments stay until the purge is on disk.
+    /// Drops the entries up to `upto` from memory. The segment files that hold these entries are kept until the purge
+    /// has been recorded on disk.
     pub(crate) fn purge(&mut self, upto: LogIdOf<TypeConfig>) {
         self.purged = self.purged.max(Some(upto));
         self.last = self.last.filter(|last| last.index() > upto.index()).or(self.purged);
@@ -88,8 +90,8 @@ impl LogIndex {
         }
     }
 
-    /// Records that a purge is on disk. Forgets the segments before `current` that have no entries left, and
-    /// returns their numbers.
+    /// Records that the purge of the entries up to index `upto` is on disk. Removes from the index each segment before
+    /// segment `current` that has no entries left, and returns the numbers of those segments.
     pub(crate) fn purge_locations(&mut self, upto: u64, current: u64) -> Vec<u64> {
         while self.locations.front().is_some_and(|location| location.last <= upto) {
             self.locations.pop_front();
@@ -128,7 +130,8 @@ impl LogIndex {
         self.locations.push_back(location);
     }
 
-    /// Applies a truncation to the recorded locations. Must be called in the order of the writes.
+    /// Removes truncated log entries from the recorded disk locations. Calls must be made in the same order as the
+    /// corresponding writes to disk.
     pub(crate) fn truncate_locations(&mut self, after: Option<LogIdOf<TypeConfig>>) {
         let keep_below = after.map_or(0, |id| id.index() + 1);
         while self.locations.back().is_some_and(|location| location.first >= keep_below) {
@@ -141,7 +144,7 @@ impl LogIndex {
     }
 
     /// Records that the entries up to `index` are on disk. If the entries in memory exceed their size limit, evicts the
-    /// oldest of those that are on disk.
+    /// oldest ones. An entry is evicted only once it is on disk.
     pub(crate) fn written_through(&mut self, index: u64) {
         self.written = self.written.max(Some(index));
         while self.newest_bytes > MEMORY_BYTES

@@ -28,7 +28,8 @@ pub(crate) struct Preparer {
     jobs: Option<Sender<Job>>,
     ready: Receiver<Segment>,
     thread: Option<JoinHandle<()>>,
-    /// In a simulation, this closure does the thread's work inline. It is called after each request.
+    /// Set only in a simulation, where there is no separate thread. The closure is called after each request, and does
+    /// the thread's work inline.
     step: Option<Box<dyn FnMut() + Send>>,
 }
 
@@ -168,8 +169,8 @@ impl<D: Disk> Work<D> {
                 }
                 if self.finished.send(segment).is_ok() { Creation::Created } else { Creation::Stop }
             }
-            // A failed sync is fatal unless the disk is merely full. In that case the new file can be discarded and
-            // created again later, because nothing depends on it yet.
+            // A failed sync is fatal, unless the disk is merely full. If the disk is full, the new file can be
+            // discarded and created again later, because nothing depends on it yet.
             Err(error @ LogError::Sync { .. }) if !error.is_disk_full() => {
                 let message = error.sentence();
                 self.disk.halt(&format!(

@@ -94,8 +94,8 @@ pub(crate) fn recover(
     }
     let Some(mut recovered) = recovered else { return Ok(None) };
     check_end(&recovered, acknowledged)?;
-    // A killed process may have written data here without syncing it. Sync that data, because from now on it counts as
-    // acknowledged.
+    // A killed process may have written data to the current segment without syncing it. Sync the segment now, because
+    // all recovered data is treated as acknowledged from this point on.
     if recovered.position > 0 {
         let current = &recovered.current;
         disk.sync(&current.file).map_err(LogError::sync(&current.path))?;
@@ -222,11 +222,12 @@ impl Scan {
                 });
             }
             // The first segment of the log may start at any sequence number. Every later segment must continue the
-            // sequence, even if the segment before it is blank. In that case, a gap in the sequence would mean that the
-            // blank segment once held write groups and has lost them.
+            // sequence, even if the segment before it is blank. A gap in the sequence after a blank segment would mean
+            // that the blank segment once held write groups and has lost them.
             let is_first = self.position == 0 && state.current.number == self.segment.number;
             if is_first && state.is_untouched() && self.segment.number > 1 {
-                // The earlier segments were deleted. `drop_purged` checks later that all their entries had been purged.
+                // The segments before this one were deleted. `drop_purged` later checks that they held only purged
+                // entries.
                 state.sequence = header.sequence;
             }
             if state.sequence != header.sequence {
@@ -278,7 +279,8 @@ impl Scan {
         Ok(())
     }
 
-    /// Decides whether the invalid write group at the current position is a torn write that may be discarded.
+    /// Decides whether the invalid group of log writes at the current position is the result of a torn write, and may
+    /// therefore be discarded.
     fn check_torn(&self, sequence: u64, header: Option<Header>) -> Result<bool, LogError> {
         if let Some(offset) = self.valid_group_after(self.position) {
             let what = format!("valid data follows at byte {offset}");
@@ -313,8 +315,8 @@ impl Scan {
         })
     }
 
-    /// Whether a group with a valid header was only partly written. That is the case if the group's end mark, or any
-    /// whole sector of the group, is still zero.
+    /// Whether a group of log entries has a valid header but a partly written body. That is the case if the group's end
+    /// mark, or any whole sector of the group, is still zero.
     fn is_body_torn(&self, header: Header) -> bool {
         let end = self.position + HEADER + header.payload;
         if self.bytes.get(end) != Some(&END) && self.bytes.get(end).is_none_or(|byte| *byte == 0) {
@@ -326,8 +328,8 @@ impl Scan {
             .any(|sector| self.bytes.get(sector..sector + SECTOR).is_some_and(is_zero))
     }
 
-    /// Whether a group's invalid header looks like a torn write. That is the case if nothing follows the header, or if
-    /// the header overlaps a sector that is still all zeros.
+    /// Whether the invalid header of a write group looks like the result of a torn write. It does if no data follows
+    /// the header, or if part of the header lies in a sector that is still all zeros.
     fn is_header_torn(&self) -> bool {
         let end = self.position + HEADER;
         let sector = (self.position + 1).next_multiple_of(SECTOR);

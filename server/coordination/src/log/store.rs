@@ -46,8 +46,8 @@ pub(crate) enum Purpose {
     /// A change of the platform's state.
     #[default]
     Change,
-    /// A candidate joins or leaves an election. Such a write may use reserved space, for two reasons: it takes only a
-    /// few hundred bytes, and even reads would fail if no leader could be elected.
+    /// A candidate joins or leaves an election. Such a write may use the log's reserved space, because the write takes
+    /// only a few hundred bytes, and because even reads would fail if no leader could be elected.
     Election,
 }
 
@@ -78,7 +78,7 @@ pub(crate) struct LogReader {
 impl LogStore {
     /// Opens the log in `folder`, or creates one there. Blocks on disk I/O.
     ///
-    /// `guard` keeps the folder locked and is held until the last byte is written.
+    /// `guard` holds the lock on the folder. The log keeps `guard` until all its writes have finished.
     pub(crate) fn open(
         mut disk: impl Disk,
         folder: &Path,
@@ -192,8 +192,9 @@ impl LogStore {
     /// Waits until the log has room for a write of `bytes` bytes. Fails as soon as it is clear that there will be no
     /// room.
     ///
-    /// The end of each segment is reserved. If an ordinary change would need this reserve and no new segment can be
-    /// created, the change is refused. Election writes may use half of the reserve and never wait.
+    /// Some space at the end of each segment is kept as an emergency reserve. An ordinary change is refused if it would
+    /// need the reserve and no new segment can be created. Writes for leader elections may use up to half of the
+    /// reserve, and they never wait.
     pub(crate) async fn make_space(&self, bytes: u64, purpose: Purpose) -> Result<(), NoSpace> {
         match purpose {
             Purpose::Change => self.space.make_space(bytes, &self.requests).await,
@@ -202,8 +203,9 @@ impl LogStore {
     }
 
     /// Like [`Self::make_space`], but for entries replicated from the leader. These entries may include election
-    /// writes, so they may use half of the reserve. The other half is kept free so that the writer thread does not
-    /// block on a full disk. A blocked writer would prevent this node from storing a vote.
+    /// writes, so they may use half of the space that is reserved at the end of the segment. The other half is kept
+    /// free so that the writer thread does not block on a full disk. A blocked writer would prevent this node from
+    /// storing a vote.
     pub(crate) async fn admit_replicated(&self, bytes: usize) -> Result<(), NoSpace> {
         match self.make_space(bytes as u64, Purpose::Change).await {
             Ok(()) => Ok(()),
@@ -286,8 +288,8 @@ pub(super) fn read(
         }
         None => create_empty(disk, folder, segment_bytes)?,
     };
-    // A missing vote is acceptable only if the log contains at most the entry that initialises the cluster. That entry
-    // is written before the first vote; every other entry is written after a vote has been stored.
+    // The vote file may lack a vote only if the log is empty or contains just the entry that initialises the cluster.
+    // That entry is written before the first vote. Every other entry is written after a vote has been stored.
     let implies_a_vote = |id: LogIdOf<TypeConfig>| id.leader_id.term > 0;
     let may_lack_vote = !recovered.index.state().last_log_id.is_some_and(implies_a_vote);
     let (vote_file, vote) = VoteFile::open(
@@ -401,8 +403,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn truncate_after(&mut self, last: Option<LogIdOf<TypeConfig>>) -> Result<(), io::Error> {
         lock(&self.reader.index).truncate(last);
         self.send_request(Request::Truncate(last))?;
-        // Wait for the writer thread to catch up. Otherwise it would confuse new entries with truncated entries that
-        // had the same indexes.
+        // Wait until the writer thread has handled the truncation. New entries reuse the indexes of the truncated
+        // entries, so the writer could otherwise confuse the two.
         let (flushed, done) = oneshot::channel();
         self.send_request(Request::Flush(flushed))?;
         done.await.map_err(|_| io::Error::other("the raft log is closed"))

@@ -157,7 +157,7 @@ async fn queued_appends_share_a_sync() {
     let folder = tempfile::tempdir().unwrap();
     let disk = WatchedDisk::default();
     let mut log = LogStore::open(disk.clone(), folder.path(), CLUSTER, SEGMENT, ()).unwrap();
-    // Hold the writer in its first sync, so that the other appends queue up however fast the disk is.
+    // Block the writer in its first sync, so that the other appends queue up no matter how fast the disk is.
     disk.hangs.store(true, Ordering::SeqCst);
     let mut waiting = Vec::new();
     for index in 1..=200 {

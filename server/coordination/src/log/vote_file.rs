@@ -35,11 +35,11 @@ enum Slot {
 }
 
 impl VoteFile {
-    /// Opens the file, or creates it, and reads the newest vote.
+    /// Opens the vote file, or creates it, and reads the newest vote.
     ///
-    /// If the log has entries from a leader, a vote must have been stored. In that case `may_lack_vote` is false, and a
-    /// file without a vote is rejected. The file is also rejected if its newest vote is older than `acknowledged`, the
-    /// last acknowledged vote.
+    /// The caller passes false for `may_lack_vote` if the log has entries from a leader, because a vote must then have
+    /// been stored. In that case a file without a vote is rejected. The file is also rejected if its newest vote is
+    /// older than the last acknowledged vote, whose sequence number is `acknowledged`.
     pub(crate) fn open(
         folder: &Path,
         cluster: u64,
@@ -89,8 +89,8 @@ impl VoteFile {
         disk: &mut impl Disk,
         vote: &VoteOf<TypeConfig>,
     ) -> Result<(), LogError> {
-        // The two slots are used in turn. After a failed write, the next attempt uses the same slot again, because the
-        // other slot holds the previous vote.
+        // The file's two slots are written alternately. After a failed write, the next attempt uses the same slot
+        // again, because the other slot holds the previous vote and must not be overwritten.
         let sequence = self.sequence + 1;
         let body = postcard::to_stdvec(vote).map_err(|error| damaged(self.path.clone(), error))?;
         let mut slot = Vec::with_capacity(SLOT);

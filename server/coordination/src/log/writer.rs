@@ -42,9 +42,9 @@ pub(crate) enum Request {
     Truncate(Option<LogIdOf<TypeConfig>>),
     /// Records that everything up to the entry is in a snapshot.
     Purge(LogIdOf<TypeConfig>),
-    /// Records the commit position. The position is written as part of the next write group. It does not get a
-    /// separate, unsynced group, because a crash could leave that group incomplete and the following group complete.
-    /// That would look like corruption.
+    /// Records the commit position. The position is written as part of the next write group, rather than in an unsynced
+    /// group of its own. A crash could leave such an unsynced group incomplete while the following group is complete,
+    /// and recovery would mistake that for corruption.
     Committed(Option<LogIdOf<TypeConfig>>),
     /// Notifies the caller when all earlier requests are durable.
     Flush(oneshot::Sender<()>),
@@ -69,7 +69,7 @@ impl WriterHandle {
     }
 }
 
-/// An update to the in-memory log index. The update is applied once the group is written.
+/// An update to the in-memory log index. The update is applied once the current group of log writes is on disk.
 enum IndexUpdate {
     Located { first: u64, last: u64 },
     Truncated(Option<LogIdOf<TypeConfig>>),
@@ -115,7 +115,8 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl<D: Disk> Writer<D> {
-    /// Handles requests until the log is closed or every sender is gone, and then drops `guard`.
+    /// Starts the writer in the background. The writer handles requests until the log is closed or all request senders
+    /// have been dropped. It then drops `guard`.
     pub(crate) fn spawn(
         mut self,
         requests: Receiver<Request>,
@@ -157,8 +158,8 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    /// Shuts the writer down. Unlocks the data folder before replying to a close request, so that the log can be
-    /// reopened.
+    /// Shuts the writer down. The data folder is unlocked before a close request is answered, so that the requester can
+    /// reopen the log immediately.
     fn end(mut self, guard: impl Sized) {
         self.space.closed();
         let closed = self.group.closed.take();
@@ -246,7 +247,8 @@ impl<D: Disk> Writer<D> {
         })
     }
 
-    /// Writes everything that is pending, including a commit position that was waiting for the next group.
+    /// Writes everything that is pending. This includes a commit position that was being held back to go with the next
+    /// group of log writes.
     fn finish(&mut self) -> Result<(), Stop> {
         if let Some(committed) = self.group.committed {
             self.encode(&Item::Committed(committed))?;
@@ -255,11 +257,11 @@ impl<D: Disk> Writer<D> {
         self.flush()
     }
 
-    /// Writes and syncs the group, then acknowledges all of its requests.
+    /// Writes and syncs the current group of writes, then acknowledges all requests in the group.
     ///
     /// An append that was split across several groups is acknowledged when the last of those groups is flushed. That
-    /// last group may already have been written because it was full. In that case, this call only sends the
-    /// acknowledgement.
+    /// last group may already have been written earlier, because it was full. In that case there is nothing left to
+    /// write, and this call only sends the acknowledgement.
     fn flush(&mut self) -> Result<(), Stop> {
         if self.group.payload.is_empty() {
             self.acknowledge_appends();
@@ -323,7 +325,7 @@ impl<D: Disk> Writer<D> {
         self.preparer.remove(unused);
     }
 
-    /// Switches to the next segment if the group does not fit into the current one.
+    /// Switches to the next segment if a group of writes with `payload` bytes does not fit into the current segment.
     fn ensure_segment_space(&mut self, payload: usize) -> Result<(), Stop> {
         let needed = (HEADER + payload + 1).next_multiple_of(format::ALIGNMENT) as u64;
         if self.position + needed <= self.segment_bytes {
@@ -352,7 +354,8 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    /// Requests the segments up to this number, unless they have already been requested.
+    /// Asks the preparer thread to create the log segments up to segment `number`, unless they have already been
+    /// requested.
     fn order(&mut self, number: u64) {
         if number > self.ordered {
             self.ordered = number;
@@ -384,7 +387,7 @@ fn report_full(space: &LogSpace, error: &LogError) {
     }
 }
 
-/// Reads the groups at `locations` and returns the entries whose indexes are in `wanted`.
+/// Reads the write groups at `locations` and returns the log entries whose indexes are in `wanted`.
 pub(crate) fn read_entries(
     cluster: u64,
     folder: &Path,

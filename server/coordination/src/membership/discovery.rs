@@ -1,5 +1,5 @@
-//! While a member cannot reach one of its peers, the member probes all known addresses. This lets it find peers that
-//! have moved, or learn that it no longer belongs to the cluster.
+//! While a cluster member cannot reach one of its peers, the member probes all known addresses. In this way the member
+//! finds peers that have moved, or learns that it has itself been removed from the cluster.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -40,8 +40,9 @@ impl Replica {
             && self.roster().includes(self.identity.id)
     }
 
-    /// Fails if any of the configured masters might belong to a different cluster. A node that is its cluster's only
-    /// voter forms a quorum by itself, so without this check it would start serving alongside the other cluster.
+    /// Fails if any of the configured masters might belong to a different cluster. If this node is the only voter in
+    /// its own cluster, it forms a quorum by itself. Without this check, it would start serving alongside the other
+    /// cluster.
     pub(crate) async fn check_for_other_cluster(
         &self,
         network: &dyn Network,

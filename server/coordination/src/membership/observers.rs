@@ -34,8 +34,8 @@ impl Replica {
                     "waiting for all masters to run the same version of Ekiden".to_owned(),
                 );
             }
-            // Wait if a removed voter with the same node number still has a session. Admitting the observer now would
-            // close that session while the voter's lease may still be valid.
+            // Postpone admission if a removed voter with the same node number still has a session. Admitting the
+            // observer now would close that session, although the removed voter may still hold a valid lease.
             if !roster.has_seat(*node) && state.sessions().any(|(_, it)| it.node == *node) {
                 return Admission::Postponed(format!(
                     "waiting for the session of the former master {node} to end"

@@ -1,5 +1,5 @@
-//! The raft leader's routine work: it updates raft's membership to match the roster, raises the feature level, and
-//! transfers the leadership when another node should lead.
+//! Background work of the raft leader. The leader updates raft's membership to match the roster (the stored list of
+//! masters), raises the cluster's feature level, and transfers the leadership when another node should lead.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -21,7 +21,7 @@ pub enum MemberChange {
     Remove(NodeId),
 }
 
-/// The masters of a cluster. Empty if the cluster has never had more than one.
+/// The masters of a cluster. The roster is empty if the cluster has never had more than one master.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Roster(BTreeMap<NodeId, Seat>);
 
@@ -37,8 +37,8 @@ pub(crate) struct Seat {
     pub(crate) address: String,
     /// How many earlier masters have used this node number.
     incarnation: u64,
-    /// Whether this is one of the initial masters. A new cluster starts serving only after a majority of them have
-    /// joined.
+    /// Whether this master is one of the cluster's initial masters. A new cluster starts serving only after a majority
+    /// of the initial masters have joined.
     is_original: bool,
     stage: Stage,
 }
@@ -137,8 +137,9 @@ impl Roster {
         self.0.iter().map(|(node, seat)| (*node, seat.address.clone())).collect()
     }
 
-    /// Whether a new cluster has enough voters to start serving: a majority of the initial masters. Before that, an
-    /// acknowledged write might be stored only on the founder, and would be lost if the founder failed.
+    /// Whether a new cluster has enough voters to start serving, which takes a majority of the initial masters. With
+    /// fewer voters, an acknowledged write might be stored only on the master that founded the cluster, and would be
+    /// lost if that master failed.
     pub(crate) fn is_founded(&self, voters: usize) -> bool {
         voters > self.seats().filter(|(_, seat)| seat.is_original).count() / 2
     }
@@ -165,8 +166,8 @@ impl Roster {
         self.0.get(&node).is_some_and(Seat::is_observer)
     }
 
-    /// Admits an observer. If the observer's data folder id is new, the observer replaces any earlier observer that has
-    /// the same node number.
+    /// Admits an observer. An observer that has a new data folder id replaces any earlier observer with the same node
+    /// number.
     pub(crate) fn admit_observer(
         &mut self,
         node: NodeId,

@@ -66,8 +66,8 @@ pub(super) async fn start(config: Config) -> Result<Node, StartError> {
     }
 }
 
-/// Locks the data folder and reads this node's cluster status from it. Also returns whether founding or joining is
-/// still incomplete.
+/// Locks the data folder and reads this node's cluster status from it. The returned flag is true if the node has not
+/// yet finished founding or joining a cluster.
 fn inspect(config: &Config) -> Result<(Arc<DataDir>, Status, bool), StartError> {
     let data_dir = Arc::new(DataDir::open(&config.data_dir)?);
     let earlier = data_dir.newcomer()?;
@@ -204,7 +204,8 @@ async fn finish_founding(replica: &Replica, is_new: bool) -> Result<(), StartErr
 
 fn start_tasks(replica: Arc<Replica>) -> Node {
     let Replica { config, raft, log, snapshots, published, .. } = &*replica;
-    // All masters' logs grow at the same rate, so stagger the thresholds to avoid simultaneous snapshots.
+    // Give each master a different snapshot threshold. The logs of all masters grow at the same rate, so with equal
+    // thresholds the masters would all take their snapshots at once.
     let stagger_percent = 100 - config.node.0.saturating_sub(1) % 7 * 7;
     let scheduler = SnapshotScheduler {
         raft: raft.clone(),

@@ -1,8 +1,8 @@
 //! The messages between masters, encoded with postcard.
 //!
-//! Masters of different versions work together, so existing variants never change, and new ones go at the end. Votes,
-//! log ids and entries are encoded as in the log. Every reply is a `Result<T, Failure>`; the comment on each request
-//! says what `T` is.
+//! Masters of different versions must understand each other. Existing enum variants therefore never change, and new
+//! variants go at the end of their enum. Votes, log ids and entries are encoded as in the log. Every reply is a
+//! `Result<T, Failure>`; the comment on each request says what `T` is.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -180,7 +180,7 @@ impl Replica {
         Ok(self.raft.handle_transfer_leader(TransferLeaderRequest::new(vote, to, last)).await??)
     }
 
-    /// Stores a part of a snapshot. Raft learns of the snapshot only once all of it is durable.
+    /// Stores one part of a snapshot. Raft is told about the snapshot only once all parts are durable.
     async fn receive_snapshot(&self, vote: Vote, part: Part) -> Result<Vote, Unavailable> {
         // Pass raft an empty append request, so that it stores the sender's vote before the snapshot is stored.
         // Otherwise a crash could leave the disk with a snapshot that is newer than the stored vote.
@@ -196,8 +196,8 @@ impl Replica {
         let Some(image) = self.snapshots.receive(part).await? else { return Ok(vote) };
         info!(log.index = image.index(), "received a snapshot from the raft leader");
         let installed = self.raft.install_full_snapshot(vote, image.clone().snapshot()).await;
-        // If raft ignored the snapshot, `image` is the last reference to it. Dropping a snapshot may be slow, so do
-        // that on another thread.
+        // If raft ignored the snapshot, `image` is the last reference to the snapshot's data. Freeing that data may be
+        // slow, so drop `image` on another thread.
         free(image);
         Ok(installed?.vote)
     }

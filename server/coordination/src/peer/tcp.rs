@@ -196,7 +196,8 @@ async fn write_frame(
 
 /// Reads one frame. The time-out applies per read, so a large frame can still arrive over a slow network.
 async fn read_frame(stream: &mut impl ByteStream, timeout: Duration) -> io::Result<Bytes> {
-    // The peer sends nothing more until we reply, so reading ahead is safe, and a small frame takes only one read.
+    // Read ahead, so that a small frame takes only one read. This cannot consume part of the next frame, because the
+    // peer sends nothing more until we reply.
     let mut frame = BytesMut::with_capacity(1_000);
     fill(stream, &mut frame, 4, timeout).await?;
     let length = frame.get_u32() as usize;

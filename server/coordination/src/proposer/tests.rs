@@ -57,7 +57,8 @@ fn size_limits_of_chunks_entries_and_staged_changes_are_consistent() {
     assert_eq!(u64::try_from(MAX_CHANGE_BYTES), Ok(MAX_STAGED_BYTES));
 }
 
-/// The state of a cluster whose only write has made these changes to the client tree.
+/// Builds the published state of a cluster that has applied exactly one write. That write performs `operations` on the
+/// znode tree.
 fn published(operations: Vec<Operation>) -> Arc<Published> {
     let published = Published::new();
     let mut image = Image::default();
@@ -224,8 +225,8 @@ async fn apply_all(
 #[tokio::test]
 async fn no_part_of_a_change_is_proposed_unless_all_of_it_fits() {
     let mut fixture = Fixture::new();
-    // Block the creation of the next segment by putting a folder at its temporary path. The log has not noticed this
-    // yet.
+    // Block the creation of the next segment by putting a folder at that segment's temporary path. The log does not
+    // notice the problem until it tries to create the segment.
     let blocker = fixture.folder.path().join("0000000002.new");
     std::fs::create_dir(&blocker).unwrap();
     let small = fixture.enqueue(Some("/one"), "/small", 2 << 20).await;

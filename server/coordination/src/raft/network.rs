@@ -65,7 +65,8 @@ impl Client {
             let part = outgoing.next().await?;
             let is_last = part.is_last;
             let timeout = match is_last {
-                // Allow more time for the last part, because the follower then parses the whole file.
+                // Allow more time for the last part, because the follower parses the whole snapshot file after
+                // receiving that part.
                 true => INSTALL_TIMEOUT.min(self.peers.timing.stall_timeout() * outgoing.parts()),
                 false => self.peers.timing.stall_timeout(),
             };

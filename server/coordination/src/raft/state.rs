@@ -51,7 +51,7 @@ pub(crate) struct Published {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Position {
     pub(crate) applied: Option<LogId>,
-    /// The raft leader before the one that wrote the last applied entry; `None` after a snapshot has been loaded.
+    /// The predecessor of the raft leader that wrote the last applied entry. `None` after a snapshot has been loaded.
     pub(crate) former_leader: Option<LeaderId>,
 }
 
@@ -247,7 +247,8 @@ impl RaftStateMachine<TypeConfig> for StateStore {
                 answers.push((responder, Applied(outcome)));
             }
         }
-        // Publishing can be slow too: it drops the old state, which frees the data that these entries replaced.
+        // Like applying the entries, publishing can be slow. It drops the old state, and so frees all the data that the
+        // entries replaced.
         compute(is_slow, || {
             self.published.publish(&self.image.state);
             for (zxid, report) in &changed {
@@ -263,7 +264,8 @@ impl RaftStateMachine<TypeConfig> for StateStore {
         Ok(())
     }
 
-    /// If raft forces a snapshot, it gets the current state. Otherwise it gets the snapshot that is already on disk.
+    /// Returns a builder for the current state if raft forces a snapshot. Otherwise returns a builder for the snapshot
+    /// that is already on disk.
     async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<ImageBuilder> {
         if force {
             return Some(self.get_snapshot_builder().await);

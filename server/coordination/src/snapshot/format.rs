@@ -24,7 +24,7 @@ const FORMAT: u32 = 1;
 const MAGIC: &[u8; 8] = b"EKDNSNAP";
 const HEADER: usize = 24;
 const FRAME_HEADER: usize = 12;
-/// Once a frame of state data reaches this many bytes, a new frame is started.
+/// The state is written in frames. Once a frame reaches this many bytes, a new frame is started.
 const FRAME: usize = 256 << 10;
 
 const POSITION: u8 = 1;

@@ -1,4 +1,5 @@
-//! Triggers a snapshot when one is due, and purges the log up to the oldest snapshot.
+//! Triggers a snapshot when one is due. Also purges the log entries that are covered by the oldest snapshot still on
+//! disk.
 
 use std::time::Duration;
 
@@ -26,15 +27,16 @@ pub(crate) struct SnapshotScheduler {
     /// The next snapshot is due once the log has grown by this many bytes. If the last snapshot is larger than this
     /// value, the snapshot's size is the threshold instead.
     pub(crate) log_bytes: u64,
-    /// This node writes a snapshot when the log's growth reaches this percentage of the threshold. The percentage
-    /// differs between masters, so that they do not all write snapshots at once.
+    /// This node writes a snapshot once the log has grown by this percentage of the threshold (see `log_bytes`). Each
+    /// master uses a different percentage, so that the masters do not all write snapshots at once.
     pub(crate) stagger_percent: u64,
 }
 
 impl SnapshotScheduler {
     /// Runs until raft has stopped or the node stops.
     pub(crate) async fn run(self) {
-        // If the node is dropped without a shutdown, this task ends, which also cancels a snapshot being written.
+        // If the node is dropped without a shutdown, this task ends and drops `_stop`. That cancels any snapshot that
+        // is being written.
         let _stop = self.snapshots.stop_when_dropped();
         tokio::select! {
             () = self.snapshots.closed() => {}
@@ -49,8 +51,8 @@ impl SnapshotScheduler {
     async fn write_snapshots(&self) -> Result<(), Ended> {
         // An earlier process may have written a snapshot and then exited before it purged the log.
         self.purge().await?;
-        // The log's growth at the time of the last snapshot. It starts at 0, because growth is measured from the
-        // snapshot that this process loaded at startup.
+        // The value of the log's growth counter when the last snapshot was taken. The initial value is 0, because the
+        // counter measures growth since the snapshot that this process loaded at startup.
         let mut written_at = 0;
         loop {
             let due =

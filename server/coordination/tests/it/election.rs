@@ -75,7 +75,8 @@ async fn an_abandoned_campaign_leaves_no_candidate() {
     let (_folder, node) = fresh_node().await;
     let session = node.session();
     let first = session.campaign(Election::Mesos, Bytes::from_static(b"1")).await.unwrap();
-    // Drop the campaign at every stage: before its node is requested, while it is being created, and afterwards.
+    // Drop the campaign at every stage: before its election node is requested, while that node is being created, and
+    // afterwards.
     for polls in 0..20 {
         let mut campaign = Box::pin(session.campaign(Election::Mesos, Bytes::from_static(b"2")));
         for _ in 0..polls {

@@ -52,8 +52,8 @@ async fn a_kill_in_the_middle_of_writing_loses_nothing_acknowledged() {
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
-        // Keep the pipe open until the child is killed. Otherwise the child would panic when it next prints a line, and
-        // would stop writing.
+        // Keep the child's stdout pipe open until the child is killed. Otherwise the child would panic when it next
+        // prints a line, and would stop writing to its log before the kill.
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let acknowledged = lines
             .by_ref()

@@ -11,7 +11,8 @@ use model::{Instant, RecordWrite};
 
 use crate::{config, fresh_node};
 
-/// A fake boot-time clock that can be set to jump one second per reading, to simulate a repeatedly paused process.
+/// A fake boot-time clock. It can be set to jump ahead by one second each time it is read, which simulates a process
+/// that is paused repeatedly.
 #[derive(Debug, Default)]
 struct TestClock {
     millis: AtomicU64,
@@ -63,7 +64,8 @@ async fn a_process_campaigns_with_a_new_session_after_its_session_is_closed() {
     let mut marathon = session.leader(Election::Marathon);
     marathon.wait_for(Option::is_some).await.unwrap();
     let marathon = waiting.await.unwrap().unwrap();
-    // A second candidate in this process is next in line. Closing the session deletes its election node too.
+    // Start a second candidate in this process, which is next in line for the leadership. Closing the session deletes
+    // this candidate's election node too.
     let next_in_line = tokio::spawn({
         let session = session.clone();
         async move { session.campaign(Election::Marathon, Bytes::from_static(b"3")).await }

@@ -1,10 +1,10 @@
-//! Data folders written by earlier versions. Every later version must start from them and find all
-//! acknowledged data.
+//! Tests with data folders that were written by earlier versions. Every later version must be able to start from these
+//! folders and find all acknowledged data.
 //!
 //! `fixtures/first` has a log in the first format. `fixtures/second` was written by `examples/data_folder.rs` and has a
 //! log, a vote, an `acknowledged` file and snapshots; its log begins after the oldest snapshot. The fixture files are
-//! stored without their trailing zeros, and the tests add those back. When a format changes, add a fixture and keep the
-//! old ones.
+//! stored without their trailing zeros, and the tests add the zeros back. When a format changes, add a fixture and keep
+//! the old fixtures.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -31,7 +31,8 @@ fn full_size(name: &str) -> usize {
     }
 }
 
-/// Copies a fixture into a new folder and restores the full size of its files.
+/// Copies a fixture into a new temporary folder. Fixture files are stored without their trailing zeros, so this pads
+/// each file back to its full size.
 fn unpacked(fixture: &str) -> tempfile::TempDir {
     let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(fixture);
     let folder = tempfile::tempdir().unwrap();

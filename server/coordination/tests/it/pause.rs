@@ -16,8 +16,8 @@ use crate::node;
 /// Environment variable that tells the child where to write.
 const FOLDER: &str = "EKIDEN_TEST_PAUSED_WRITER";
 
-/// The child process: becomes the leader, writes while it holds its lease, and prints what happens. Does nothing when
-/// it runs as an ordinary test.
+/// The body of the child process: becomes the leader, writes while it holds its lease, and prints what happens. When
+/// the test runner calls this function as an ordinary test, it does nothing.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_writer_that_is_paused() {
     let Some(folder) = std::env::var_os(FOLDER) else { return };
@@ -102,7 +102,8 @@ async fn a_process_paused_for_two_seconds_resumes_and_loses_nothing() {
     paused.until_acknowledged(50);
     paused.signal(Signal::STOP);
     tokio::time::sleep(Duration::from_secs(2)).await;
-    // Drain the output printed before the pause, so that any further lines are known to come after it.
+    // Drain the lines that the process printed before it was paused. Any lines read later must then have been printed
+    // after it resumed.
     let before: Vec<_> = paused.lines.try_iter().collect();
     paused.seen.extend(before);
     let before = paused.acknowledged().count();
@@ -114,8 +115,8 @@ async fn a_process_paused_for_two_seconds_resumes_and_loses_nothing() {
         "each write must be acknowledged once and in order"
     );
     assert!(paused.seen.iter().all(|line| !line.starts_with("refused")), "{:?}", paused.seen);
-    // The child may notice that its lease expired, or the lease may be renewed before the child checks it. Either way,
-    // the child must not be elected twice.
+    // The child process may notice that its lease expired during the pause, or the lease may be renewed before the
+    // child checks it. In both cases, the child must have been elected only once.
     assert_eq!(paused.seen.iter().filter(|line| line.starts_with("leads")).count(), 1);
     drop(paused);
     let node = node(folder.path()).await;

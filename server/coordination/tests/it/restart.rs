@@ -76,7 +76,8 @@ async fn records_survive_dropping_a_node_without_shutdown() {
     lead(&second.session()).await;
 }
 
-/// Starts a node as soon as the dropped node's threads have unlocked the data folder.
+/// Starts a node as soon as the data folder is unlocked. A node that has just been dropped holds the lock until its
+/// threads have ended.
 async fn start_when_free(folder: &std::path::Path) -> Node {
     loop {
         match Node::start(config(folder)).await {

@@ -1,4 +1,5 @@
-//! Using the client namespace through a session, and subscribing to both namespaces.
+//! Tests reading and writing the client namespace through a session. Also tests subscribing to changes in each of the
+//! two namespaces.
 
 use bytes::Bytes;
 use coordination::{
@@ -132,8 +133,8 @@ async fn a_slow_subscriber_does_not_block_writers_and_gets_a_resync() {
     }
     let (zxid, paths) = resync(&mut slow).await;
     assert_eq!(paths.len(), entries * 1_000);
-    // After the resync, the subscriber receives changes again. It misses none, and receives none that the resync
-    // already included.
+    // After the resync, the subscriber receives individual changes again. No change is missed, and no change that was
+    // already included in the resync is delivered again.
     let next = put(&session, &leadership.fence, &["/r/next"]).await;
     let (seen, changed) = changes(&mut slow).await;
     assert!(next > zxid && seen == next);

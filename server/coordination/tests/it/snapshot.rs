@@ -61,8 +61,8 @@ fn records(session: &Session) -> BTreeMap<String, Bytes> {
 async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let mut expected = BTreeMap::new();
-    // The state takes about 40 KiB, and so does each snapshot; 44 KiB leaves a margin. Allow 16 KiB for the other
-    // files.
+    // The state takes about 40 KiB, and so does each snapshot. Allow 44 KiB per snapshot, to leave a margin, and 16 KiB
+    // for the other files.
     let bound = 3 * SEGMENT + 4 * (44 << 10) + 3 * SEGMENT + (16 << 10);
     let mut written = 0;
     for round in 0..4_u64 {
@@ -95,7 +95,7 @@ async fn twenty_segments_of_writes_stay_within_the_bound_and_survive_restarts() 
             drop((leadership, session, node));
         }
     }
-    // Only three snapshots are kept, but the node may not have deleted the surplus one yet.
+    // The node keeps only three snapshots, but it may not have deleted the surplus snapshot yet. Wait until it has.
     let three = async {
         while snapshots(folder.path()) != 3 {
             tokio::time::sleep(POLL).await;

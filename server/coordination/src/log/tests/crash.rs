@@ -1,4 +1,5 @@
-//! A child process that exits, or whose disk fails, at a chosen durable write.
+//! Tests crash recovery with a child process that writes to the log. At a chosen durable write, either the child exits
+//! or its disk fails.
 
 use std::process::{Command, Output};
 
@@ -41,7 +42,7 @@ async fn write_forever(disk: impl Disk, folder: &Path) {
     }
 }
 
-/// The child process that exits after a durable write. Does nothing when it runs as an ordinary test.
+/// Runs in a child process, which exits right after a durable write. Does nothing when it is run as an ordinary test.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_writer_that_exits() {
     let Some(folder) = std::env::var_os(FOLDER) else { return };
@@ -49,7 +50,7 @@ async fn the_writer_that_exits() {
     write_forever(FileDisk::exiting_after(groups), folder.as_ref()).await;
 }
 
-/// The child process whose disk fails. Does nothing when it runs as an ordinary test.
+/// Runs in a child process, where it writes to a disk that fails. Does nothing when it is run as an ordinary test.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_writer_whose_disk_fails() {
     let Some(folder) = std::env::var_os(FOLDER) else { return };

@@ -50,7 +50,7 @@ fn start(folder: &Path) -> Result<Found, LogError> {
 }
 
 /// Like [`start`], but reads only the vote file and takes the rest of the result from `intact`. Use this function only
-/// if all other files are unchanged.
+/// if the vote file is the only file that has changed.
 fn start_reading_only_vote(
     folder: &Path,
     intact: &Found,
@@ -152,7 +152,8 @@ async fn acknowledged_log() -> SmallLog {
     SmallLog { folder, intact, last: None }
 }
 
-/// A log with entries of these sizes. The last entry is in a group of its own, and that group was not acknowledged.
+/// Builds a log with entries of the given sizes. The last entry is in a write group of its own, and that group is not
+/// recorded as acknowledged.
 async fn torn_log(sizes: &[usize]) -> SmallLog {
     let folder = folder();
     let path = folder.path().join("acknowledged");
@@ -196,8 +197,8 @@ fn segment_number(path: &Path) -> u64 {
 }
 
 impl SmallLog {
-    /// Applies every kind of damage to every file at every offset. Returns how often recovery failed, and how often it
-    /// dropped the last write group.
+    /// Applies every kind of damage to every file at every offset. Returns the number of cases in which recovery
+    /// failed, and the number in which recovery dropped the last write group.
     fn damage_every_byte(&self) -> (usize, usize) {
         let (mut refused, mut dropped) = (0, 0);
         let files: Vec<_> = fs::read_dir(self.folder.path()).unwrap().collect();
@@ -226,8 +227,8 @@ impl SmallLog {
                         dropped += 1;
                     }
                     Err(LogError::Damaged { path: named, offset, .. }) => {
-                        // Compare only the folders: data missing from one file may be reported as damage in the next
-                        // file.
+                        // Compare only the folders of the two paths. If data is missing from one file, the error may
+                        // name the next file instead.
                         assert_eq!(named.parent(), path.parent(), "{}", case());
                         assert!(named != path || offset <= changed as u64, "{}: {offset}", case());
                         let must_start = self.last.as_ref().is_some_and(|last| {
@@ -247,8 +248,8 @@ impl SmallLog {
 }
 
 impl Last {
-    /// Whether recovery may drop this group. It may only if the damage is confined to the group and looks like a torn
-    /// write.
+    /// Whether recovery may drop this group of writes. Dropping is allowed only if the damage is confined to this group
+    /// and looks like a torn write.
     fn may_be_dropped(&self, path: &Path, intact: &[u8], damaged: &[u8], damage: Damage) -> bool {
         let is_confined = path == self.file
             && intact.len() == damaged.len()

@@ -78,7 +78,7 @@ async fn only_space_and_quota_errors_are_reported_as_a_full_disk() {
             }
             None => panic!("{kind}"),
         }
-        // Creating the segment is retried, and the new error replaces the earlier one.
+        // The log tries again to create the segment, and the error from that attempt replaces the earlier error.
         *disk.fill_error.lock().unwrap() = Some(Kind::StorageFull);
         let mut storage = log.storage();
         while storage.no_space() != Some(NoSpace::DiskFull) {

@@ -32,7 +32,7 @@ fn copy(folder: &Path) -> tempfile::TempDir {
     let copied = tempfile::tempdir().unwrap();
     for file in std::fs::read_dir(folder).unwrap() {
         let file = file.unwrap();
-        // A segment that is still being created has a temporary name and does not count.
+        // Skip a segment that is still being created. It has a temporary name and is not part of the log yet.
         if file.file_name().to_string_lossy().ends_with(".new") {
             continue;
         }
@@ -64,7 +64,8 @@ async fn run(steps: Vec<Step>) {
                 let after = model.last().map(|entry| entry.log_id());
                 log.truncate_after(after).await.unwrap();
                 term += 1;
-                // A truncation is not guaranteed to be durable until a later append is acknowledged.
+                // Append a blank entry, because a truncation is not guaranteed to be durable until a later append is
+                // acknowledged.
                 let index = model.len() as u64;
                 let next = EntryOf::<TypeConfig>::new(id(term, index), EntryPayload::Blank);
                 model.push(next.clone());

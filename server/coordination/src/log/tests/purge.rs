@@ -37,7 +37,7 @@ async fn only_fully_purged_segments_are_deleted() {
     let folder = tempfile::tempdir().unwrap();
     let mut log = filled(folder.path(), 60).await;
     assert_eq!(segments(folder.path())[0], 1);
-    // Twelve entries fit into a segment, so the third one holds entries 25 to 36.
+    // Twelve entries fit into a segment, so the third segment holds entries 25 to 36.
     log.purge(id(1, 30)).await.unwrap();
     append(&mut log, vec![entry(61, 10)]).await;
     wait_for_oldest(folder.path(), 3).await;

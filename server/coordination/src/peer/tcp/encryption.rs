@@ -1,4 +1,5 @@
-//! Lets the program run the peer protocol over TLS, without this crate knowing about certificates.
+//! Traits that let the main program run the peer protocol over TLS. They keep all certificate handling out of this
+//! crate.
 
 use std::net::SocketAddr;
 use std::{fmt, io};
