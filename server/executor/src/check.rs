@@ -36,8 +36,8 @@ pub(crate) fn run(folder: &Path) -> ExitCode {
 fn run_check(folder: &Path) -> Result<TaskExit, String> {
     let failed = |what: &'static str| move |error: io::Error| format!("could not {what}: {error}");
     std::env::set_current_dir(folder).map_err(failed("enter the folder of the task"))?;
-    // Bypass the buffer of `stdin()`: it would read ahead, and data in the buffer is invisible to later users of the
-    // descriptor.
+    // Read from a duplicate of the descriptor rather than through `stdin()`, which is buffered. The buffer would read
+    // ahead, and anything that reads the descriptor later would miss the buffered data.
     let request_pipe = rustix::io::fcntl_dupfd_cloexec(stdin(), 3).map_err(io::Error::from);
     let mut request_pipe = File::from(request_pipe.map_err(failed("duplicate standard input"))?);
     let check_command =
@@ -81,7 +81,8 @@ fn watch(mut reaper: Reaper, request_pipe: &File, executor: &Identity) -> TaskEx
         }
         let mut watched = vec![PollFd::new(&reaper, PollFlags::IN)];
         if !must_kill {
-            // The agent writes nothing more to this pipe, so it becomes readable only when closed.
+            // The agent writes nothing more to the request pipe, so the pipe becomes readable only when the agent
+            // closes it.
             watched.push(PollFd::new(request_pipe, PollFlags::IN));
             watched.extend(handle.as_ref().map(|handle| PollFd::new(handle, PollFlags::IN)));
         }

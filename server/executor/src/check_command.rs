@@ -33,7 +33,7 @@ impl CheckCommand {
         [length.to_le_bytes().as_slice(), &bytes].concat()
     }
 
-    /// Decodes what [`CheckCommand::to_bytes`] has encoded, and reads nothing beyond it.
+    /// Reads and decodes one command that [`CheckCommand::to_bytes`] has encoded. Leaves any further bytes in the pipe.
     ///
     /// # Errors
     /// If the pipe ends early, or the bytes are not an encoded command.

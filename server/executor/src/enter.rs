@@ -49,8 +49,8 @@ fn report(pipe: impl AsFd, exec: impl FnOnce() -> Result<Infallible, String>) ->
     }
 }
 
-/// Waits until an `enter` process has exec'd its program, and returns the pid. If this fails, the process no longer
-/// exists, and the error gives the reason.
+/// Waits until an `enter` process has exec'd its program, and returns the pid. On failure, makes sure that the process
+/// is gone, and returns the reason.
 pub(crate) fn wait_for_program(process: &Child, report: impl Read) -> Result<Pid, String> {
     let pid = i32::try_from(process.id()).ok().and_then(Pid::from_raw);
     let pid = pid.ok_or_else(|| "the started process has an invalid pid".to_owned())?;
@@ -61,7 +61,8 @@ pub(crate) fn wait_for_program(process: &Child, report: impl Read) -> Result<Pid
     })
 }
 
-/// Reads the report pipe until it closes, which happens when the program starts. Any text is an error message.
+/// Reads the pipe on which the child process reports errors. The pipe closes when the child starts its program. Any
+/// text received before then is an error message.
 fn read_report(mut report: impl Read) -> Result<(), String> {
     let mut message = Vec::new();
     match report.read_to_end(&mut message) {
@@ -212,6 +213,8 @@ fn set_limit(limit: &Limit) -> Result<(), String> {
         .map_err(|error| format!("could not set limit `{}`: {error}", limit.name))
 }
 
+/// Converts the Mesos name of a resource limit to the corresponding `Resource`.
+///
 /// Source: apache/mesos: include/mesos/mesos.proto (`RLimitInfo.RLimit.Type`).
 fn resource(name: &str) -> Option<Resource> {
     Some(match name {

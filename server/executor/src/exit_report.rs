@@ -134,7 +134,8 @@ mod tests {
         assert!(ExitReport::from_bytes(b"else\x003\0").is_err());
     }
 
-    /// The executor that writes these bytes and the agent that reads them may be of different versions.
+    /// The encoding must not change, because the executor that writes these bytes and the agent that reads them may be
+    /// different versions of Ekiden.
     #[test]
     fn the_encoding_of_an_ending_is_stable() {
         let memory = OutOfMemory { limit: 5, used: 4, statistics: "cache 0\nrss 4\n".to_owned() };

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 
 use crate::pairs::{Malformed, Pairs};
 
-/// A process of this machine. The pid alone does not identify it, because pids are reused.
+/// Identifies a process on this machine. The pid alone is not enough, because pids are reused.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
     /// The pid.
@@ -167,8 +167,8 @@ mod tests {
         assert!(!Identity { boot: "another".to_owned(), ..own }.is_alive());
     }
 
-    /// Agents and executors of other versions read these bytes. If the encoding changed, two executors could start the
-    /// same task.
+    /// The encoding must not change, because agents and executors from other versions of Ekiden read these bytes. If
+    /// the encoding changed, two executors could start the same task.
     #[test]
     fn the_encoding_of_an_identity_is_stable() {
         let identity = Identity { pid: 70, start: 4_242, boot: "b-1".to_owned() };

@@ -1,17 +1,18 @@
-//! The interface between an agent and the executor of one shell task. It consists of files in a folder that belongs to
-//! the task.
+//! The interface between an agent and the executor of one shell task. The interface consists of files in a folder that
+//! belongs to the task.
 //!
-//! The agent writes `spec` and starts `ekiden-executor run FOLDER`. That process tries to create `claim` as a hard link
-//! to a file that contains the process's identity. The first process to succeed becomes the executor, so a task is
-//! started at most once, no matter how often the start is requested. `task` identifies the task's first process, and is
-//! written before the task's program runs. `exit` says how the task ended. Writing a line to the fifo `control` asks
-//! the executor to end the task.
+//! The agent writes the file `spec` and starts `ekiden-executor run FOLDER`. That process tries to create `claim` as a
+//! hard link to a file that contains the process's identity. The first process to succeed becomes the executor, so a
+//! task is started at most once, no matter how often the start is requested. The file `task` identifies the task's
+//! first process, and is written before the task's program runs. The file `exit` says how the task ended. Writing a
+//! line to the fifo `control` asks the executor to end the task.
 //!
 //! `ekiden-executor ask FOLDER` runs a check command alongside the task. The command (a [`CheckCommand`]) arrives on
 //! standard input, which the agent keeps open for as long as it waits for the result. The result (an [`ExitReport`]) is
 //! written to standard output.
 //!
-//! The agent and the executor also write files in folders that the task can modify. [`sandbox`] opens those files.
+//! The agent and the executor also write files in folders that the task can modify. The [`sandbox`] module opens those
+//! files.
 //!
 //! Every file is written under another name and then moved into place, so readers see only complete files. Later
 //! versions of the agent and of the executor read these formats, so the meaning of existing entries must not change.
@@ -74,7 +75,8 @@ mod tests {
         assert_eq!(shortest_grace("nonsense\n"), None);
     }
 
-    /// Running executors and later versions of the agent rely on these file names and messages.
+    /// These file names and messages must not change. After an upgrade, the new agent relies on them to communicate
+    /// with executors that are still running.
     #[test]
     fn file_names_and_protocol_messages_are_stable() {
         let names = [file::SPEC, file::CLAIM, file::TASK, file::EXIT, file::CONTROL];

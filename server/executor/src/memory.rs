@@ -32,10 +32,11 @@ impl Memory {
         self.alarm.as_ref().map(|(alarm, _)| alarm)
     }
 
-    /// Reports an out-of-memory event if the kernel has sent a notification (`was_notified`) or OOM-killed a process.
+    /// Reports an out-of-memory event if the kernel has sent an OOM notification (`was_notified`) or has OOM-killed a
+    /// process.
     ///
-    /// A notification alone is enough, because the executor may react to it and kill the task before the kernel's OOM
-    /// killer does.
+    /// A notification counts even if the kernel has killed nothing, because the executor may react to the notification
+    /// and kill the task before the kernel's OOM killer does.
     pub(crate) fn shortage(&self, was_notified: bool) -> Option<OutOfMemory> {
         let (path, events, limit, used) = match &self.cgroup {
             MemoryCgroup::V1(path) => {
@@ -58,7 +59,8 @@ impl Memory {
     }
 }
 
-/// The number that follows `name` in a file of names and numbers; 0 if it is missing.
+/// Returns the value of the counter `name`, or 0 if the counter is missing. Each line of `text` has the form `NAME
+/// NUMBER`.
 pub(crate) fn counter(text: &str, name: &str) -> u64 {
     let numbers = text.lines().filter_map(|line| line.split_once(' '));
     let mut matching = numbers.filter(|(found, _)| *found == name);

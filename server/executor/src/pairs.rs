@@ -26,7 +26,8 @@ impl Pairs {
         let mut bytes = Vec::new();
         for (name, value) in &self.0 {
             for part in [name, value] {
-                // An embedded NUL would truncate the name or value. Callers reject such values beforehand.
+                // Drop any NUL bytes, because an embedded NUL would truncate the name or value. Callers should already
+                // have rejected such values.
                 bytes.extend(part.bytes().filter(|byte| *byte != 0));
                 bytes.push(0);
             }

@@ -15,8 +15,8 @@ use rustix::io::Errno;
 /// Do not follow links, do not wait for the other end of a pipe, and do not acquire a controlling terminal.
 const SAFE_FLAGS: OFlags = OFlags::NOFOLLOW.union(OFlags::NONBLOCK).union(OFlags::NOCTTY);
 
-/// How many times `append` tries to open a file. If a symlink, pipe or socket is in the file's place, it is removed
-/// before the next attempt. The limit is needed because the task could keep recreating it.
+/// How many times `append` tries to open a file. If `append` finds a symlink, pipe or socket at the file's path, it
+/// removes that obstacle and tries again. The limit is needed because the task could keep recreating the obstacle.
 const ATTEMPTS: u32 = 16;
 
 /// Opens a file for appending, and creates it if it does not exist.

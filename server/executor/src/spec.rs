@@ -17,7 +17,7 @@ pub struct Spec {
     pub sandbox: PathBuf,
     /// The user to run as; `None` means the user that the executor runs as.
     pub user: Option<String>,
-    /// The uid, primary gid and all gids of a user that is not listed in `/etc/passwd`.
+    /// The uid, primary gid and full list of gids of `user`. Set if that user is not listed in `/etc/passwd`.
     pub account: Option<(u32, u32, Vec<u32>)>,
     /// The rlimits of the task's processes.
     pub limits: Vec<Limit>,

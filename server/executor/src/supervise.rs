@@ -1,9 +1,10 @@
-//! The executor itself: claims the task, starts it, ends it on request, and records how it ended.
+//! The executor itself. It claims the task, starts the task, stops it on request, and records how it ended.
 //!
-//! Invariants: only one executor per folder starts the task. Once `exit` exists, none of the task's processes remain.
+//! Invariants: if several executors are started for the same task folder, only one of them starts the task. Once the
+//! `exit` file exists, none of the task's processes remain.
 //!
-//! The executor stays outside the task's cgroups, so it is never killed because the task needs too much memory. It
-//! adopts all orphans of the task, so it finds every process even without cgroups.
+//! The executor stays outside the task's cgroups, so it is never killed when the task exceeds its memory limit. It
+//! adopts the task's orphaned processes, so it can find all of the task's processes even without cgroups.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Read, Write as _};
@@ -31,8 +32,8 @@ const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// Runs the task described in `folder` until it ends.
 pub(crate) fn run(folder: &Path) -> ExitCode {
-    // Use relative paths from here on, so that if the task's folder is deleted and recreated, we never write to the new
-    // folder.
+    // Enter the task's folder and use relative paths from here on. If the folder is later deleted and recreated,
+    // relative paths still refer to the old folder, so we never write to the new one.
     if let Err(error) = std::env::set_current_dir(folder) {
         return give_up(&format!("could not enter {}: {error}", folder.display()));
     }
@@ -133,7 +134,8 @@ fn start() -> Result<Started, String> {
     Ok(Started { control, memory, pids: spec.pids, reaper })
 }
 
-/// Opens the fifo for reading and writing, so that it never reports an end of file.
+/// Opens the control fifo for both reading and writing. This process then counts as a writer, so a read never reports
+/// end of file, even if no other process has the fifo open.
 fn open_control(path: &Path) -> io::Result<File> {
     match mkfifoat(CWD, path, Mode::RUSR | Mode::WUSR) {
         Ok(()) | Err(Errno::EXIST) => {}
@@ -146,8 +148,8 @@ fn open_control(path: &Path) -> io::Result<File> {
 /// Reads all pending stop requests from the fifo, and returns their shortest grace period.
 fn requested_grace(control: &mut impl Read) -> Option<u64> {
     let mut requests = Vec::new();
-    // The read fails once the fifo is empty, but the data read so far stays in the buffer. Stop requests are written
-    // atomically, so the last request is complete.
+    // The read returns an error once the fifo is empty. Ignore that error, because the data read so far stays in
+    // `requests`. Each stop request is written atomically, so the last request in the buffer is never cut short.
     let _ = control.read_to_end(&mut requests);
     executor::shortest_grace(&String::from_utf8_lossy(&requests))
 }
@@ -177,7 +179,8 @@ impl Progress {
         self.kill_at = Some(self.kill_at.map_or(moment, |before| before.min(moment)));
     }
 
-    /// Sends SIGTERM to all of the task's processes, unless it was already sent, and schedules SIGKILL.
+    /// Sends SIGTERM to all of the task's processes, unless the signal has already been sent. Also schedules SIGKILL
+    /// for the end of the grace period.
     fn stop(&mut self, grace: Duration) {
         if !self.is_stopping && !grace.is_zero() {
             tree::signal(Signal::TERM);
@@ -188,7 +191,7 @@ impl Progress {
         self.kill_by(now().saturating_add(grace));
     }
 
-    /// Sends SIGKILL if it is due. Also schedules another round, to catch processes that are forked in the meantime.
+    /// Sends SIGKILL if it is due. Also schedules another SIGKILL, to catch processes that are forked in the meantime.
     fn kill_if_due(&mut self) {
         let moment = now();
         if !self.is_empty && self.kill_at.is_some_and(|at| at <= moment) {
@@ -223,7 +226,8 @@ impl Started {
         };
         match write_atomically(file::EXIT, &exit_report.to_bytes()) {
             Ok(()) => ExitCode::SUCCESS,
-            // The `exit` file could not be written. When the agent finds it missing, it treats the task as failed.
+            // The `exit` file could not be written. The agent will find that the file is missing, and will treat the
+            // task as failed.
             Err(_) => ExitCode::FAILURE,
         }
     }

@@ -19,7 +19,7 @@ fn send(pid: u32, start: u64, signal: Signal) {
     let Some(target) = i32::try_from(pid).ok().and_then(Pid::from_raw) else {
         return;
     };
-    // If the process has ended, or the pid belongs to another one by now, there is nothing left to do.
+    // If the process has ended, or its pid has been reused by another process, there is nothing left to do.
     let is_same_process = || Status::of(pid).ok().flatten().is_some_and(|now| now.start == start);
     match pidfd_open(target, PidfdFlags::empty()) {
         Ok(process) if is_same_process() => {

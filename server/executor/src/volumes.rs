@@ -37,8 +37,8 @@ pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String
             "the agent needs permission to mount volumes for a command task (run it as root): {error}"
         )
     })?;
-    // Disable setuid. Otherwise the task could gain privileges by mounting a volume over a file that setuid programs
-    // trust, such as `/etc/passwd`.
+    // Disable setuid. Otherwise the task could gain privileges through a setuid program: it could mount a volume over a
+    // file that such programs trust, such as `/etc/passwd`.
     set_no_new_privs(true).map_err(|error| format!("could not set no_new_privs: {error}"))?;
     for volume in &spec.volumes {
         let Volume { source, target, is_writable } = volume;
@@ -61,8 +61,8 @@ pub(crate) fn join(spec: &Spec) -> Result<(), String> {
     let join = || {
         let task = Identity::from_bytes(&fs::read(file::TASK)?).map_err(io::Error::other)?;
         let namespace = File::open(format!("/proc/{}/ns/mnt", task.pid))?;
-        // Check that the task is alive only after opening the namespace. This proves that the pid had not been reused
-        // by another process.
+        // Check that the task is alive only after opening the namespace. If the task is still alive now, then its pid
+        // cannot have been reused, so the namespace that was opened is the task's own.
         if !task.is_alive() {
             return Err(io::Error::other("the first process of the task has ended"));
         }
@@ -106,9 +106,11 @@ fn mount_one(
     if is_writable {
         return Ok(mount_bind_recursive(fd_path(&source), fd_path(&target))?);
     }
-    // Bind non-recursively, because submounts of a read-only volume would stay writable.
+    // Bind a read-only volume non-recursively. A recursive bind would include the volume's submounts, and they would
+    // stay writable.
     mount_bind(fd_path(&source), fd_path(&target))?;
-    // Keep the source mount's restrictions. The statvfs and mount flags use the same bit values.
+    // Keep the restrictions of the source mount. The flags that `statvfs` returns can be passed directly to `mount`,
+    // because both calls use the same bit values for them.
     let restrictions =
         StatVfsMountFlags::NOSUID | StatVfsMountFlags::NODEV | StatVfsMountFlags::NOEXEC;
     let restrictions =
