@@ -1,8 +1,8 @@
 //! Restricts a deployer (a user who may only manage the apps in certain groups) to those groups.
 //!
-//! Invariant: the core authorises a request by checking the resulting deployment plan, which lists every affected app,
-//! so it does not matter how the request names its apps. The check and the change happen in one step, so no other
-//! request can run between them.
+//! Invariant: Marathon's state machine authorises a request by checking the deployment plan that the request produces.
+//! The plan lists every affected app, so it does not matter how the request refers to those apps. The check and the
+//! change happen in one step, so no other request can run between them.
 
 mod host;
 mod view;
@@ -21,7 +21,7 @@ use crate::identity::{DeploymentId, app_of, instance_of};
 use crate::secret::SecretPath;
 use crate::snapshot::Snapshot;
 
-/// The groups that a deployer may manage, including everything in them; cheap to clone.
+/// The groups that a deployer may manage, including everything in those groups. A `Scope` is cheap to clone.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scope {
     groups: Arc<[PathId]>,
@@ -58,8 +58,8 @@ impl fmt::Display for Scope {
 }
 
 impl Scope {
-    /// Sets whether the deployer may define apps that can access the agent they run on. One example is an app that runs
-    /// a command outside Docker.
+    /// Sets whether the deployer may define apps that get access to their agent's machine, such as an app that runs a
+    /// command outside Docker.
     #[must_use]
     pub fn with_agent_access(self, may_access_agents: bool) -> Self {
         Self { may_access_agents, ..self }
@@ -74,10 +74,10 @@ impl Scope {
         self.contains(id) || self.groups.iter().any(|group| group.is_within(id))
     }
 
-    /// Checks a change to an app or group.
+    /// Checks that this scope allows a change to the app or group `id`.
     ///
     /// # Errors
-    /// If `id` is in none of the groups.
+    /// If `id` is in none of the scope's groups.
     pub fn check_id(&self, id: &PathId) -> Result<(), Refusal> {
         require(self.contains(id), || Forbidden::Outside(id.clone(), self.clone()))
     }
@@ -116,8 +116,8 @@ impl Scope {
         }
     }
 
-    /// Checks a change to a group. The change may target an ancestor of one of the deployer's groups, provided that it
-    /// affects nothing outside the deployer's groups.
+    /// Checks that a deployer may make a change to a group. The changed group may be an ancestor of a group in the
+    /// deployer's scope, provided that the change affects nothing outside that scope.
     ///
     /// # Errors
     /// If the change is forbidden, cannot be planned, or touches a locked app without `force`.
@@ -140,22 +140,22 @@ impl Scope {
     fn check_plan(&self, state: &Snapshot, planned: &Planned, force: bool) -> Result<(), Refusal> {
         let too_wide = || Forbidden::ScopeTooWide(self.clone());
         for (id, group) in planned.groups.iter().filter(|(_, group)| group.is_structural()) {
-            // A deployer may also create or remove the ancestors of their own group, provided that those ancestors have
-            // no dependencies.
+            // A deployer may also create or remove the groups that are above the deployer's own group in the tree,
+            // provided that those groups have no dependencies.
             let is_plain =
                 group.before.iter().chain(&group.after).all(|it| it.dependencies.is_empty());
             require(self.contains(id) || (is_plain && self.overlaps(id)), too_wide)?;
         }
         for intent in &planned.plan.intents {
             let app = &intent.app;
-            // Allow an app outside the scope if its upgrade was inherited from a superseded deployment. Access to that
-            // deployment is checked below.
+            // Allow an app outside the scope if this plan only inherited the app's upgrade from a deployment that it
+            // supersedes. The caller's access to the superseded deployment is checked below.
             require(self.contains(app) || planned.inherited.contains_key(app), too_wide)?;
         }
         for target in planned.plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {
             let spec = &target.spec;
-            // Check every upgrade, even of an app that already has host access: the deployer could abuse that access
-            // through a new command, image or variable.
+            // Check every upgrade, even if the app already has access to the host. The deployer could abuse that
+            // existing access by changing the app's command, image or variables.
             if !self.may_access_agents
                 && state
                     .tree

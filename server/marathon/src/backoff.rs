@@ -13,7 +13,8 @@ pub(crate) struct Backoffs(BTreeMap<AppId, Delay>);
 
 #[derive(Debug, Clone)]
 struct Delay {
-    /// Version of the app configuration that failed. A new configuration starts again with the initial delay.
+    /// Version of the app configuration that failed. If the configuration changes, the back-off restarts from the
+    /// initial delay.
     configuration: Timestamp,
     delay: Duration,
     /// Time of the most recent event among these: a failure, a launch, or a status update from a live task.
@@ -42,8 +43,8 @@ impl Backoffs {
     /// Records that a task was launched, or that a live task sent a status update. Failures are remembered for
     /// `maxLaunchDelaySeconds` after the last such event.
     ///
-    /// Compat: in the original, such an event also restarts the delay for the app's other launches. Here the delay
-    /// counts from the failure, so one failed instance does not slow down a thousand healthy launches.
+    /// Compat: in the original Marathon, such an event also restarts the back-off delay for the app's other launches.
+    /// Ekiden counts the delay from the failure, so one failed instance does not slow down a thousand healthy launches.
     pub(crate) fn alive(&mut self, app: &AppId, now: Instant) {
         if let Some(delay) = self.0.get_mut(app) {
             delay.reference = now;

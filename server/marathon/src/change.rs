@@ -1,6 +1,8 @@
-//! Change records: who changed what, and with what outcome. Also reconstructs the tree as of any recorded change.
+//! Change records: who changed what, and with what outcome. This module also reconstructs the tree of apps and groups
+//! as of any recorded change.
 //!
-//! The types here are serialized directly to storage, so append new variants at the end, and do not add fields.
+//! These types are serialised directly to storage. To keep stored records readable, add a new variant only at the end
+//! of its enum, and do not add fields.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +28,8 @@ pub struct Change {
     pub kind: Kind,
     /// The client that requested the change; `None` for an automatic rollback.
     pub caller: Option<Caller>,
-    /// The versions of the changed apps. [`Snapshot::version_of`] has their definitions.
+    /// The version of each changed app, before and after the change. Use [`Snapshot::version_of`] to look up the
+    /// definition for a version.
     pub apps: OrdMap<AppId, Transition<Timestamp>>,
     /// The changed groups, and every group that contains something changed.
     pub groups: OrdMap<PathId, Transition<Group>>,
@@ -77,7 +80,7 @@ pub enum Outcome {
     Superseded,
     /// A client rolled it back.
     RolledBack,
-    /// A canary or blue/green upgrade failed for this reason, and was rolled back.
+    /// A canary or blue/green upgrade failed and was rolled back. The string gives the reason for the failure.
     Failed(String),
     /// The deployment ended while the leader ran an older Ekiden version that does not record outcomes.
     Unknown,
@@ -149,9 +152,9 @@ impl Snapshot {
         if !self.changes.contains_key(&version) {
             return Err(Refusal::ChangeUnknown(version));
         }
-        // Undo the later changes to find out which apps and groups existed. Each app's definition is then looked up by
-        // time in its version history, not taken from the change records, because records of scaling changes may have
-        // expired.
+        // To find out which apps and groups existed at `time`, undo all later changes. Then look up each app's
+        // definition at `time` in the app's version history. The definitions cannot be taken from the change records,
+        // because the records of scaling changes may have expired.
         let Subtree { apps, mut groups } = self.subtree(scope);
         let mut existed: BTreeMap<&AppId, bool> = apps.keys().map(|id| (id, true)).collect();
         for change in self.changes.values().rev().take_while(|change| change.version > time) {

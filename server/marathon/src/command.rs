@@ -56,7 +56,8 @@ pub enum Command {
         /// The app.
         app: AppId,
     },
-    /// A deployer's request: `command` is carried out only if it stays within `scope`, and refused otherwise.
+    /// A request from a user with the deployer role. `command` is carried out if it affects nothing outside `scope`,
+    /// and is refused otherwise.
     Within { request: RequestId, scope: Scope, command: Box<Self> },
     /// The master accepted the subscription.
     Subscribed {
@@ -137,7 +138,8 @@ pub enum GroupChange {
     Rollback(Moment),
 }
 
-/// The new contents of a group. A field that is set replaces the old value; `None` keeps it.
+/// The new contents of a group. A field that is `Some` replaces the old value. A field that is `None` leaves the old
+/// value unchanged.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct GroupUpdate {
     /// The apps directly in the group, each listed once.
@@ -184,9 +186,10 @@ pub enum AppChange {
     Create(RunSpec),
     /// Creates an app or replaces its definition.
     Put {
-        /// The complete definition, already merged with the old one if the request asked for that.
+        /// The app's complete definition. If the request asked for a merge, this has already been merged with the
+        /// previous definition.
         spec: Box<RunSpec>,
-        /// The app version into which the request was merged, if any. If the app has changed since that version, the
+        /// The app version on which the new definition is based, if any. If the app has changed since that version, the
         /// request is refused as outdated.
         based_on: Option<Timestamp>,
     },
@@ -223,14 +226,15 @@ impl AppChange {
     }
 }
 
-/// Where a request came from. Stored in change records, so its fields cannot change.
+/// Where a request came from. This struct is stored in change records, so its serialised fields must never change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Caller {
     /// Address of the client.
     pub ip: String,
     /// Path of the request.
     pub uri: String,
-    /// The user or principal. Stored separately at the end of the change record, where older Ekiden versions ignore it.
+    /// The user or principal that made the request. This field is stored separately, at the end of the change record,
+    /// so that older Ekiden versions ignore it.
     #[serde(skip)]
     pub user: Option<String>,
 }

@@ -52,8 +52,8 @@ impl DeploymentPlan {
             for action in &step.actions {
                 let new = Position { last: None, first: number, intent: None };
                 let position = positions.entry(action.app.clone()).or_insert(new);
-                // Do not count a `Start` action as the app's last action, because it launches no instances. A later
-                // `Scale` action brings the app to its target.
+                // Do not count a `Start` action as the app's last action, because `Start` launches no instances. A
+                // later `Scale` action brings the app to its target number of instances.
                 if action.kind != ActionKind::Start {
                     position.last = Some((number, action.kind));
                 }
@@ -67,8 +67,8 @@ impl DeploymentPlan {
         Self { id, version, steps, intents, positions }
     }
 
-    /// Finds the step that brings `app` to its target. Returns the step's 1-based number, and the app's action in that
-    /// step.
+    /// Finds the deployment step that brings `app` to its target definition. Returns the step's 1-based number, and the
+    /// action that the step performs on the app.
     pub fn action_of(&self, app: &AppId) -> Option<(usize, ActionKind)> {
         self.positions.get(app)?.last
     }

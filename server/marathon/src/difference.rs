@@ -23,7 +23,7 @@ const IGNORED_FIELDS: [&str; 12] = [
     "readinessCheckResults",
     "taskStats",
 ];
-/// The value of an environment variable is hidden when its name contains one of these words.
+/// If an environment variable's name contains one of these words, the variable's value is hidden.
 const SECRETS: [&str; 6] = ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
 /// Shown in place of a hidden value.
 const HIDDEN: &str = "•••";

@@ -11,7 +11,8 @@ pub(crate) const MAX_NAME_BYTES: usize = 2_048;
 pub(crate) const MAX_VALUE_BYTES: usize = 256 * 1_024;
 pub(crate) const MAX_PER_COLLECTION: usize = 10_000;
 
-/// The purpose of a document. Values are serialized by variant index, so new variants go at the end.
+/// The collection that a document belongs to, which indicates the document's purpose. Variants are serialised by index,
+/// so add new variants at the end of this enum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Collection {
     /// Webhooks.

@@ -28,7 +28,8 @@ pub(crate) struct Edit {
     /// The group that the request addressed, if any.
     pub(crate) group: Option<PathId>,
     pub(crate) apps: Vec<AppChange>,
-    /// The new dependencies of each group; `None` removes the group if it ends up empty.
+    /// The new dependencies of each group. `None` means that the group is removed, provided that it is empty after the
+    /// edit.
     groups: BTreeMap<PathId, Option<BTreeSet<PathId>>>,
     is_rollback: bool,
     /// The running deployment that this edit rolls back, and the outcome to record for it.
@@ -107,7 +108,8 @@ impl Edit {
         }
     }
 
-    /// Whether a client submitted app definitions in this edit. These are announced with `api_post_event`.
+    /// Whether a client submitted app definitions in this edit. Marathon announces such definitions with
+    /// `api_post_event`.
     pub(crate) fn has_posted_apps(&self) -> bool {
         let is_posted =
             |change: &AppChange| matches!(change, AppChange::Create(_) | AppChange::Put { .. });
@@ -171,9 +173,11 @@ impl Edit {
     }
 }
 
-/// Returns the definition that an automatic rollback restores, which is normally `original`. If instances older than
-/// `original` are still alive, the upgrade to `original` never finished, so that definition may be an unproven canary.
-/// In that case, the configuration of the oldest instance is restored instead.
+/// Returns the definition that an automatic rollback restores, which is normally `original`.
+///
+/// The exception is when instances older than `original` are still alive. In that case the upgrade to `original` never
+/// finished, and `original` may have run only as an unproven canary. The configuration of the oldest instance is then
+/// restored instead.
 fn last_rolled_out(state: &Snapshot, original: &VersionedRunSpec) -> RunSpec {
     let app = original.spec.id();
     let versions = state.live_instances(app).map(|instance| instance.version);
@@ -182,8 +186,8 @@ fn last_rolled_out(state: &Snapshot, original: &VersionedRunSpec) -> RunSpec {
     running.map_or(&original.spec, |it| &it.spec).with_instances(original.spec.instances())
 }
 
-/// Restores a definition, but drops any service port that an app in `outside` has since taken. `outside` holds the apps
-/// that are not being rolled back.
+/// Restores an app's earlier definition, `spec`. If one of its service ports has since been taken by an app in
+/// `outside`, that port is dropped. `outside` holds the apps that are not being rolled back.
 fn restore_app(spec: RunSpec, tree: &Tree, outside: &Tree) -> AppChange {
     let own = tree.get(spec.id()).map(|current| current.spec.service_ports()).unwrap_or_default();
     put(spec.without_service_ports(|port| {

@@ -121,7 +121,7 @@ pub struct Deploying {
     pub id: DeploymentId,
     /// The version of the root group that it produces.
     pub version: Timestamp,
-    /// The changed apps as stored, in the order of the changes; removed ones are left out.
+    /// The stored definitions of the changed apps, in the order of the changes. Apps that were removed are left out.
     pub apps: Vec<Arc<VersionedRunSpec>>,
 }
 
@@ -165,8 +165,8 @@ pub enum Refusal {
         /// The last port of the range.
         max: u16,
     },
-    /// The request was merged with the app's definition, but the app has changed since then. The caller must merge
-    /// again and retry.
+    /// The caller merged its update into the app's definition, but the definition has changed since then. The caller
+    /// must merge the update into the new definition and retry.
     #[error("App '{0}' has changed in the meantime")]
     Outdated(AppId),
     /// HTTP 422: the id already belongs to a group that contains apps.

@@ -22,7 +22,8 @@ pub(crate) fn of_port_name(spec: &RunSpec, task: &Task, name: &str) -> Option<(S
     of_port(spec, task, index)
 }
 
-/// The port that the agent probes locally: the container's own port if the container has its own network.
+/// The port to which the agent sends a check's probes. If the container has its own network, this is the container
+/// port, not the host port.
 pub(crate) fn local_port(spec: &RunSpec, task: &Task, port: CheckPort) -> Option<u16> {
     match port {
         CheckPort::Number(number) => Some(number),

@@ -19,11 +19,12 @@ pub struct Entropy {
 }
 
 impl Entropy {
-    /// Creates a generator from 128 random bits. The lower half seeds the random numbers, and the upper half becomes
-    /// the node id in uuids.
+    /// Creates a generator from 128 random bits. The lower half of `seed` seeds the random number sequence. The upper
+    /// half supplies the node id for generated uuids.
     #[expect(clippy::cast_possible_truncation, reason = "each half of the seed is used separately")]
     pub fn new(seed: u128) -> Self {
-        // The multicast bit marks a node id that is not a hardware address (RFC 9562, section 6.10).
+        // Set the multicast bit of the node id. This bit indicates that the id is not a hardware address (RFC 9562,
+        // section 6.10).
         Self {
             state: Seeded::new(seed as u64),
             node: ((seed >> 64) as u64 & 0xffff_ffff_ffff) | 0x0100_0000_0000,

@@ -1,7 +1,7 @@
 //! The results of an instance's checks during its current run.
 //!
 //! Given a result and the time, `Health::judge` decides whether the result counts, and whether the task must be killed.
-//! Nothing here is stored: a new leader starts over with fresh results.
+//! The results are not persisted, so a new leader starts without any.
 
 use std::time::Duration;
 
@@ -106,7 +106,7 @@ impl Outcome {
 /// The results of one health check so far.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Health {
-    /// Whether the most recent result was a success. Ignored results do not affect this.
+    /// Whether the check's most recent result was a success. Results that are ignored do not change this flag.
     pub is_alive: bool,
     /// When it first succeeded.
     pub first_success: Option<Timestamp>,
@@ -137,11 +137,12 @@ pub(crate) struct Judgement {
 }
 
 impl Health {
-    /// Applies one health check result. `uptime` is how long the task has been running, or `None` if it is not running.
+    /// Applies one health check result. `uptime` is how long the task has been running, or `None` if the task is not
+    /// running.
     ///
     /// Failures are ignored while the task is not running. They are also ignored during the grace period, unless the
-    /// check has already succeeded once. The task must be killed if `maxConsecutiveFailures` failures had already
-    /// happened **before** this one.
+    /// check has already succeeded once. A failure causes the task to be killed only if `maxConsecutiveFailures`
+    /// failures had already happened **before** that failure.
     ///
     /// Source: d2iq-archive/marathon: HealthCheckActor.
     pub(crate) fn judge(
@@ -198,8 +199,8 @@ pub struct Readiness {
     pub last_response: Option<ProbeResponse>,
 }
 
-/// The last result of an app's general check (its `check` field), which Mesos runs. The inner value is `None` if there
-/// was no response.
+/// The last result of an app's general check (the app's `check` field), which Mesos runs. Each variant's field is
+/// `None` if the check got no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CheckResult {
     /// Result of an HTTP check.
@@ -222,9 +223,11 @@ pub enum CheckResult {
 /// The check results of an instance in its current run.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Checks {
-    /// The results of each health check, in the order of the definition; `None` before its first result.
+    /// The results of each health check, in the order in which the checks are defined. An entry is `None` until its
+    /// check has produced a result.
     pub results: Vec<Option<Health>>,
-    /// The last result of the general check; `None` if there is no such check or no result yet.
+    /// The last result of the app's `check`, which does not affect health; `None` if the app has no `check` or there is
+    /// no result yet.
     pub check_result: Option<CheckResult>,
     /// The result of the readiness check; `None` if there is no such check or no result yet.
     pub readiness: Option<Readiness>,
@@ -272,8 +275,9 @@ impl Checks {
         self.is_gated = self.needs_readiness;
     }
 
-    /// Whether traffic is withheld because the readiness check has not passed. The `is_gated` flag is not stored, so it
-    /// is lost in a failover. A new leader therefore withholds traffic only after a readiness probe has failed.
+    /// Whether traffic is withheld because the readiness check has not passed. The `is_gated` flag is not stored, so a
+    /// new leader does not know after a failover that traffic was being withheld. The new leader withholds traffic only
+    /// after one of its own readiness probes has failed.
     pub(crate) fn blocks_traffic(&self) -> bool {
         self.waits_for_readiness() && (self.is_gated || self.readiness.is_some())
     }
@@ -291,11 +295,12 @@ impl Checks {
         Some(failing.last_failure_cause.clone().unwrap_or_else(|| "unknown".to_owned()))
     }
 
-    /// The instance's overall health. It is healthy if all health checks pass. The result is `None` while any check has
-    /// no result yet, except in the case below.
+    /// The instance's overall health. The instance is healthy if all its health checks pass. Normally, returns `None`
+    /// while any check has no result yet.
     ///
-    /// `before` is the stored health. An instance that was healthy stays healthy until a check fails. This matters for
-    /// a new leader, which knows only the stored health and has no check results yet.
+    /// The exception is when `before`, the stored health, says that the instance was healthy. The instance then stays
+    /// healthy until a check fails. This matters for a new leader, which knows only the stored health and has no check
+    /// results yet.
     pub(crate) fn health(&self, before: Option<bool>) -> Option<bool> {
         let is_alive =
             |result: &Option<Health>| result.as_ref().is_some_and(|health| health.is_alive);

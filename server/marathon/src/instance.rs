@@ -145,8 +145,8 @@ pub struct Instance {
     pub id: InstanceId,
     /// Its app.
     pub app: AppId,
-    /// The app version that the instance was last launched with. Before the first launch, the version that this launch
-    /// will use.
+    /// The app version that the instance was last launched with. If the instance has not been launched yet, this is the
+    /// version that its first launch will use.
     pub version: Timestamp,
     /// The intended state.
     pub goal: Goal,
@@ -182,7 +182,8 @@ impl Instance {
         self.is_healthy() && !self.checks.blocks_traffic()
     }
 
-    /// Whether the instance can serve requests: it should keep running, is healthy, and has passed any readiness check.
+    /// Whether the instance can serve requests. That requires that its goal is to keep running, that it is healthy, and
+    /// that it has passed its readiness check, if it has one.
     pub fn is_ready(&self) -> bool {
         self.goal == Goal::Running && self.is_healthy() && !self.checks.waits_for_readiness()
     }
@@ -200,7 +201,7 @@ impl Instance {
             && !matches!(self.condition, Condition::UnreachableInactive)
     }
 
-    /// Whether any of its timestamps is later than `wall`, which means that the clock has been set back.
+    /// Whether any of the instance's timestamps is later than `wall`, which means that the clock has been set back.
     pub fn has_timestamp_after(&self, wall: Timestamp) -> bool {
         self.since > wall || self.task.as_ref().is_some_and(|task| task.staged_at > wall)
     }

@@ -81,7 +81,8 @@ impl Core for Marathon {
     type Snapshot = Snapshot;
 
     fn handle(&mut self, now: Now, command: Command) -> Vec<Effect> {
-        // Tolerate small drift, because resynchronizing the clock requires a pass over every instance.
+        // Tolerate a small drift between the core's clock and the wall clock, because resynchronising the clock
+        // requires a pass over every instance.
         if self.state.clock.read(now.instant).as_millis().abs_diff(now.wall.as_millis())
             > WALL_CLOCK_TOLERANCE_MS
         {
@@ -174,7 +175,8 @@ impl Marathon {
         self.kills.len()
     }
 
-    /// Reconciles every touched app and advances every deployment whose step is done, until nothing is left to do.
+    /// Reconciles every app that is marked as changed, and advances every deployment whose current step is done.
+    /// Repeats until nothing is left to do.
     fn settle(&mut self) {
         loop {
             if let Some(app) = self.pending.next_touched() {

@@ -41,9 +41,11 @@ pub struct Unavailability {
 }
 
 impl Unavailability {
-    /// The period during which the agent should run no tasks. The period begins earlier than the unavailability, by the
-    /// duration `lead`. If `lead` is `None`, maintenance windows are ignored and only drains count. A drain is an
-    /// unavailability that has no end time.
+    /// The period during which the agent should run no tasks. The period begins `lead` before the unavailability
+    /// starts.
+    ///
+    /// An unavailability is a maintenance window if it has an end time, and a drain if it has none. If `lead` is
+    /// `None`, maintenance windows are ignored and only drains count.
     pub(crate) fn avoided(self, lead: Option<Duration>) -> Option<Range<Timestamp>> {
         let lead = if self.end.is_some() { lead? } else { lead.unwrap_or_default() };
         let lead = i64::try_from(lead.as_millis()).unwrap_or(i64::MAX);

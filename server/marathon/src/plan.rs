@@ -64,7 +64,7 @@ pub(crate) fn check_groups<'a>(
 /// highest level among its apps.
 struct Levels<'a> {
     tree: &'a Tree,
-    /// The level of each app or group visited so far; `None` while it is still being computed.
+    /// The level of each app or group visited so far. A value of `None` means that the level is still being computed.
     known: BTreeMap<AppId, Option<usize>>,
 }
 
@@ -76,7 +76,8 @@ struct Frame<'a> {
 }
 
 impl<'a> Levels<'a> {
-    /// Computes the dependency level of `app`. Avoids recursion, because a dependency chain may include every app.
+    /// Computes the dependency level of `app`. Does not use recursion, because a dependency chain may include every app
+    /// and could overflow the stack.
     fn of(&mut self, app: &AppId) -> Result<usize, CyclicDependencies> {
         let mut path = Vec::new();
         let mut last_level = self.look_up(app, &mut path)?;

@@ -87,7 +87,8 @@ pub struct OfferStatistics {
     pub last_unused_at: Option<Timestamp>,
     /// When an offer last matched.
     pub last_used_at: Option<Timestamp>,
-    /// The number of rejected offers, grouped by each offer's first reject reason.
+    /// The number of rejected offers for each reason. An offer that was rejected for several reasons counts only under
+    /// the first reason.
     pub declined: BTreeMap<RejectReason, u64>,
     /// The latest unmatched offer from each agent.
     pub last_unused: OrdMap<AgentId, Arc<UnusedOffer>>,

@@ -1,9 +1,11 @@
 //! The per-app reconciler. It compares the target of a deployment action with the observed instances, and picks the
 //! next steps.
 //!
-//! It keeps no state and gets no hint about what has changed, so it can continue from any situation, even after the
-//! process restarts. The upgrade strategy sets two limits: `min` is the minimum number of healthy instances, and `cap`
-//! is the maximum number of instances.
+//! The reconciler keeps no state and is not told what has changed. It can therefore continue from any situation, even
+//! after the process restarts.
+//!
+//! The upgrade strategy sets two limits: `min` is the minimum number of healthy instances, and `cap` is the maximum
+//! number of instances.
 
 mod evacuation;
 mod kill_order;
@@ -44,7 +46,8 @@ impl Mix {
         let (before, wanted) =
             (original.spec.instances() as usize, target.spec.instances() as usize);
         let Split::Share(share) = split else { return Self { old: before, new: wanted } };
-        // Round both counts up, capacity permitting, so that even a single-instance app can have a canary.
+        // Round the old and new instance counts up, so that even a single-instance app can run a canary next to its old
+        // instance. The old count is reduced if the total would exceed the allowed capacity.
         let new = round_up(wanted as f64 * share).max(1);
         let (_, cap) = capacity(target, wanted);
         Self {
@@ -128,7 +131,7 @@ pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances)
     let all = || others.iter().copied();
     let mut new: Vec<&Instance> = all().filter(|i| i.is_wanted() && is_new(i)).collect();
     let old = || all().filter(|i| i.goal == Goal::Running && !is_new(i));
-    // Killing an instance that is not running costs no capacity.
+    // Immediately kill any old instance that is not running. Killing it does not reduce the app's capacity.
     let mut decommission: Vec<InstanceId> =
         old().filter(|i| i.condition != Condition::Running).map(|i| i.id.clone()).collect();
     let mut serving: Vec<&Instance> = old().filter(|i| i.condition == Condition::Running).collect();
@@ -138,9 +141,10 @@ pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances)
     let healthy =
         serving.len() - unhealthy + ready_new + staying.iter().filter(|i| i.is_available()).count();
     let (min, cap) = capacity(target, healthy);
-    // A blue/green upgrade runs all old and all new instances at once, even if that exceeds the strategy's limit.
+    // Raise the cap on the number of instances if necessary. A blue/green upgrade runs all old and all new instances at
+    // once, even if that exceeds the limit set by the upgrade strategy.
     let cap = cap.max(mix.old + mix.new);
-    // Each new instance that is ready replaces an old one, but `min` healthy instances must remain.
+    // Kill an old instance for each new instance that is ready, but keep at least `min` healthy instances.
     let spare = healthy.saturating_sub(min);
     let replaced = (serving.len() + ready_new).saturating_sub(wanted);
     let kill = spare.max(replaced).min(unhealthy + spare);
@@ -163,8 +167,8 @@ pub(crate) fn replace(target: &VersionedRunSpec, mix: Mix, observed: &Instances)
     let schedule_old = (mix.old - staying.len()).min(cap.saturating_sub(used));
     let missing = wanted.saturating_sub(new.len());
     let schedule = missing.min(cap.saturating_sub(used + schedule_old));
-    // If unhealthy old instances use up the whole `cap`, kill one of them to make room. Compat: the original Marathon
-    // waits forever in this case.
+    // If old instances use up the whole `cap` and some of them are unhealthy, kill one unhealthy instance to make room
+    // for a new one. Compat: the original Marathon waits forever in this case.
     let unhealthy = serving.iter().filter(|instance| !instance.is_available());
     let is_stuck = missing > 0 && schedule == 0 && decommission.is_empty() && !has_leaving;
     let making_room = unhealthy.take(usize::from(is_stuck)).map(|instance| instance.id.clone());
@@ -193,7 +197,9 @@ fn capacity(target: &VersionedRunSpec, healthy: usize) -> (usize, usize) {
     capacity_for(target, target.spec.instances() as usize, healthy)
 }
 
-/// Returns `min` and `cap` for `wanted` instances. `healthy` is the number of instances that are healthy now.
+/// Returns the limits `(min, cap)` for an upgrade to `wanted` instances. `min` is the number of instances that must
+/// stay healthy, and `cap` is the maximum number of instances. `healthy` is the number of instances that are healthy
+/// now.
 ///
 /// If `min` equals `cap` and that many instances are healthy, no instance could be stopped or started, so `cap` is
 /// temporarily raised by one.

@@ -143,8 +143,8 @@ impl RunSpec {
         &self.constraints
     }
 
-    /// Whether the app has a GROUP_BY constraint, in which case placing an instance affects where the next may be
-    /// placed.
+    /// Whether the app has a GROUP_BY constraint. If so, the placement of one instance affects where the next instance
+    /// may run.
     pub fn spreads(&self) -> bool {
         self.constraints.iter().any(|it| matches!(it.operator, Operator::GroupBy(_)))
     }

@@ -69,7 +69,8 @@ impl fmt::Display for SecretPath {
 }
 
 impl Snapshot {
-    /// The apps that use each secret, by path. Includes definitions that a running deployment may roll back to.
+    /// Maps each secret's path to the apps that use the secret. An app also counts if a running deployment may roll it
+    /// back to a definition that uses the secret.
     pub fn secret_users(&self) -> BTreeMap<String, BTreeSet<AppId>> {
         let intents =
             self.deployments.values().flat_map(|deployment| deployment.plan.intents.iter());

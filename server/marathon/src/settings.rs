@@ -21,15 +21,16 @@ pub struct Settings {
     /// Compat: Marathon stops after `--offer_matching_timeout`. Limiting attempts instead of time keeps the core
     /// deterministic.
     pub max_match_attempts: usize,
-    /// How long the master should withhold the resources of an offer that was declined before every app had been tried
-    /// against it. This happens when matching stops early. The value equals Mesos' default filter duration.
+    /// When offer matching stops early, an offer is declined before every app has been tried against it. This is how
+    /// long the master should then withhold the offer's resources. The value equals Mesos' default filter duration.
     pub short_decline_duration: Duration,
-    /// Minimum time between two revives.
+    /// Minimum time between two REVIVE calls to the master.
     ///
-    /// Compat: the original waits `--min_revive_offers_interval`, 5 s, which would slow down every launch.
+    /// Compat: the original Marathon waits for `--min_revive_offers_interval` (5 s). Waiting that long would slow down
+    /// every launch.
     pub min_revive_interval: Duration,
-    /// `--draining_seconds`: how far ahead of a maintenance window an agent is vacated. `None` unless
-    /// `--maintenance_mode` is set.
+    /// `--draining_seconds`: how long before a maintenance window Marathon starts moving tasks off the agent. `None`
+    /// unless `--maintenance_mode` is set.
     pub maintenance_lead: Option<Duration>,
     /// `--trust_deployers`: whether users who have the deployer role may define apps with access to the agent's host.
     pub trusts_deployers: bool,
@@ -43,8 +44,8 @@ pub struct Settings {
     pub launch_confirm_timeout: Duration,
     /// `--task_launch_timeout`: longest time in Staging or Starting.
     pub launch_timeout: Duration,
-    /// How long launch time-outs stay suspended after subscribing. During this time, status updates may still be in
-    /// transit.
+    /// How long Marathon waits after subscribing to the master before it applies launch time-outs. The wait is needed
+    /// because status updates may still be in transit.
     pub overdue_initial_delay: Duration,
     /// Time before unanswered reconcile requests are repeated; doubles each time, up to
     /// `reconciliation_initial_delay`.
@@ -67,14 +68,16 @@ pub struct Settings {
     pub max_concurrent_probes: usize,
     /// How many recent versions of each app to keep. Older versions are also kept while they are in use.
     pub kept_versions: usize,
-    /// How many change records are kept. Scaling changes are counted separately, so they never evict other changes.
+    /// How many change records are kept. The limit applies separately to scaling changes and to all other changes, so
+    /// frequent scaling never evicts the records of other changes.
     pub kept_changes: usize,
     /// Maximum number of apps per record when a deployment is stored.
     pub apps_per_record: usize,
     /// Maximum number of instances that one command may decommission or flush to storage. The next command handles the
     /// rest. This keeps each command's writes well below the log's size limit.
     pub max_instances_per_command: usize,
-    /// Maximum number of tasks that one request may kill; all of these kills are stored before the reply.
+    /// Maximum number of tasks that one request may kill. The decision to kill each of these tasks is stored before the
+    /// request is answered.
     pub max_kills_per_request: usize,
 }
 

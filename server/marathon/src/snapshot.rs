@@ -166,7 +166,8 @@ impl Snapshot {
         let mut versions: BTreeSet<Timestamp> =
             self.live_instances(app).map(|it| it.version).collect();
         versions.remove(&original.version);
-        // A restart replaces all instances, even those that already run the wanted configuration.
+        // If the configuration is unchanged, the deployment is a restart. A restart replaces all instances, even those
+        // that already run the target configuration.
         if versions.is_empty() || !target.spec.is_upgrade_from(&original.spec) {
             return Vec::new();
         }

@@ -38,7 +38,8 @@ pub struct Stage {
 pub enum Split {
     /// The new definition gets this share of the instances and of the traffic.
     Share(f64),
-    /// Both versions run with their full instance count, and the old instances get the traffic.
+    /// The old and the new version of the app both run with their full instance count, and the old instances get all
+    /// the traffic.
     Blue,
     /// Both versions run with their full instance count, and the new instances get the traffic.
     Green,
@@ -92,7 +93,8 @@ impl Strategy {
                 let given = steps
                     .iter()
                     .map(|step| stage(Split::Share(step.share), timeout, step.wait_seconds));
-                // Add a final stage for the remaining instances, so that a failure there also triggers a rollback.
+                // If the last step leaves some instances on the old version, add a final stage for them. That way, a
+                // failure while they are being replaced also triggers a rollback.
                 let rest = steps.last().filter(|last| last.share < 1.0);
                 given.chain(rest.map(|_| stage(Split::Share(1.0), timeout, Some(0)))).collect()
             }

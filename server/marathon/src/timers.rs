@@ -33,16 +33,17 @@ pub(crate) enum Timer {
     WriteBehind,
     /// Resume decommissioning for apps that hit `max_instances_per_command`.
     Postponed,
-    /// A deadline of this app may have been reached. The deadline is either for a stage of the app's upgrade, or for
-    /// moving one of the app's instances.
+    /// One of this app's deadlines may have passed: either the deadline for a stage of its upgrade, or the deadline for
+    /// moving one of its instances.
     App(AppId),
     /// Marathon was waiting for the load balancers to drain the task before killing it, and that wait has timed out.
     Drain(TaskId),
     /// A load balancer has been silent for too long.
     Balancer(Arc<str>),
-    /// A period during which an agent must be vacated may have begun or ended.
+    /// An agent may have entered or left a period during which it must be vacated.
     Vacating,
-    /// The wait for the master to resend its inverse offers after a new subscription is over.
+    /// After a new subscription, Marathon waits a while for the master to resend its inverse offers. This timer ends
+    /// that wait.
     InverseOffers,
 }
 

@@ -10,7 +10,7 @@ use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
 use crate::strategy::Split;
 
-/// The weight of an instance that gets a full share. This is the highest weight that HAProxy accepts.
+/// The weight of an instance that gets a full share of the traffic. This is the highest weight that HAProxy accepts.
 pub const FULL_WEIGHT: u16 = 256;
 
 /// An instance that gets requests.
@@ -50,9 +50,9 @@ impl Snapshot {
         if !targets.is_empty() {
             return targets;
         }
-        // If no instance is ready, fall back to two kinds of instance that might still respond. The first is healthy
-        // instances, because a new leader may not have rechecked their readiness yet. The second is unreachable
-        // instances, because the load balancer may be able to reach them even though the master cannot.
+        // If no instance is ready, fall back to instances that might still respond. Healthy instances qualify, because
+        // a new leader may not have rechecked their readiness yet. Unreachable instances qualify too, because the load
+        // balancer may be able to reach them even though the master cannot.
         let possible = staying().filter(|instance| {
             instance.is_healthy() || instance.condition == Condition::Unreachable
         });
@@ -62,8 +62,8 @@ impl Snapshot {
     }
 
     /// The definition from which the load balancers take the app's service ports and labels. During a canary or
-    /// blue/green upgrade, this is the old definition for as long as old instances get traffic. That way, a bad label
-    /// in the new definition cannot affect all requests at once.
+    /// blue/green upgrade, they keep using the old definition for as long as old instances get traffic. That way, a bad
+    /// label in the new definition cannot affect all requests at once.
     pub(crate) fn routed_definition(&self, app: &AppId) -> Option<&RunSpec> {
         let old = || {
             self.weights(app).filter(|(old, _)| *old > 0)?;
@@ -73,7 +73,8 @@ impl Snapshot {
         Some(&old().unwrap_or(current).spec)
     }
 
-    /// The weights of an old and of a new instance during a canary or blue/green upgrade.
+    /// The load balancer weights of each old instance and each new instance, in that order, during a canary or
+    /// blue/green upgrade.
     fn weights(&self, app: &AppId) -> Option<(u16, u16)> {
         let deployment = self.deployment_of(app)?;
         let split = deployment.staged.get(app)?.stage.split;
@@ -87,9 +88,9 @@ impl Snapshot {
     }
 }
 
-/// Returns the weight of each old instance and of each new instance, chosen so that the new instances together get
-/// `share` of the traffic. Equal weights would only approximate that share, because the instance counts in `mix` are
-/// rounded to whole instances.
+/// Returns two load balancer weights: one for each old instance and one for each new instance. With these weights, the
+/// new instances together get the fraction `share` of the traffic. Equal weights would only approximate that fraction,
+/// because the instance counts in `mix` are rounded to whole numbers.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,

@@ -13,7 +13,8 @@ use serde::{Deserialize, Serialize};
 use crate::access::Scope;
 use crate::run_spec::VersionedRunSpec;
 
-/// The stored properties of a group. Its members are not stored, but derived from the app and group ids.
+/// The stored properties of a group. The group's members are not stored; they are derived from the ids of apps and
+/// groups.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Group {
     /// Apps and groups that are deployed before any app of this group.

@@ -1,4 +1,6 @@
-//! The core's wall clock. It takes a single reading and extrapolates from it, using the monotonic time of each command.
+//! The wall clock of Marathon's state machine. It starts from a single reading of the system clock. To get the current
+//! time, it adds the monotonic time that has elapsed since that reading. Each command supplies the current monotonic
+//! time.
 
 use model::{Instant, Timestamp};
 
@@ -21,7 +23,7 @@ impl WallClock {
         Timestamp::from_millis(self.wall.as_millis().saturating_add(elapsed))
     }
 
-    /// The monotonic time that corresponds to `wall`, limited to the range from zero to `now`.
+    /// Converts the wall-clock time `wall` to monotonic time. The result is clamped to the range from zero to `now`.
     pub fn instant_of(&self, wall: Timestamp, now: Instant) -> Instant {
         let ago =
             u64::try_from(self.read(now).as_millis().saturating_sub(wall.as_millis())).unwrap_or(0);

@@ -46,8 +46,8 @@ pub(super) fn access_of(spec: &RunSpec) -> Option<String> {
     if docker.privileged {
         return Some("a privileged container".to_owned());
     }
-    // A volume with a relative path also counts as host access. The path could name a volume that other apps use, or a
-    // symlink that was unpacked from a fetched archive.
+    // Even a volume with a relative path counts as host access. Such a path could name a volume that other apps use, or
+    // a symlink that was unpacked from a fetched archive.
     if let Some(volume) = spec.container().and_then(|container| container.volumes.first()) {
         return Some(format!("the host volume `{}`", volume.host_path));
     }

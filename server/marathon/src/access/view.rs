@@ -56,7 +56,8 @@ impl Scope {
         PathId::parse(id).is_ok_and(|id| self.contains(&id))
     }
 
-    /// Whether a deployment's app ids, stored in the history as a JSON array, are all within this scope.
+    /// Whether all of a deployment's apps are within this scope. `json` holds the app ids as a JSON array, which is how
+    /// the history stores them.
     pub fn shows_all(&self, json: &str) -> bool {
         let ids: Vec<String> = serde_json::from_str(json).unwrap_or_default();
         !ids.is_empty() && ids.iter().all(|id| self.shows(id))
@@ -121,8 +122,8 @@ impl Scope {
         })
     }
 
-    /// Filters a deployment down to this scope. Steps with no visible action stay as empty steps, to keep the
-    /// numbering.
+    /// Returns the part of a deployment that is visible in this scope. A step with no visible actions is kept as an
+    /// empty step, so that the step numbers do not change.
     fn deployment(&self, deployment: &Deployment) -> Option<Arc<Deployment>> {
         let plan = &deployment.plan;
         let intents: Vec<_> =

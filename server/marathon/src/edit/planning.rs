@@ -36,7 +36,8 @@ pub(crate) struct Planned {
 pub(crate) struct InheritedUpgrade {
     /// The definition that the upgrade started from.
     original: Option<Arc<VersionedRunSpec>>,
-    /// The stage that the upgrade had reached. The new deployment restarts this stage.
+    /// The stage that the upgrade had reached when its deployment was superseded. The new deployment restarts this
+    /// stage.
     pub(crate) staged: Option<StagedUpgrade>,
 }
 
@@ -95,8 +96,8 @@ impl Edit {
         Ok(Planned { plan, tree, groups, kind, inherited })
     }
 
-    /// Finds the upgrades in progress that this edit would leave unfinished. An upgrade is left unfinished if the edit
-    /// cancels its deployment without changing the app's configuration.
+    /// Finds the upgrades in progress that this edit would leave unfinished. That happens when the edit cancels an
+    /// upgrade's deployment without changing the app's configuration.
     fn unfinished_upgrades(
         &self,
         state: &Snapshot,
@@ -170,7 +171,8 @@ impl Draft {
         Ok(())
     }
 
-    /// Includes the app in this change by giving its unchanged definition a new version.
+    /// Gives the app a new version without altering its definition, so that the app becomes part of the change being
+    /// planned.
     fn renew(&mut self, app: &AppId) {
         let Some(current) = self.tree.get(app) else { return };
         let renewed = VersionedRunSpec { version: self.version, ..(**current).clone() };

@@ -57,9 +57,9 @@ impl Marathon {
         let deploying = Deploying { id: plan.id.clone(), version, apps: apps.collect() };
         if !groups.is_empty() {
             let old = std::mem::replace(&mut self.state.tree, tree);
-            // Read `before` from the old tree, not from the intent. The two can differ if this deployment took over an
-            // upgrade from a superseded deployment. The intent then starts from the version that the app had before the
-            // superseded deployment, which is older than the version in the tree.
+            // Read each app's `before` version from the old tree, not from the intent. The two versions can differ if
+            // this deployment took over an upgrade from a superseded deployment. In that case, the intent starts from
+            // the version that the app had before the superseded deployment, and the tree holds a newer version.
             let apps = plan.intents.iter().map(|intent| {
                 let before = old.get(&intent.app).map(|app| app.version);
                 (intent.app.clone(), Transition { before, ..intent.versions() })
@@ -162,8 +162,9 @@ impl Marathon {
         let Some(change) = self.state.changes.get_mut(&version) else { return };
         Arc::make_mut(change).end = Some(End { at, outcome });
         let head = extensions::put_change_head(change);
-        // If a new change supersedes this one, the old change's outcome must be written before the new change is
-        // committed. Otherwise a crash between the two writes would lose the record of why the deployment ended.
+        // If a new change supersedes this change, this change's outcome must be written before the new change is
+        // committed. In the opposite order, a crash between the two writes would lose the record of why the deployment
+        // ended.
         self.persist_ahead(head);
     }
 

@@ -21,7 +21,8 @@ use crate::records::extensions::{self, Path};
 use crate::strategy::{Phase, StagedUpgrade};
 
 impl Marathon {
-    /// Starts the deployment of a stored change. A plan without steps finishes immediately and leaves no record.
+    /// Starts the deployment for a change that has been stored. If the plan has no steps, the deployment finishes
+    /// immediately and no deployment record is written.
     pub(super) fn start_deployment(
         &mut self,
         plan: DeploymentPlan,
@@ -43,9 +44,9 @@ impl Marathon {
     /// Keeps instances that already run the target configuration, and treats them as if they had been launched with the
     /// new version.
     ///
-    /// As a result, reverting an upgrade replaces only the instances that were already upgraded. The other instances
-    /// need no replacement. This matters when no additional instance can be launched, for example because the app has a
-    /// fixed host port or the cluster is full.
+    /// As a result, reverting an upgrade replaces only the instances that had already been upgraded, and leaves the
+    /// others running. Avoiding needless replacements matters when no additional instance can be launched, for example
+    /// because the app has a fixed host port or the cluster is full.
     pub(super) fn keep_matching_instances(&mut self, plan: &DeploymentPlan) {
         for intent in &plan.intents {
             let Some(target) = &intent.target else { continue };
@@ -99,8 +100,8 @@ impl Marathon {
         }
     }
 
-    /// Records which apps the current step waits for. As in the original, once an action reaches its target it stays
-    /// done, even if tasks fail later.
+    /// Records which apps the current step waits for. As in the original Marathon, an action that has reached its
+    /// target stays done, even if tasks fail later.
     pub(super) fn await_step(&mut self, deployment: &Deployment) {
         let id = deployment.plan.id.clone();
         let actions = deployment.step().into_iter().flat_map(|step| &step.actions);

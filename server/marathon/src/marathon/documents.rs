@@ -41,7 +41,7 @@ impl Marathon {
         {
             return Err(Refusal::TooManyDocuments(MAX_PER_COLLECTION));
         }
-        // Limited to 53 bits, which every JSON parser reads without losing precision.
+        // Limit the revision to 53 bits, so that every JSON parser can read it without losing precision.
         let revision = self.entropy.below(1 << 53);
         let document = Document { value, revision, record: existing.unwrap_or(revision) };
         self.persist(extensions::put_document(&key, &document));

@@ -1,7 +1,7 @@
 //! Delays killing a task until every load balancer has finished its in-flight requests to that task.
 //!
-//! The load balancers' names are stored, so that a new leader waits for them too. Their lists of drained tasks are not
-//! stored, because every report repeats them.
+//! Marathon stores the load balancers' names, so that a new leader also waits for those balancers. It does not store
+//! which tasks each balancer has drained, because a balancer repeats that list in every report.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -102,7 +102,9 @@ impl Marathon {
 
     pub(super) fn forget_balancer(&mut self, name: &str) {
         if self.drains.balancers.remove(name).is_some() {
-            tracing::info!("load balancer {name:?} is gone; kills no longer wait for it");
+            tracing::info!(
+                "load balancer {name:?} is gone; Marathon no longer waits for it before killing tasks"
+            );
             self.delete_document(&key(name));
             let tasks: Vec<_> = self.drains.tasks.keys().cloned().collect();
             self.confirm_drained(name, &tasks);

@@ -29,8 +29,8 @@ impl Marathon {
         Some(self.evacuate_part(target, target.spec.instances() as usize, &observed, |_| true))
     }
 
-    /// Moves instances off agents that are being vacated, while the app's deployment action is on hold. The replacement
-    /// instances use the definition from before the deployment.
+    /// Moves instances off agents that are being vacated. Used while a deployment's action for the app is on hold. The
+    /// replacement instances use the definition that the app had before the deployment.
     pub(super) fn evacuate_held(&self, intent: &Intent) -> Option<NextActions> {
         let (original, target) = (intent.original.as_ref()?, intent.target.as_ref()?);
         let observed = self.observe_displaced(target)?;
@@ -79,8 +79,8 @@ impl Marathon {
         rollout::evacuate(target, wanted, &part, spare, |it| self.vacating.displaces(it))
     }
 
-    /// Continues a rolling upgrade. Old instances on agents that are being vacated are replaced first, and the other
-    /// old instances after them.
+    /// Continues a rolling upgrade. Old instances on agents that are being vacated are replaced before any other old
+    /// instances.
     fn upgrade_displaced_first(
         &self,
         target: &VersionedRunSpec,

@@ -237,7 +237,8 @@ impl Marathon {
         }
     }
 
-    /// Returns the reconciler's decision. Skips the reconciler if the totals show that there is nothing to do.
+    /// Returns the actions that the reconciler chooses for the app. As a shortcut, does not call the reconciler if the
+    /// app's instance counts show that there is nothing to do.
     pub(super) fn next_actions(
         &self,
         app: &AppId,
@@ -302,7 +303,8 @@ impl Marathon {
             self.put(instance, Write::Now);
             self.kill(&task);
         } else {
-            // If the task reappears when its agent comes back, it is treated as an unknown task and killed.
+            // There is no reachable task to kill, so just remove the instance. If the task's agent comes back and
+            // reports the task, Marathon treats the task as unknown and kills it.
             self.put(instance, Write::Never);
             self.remove(id);
         }

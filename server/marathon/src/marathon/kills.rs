@@ -61,7 +61,8 @@ impl Marathon {
 
     /// Whether the instance's task is being killed even though the instance's goal is to keep running.
     ///
-    /// Such a kill cannot be derived from other records, so it is stored in the instance's record.
+    /// After a failover, no other record would show that such a kill is pending, so this fact is stored in the
+    /// instance's record.
     pub(super) fn is_being_killed(&self, instance: &Instance) -> bool {
         let is_requested = instance.task.as_ref().is_some_and(|task| {
             self.kills.contains(&task.id) || self.state.draining.contains(&task.id)
@@ -126,7 +127,8 @@ impl Marathon {
         self.state.apps.get(app).map(|_| ()).ok_or_else(|| Refusal::AppUnknown(app.clone()))
     }
 
-    /// Kills the task and relaunches the instance; an unreachable instance cannot be killed and is replaced instead.
+    /// Kills the instance's task, so that the instance is relaunched. An unreachable task cannot be killed, so its
+    /// instance is decommissioned and replaced instead.
     fn kill_or_forget(&mut self, instance: &Instance) {
         match (&instance.task, instance.condition) {
             (_, Condition::Unreachable | Condition::UnreachableInactive) => {
@@ -134,8 +136,8 @@ impl Marathon {
             }
             (Some(task), condition) if condition.is_active() => {
                 self.kill(task);
-                // Store the pending kill. Once the client has received a confirmation, the kill must survive a leader
-                // change.
+                // Store the pending kill now. Once the client has been told that its request was accepted, the task
+                // must be killed even if the leader changes.
                 self.put(instance.clone(), Write::Now);
             }
             (_, _) => {} // It has already ended and is waiting to be relaunched.

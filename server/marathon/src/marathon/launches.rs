@@ -41,7 +41,7 @@ impl Launches {
         self.waiting.get(app).into_iter().flatten()
     }
 
-    /// Records whether `app` is in back-off. Returns whether it has just become launchable.
+    /// Records whether `app` is in back-off. Returns true if the app has just become launchable.
     pub(super) fn set_delayed(&mut self, app: &AppId, is_delayed: bool) -> bool {
         self.mark_stale(app);
         if self.waiting.contains_key(app) && !is_delayed {

@@ -71,8 +71,9 @@ impl Marathon {
                 continue;
             };
             placed_any = true;
-            // Placing an instance of an app with a GROUP_BY constraint changes how its instances are distributed over
-            // the groups. Offers that were refused for this app may now be acceptable, so try them again.
+            // Placing an instance of an app with a GROUP_BY constraint changes how the app's instances are spread over
+            // the constraint's values. Offers that were refused for this app may now satisfy the constraint, so try
+            // them again.
             if let Some(app) = spreads {
                 for matching in &mut pass.offers_in_matching {
                     matching.is_done &= matching.refused.remove(&app).is_none();
@@ -83,7 +84,7 @@ impl Marathon {
     }
 
     /// Places one instance of any app on the offer. Returns `None` if nothing was placed. Otherwise returns
-    /// `Some(Some(app))` if the placed app has a GROUP_BY constraint, or `Some(None)` if it has none.
+    /// `Some(Some(app))` if the placed app has a GROUP_BY constraint, or `Some(None)` if it has no such constraint.
     fn fill(
         &mut self,
         matching: &mut OfferInMatching,
@@ -92,7 +93,8 @@ impl Marathon {
         let mut app = self.launches.next_in_turn()?;
         let first = app.clone();
         loop {
-            // An app that is already known not to fit is skipped without using up a match attempt (`attempts_left`).
+            // If an app is already known not to fit this offer, skip the app without using up a match attempt
+            // (`attempts_left`).
             if !matching.refused.contains_key(&app) {
                 *attempts_left = attempts_left.checked_sub(1)?;
                 if let Some(definition) = self.place(&app, matching) {
@@ -117,8 +119,8 @@ impl Marathon {
     ) -> Option<Arc<VersionedRunSpec>> {
         let (instance, definition) = self.next_launch(app)?;
         if self.avoids(&matching.offer) {
-            // Compat: the original Marathon reports an agent under maintenance as an unfulfilled constraint, which
-            // hides the cause.
+            // Compat: report maintenance as the reason for refusing the offer. The original Marathon reports an
+            // unfulfilled constraint instead, which hides the real cause.
             matching.refused.insert(app.clone(), vec![RejectReason::AgentMaintenance]);
             return None;
         }

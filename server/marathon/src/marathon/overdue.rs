@@ -32,7 +32,8 @@ impl Marathon {
     pub(super) fn became_unreachable(&mut self, mut instance: Instance, update: &StatusUpdate) {
         if !instance.condition.is_unreachable() {
             instance.condition = Condition::Unreachable;
-            // `unreachable_since` comes from the master, whose clock may be ahead of ours.
+            // Cap `unreachable_since` at the current time. The value comes from the master, whose clock may be ahead of
+            // ours.
             let wall = self.wall();
             instance.since = update.unreachable_since.map_or(wall, |since| since.min(wall));
         }
@@ -44,7 +45,8 @@ impl Marathon {
         self.age_unreachable(instance);
     }
 
-    /// Applies the app's unreachable strategy to an instance and arms the timer for the next step.
+    /// Applies the app's unreachable strategy to an unreachable instance. Then arms a timer for the strategy's next
+    /// step: marking the instance as inactive, or expunging it.
     fn age_unreachable(&mut self, mut instance: Instance) {
         let app = self.state.apps.get(&instance.app);
         let strategy =
@@ -77,8 +79,9 @@ impl Marathon {
             .as_ref()
             .is_some_and(|task| self.subscription.unconfirmed.contains_key(&task.id));
         if is_unconfirmed || !self.subscription.is_connected {
-            // The instance's state is unconfirmed, and its agent may be back, so wait for the master's reconciliation
-            // reply. That reply is handled as soon as it arrives; this timer is needed only if there is no reply.
+            // The master has not confirmed that the instance is still unreachable, and the instance's agent may have
+            // come back. So wait for the master's reconciliation reply. That reply is handled as soon as it arrives;
+            // this timer is needed only if there is no reply.
             let retry_at = self.now + self.settings.reconciliation_initial_delay;
             return self.timers.arm(retry_at, Timer::Unreachable(id.clone()));
         }
@@ -95,9 +98,9 @@ impl Marathon {
 
     /// When the instance's launch times out; `None` if no time-out currently applies.
     ///
-    /// Compat: the original measures both `--task_launch_confirm_timeout` and `--task_launch_timeout` from the
-    /// beginning of the launch, so a slow image pull is cancelled and restarted forever. Here a launch cannot time out
-    /// as long as the agent keeps reporting progress. If a pull stalls, the agent itself gives up on it.
+    /// Compat: the original Marathon measures both `--task_launch_confirm_timeout` and `--task_launch_timeout` from the
+    /// beginning of the launch, so a slow image pull is cancelled and restarted forever. In Ekiden, a launch cannot
+    /// time out as long as the agent keeps reporting progress. If a pull stalls, the agent itself gives up on it.
     fn launch_deadline(&self, instance: &Instance) -> Option<Instant> {
         let task = instance.task.as_ref()?;
         let (since, limit) = match instance.condition {
@@ -134,8 +137,8 @@ impl Marathon {
         }
     }
 
-    /// Checks every launch again after Marathon has subscribed to the master. This is needed because timers that fired
-    /// while Marathon was disconnected had no effect.
+    /// Checks every pending launch against its deadline again, after Marathon has subscribed to the master. This is
+    /// needed because launch timers that fired while Marathon was disconnected had no effect.
     pub(super) fn watch_launches(&mut self) {
         let all = self.state.instances.values().flat_map(|instances| instances.values());
         let launches: Vec<_> = all

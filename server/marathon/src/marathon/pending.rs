@@ -9,8 +9,8 @@ use model::{AppId, InstanceId};
 pub(super) struct Pending {
     /// Apps to reconcile before the command is done.
     touched: BTreeSet<AppId>,
-    /// Apps that hit the per-command limit on decommissioning instances. The next command handles their remaining
-    /// instances.
+    /// Apps that reached the limit on how many instances one command may decommission. The next command handles their
+    /// remaining instances.
     postponed: BTreeSet<AppId>,
     /// How many more instances this command may decommission.
     decommissions_left: usize,
@@ -32,8 +32,8 @@ impl Pending {
         self.touched.pop_first()
     }
 
-    /// Returns how many of the `wanted` instances may still be decommissioned during the current command. If that is
-    /// fewer than `wanted`, `app` is revisited later.
+    /// One command may decommission only a limited number of instances. Returns how many of the `wanted` instances the
+    /// current command may still decommission. If the result is less than `wanted`, `app` is revisited later.
     pub(super) fn allow_decommissions(&mut self, app: &AppId, wanted: usize) -> usize {
         let allowed = wanted.min(self.decommissions_left);
         self.decommissions_left -= allowed;

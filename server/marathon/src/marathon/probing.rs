@@ -71,7 +71,8 @@ impl Probes {
         }
     }
 
-    /// Removes and returns the probe that a result belongs to; `None` if it is no longer outstanding.
+    /// Removes and returns the outstanding probe `id`, whose result has arrived. Returns `None` if that probe is no
+    /// longer outstanding.
     fn complete(&mut self, id: ProbeId) -> Option<(InstanceId, CheckId, SentProbe)> {
         let (instance, check) = self.checks.remove(&id)?;
         let sent = self.sent.remove(&(instance.clone(), check))?;
@@ -260,7 +261,8 @@ impl Marathon {
         self.put(instance, if is_change { Write::Behind } else { Write::Never });
     }
 
-    /// Sets the overall health and publishes any change. Returns whether the health changed.
+    /// Sets the instance's overall health, and publishes an event if the health has changed. Returns whether it
+    /// changed.
     fn update_health(&mut self, instance: &mut Instance, health: Option<bool>) -> bool {
         let is_change = std::mem::replace(&mut instance.healthy, health) != health;
         if is_change {

@@ -36,7 +36,8 @@ pub(super) struct Moves {
 pub(super) struct Move {
     pub(super) leaving: InstanceId,
     pub(super) to: AgentId,
-    /// The new instance and the time it was queued; `None` while waiting for the old instance to stop.
+    /// The replacement instance and the time at which its launch was queued. `None` while the move is waiting for the
+    /// old instance to stop.
     replacement: Option<(InstanceId, Instant)>,
 }
 
@@ -59,7 +60,7 @@ impl Moves {
 }
 
 impl Marathon {
-    /// Starts a move for each app that could be spread more evenly by using one of `offers`.
+    /// Starts moving one instance of each app whose instances could be spread more evenly by using one of `offers`.
     pub(super) fn start_moves(&mut self, offers: &[Offer]) {
         let eligible = self.moves.apps.iter().filter(|(app, not_before)| {
             **not_before <= self.now
@@ -141,7 +142,8 @@ impl Marathon {
         let leaving = self.instance(&planned.leaving);
         let has_failed = leaving.is_some_and(|it| it.goal == Goal::Running && !self.is_steady(it));
         if steady + 1 != wanted as usize || has_failed {
-            // Abandon the move but keep the replacement, which may be needed to cover for a failing instance.
+            // Abandon the move, but keep the replacement instance that was created for it. The app may need that
+            // instance to make up for another instance that is failing.
             self.moves.running.remove(app);
             self.subscription.wants_offers = true;
             return false;
@@ -183,8 +185,8 @@ impl Marathon {
         false
     }
 
-    /// Cancels the app's move, if any. If the old instance is still running normally, its replacement is
-    /// decommissioned.
+    /// If one of the app's instances is being moved to another agent, cancels the move. If the old instance is still
+    /// running normally, its replacement is decommissioned.
     pub(super) fn cancel_move(&mut self, app: &AppId) {
         let Some(planned) = self.moves.running.remove(app) else { return };
         self.subscription.wants_offers = true;

@@ -81,8 +81,8 @@ impl Marathon {
         let kind = if is_current { kind } else { ActionKind::Scale };
         let mut next = self.next_actions(app, kind, target.as_deref());
         if next.is_done && original.is_none() {
-            // This deployment creates the app. If it superseded the deletion of an earlier app with the same id, stop
-            // any instances that are left over from that app.
+            // This deployment creates the app. The deployment may have superseded the deletion of an earlier app with
+            // the same id, so stop any instances that are left over from the earlier app.
             let leftover =
                 self.state.instances_of(app).filter(|it| it.version < deployment.plan.version);
             next.decommission = leftover.map(|it| it.id.clone()).collect();
@@ -120,8 +120,8 @@ impl Marathon {
         }
     }
 
-    /// Returns the app's previous definition if the instance must be launched with that definition. That is the case
-    /// while the deployment is not yet allowed to upgrade the instance.
+    /// Returns the app's previous definition if the instance must still be launched from it. That is the case until the
+    /// running deployment is allowed to upgrade the instance.
     pub(super) fn held_definition(&self, instance: &Instance) -> Option<&Arc<VersionedRunSpec>> {
         let deployment = self.state.deployment_of(&instance.app)?;
         let is_held =

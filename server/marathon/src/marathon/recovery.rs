@@ -259,8 +259,8 @@ impl Marathon {
         }
         self.restore(instance.clone());
         if is_ahead {
-            // Store the timestamps that were clamped to the present. Otherwise the next leader would clamp them again,
-            // which would restart the instance's time-outs.
+            // Store the timestamps that were in the future and have been clamped to the present. Otherwise the next
+            // leader would clamp them again, which would restart the instance's time-outs.
             self.put(instance.clone(), Write::Behind);
         }
         self.watch_checks(&instance);

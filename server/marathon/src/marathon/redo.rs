@@ -13,13 +13,15 @@ use super::recovery::Records;
 use crate::records::{self, Path};
 
 impl Marathon {
-    /// Makes `records` and the stored versions consistent with the committed changes.
+    /// Repairs `records` and the stored app versions during recovery, so that they match the changes that were
+    /// committed.
     pub(super) fn redo(&mut self, records: &mut Records) {
         self.drop_superseded(records);
         for deployment in records.deployments.values() {
             for (app, _, target) in &deployment.intents {
-                // If the app's current-version pointer is missing or older than the deployment, redo the write. This
-                // cannot overwrite a later change, because the deployment locks the app.
+                // If the pointer to the app's current version is missing or is older than the deployment, write the
+                // pointer again. The deployment locks the app, so there can be no later change that this write would
+                // overwrite.
                 let pointer = records.pointers.get(app);
                 if pointer.is_none_or(|written| *written < deployment.version) {
                     self.redo_pointer(&mut records.pointers, app, *target);

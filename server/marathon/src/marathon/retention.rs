@@ -13,7 +13,8 @@ use crate::deployment::Intent;
 use crate::records::{self, Path, extensions};
 
 impl Marathon {
-    /// Keeps only the newest change records. Scaling changes and other changes are counted separately.
+    /// Deletes all but the newest change records. The limit applies separately to scaling changes and to all other
+    /// changes.
     pub(super) fn prune_changes(&mut self) {
         let limit = self.settings.kept_changes;
         let (mut scalings, mut others) = (0, 0);
@@ -25,9 +26,9 @@ impl Marathon {
             } else {
                 others += 1
             }
-            // Past states are rebuilt by undoing changes, newest first. Once a non-scaling change has expired, it
-            // cannot be undone, so no earlier state can be rebuilt. All older records therefore expire together with
-            // that change.
+            // Past states are rebuilt by undoing changes, newest first. Once the record of a non-scaling change has
+            // expired, that change cannot be undone, so no earlier state can be rebuilt. All older records are then
+            // useless, and expire with it.
             if others > limit || (is_scaling && scalings > limit) {
                 expired.push(change.version);
             }
@@ -39,8 +40,9 @@ impl Marathon {
 
     pub(super) fn forget_change(&mut self, version: Timestamp) {
         let Some(change) = self.state.changes.remove(&version) else { return };
-        // If this change created an app, delete the unused versions of any earlier app with the same id. This must
-        // happen now, because only this change record shows which versions belong to the earlier app.
+        // If this change created an app, delete the unused versions of any earlier app with the same id. They cannot be
+        // deleted later, because this change record is being removed, and nothing else shows which versions belong to
+        // the earlier app.
         for (app, _) in change.apps.iter().filter(|(_, app)| app.before.is_none()) {
             let stored = self.state.versions.get(app).into_iter().flat_map(|all| all.keys());
             let earlier = stored.copied().filter(|stored| *stored < version).collect();

@@ -66,8 +66,8 @@ impl Marathon {
         // no point in rolling back, so the app is upgraded without stages.
         let is_serving =
             self.state.live_instances(&intent.app).any(|instance| instance.is_healthy());
-        // If live instances already run the target definition, the client is undoing an upgrade by resending the
-        // previous definition. Like a rollback, that needs no stages.
+        // If some live instances already run the target definition, the client is undoing an upgrade by resending the
+        // previous definition. Such a request is in effect a rollback, and rollbacks are not done in stages.
         let is_new = new.is_upgrade_from(old) && self.state.matching_instances(intent).is_empty();
         (is_serving && is_new && new.instances() > 0).then_some(upgrade)
     }
@@ -114,7 +114,8 @@ impl Marathon {
         true
     }
 
-    /// Describes the failure of an instance of `target`, if any. Losing an agent does not count as a failure.
+    /// If an instance of `target` has failed, returns a description of the failure. Losing an agent does not count as a
+    /// failure.
     fn failure_of(&self, target: &VersionedRunSpec) -> Option<String> {
         let app = target.spec.id();
         if let Some(failure) = &self.state.apps.get(app)?.last_failure

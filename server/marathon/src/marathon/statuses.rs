@@ -110,8 +110,8 @@ impl Marathon {
     }
 
     fn task_ended(&mut self, mut instance: Instance, update: &StatusUpdate, condition: Condition) {
-        // If a task should be running and we did not ask for the kill, assume that the agent killed the task for
-        // failing a health check.
+        // If the task should be running and Marathon did not ask for it to be killed, assume that the agent killed it
+        // because a health check failed.
         let is_killed_by_agent = condition == Condition::Killed
             && instance.goal == Goal::Running
             && !self.is_being_killed(&instance);
@@ -199,7 +199,7 @@ impl Marathon {
     }
 }
 
-/// Records the executor's progress message for a staging task; returns whether it is new.
+/// Records the executor's progress message for a staging task. Returns whether the recorded message changed.
 fn record_progress(task: &mut Task, update: &StatusUpdate) -> bool {
     // A staging update that has a `reason` is a reconciliation reply and carries no progress message.
     let is_staging = update.state == TaskState::Staging && update.reason.is_none();
@@ -214,7 +214,8 @@ fn record_progress(task: &mut Task, update: &StatusUpdate) -> bool {
     true
 }
 
-/// Records the result of the app's `check` (not a health check) for the task. Returns whether the result is new.
+/// Records the task's latest result for the app's `check` field, which is distinct from a health check. Returns whether
+/// the result differs from the previous one.
 fn record_check(checks: &mut Checks, update: &StatusUpdate) -> bool {
     let Some(result) = update.check else { return false };
     checks.check_result.replace(result) != Some(result)
@@ -228,7 +229,7 @@ fn is_check_report(update: &StatusUpdate) -> bool {
     )
 }
 
-/// What a reported condition means for an instance, given its current condition.
+/// The effect that a task's newly reported condition has on an instance, given the instance's current condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum TaskProgress {
     /// The update is older than the instance's known state.
@@ -240,8 +241,9 @@ enum TaskProgress {
 
 impl TaskProgress {
     /// Compat: the original Marathon ignores all further updates for a task that has ended. Ekiden makes an exception
-    /// for a task that was only presumed dead, meaning that its executor never confirmed the end. If such a task turns
-    /// out to be alive, it is reinstated. Otherwise the instance would run twice.
+    /// for a task that was only presumed dead, meaning that its executor never confirmed that the task had ended. If
+    /// such a task turns out to be alive, it is reinstated. Otherwise the instance would be relaunched while its old
+    /// task was still running.
     fn of(current: Condition, reported: Condition) -> Self {
         if current.is_terminal() {
             let is_presumed =
@@ -252,7 +254,8 @@ impl TaskProgress {
             };
         }
         match (life_stage(current), life_stage(reported)) {
-            // A stale reconciliation reply or repeated update: a newer update has already arrived.
+            // The update is stale, because a newer update has already arrived. It is either a late reply to a
+            // reconciliation request or a resent update.
             (Some(current), Some(reported)) if reported < current => Self::Stale,
             (_, Some(_)) => Self::Alive(reported),
             (_, None) if reported.is_terminal() => Self::Ended(reported),
@@ -282,9 +285,9 @@ fn life_stage(condition: Condition) -> Option<u8> {
     }
 }
 
-/// Whether the task was lost before it started, which is not the app's fault and causes no back-off.
+/// Whether the task was lost before it started. Such a loss is not the app's fault, so it causes no back-off.
 ///
-/// Compat: the original counts these as failures of the app and waits `backoffSeconds`.
+/// Compat: the original Marathon counts such a loss as a failure of the app and waits for `backoffSeconds`.
 fn never_started(previous: Condition, update: &StatusUpdate) -> bool {
     let is_lost = matches!(update.state, TaskState::Dropped | TaskState::Lost | TaskState::Gone);
     let is_launch = previous == Condition::Provisioned;

@@ -117,7 +117,7 @@ impl Marathon {
         if !self.subscription.wants_offers {
             return;
         }
-        // The rate limit on revives does not apply while offers are suppressed: in that case, revive immediately.
+        // REVIVE calls are rate-limited, unless offers are suppressed. In that case, revive immediately.
         let revived = self.subscription.revived.filter(|_| !self.subscription.is_suppressed);
         let earliest = revived.map(|at| at + self.settings.min_revive_interval);
         match earliest.filter(|earliest| *earliest > self.now) {
@@ -131,7 +131,8 @@ impl Marathon {
         }
     }
 
-    /// Reconciles the known tasks explicitly, then all tasks implicitly, and schedules the next reconciliation.
+    /// Starts an explicit reconciliation of the known tasks, which is followed by an implicit reconciliation of all
+    /// tasks. Also schedules the next reconciliation.
     pub(super) fn reconcile_tasks(&mut self) {
         if !self.subscription.is_connected {
             return;
@@ -156,8 +157,8 @@ impl Marathon {
         self.timers.arm(self.now + delay, Timer::Reconcile);
     }
 
-    /// Repeats the reconcile request for tasks that are still unconfirmed. A task gets no reply until its agent has
-    /// reconnected.
+    /// Repeats the reconciliation request for tasks that are still unconfirmed. Repeating is necessary because the
+    /// master does not reply for a task until the task's agent has reconnected.
     pub(super) fn confirm_tasks(&mut self) {
         self.timers.disarm(&Timer::Confirm);
         if !self.subscription.is_connected || self.subscription.unconfirmed.is_empty() {
@@ -184,7 +185,8 @@ impl Marathon {
     }
 }
 
-/// The update that Mesos would send for a task of a removed framework, if the framework still existed.
+/// Builds the status update for a task that ended because its framework was removed. Mesos cannot send this update,
+/// because the framework no longer exists.
 fn ended_with_framework(task: &Task) -> StatusUpdate {
     StatusUpdate {
         task: task.id.clone(),

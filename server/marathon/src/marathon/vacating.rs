@@ -1,11 +1,12 @@
 //! Tracks the agents that instances have to leave, because of a drain or a maintenance window.
 //!
-//! An inverse offer is not accepted until its agent is empty. In the meantime it is left unanswered, because an Apache
-//! Mesos master rescinds only outstanding inverse offers. We rely on the rescind to learn that the drain or window has
-//! ended.
+//! Marathon accepts an inverse offer only once the agent is empty. Until then, it leaves the offer unanswered, because
+//! an Apache Mesos master can rescind only unanswered inverse offers. The rescind message is how Marathon learns that
+//! the drain or window has ended.
 //!
-//! The set of agents is stored, because a new leader reconciles its apps before it receives any inverse offers. Without
-//! the stored set, it would kill the replacement instances as surplus.
+//! The set of agents being vacated is stored, because a new leader reconciles its apps before it receives any inverse
+//! offers. Without the stored set, the new leader would not know that instances are being moved, and would kill their
+//! replacements as surplus.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -22,8 +23,8 @@ use crate::offer::{InverseOffer, Offer};
 use crate::records::extensions::{self, Path};
 use crate::timers::Timer;
 
-/// How long we wait, after subscribing, for the master to resend an inverse offer. This allows time for the affected
-/// agent to register with the master first.
+/// How long Marathon waits, after subscribing, for the master to resend an inverse offer. The master cannot resend the
+/// offer until the affected agent has registered, so the timeout leaves time for that registration.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
@@ -82,15 +83,16 @@ impl Marathon {
         }
     }
 
-    /// Stops vacating the agents for which the master has not resent an inverse offer.
+    /// The master resends its inverse offers after we subscribe. This stops vacating any agent whose inverse offer has
+    /// not been resent.
     pub(super) fn stop_vacating_unconfirmed(&mut self) {
         self.vacating.unconfirmed.clear();
         self.review_vacating();
     }
 
-    /// Handles agents for which the master has not resent an inverse offer since we last subscribed. If such an agent
-    /// is offered to us outside a maintenance window, we stop vacating it. The offer means that the drain or window was
-    /// cancelled while we were not subscribed.
+    /// Handles agents for which the master has not resent an inverse offer since we last subscribed. If we receive a
+    /// resource offer for such an agent outside a maintenance window, we stop vacating the agent. The resource offer
+    /// shows that the drain or maintenance window was cancelled while we were not subscribed.
     pub(super) fn stop_vacating_offered(&mut self, offers: &[Offer]) {
         for offer in offers {
             if !self.is_in_maintenance(offer) && self.vacating.unconfirmed.remove(&offer.agent) {
@@ -99,13 +101,14 @@ impl Marathon {
         }
     }
 
-    /// Recomputes which agents to vacate from the outstanding inverse offers and the current time.
+    /// Uses the outstanding inverse offers and the current time to recompute which agents to vacate.
     pub(super) fn review_vacating(&mut self) {
         let wall = self.wall();
         let requests = self.vacating.requests.values();
         let edges = requests.clone().flat_map(|(_, period)| [period.start, period.end]);
         if let Some(next) = edges.filter(|edge| *edge > wall).min() {
-            // Cap the wait, because a drain has no end time and is treated as ending in the far future.
+            // Wait at most an hour. A drain has no end time and is treated as ending in the far future, so `next` may
+            // be very far away.
             let wait = Duration::from_millis(next.as_millis().abs_diff(wall.as_millis()));
             self.timers.arm(self.now + wait.min(Duration::from_secs(3_600)), Timer::Vacating);
         }
@@ -149,7 +152,8 @@ impl Marathon {
         self.persist(Path::Vacating(agent.clone()).delete());
     }
 
-    /// For each vacating agent that no longer runs `app`, removes the app from the agent's list of remaining apps.
+    /// Each agent that is being vacated has a list of the apps that still run on it. Removes `app` from the lists of
+    /// the agents that no longer run it.
     pub(super) fn update_vacating(&mut self, app: &AppId) {
         if !self.vacating.concerns(app) {
             return;

@@ -1,8 +1,8 @@
 //! Orders a command's durable writes so that the stored state is consistent even if a crash interrupts them.
 //!
-//! A change is committed by writing its deployment record. Definitions are written before the commit and have no effect
-//! without it. Follow-up writes come after the commit, and recovery can redo them. A change may therefore span several
-//! log entries.
+//! A change is committed by writing its deployment record. App definitions are written before that record, and have no
+//! effect until it exists. Follow-up writes come after the deployment record, and recovery can redo them. It is
+//! therefore safe for a change to span several log entries.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use crate::run_spec::VersionedRunSpec;
 /// The phase in which a record is written. Phases run in the order listed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Stage {
-    /// Records that nothing refers to yet: app definitions, change records and deployment parts.
+    /// Writes the records that no other record refers to yet: app definitions, change records and deployment parts.
     Definition,
     /// Commits a change, or a step of its deployment.
     Commit,
@@ -87,7 +87,8 @@ impl Marathon {
         self.writes.queued.push((Stage::Commit, records::put_head(deployment, parts)));
     }
 
-    /// Deletes a deployment's records. The head record goes first, because recovery discards parts that have no head.
+    /// Deletes a deployment's records: the head record first, and then the parts. This order is safe if the deletion is
+    /// interrupted, because recovery discards parts that have no head.
     pub(super) fn delete_deployment(&mut self, id: &DeploymentId) {
         self.persist(records::delete(&Path::Deployment(id.clone())));
         for part in 0..self.writes.parts.remove(id).unwrap_or(0) {

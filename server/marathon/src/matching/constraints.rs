@@ -87,7 +87,7 @@ fn group_by(offered: &str, used: &[String], groups: Option<u32>, instances: u32)
     count < desired || (count == desired && remainder > consumed)
 }
 
-/// The value of a field that constraints compare; `None` if the agent does not have the field.
+/// The agent's value for the field that a constraint refers to; `None` if the agent does not have that field.
 pub(crate) fn field_value(field: &str, host: &str, attributes: &Attributes) -> Option<String> {
     match field {
         "hostname" | "@hostname" => Some(host.to_owned()),

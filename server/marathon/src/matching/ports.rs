@@ -6,7 +6,7 @@ use crate::entropy::Entropy;
 use crate::instance::Task;
 use crate::run_spec::Networking;
 
-/// Start and size of the range of ports generated for tasks in a container network.
+/// The range from which ports are generated for tasks in a container network, given as (first port, number of ports).
 const OWN_PORTS: (u16, u32) = (1_025, 64_511);
 
 /// The host port that a declared port needs.
@@ -89,7 +89,8 @@ pub(crate) fn effective(networking: &Networking, task: &Task) -> Vec<u16> {
     all
 }
 
-/// Derives a port number from the task id, for a port declared without a number. Avoids the numbers in `taken`.
+/// Chooses a number for a port that was declared without one. The number is derived from the task id, and avoids the
+/// numbers in `taken`.
 fn own_port(task: &model::TaskId, taken: &[u16]) -> u16 {
     // FNV-1a. Any hash would do, as long as it is deterministic.
     let hash = task

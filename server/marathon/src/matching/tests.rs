@@ -370,8 +370,8 @@ proptest::proptest! {
             proptest::prop_assert!(satisfies(operator, number, &values), "{} {}: {:?}", operator, number, values);
         }
         if operator == "GROUP_BY" && values.len() == instances as usize {
-            // All instances have been placed. They must be spread over as many groups as possible, and each of those
-            // groups must have `share` or `share + 1` instances.
+            // All instances have been placed. They must be spread over as many groups as possible, and as evenly as
+            // possible: each group that is used must have `share` or `share + 1` instances.
             let of = |group: u8| values.iter().filter(|v| **v == format!("r{group}")).count();
             let counts: Vec<usize> = (0..5).map(of).filter(|count| *count > 0).collect();
             let (smallest, largest) = (counts.iter().min().unwrap(), counts.iter().max().unwrap());

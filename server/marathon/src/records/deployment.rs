@@ -16,7 +16,8 @@ use crate::deployment::{ActionKind, Deployment, DeploymentPlan};
 use crate::identity::DeploymentId;
 use crate::run_spec::VersionedRunSpec;
 
-/// A running deployment. The definitions that it refers to are stored as versions of their apps.
+/// A running deployment. The record refers to app definitions by version; the definitions themselves are stored with
+/// each app's versions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredDeployment {
     pub(crate) version: Timestamp,
@@ -36,7 +37,8 @@ pub(crate) enum Head {
     V2(MultiPartHead),
 }
 
-/// The head record of a deployment whose apps are split across several part records.
+/// The head record of a deployment that is stored as several records. The deployment's apps are in the other records,
+/// which are called parts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MultiPartHead {
     version: Timestamp,

@@ -1,8 +1,8 @@
 //! The records of groups, changes, strategies and documents.
 //!
-//! They are stored in a separate folder, because older Ekiden releases refuse to become leader if they find an unknown
-//! record below `/marathon`. If such a release leads during a rolling upgrade, it ignores this folder. The next leader
-//! that runs a newer release brings these records up to date during recovery.
+//! These records are stored in a separate folder, because older Ekiden releases refuse to become leader if they find an
+//! unknown record below `/marathon`. If an older release leads during a rolling upgrade, it ignores the separate
+//! folder, so these records become outdated. The next leader that runs a newer release updates them during recovery.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -33,15 +33,16 @@ const APPS_PER_PART: usize = 256;
 /// One part record, holding a subset of a change's apps and groups.
 type Part = (Vec<(AppId, Transition<Timestamp>)>, Vec<(PathId, Transition<Group>)>);
 
-/// The head record of a change. If the client that made the change has a user name, the name is encoded after this
-/// tuple.
+/// The head record of a change. If the client that made the change has a user name, the stored record consists of this
+/// tuple followed by that name.
 type Head = (DeploymentId, Kind, Option<Caller>, Option<End>);
 
 /// The path of a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Path {
     Group(PathId),
-    /// A change's head record, which is written after its part records and deleted before them.
+    /// A change is stored as one head record and several part records. This is the head record. It is written after the
+    /// parts, and deleted before them.
     Change(Timestamp),
     ChangePart(Timestamp, usize),
     Strategy(AppId),
@@ -49,8 +50,8 @@ pub(crate) enum Path {
     Pause(DeploymentId),
     Stage(DeploymentId, AppId),
     Document(u64),
-    /// A secret. Secrets are stored under a different path from other documents, because older releases cannot decode a
-    /// document that belongs to the secrets collection.
+    /// A secret. Secrets are stored under a different path from other documents. Older releases do not know the secrets
+    /// collection, so they would fail to decode a secret that they found among the other documents.
     Secret(u64),
 }
 
@@ -166,7 +167,8 @@ pub(crate) fn put_document(key: &DocumentKey, document: &Document) -> RecordWrit
     Path::of_document(key, document).put((key, document))
 }
 
-/// Strategies are stored as JSON, so that fields added later get their defaults.
+/// Encodes a strategy for storage. JSON is used so that an older record can still be read after a field is added: the
+/// missing field gets its default.
 fn strategy_json(strategy: &Strategy) -> String {
     serde_json::to_string(strategy.json())
         .expect("a strategy has only string keys and finite numbers")

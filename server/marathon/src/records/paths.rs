@@ -9,8 +9,8 @@ use crate::identity::DeploymentId;
 /// The folder of the records of apps, instances and deployments.
 pub const PREFIX: &str = "/marathon";
 
-/// Identifies a record. In a record's path, the segments of an app id are joined with `_`, because a segment cannot
-/// contain that character.
+/// Identifies a record. In a record's path, the segments of an app id are joined with `_`. This is unambiguous, because
+/// a segment cannot contain `_`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Path {
     Framework,

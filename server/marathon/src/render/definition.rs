@@ -99,7 +99,7 @@ pub fn app(versioned: &VersionedRunSpec) -> App {
     }
 }
 
-/// A definition as a client could have posted it; [`RunSpec::parse`] converts it back.
+/// Converts a definition to the form that a client would post. [`RunSpec::parse`] converts that form back.
 pub(crate) fn posted(spec: &RunSpec) -> PostedApp {
     serde_json::to_value(definition(spec))
         .and_then(serde_json::from_value)

@@ -27,7 +27,8 @@ impl GroupEmbed {
     /// Includes nothing. Used as the initial value when parsing `embed` parameters.
     pub const NONE: Self = Self { apps: false, pods: false, groups: false };
 
-    /// Enables the fields requested by one `embed` value. Values that select app fields are ignored.
+    /// Enables the group fields that one value of the `embed` parameter asks for. An `embed` value that asks for fields
+    /// of apps is ignored.
     #[must_use]
     pub fn with(mut self, name: &str) -> Self {
         match name.to_ascii_lowercase().as_str() {

@@ -65,15 +65,16 @@ fn target(
     index: usize,
 ) -> Option<Target> {
     let task = to.instance.task.as_ref()?;
-    // During an upgrade, a task's network and ports may differ from those of `routed`, the definition used for routing.
+    // `routed` is the app definition that is used for routing. During an upgrade, the task may have been launched from
+    // another definition, with a different network and different ports.
     let launched = snapshot.definition_of(&to.instance).map_or(routed, |it| &it.spec);
     let index = same_port(&routed.service_ports(), index, &launched.service_ports())?;
     let (host, port) = endpoint::of_port(launched, task, index)?;
     Some(Target { task: task.id.to_string(), host, port, weight: to.weight })
 }
 
-/// Looks up the service port `routed[index]` in `launched`, which lists the task's service ports at launch time, and
-/// returns its position there. If a port kept its position but got a new number, it counts as the same port.
+/// Returns the position of the service port `routed[index]` in `launched`, which lists the service ports that the task
+/// was launched with. A port that has kept its position but has been given a new number counts as the same port.
 fn same_port(routed: &[u16], index: usize, launched: &[u16]) -> Option<usize> {
     let wanted = routed.get(index)?;
     let is_renumbered = || launched.get(index).is_some_and(|old| !routed.contains(old));

@@ -1,4 +1,4 @@
-//! Apps with their runtime state: counts, deployments, tasks, the last failure.
+//! Renders apps together with their runtime state: task counts, deployments, tasks and the last task failure.
 
 use wire::marathon::{App, DeploymentRef, TaskFailure};
 
@@ -9,17 +9,18 @@ use crate::snapshot::{self, Snapshot};
 /// Which runtime fields the response for an app includes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Embed {
-    /// `tasks`.
+    /// Whether to include `tasks`.
     pub tasks: bool,
     /// Whether to include `tasksStaged` and the other task counts.
     pub counts: bool,
-    /// `deployments`.
+    /// Whether to include `deployments`.
     pub deployments: bool,
     /// Whether to include `readinessCheckResults`, which is reported while a deployment is changing the app.
     pub readiness: bool,
     /// Whether to include `lastTaskFailure`, if a task has failed.
     pub last_task_failure: bool,
-    /// `taskStats`. The caller adds this field, because it depends on the current time.
+    /// Whether to include `taskStats`. The statistics depend on the current time, so the caller adds them after
+    /// rendering.
     pub task_stats: bool,
 }
 
@@ -88,9 +89,10 @@ pub fn app_with_status(snapshot: &Snapshot, app: &snapshot::App, embed: Embed) -
     }
 }
 
-/// The response to a POST: the definition as posted, before service ports are allocated.
+/// Builds the response to a POST that creates an app. The response holds the definition as it was posted, before any
+/// service ports were allocated.
 ///
-/// Compat: `versionInfo` and `tasks` are left out, the counts are 0.
+/// Compat: `versionInfo` and `tasks` are left out, and the task counts are 0.
 pub fn created_app(posted: &crate::run_spec::RunSpec, deploying: &Deploying) -> App {
     App {
         version: Some(deploying.version.to_rfc3339_millis()),

@@ -50,7 +50,8 @@ fn health_check_results(instance: &Instance) -> Vec<HealthCheckResult> {
         last_success: time(health.last_success),
         last_failure: time(health.last_failure),
         last_failure_cause: health.last_failure_cause.clone(),
-        // Compat: this is the plain instance id, whereas Marathon sends the form that it prints in its logs.
+        // Compat: we send the plain instance id. The original Marathon sends the id in the format that it uses in its
+        // logs.
         instance_id: instance.id.to_string(),
     };
     known.map(result).collect()
@@ -97,9 +98,11 @@ pub fn all_tasks(snapshot: &Snapshot, conditions: &[Condition]) -> Vec<Task> {
     tasks
 }
 
-/// One line per app and service port, in the format that old scripts read: a tab after every field, including the last.
+/// Renders the tasks as plain text, with one line for each service port of each app. A tab follows every field,
+/// including the last, because old scripts expect that format.
 ///
-/// Only running instances are listed. An app with no running instances still gets its lines, without addresses.
+/// Only running instances are listed. An app with no running instances still gets its lines, but they contain no
+/// addresses.
 pub fn tasks_text<'a>(
     snapshot: &Snapshot,
     apps: impl IntoIterator<Item = (&'a model::AppId, &'a std::sync::Arc<App>)>,

@@ -1,4 +1,5 @@
-//! Decides how instances leave agents that are being vacated. The logic is stateless, so it can resume at any point.
+//! Decides how to move instances off agents that are being vacated. The logic keeps no state, so an interrupted
+//! evacuation can resume at any point.
 
 use super::{NextActions, capacity_for};
 use crate::instance::{Condition, Goal, Instance};
@@ -37,14 +38,14 @@ pub(crate) fn evacuate(
 
     let used = all().filter(|it| it.is_wanted() || it.condition.is_active()).count();
     let schedule = wanted.saturating_sub(staying.len()).min(cap.saturating_sub(used));
-    // If no other agent has room for an instance, the deployment does not wait for that instance to move.
+    // An instance that cannot move, because no other agent has room for it, does not hold up the deployment.
     let is_done = decommission.is_empty()
         && all().all(|it| it.goal == Goal::Running)
         && all().filter(|it| it.has_settled()).count() >= wanted;
     NextActions { decommission, schedule, schedule_old: 0, is_done }
 }
 
-/// How many of the app's available instances may be stopped under the upgrade strategy.
+/// How many of the app's available instances may be stopped without violating the app's upgrade strategy.
 pub(crate) fn spare<'a>(
     definition: &VersionedRunSpec,
     instances: impl Iterator<Item = &'a Instance>,

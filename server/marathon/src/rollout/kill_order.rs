@@ -6,11 +6,11 @@ use crate::instance::{Condition, Instance};
 use crate::matching::field_value;
 use crate::run_spec::{KillSelection, Operator, VersionedRunSpec};
 
-/// Sorts instances so that those to be killed first are at the front.
+/// Sorts instances into the order in which they should be killed.
 ///
-/// Compat: the original kills waiting instances last. If an app has an unplaceable instance, scaling down therefore
-/// kills a running instance. Here, waiting instances are killed first. Among instances in the same state, those with an
-/// older configuration are killed first.
+/// Compat: the original Marathon kills last the instances that are still waiting to be launched. So if an app has an
+/// instance that cannot be placed, scaling down kills a running instance instead. Ekiden kills waiting instances first.
+/// Among instances in the same state, it starts with those that have an older configuration.
 pub(super) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
     let current = definition.info.last_config_change_at;
     let youngest_first = definition.spec.kill_selection() == KillSelection::YoungestFirst;

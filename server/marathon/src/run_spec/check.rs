@@ -6,8 +6,8 @@ use super::CheckPort;
 
 /// The `check` of an app. It has no effect on whether a task is healthy.
 ///
-/// Compat: in the original, an instance that has a `check` but no health checks is never healthy, so a rolling upgrade
-/// does not finish.
+/// Compat: in the original Marathon, an instance that has a `check` but no health checks is never healthy, so a rolling
+/// upgrade does not finish.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Check {
     /// What to probe.

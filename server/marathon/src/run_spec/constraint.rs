@@ -72,7 +72,8 @@ impl Pattern {
     ///
     /// Compat: Java's look-around and back-references are not supported and count as invalid.
     pub fn new(text: &str) -> Option<Self> {
-        // Validate the pattern before anchoring it, because `a)|(b` becomes valid once wrapped in parentheses.
+        // Validate the pattern before anchoring it. Anchoring wraps the pattern in parentheses, which would make an
+        // invalid pattern such as `a)|(b` valid.
         Regex::new(text).ok()?;
         let anchored = Regex::new(&format!(r"\A(?:{text})\z")).ok()?;
         Some(Self { text: text.to_owned(), anchored })

@@ -46,7 +46,8 @@ pub fn parse_group(
     Ok((id, change))
 }
 
-/// The change that `scaleBy` or `version` asks for. `current` is the group's version, if the group exists.
+/// Returns the change that the posted group requests through its `scaleBy` or `version` field; `None` if neither field
+/// is set. `current` is the group's current version, if the group exists.
 fn scaling_or_version(
     posted: &PostedGroup,
     current: Option<Timestamp>,
@@ -69,8 +70,9 @@ fn scaling_or_version(
     if !has_contents {
         return Ok(Some(GroupChange::Version(version)));
     }
-    // If the request has both a `version` and the group's contents, accept it only if `version` is the current version.
-    // Compat: Marathon refuses any `version` here, so its clients cannot send back a group exactly as they read it.
+    // If the request has both a `version` and the group's contents, accept the request only if `version` is the group's
+    // current version. Compat: the original Marathon refuses any `version` here, so a client cannot read a group and
+    // send it back unchanged.
     let Some(current) = current.filter(|current| *current != version) else { return Ok(None) };
     let explanation = format!(
         "must be the group's current version {current}, got {version}; read the group again, leave `version` out, \
@@ -136,7 +138,8 @@ impl Parser<'_> {
             match RunSpec::parse(app) {
                 Ok(spec) => specs.push(spec),
                 Err(Refusal::Schema(errors)) => self.schema.add_nested(&at, errors),
-                // Compat: the original validates the resulting tree, so its error paths name apps by id, not by index.
+                // Compat: the error path names the app by its id, not by its index in the request. The original
+                // Marathon does the same, because it validates the resulting group tree rather than the request.
                 Err(Refusal::Invalid(errors)) => {
                     self.rules.add_nested(&format!("/apps/{id}"), errors)
                 }
@@ -160,8 +163,8 @@ impl Parser<'_> {
             let at = format!("{at}/groups({index})");
             let Some(id) = self.child(group.id.as_deref(), parent, &at, listed) else { continue };
             self.check_group(&group, &id, &at);
-            // Tolerate `version` in nested groups, as we do in apps. When clients fetch a group and post it back, they
-            // remove only the top-level `version`.
+            // Reject `scaleBy` in a nested group, but tolerate `version`, as we do in apps. Clients that fetch a group
+            // and post it back remove only the top-level `version`, so the nested ones are still there.
             let error = "not allowed in a nested group; send it to the path of that group";
             self.rules.forbid(group.scale_by.is_some(), format!("{at}/scaleBy"), error);
             let update = self.contents(group, &id, &at);

@@ -9,11 +9,11 @@ use crate::render;
 impl RunSpec {
     /// Applies a partial update to this definition.
     ///
-    /// Every top-level field of the update replaces the old one completely; `null` counts as absent, so nothing
-    /// can be unset. The id never changes.
+    /// Each top-level field of the update completely replaces the same field of the definition. `null` counts as
+    /// absent, so an update cannot unset a field. The id never changes.
     ///
-    /// Compat: when the network mode changes, the ports of the old mode are dropped; the original keeps
-    /// them and then refuses the result.
+    /// Compat: when the network mode changes, the ports of the old mode are dropped. The original Marathon keeps those
+    /// ports and then rejects the merged definition.
     ///
     /// # Errors
     /// The same as for [`RunSpec::parse`].
@@ -30,8 +30,9 @@ impl RunSpec {
             }
         }
         let spec = Self::parse_without_limits(overlay(old, update))?;
-        // Tolerate oversized values that the update leaves unchanged, since an earlier release accepted them. That way
-        // the app can still be scaled to 0, or fixed one value at a time.
+        // The app may already contain values that exceed the length limits, because an earlier release accepted them.
+        // Tolerate those values if the update leaves them unchanged. That way the app can still be scaled to 0, and the
+        // values can be fixed one at a time.
         too_long(&spec).without(&too_long(self)).or_invalid()?;
         Ok(spec)
     }
@@ -59,7 +60,7 @@ fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
         health_checks: update.health_checks.or(old.health_checks),
         check: update.check.or(old.check),
         readiness_checks: update.readiness_checks.or(old.readiness_checks),
-        // Setting either `fetch` or `uris` in the update discards the old value of both.
+        // If the update sets either `fetch` or `uris`, the old values of both fields are discarded.
         fetch: if update.uris.is_some() { update.fetch } else { update.fetch.or(old.fetch) },
         env: update.env.or(old.env),
         secrets: update.secrets.or(old.secrets),
@@ -76,7 +77,7 @@ fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
         unreachable_strategy: update.unreachable_strategy.or(old.unreachable_strategy),
         accepted_resource_roles: update.accepted_resource_roles.or(old.accepted_resource_roles),
         role: update.role.or(old.role),
-        // Compat: the original drops the limits if the update omits them, which looks like an oversight.
+        // Compat: the original Marathon drops the limits if the update omits them, which looks like an oversight.
         resource_limits: update.resource_limits.or(old.resource_limits),
         ..update
     }

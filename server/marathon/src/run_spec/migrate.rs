@@ -62,8 +62,8 @@ fn take_ip_address(
     errors.forbid(mode.is_some_and(|mode| mode != "container"), "/", error);
     let definitions = posted.port_definitions.iter().flatten().count();
     let has_ports = posted.ports.iter().flatten().count() + definitions > 0;
-    // Allow `ports` and `portDefinitions` if `docker.network` is set. In that case they merely repeat the service ports
-    // of the port mappings.
+    // Allow `ports` and `portDefinitions` together with `ipAddress` only if `docker.network` is set. In that case the
+    // two fields merely repeat the service ports of the port mappings.
     let error = "cannot specify both an IP address and port";
     errors.forbid(has_ports && network.is_none(), "/", error);
     let from_address = PostedNetwork {
@@ -115,8 +115,8 @@ fn move_ports(posted: &mut PostedApp, is_old_form: bool, errors: &mut Violations
     let mode = posted.networks.as_ref().and_then(|networks| networks.first()).map(mode_of);
     let has_mappings = mode.is_some_and(|mode| mode != "host");
     if has_mappings && is_old_form {
-        // Compat: Marathon 1.4 repeats the service ports in `ports` and `portDefinitions`. Only the number of entries
-        // in those lists matters.
+        // Compat: in the Marathon 1.4 format, `ports` and `portDefinitions` merely repeat the service ports of the port
+        // mappings. So only the number of entries in those two lists matters.
         let definitions = posted.port_definitions.take().unwrap_or_default();
         let count = definitions.len().max(ports.unwrap_or_default().len());
         return pad_port_mappings(posted, count);

@@ -9,8 +9,8 @@ use super::{Message, Refusal, Violations};
 
 /// Maximum number of type errors that are reported.
 const MAX_VIOLATIONS: usize = 64;
-/// Maximum total number of bytes to re-parse while looking for further errors. This bounds the time spent on a large
-/// body with many errors.
+/// After each type error, the body is parsed again to look for more errors. This limits the total number of bytes
+/// parsed, and so bounds the time spent on a large body with many errors.
 const MAX_REPARSED_BYTES: usize = 4 << 20;
 
 /// Parses the body of a request.
@@ -42,7 +42,8 @@ pub fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
     Err(Refusal::Schema(violations))
 }
 
-/// Formats a path as the original does: `/name` for fields, `(0)` for list elements, `/` for the whole body.
+/// Formats a JSON path as the original Marathon does: `/name` for fields, `(0)` for list elements, `/` for the whole
+/// body.
 fn path_of(path: &Path) -> String {
     let text: String = path
         .iter()

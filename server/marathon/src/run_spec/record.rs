@@ -18,7 +18,8 @@ impl RunSpec {
     /// # Errors
     /// If the bytes do not contain a valid definition.
     pub fn restore(record: &[u8]) -> Result<Self, Refusal> {
-        // [`read`] gives better messages but is ten times slower, and every record is read at startup.
+        // Try plain `serde_json` first. [`read`] gives better error messages, but it is ten times slower, which matters
+        // because every record is parsed at startup.
         match serde_json::from_slice(record) {
             Ok(posted) => Self::parse_without_limits(posted),
             Err(_) => Self::parse_without_limits(read(record)?),

@@ -1,6 +1,6 @@
 //! Schema rules for single fields: ranges, lengths, patterns, enumerations.
 //!
-//! The original checks these rules before any others, and reports a violation as "Invalid JSON". Source:
+//! The original Marathon checks these rules before any others, and reports a violation as "Invalid JSON". Source:
 //! d2iq-archive/marathon: docs/docs/rest-api/public/api/v2/types/*.raml.
 
 mod check;
@@ -52,7 +52,7 @@ pub(super) fn check(posted: &PostedApp) -> Result<(), Refusal> {
     ] {
         within(&mut errors, path, number, 0, MAX_INT);
     }
-    // Compat: the original accepts any 32-bit number and then runs out of memory.
+    // Compat: the original Marathon accepts any 32-bit instance count, and runs out of memory if the count is huge.
     within(&mut errors, "/instances", posted.instances, 0, MAX_INSTANCES.into());
     if let Some(strategy) = &posted.upgrade_strategy {
         let path = |name| format!("/upgradeStrategy/{name}");

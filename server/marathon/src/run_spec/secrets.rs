@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::secret::SecretPath;
 
-/// The secrets that an app refers to. Validation has confirmed that the app is allowed to use each of them.
+/// The secrets that an app refers to. Validation has confirmed that the app is allowed to use each secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Secrets {
     /// The secrets, keyed by their names in the definition.
@@ -25,8 +25,8 @@ impl Secrets {
 /// The source of a secret's value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SecretSource {
-    /// The source exactly as the client posted it. It is kept verbatim because clients compare what they posted with
-    /// what they read back.
+    /// The secret's `source` string, exactly as the client posted it. The string is kept verbatim because clients
+    /// compare what they posted with what they read back.
     pub text: String,
     /// The stored secret.
     pub path: SecretPath,

@@ -14,13 +14,14 @@ pub struct ServicePortsExhausted {
 }
 
 impl RunSpec {
-    /// Allocates a number for every service port that is 0. The ports of `old` are reused first, provided that they are
-    /// in `range` and this definition does not list them explicitly. After that, ports are taken from `free` in order.
+    /// Allocates a number for every service port that is 0. The service ports of the previous definition, `old`, are
+    /// reused first, provided that they are in `range` and this definition does not list them explicitly. After that,
+    /// ports are taken from `free` in order.
     ///
-    /// Explicit numbers are kept, even if another app uses them.
+    /// Service ports that are not 0 are kept, even if another app uses them.
     ///
     /// # Errors
-    /// When the range is exhausted.
+    /// When no free port is left in `range`.
     pub fn with_service_ports(
         mut self,
         old: Option<&Self>,

@@ -1,4 +1,4 @@
-//! Strategies of an app: back-off, restarts, unreachable agents, scaling down.
+//! An app's strategies for launch back-off, for restarts, for handling unreachable agents and for scaling down.
 
 use std::time::Duration;
 

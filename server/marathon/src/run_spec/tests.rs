@@ -1,4 +1,5 @@
-//! Which definitions are accepted, which are refused and with what message, and how definitions change over time.
+//! Tests which app definitions are accepted, which are refused and with what message, and how definitions change over
+//! time.
 
 mod catalogue;
 mod check;

@@ -10,7 +10,7 @@ use super::RunSpec;
 pub struct VersionedRunSpec {
     /// The definition, with allocated service ports.
     pub spec: RunSpec,
-    /// The version, which is the time of the change to the root group that created it.
+    /// The version of this definition. It is the time of the root group change that created the definition.
     pub version: Timestamp,
     /// When the app was last scaled and last reconfigured.
     pub info: VersionInfo,
@@ -19,7 +19,7 @@ pub struct VersionedRunSpec {
 /// When an app was last scaled and last reconfigured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionInfo {
-    /// Last change to the definition, including `instances`; restarts do not count.
+    /// When the definition last changed. A change to `instances` counts, but a restart does not.
     pub last_scaling_at: Timestamp,
     /// Last change that replaced the instances.
     pub last_config_change_at: Timestamp,
@@ -44,7 +44,8 @@ impl VersionedRunSpec {
         Self { spec, version, info }
     }
 
-    /// The version that results from a restart: the same definition, with all instances to be replaced.
+    /// Returns the app version that a restart creates. The definition is unchanged, but the version counts as a
+    /// configuration change, so all instances are replaced.
     pub fn restarted(&self, version: Timestamp) -> Self {
         let info = VersionInfo { last_config_change_at: version, ..self.info };
         Self { spec: self.spec.clone(), version, info }

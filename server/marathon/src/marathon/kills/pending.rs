@@ -58,8 +58,8 @@ impl PendingKills {
         self.kills.contains_key(task)
     }
 
-    /// Returns the kills to send at `now`. These are the kills that have gone unanswered for the duration `retry`, plus
-    /// as many new kills as the limit `max_in_flight` allows.
+    /// Returns the kill requests to send at `now`. Requests that have gone unanswered for at least `retry` are sent
+    /// again. New requests are added until `max_in_flight` requests are in flight.
     pub(crate) fn take_due(
         &mut self,
         now: Instant,

@@ -65,9 +65,9 @@ impl Marathon {
             && changes.range(..=root).all(|(_, change)| self.has_definitions(change));
         for (version, mut change) in changes {
             if !is_complete || version > root {
-                // Delete the record before any other write. A change record counts as committed once the root version
-                // reaches the record's version. So if an uncommitted record were left in place, the next change would
-                // make it look committed.
+                // Delete the change record before making any other write. A change record counts as committed once the
+                // root group's version reaches the record's version. The next change will raise the root group's
+                // version. So an uncommitted record that was left in place would then look committed.
                 extensions::delete_change(&change).for_each(|write| self.persist_ahead(write));
                 continue;
             }

@@ -29,7 +29,8 @@ fn fail(world: &mut World) {
     world.settle();
 }
 
-/// `timeLeftSeconds` and `overdue` of the app's queue entry; `None` if it is not in the queue.
+/// The `timeLeftSeconds` and `overdue` fields of the app's entry in the launch queue. Returns `None` if the app is not
+/// in the queue.
 fn delay(world: &World) -> Option<(u64, bool)> {
     let queue = render::launch_queue(&world.core.snapshot(), world.now, false).queue;
     queue.first().map(|item| (item.delay.time_left_seconds, item.delay.overdue))

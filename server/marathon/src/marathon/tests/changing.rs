@@ -50,7 +50,8 @@ fn the_newest_ten_versions_and_those_in_use_are_kept() {
     world.keep(3, 10); // Change records keep their versions too.
     let first = world.create(app("/a", 1, json!({}))).unwrap().version;
     world.settle();
-    // The running instance holds the only port, so it is never replaced, however often the definition changes.
+    // The running instance holds the only port, so no replacement can start. The instance keeps running its original
+    // version, however often the definition changes.
     let labelled = |number: usize| app("/a", 1, json!({"labels": {"n": number.to_string()}}));
     for number in 0..20 {
         let spec = Box::new(labelled(number));
@@ -61,7 +62,7 @@ fn the_newest_ten_versions_and_those_in_use_are_kept() {
         world.core.snapshot().versions[&id("/a")].keys().copied().collect()
     };
     assert_eq!((versions(&world).len(), versions(&world)[0]), (11, first));
-    // Once the instance has been recreated, the first version is no longer in use.
+    // Replace the running instance, so that no instance uses the app's first version any more.
     let recreate =
         json!({"upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}});
     let spec = Box::new(app("/a", 1, recreate));

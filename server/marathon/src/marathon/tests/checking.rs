@@ -351,7 +351,8 @@ fn health_that_mesos_reports_without_a_check_is_published_when_it_changes() {
     assert_eq!(events_after(false), ["instance_health_changed_event"]);
 }
 
-/// The recorded failure of a task that was killed while its health check was failing.
+/// Has a task killed while its health check is failing, and returns the message of the app's last recorded failure.
+/// `is_requested` says whether a user requested the kill.
 fn failure_of_killed(is_requested: bool) -> Option<String> {
     const REPORT: Option<&str> = Some("REASON_TASK_HEALTH_CHECK_STATUS_UPDATED");
     let mut world = world(1);

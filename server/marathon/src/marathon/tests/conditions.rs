@@ -102,7 +102,8 @@ fn status(task: &TaskId, state: TaskState, reason: Option<&str>) -> StatusUpdate
     StatusUpdate { reason: reason.map(str::to_owned), uuid: Some(Arc::from([7; 8])), ..base }
 }
 
-/// Formats the condition of the task's instance as a table cell: `.` if unchanged, `gone` if removed.
+/// Formats the condition of the task's instance as a table cell. The cell is `.` if the condition is still `known`, and
+/// `gone` if the instance has been removed.
 fn cell(world: &World, task: &TaskId, known: Condition) -> &'static str {
     let snapshot = world.core.snapshot();
     let Some(instance) = snapshot.instance_of_task(task) else { return "gone" };
@@ -145,7 +146,8 @@ fn a_decommissioned_task_is_killed_in_every_live_state() {
     for (_, state, reason) in &REPORTS[..4] {
         let (mut world, task) = world_in(Condition::Provisioned, Goal::Decommissioned);
         world.send(Command::StatusUpdate(status(&task, *state, *reason)));
-        // The first kill was sent on subscribing. Advance the clock so that the unanswered kill is retried.
+        // The core sent the first kill request when it subscribed. Advance the clock so that it retries that unanswered
+        // request.
         world.now = world.now + std::time::Duration::from_secs(30);
         world.send(Command::Tick);
         let kills = world.calls.iter().filter(|call| matches!(call, Call::Kill { .. })).count();
@@ -153,7 +155,7 @@ fn a_decommissioned_task_is_killed_in_every_live_state() {
     }
 }
 
-/// Which terminal states delay the next launch, and which are recorded as the app's last failure.
+/// Checks which terminal task states delay the next launch, and which are recorded as the app's last failure.
 #[test]
 fn terminal_states_cause_back_off_and_count_as_failures_as_in_marathon() {
     let mut delaying = Vec::new();

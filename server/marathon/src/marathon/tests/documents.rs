@@ -1,4 +1,5 @@
-//! Tests of documents: they support conditional writes and survive a leader change.
+//! Tests of documents, which are small opaque values that the core stores for other components. Documents support
+//! conditional writes and survive a leader change.
 
 use super::world::{World, world};
 use crate::Command;

@@ -159,8 +159,8 @@ fn an_instance_that_returns_is_kept_when_it_is_wanted_again() {
     let agent = world.instances("/nginx")[0].agent().unwrap().to_string();
     world.lose_agent(&agent);
     world.advance(Duration::from_secs(10));
-    // Scale to two instances. The replacement already runs on the only reachable host, so the additional instance has
-    // to wait for another host.
+    // Scale to two instances. The unreachable instance's replacement already runs on the only reachable host. Each host
+    // may run only one instance, so the additional instance has to wait for another host.
     world.scale("/nginx", 2).unwrap();
     world.advance(Duration::from_secs(1));
     assert_eq!((world.instances("/nginx").len(), world.deployments().len()), (3, 1));
@@ -338,7 +338,8 @@ fn all_apps_are_relaunched_after_the_framework_is_removed() {
     world.create(app("/other", 2, json!({}))).unwrap();
     world.advance(Duration::from_secs(1));
     world.change(vec![AppChange::Scale { app: id("/other"), instances: 1 }], false).unwrap();
-    // The master kills all tasks of a removed framework, so the pending kill is no longer needed.
+    // Scaling down has left a kill request pending. Now remove the framework. The master kills all tasks of a removed
+    // framework, so Marathon no longer needs to send that request.
     world.send(Command::FrameworkRemoved);
     world.tasks.clear();
     assert_eq!(world.core.snapshot().framework, None);

@@ -17,7 +17,8 @@ fn put(more: Value) -> AppChange {
     AppChange::Put { spec: Box::new(app("/nginx", 1, more)), based_on: None }
 }
 
-/// One agent with one port: no new instance can start next to the old one, so the upgrade waits forever.
+/// Sets up an upgrade that waits forever. The only agent has a single port, which the old instance holds, so the new
+/// instance cannot start.
 fn stuck_upgrade() -> (World, Deploying) {
     let mut world = world_of(&["cpus:1;mem:64;ports:[31000-31000]"]);
     world.create(app("/nginx", 1, json!({"env": {"A": "old"}}))).unwrap();
@@ -32,8 +33,8 @@ fn env(world: &World) -> String {
     world.core.snapshot().apps[&id("/nginx")].definition.spec.env()["A"].clone()
 }
 
-/// Runs `act` on a stuck upgrade several times. Each run crashes after a different effect, except for the last run,
-/// which does not crash.
+/// Runs `act` on a stuck upgrade several times. In each run, Marathon crashes one effect later than in the previous
+/// run. The last run is the first one that finishes without a crash.
 fn with_crash_at_each_effect(act: impl Fn(&mut World, &Deploying), verify: impl Fn(&World, &str)) {
     for count in 0.. {
         let (mut world, upgrade) = stuck_upgrade();
@@ -101,8 +102,8 @@ fn cancel(world: &mut World, upgrade: &Deploying, force: bool) -> Option<Reply> 
 fn a_rollback_restores_the_old_definition_despite_a_crash_at_any_point() {
     let act = |world: &mut World, upgrade: &Deploying| {
         if cancel(world, upgrade, false).is_none() {
-            // The process crashed before it replied, so retry. The rollback is atomic, so the retry either starts it or
-            // finds that the deployment is already gone.
+            // The process crashed before it replied, so retry. The rollback is atomic: the retry either starts the
+            // rollback, or finds that the first attempt has already removed the deployment.
             let again = cancel(world, upgrade, false);
             let unknown = Reply::Refused(Refusal::DeploymentUnknown(upgrade.id.clone()));
             assert!(matches!(again, Some(Reply::Deploying(_))) || again == Some(unknown));
@@ -127,7 +128,8 @@ fn reverting_an_upgrade_manually_keeps_the_old_instances() {
     world.advance(Duration::from_secs(1));
     assert!(world.deployments().is_empty());
     assert_eq!(world.tasks.len(), 1);
-    // The instance now counts as running the current version, so the next change replaces it.
+    // After the revert, the original instance counts as running the current version. Check that the next change
+    // replaces that instance as usual.
     let recreate = json!({"env": {"A": "new"},
         "upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}});
     world.change(vec![put(recreate)], false).unwrap();

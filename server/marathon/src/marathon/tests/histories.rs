@@ -29,7 +29,8 @@ pub(super) fn assert_minimum_capacity(served: &BTreeSet<InstanceId>, core: &Mara
     for id in after.instances.keys() {
         let mut leaving =
             after.instances_of(id).filter(|it| it.goal != Goal::Running && it.is_healthy());
-        // The minimum does not apply to instances of a deleted app, even if a new app has the same id.
+        // Ignore instances that belong to a deleted app, even if a new app with the same id is being created. The new
+        // app's `minimumHealthCapacity` does not apply to them.
         let creation =
             after.deployment_of(id).filter(|it| it.plan.intent_of(id).unwrap().original.is_none());
         let since = creation.map(|it| it.plan.version).unwrap_or_default();
@@ -57,7 +58,8 @@ fn serves(core: &Marathon, instance: &Instance) -> bool {
     instance.goal == Goal::Running && instance.is_healthy() && !core.is_being_killed(instance)
 }
 
-/// Ends all faults, and resumes and promotes deployments until every app has its healthy instances.
+/// Ends all faults. Then keeps resuming and promoting deployments until every app has the requested number of healthy
+/// instances.
 fn converge(world: &mut World) {
     (world.crashes_after, world.probe_result) = (None, Some(healthy()));
     world.return_agent("S0");

@@ -37,8 +37,8 @@ fn a_change_of_10_000_apps_uses_small_records_and_resumes_after_a_restart() {
     let deploying = world.change([base].into_iter().chain(many).collect(), false).unwrap();
     assert_eq!(deploying.apps.len(), 10_001);
     for (path, value) in &world.records {
-        // Change records get a higher size limit, because each of their parts holds up to 256 apps. In this test, a
-        // deployment part holds only one app.
+        // Large records are stored in parts. Allow a larger size for the parts of a change record, because each of them
+        // holds up to 256 apps. In this test, each part of a deployment record holds only one app.
         let limit = if path.contains("/changes/") { 256 * 25 } else { 1_000 };
         assert!(value.len() < limit, "{path} has {} bytes", value.len());
     }

@@ -87,7 +87,8 @@ fn offers_not_tried_with_every_app_are_declined_only_briefly() {
         })
         .collect();
     let last = declined[declined.len() - 2..].to_vec();
-    // Three apps were tried on the first offer, two on the second, none on the third.
+    // Marathon makes at most five match attempts: three apps on the first offer, two on the second and none on the
+    // third. The two offers that were not tried with every app are declined for a shorter time.
     assert_eq!(last, [(1, Duration::from_secs(120)), (2, Duration::from_secs(5))]);
 }
 
@@ -99,7 +100,7 @@ fn an_app_that_does_not_fit_an_offer_is_tried_on_it_only_once() {
         world.create(app(&format!("/big{number}"), 1, json!({"cpus": 100}))).unwrap();
     }
     world.create(app("/small", 3, json!({}))).unwrap();
-    // The budget allows one match attempt per large app, plus one per instance of the small app.
+    // Allow one match attempt for each of the three large apps, plus one for each of the small app's three instances.
     world.core.settings.max_match_attempts = 3 + 3;
     world.subscribe();
     world.advance(Duration::from_secs(2));

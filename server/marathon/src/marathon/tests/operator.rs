@@ -164,8 +164,8 @@ impl World {
         marked.filter_map(|it| Some(it.task.as_ref()?.id.clone())).collect()
     }
 
-    /// For each instance that receives traffic, returns the one-letter mark that identifies its configuration, and its
-    /// weight. Sorted by mark and then by weight.
+    /// Returns a pair for each instance that receives traffic: the one-letter mark that identifies the instance's
+    /// configuration, and the instance's weight. The pairs are sorted by mark and then by weight.
     pub(super) fn traffic(&self, app: &str) -> Vec<(char, u16)> {
         let targets = self.core.state.traffic_of(&id(app));
         let mut traffic: Vec<_> =

@@ -120,7 +120,8 @@ fn take(world: &mut World, step: Step) {
     }
 }
 
-/// Asserts that a rolling restart never runs more instances than its strategy allows, unless the app already had more.
+/// Asserts that a rolling restart never runs more instances than the upgrade strategy allows. The exception is an app
+/// that was already above that limit.
 pub(super) fn assert_capacity(snapshot: &Snapshot) {
     for deployment in snapshot.deployments.values() {
         for action in deployment.step().into_iter().flat_map(|step| &step.actions) {

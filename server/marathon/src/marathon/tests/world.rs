@@ -32,7 +32,8 @@ pub(super) struct World {
     pub(super) core: Marathon,
     /// The settings that the core uses after its next restart.
     pub(super) settings: Settings,
-    /// Whether to check the instance limit of rolling upgrades. Forced and staged upgrades may exceed it.
+    /// Whether to check that an app stays within the number of instances that a rolling upgrade allows. Forced and
+    /// staged upgrades may exceed that number.
     pub(super) checks_capacity: bool,
     pub(super) now: Instant,
     pub(super) records: BTreeMap<String, Bytes>,
@@ -114,7 +115,8 @@ pub(super) fn world_of(agents: &[&str]) -> World {
 }
 
 pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
-    // Low limits, so that multi-app changes span several records and most large kills span several commands.
+    // Use low limits, so that a change to several apps is split across several records, and most requests to kill many
+    // instances are split across several commands.
     let settings = Settings {
         apps_per_record: 1,
         max_instances_per_command: 3,
@@ -425,7 +427,8 @@ impl World {
         true
     }
 
-    /// The master sends unsolicited updates: first for the tasks that the core considers active, then for all tasks.
+    /// Simulates unsolicited reconciliation updates from the master: first for the tasks that the core considers
+    /// active, then for all tasks.
     pub(super) fn reconcile(&mut self) {
         let active = self.core.snapshot().instances;
         let active = active.values().flat_map(|instances| instances.values());

@@ -32,8 +32,8 @@ pub(super) fn parse(
 fn action(given: &PostedCheck, ports: &Ports<'_>, errors: &mut Violations) -> Option<CheckAction> {
     match (&given.http, &given.tcp, &given.exec) {
         (Some(http), None, None) => {
-            // Compat: HTTPS is refused, because a Mesos `CheckInfo` has no field for the scheme. The original also
-            // fails on HTTPS.
+            // Compat: HTTPS is refused, because a Mesos `CheckInfo` has no field for the scheme. The original Marathon
+            // also fails on HTTPS.
             let is_https = Scheme::from_protocol(http.scheme.as_deref()) == Scheme::Https;
             errors.forbid(is_https, format!("{PATH}/http/scheme"), unsupported::text("HTTPS"));
             let port = port(http.port, http.port_index, ports, errors);
@@ -55,7 +55,8 @@ fn action(given: &PostedCheck, ports: &Ports<'_>, errors: &mut Violations) -> Op
     }
 }
 
-/// The port to check. If neither a number nor an index is given, the first declared port is used, as for health checks.
+/// Returns the port that the check probes. If neither a port number nor a port index is given, the app's first declared
+/// port is used. Health checks have the same default.
 fn port(
     number: Option<i64>,
     index: Option<i64>,

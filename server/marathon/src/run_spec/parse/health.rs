@@ -63,7 +63,9 @@ fn health_check(
     }
 }
 
-/// Compat: as in Marathon, fields that do not apply to the protocol, such as `path` in a TCP check, are dropped.
+/// Parses the protocol-specific part of a health check.
+///
+/// Compat: as in Marathon, fields that do not apply to the protocol are dropped, such as `path` in a TCP check.
 fn probe(
     given: &PostedHealthCheck,
     protocol: &str,
@@ -96,7 +98,8 @@ fn probe(
             scheme: Scheme::from_protocol(Some(scheme)),
             path: given.path.clone(),
             port,
-            // Compat: the last Marathon release ignores this field; earlier releases honour it.
+            // Compat: the final release of the original Marathon ignores `ignoreHttp1xx`, but earlier releases honour
+            // it.
             ignore_1xx: by == Prober::Marathon && given.ignore_http1xx.unwrap_or(false),
         },
     }

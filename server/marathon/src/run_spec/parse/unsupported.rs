@@ -31,6 +31,8 @@ pub(super) fn check(posted: &PostedApp, errors: &mut Violations) {
     check_container(posted, errors);
 }
 
+/// Reports an error if the app requests GPUs, which are not supported yet.
+///
 /// Compat: Marathon also refuses `gpus` for Docker containers, which have to request GPUs through Docker options.
 fn check_gpus(posted: &PostedApp, errors: &mut Violations) {
     if posted.gpus.is_none_or(|count| count == 0) {

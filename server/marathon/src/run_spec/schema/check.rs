@@ -8,7 +8,7 @@ use crate::run_spec::{Scheme, Violations};
 
 pub(super) fn check(errors: &mut Violations, check: &PostedCheck) {
     let path = |name: &str| format!("/check/{name}");
-    // Compat: the original accepts an interval of 0 and then probes continuously.
+    // Compat: we reject an interval of 0. The original Marathon accepts 0 and then runs the check continuously.
     within(errors, path("intervalSeconds"), check.interval_seconds, 1, MAX_INT);
     within(errors, path("timeoutSeconds"), check.timeout_seconds, 0, MAX_INT);
     within(errors, path("delaySeconds"), check.delay_seconds, 0, MAX_INT);

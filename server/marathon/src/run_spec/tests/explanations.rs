@@ -51,7 +51,8 @@ fn syntax_error(body: impl AsRef<[u8]>) -> String {
     }
 }
 
-/// The first example file in the deployment guide is not valid JSON, because it has a comment after the image.
+/// As printed in the deployment guide, the first example file is not valid JSON, because it has a comment after the
+/// image name.
 #[test]
 fn a_comment_in_json_is_refused_with_a_hint_to_remove_it() {
     let file = include_str!("../../../tests/fixtures/nginx.json");

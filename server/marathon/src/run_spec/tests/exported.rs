@@ -71,7 +71,7 @@ fn uris_may_repeat_the_fetch_list() {
     assert_eq!(rendered(&app)["fetch"], fetch);
 }
 
-/// Old clients send only `ports`. With bridge networking, these are converted to port mappings.
+/// Old clients send only `ports`. With bridge networking, each entry of `ports` is converted to a port mapping.
 #[test]
 fn a_bridge_app_gets_one_mapping_per_requested_port() {
     let bridge = |more: Value| {

@@ -9,7 +9,7 @@ fn fixture(text: &str) -> Value {
     serde_json::from_str(text).unwrap()
 }
 
-/// The response for the guide's three container apps, which differ only in these values.
+/// The expected response for one of the guide's three container apps. The apps differ only in the values passed here.
 fn expected_response(id: &str, image: &str, cpus: f64, mem: f64, mapping: Value) -> Value {
     json!({
         "id": id, "backoffFactor": 1.15, "backoffSeconds": 1, "constraints": [["hostname", "UNIQUE"]],
@@ -91,7 +91,8 @@ fn a_shell_task_has_no_container_and_uses_host_networking() {
         "unreachableStrategy": {"inactiveAfterSeconds": 0, "expungeAfterSeconds": 0}, "role": "*",
     });
     let mut actual = rendered(&app);
-    // For an app without constraints, it does not matter here whether the response shows an empty list.
+    // If the app has no constraints, this test accepts a response with either an empty `constraints` list or no such
+    // field.
     actual.as_object_mut().unwrap().entry("constraints").or_insert_with(|| json!([]));
     assert_eq!(actual, wanted);
     assert_eq!(spec(&app).container(), None);

@@ -24,7 +24,8 @@ fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// A place in an example, as a JSON pointer, with the part of the schema that applies there.
+/// A location in an example app definition, given as a JSON pointer, together with the part of the schema that applies
+/// to that location.
 struct Field<'a> {
     example: &'a Value,
     pointer: String,
@@ -44,7 +45,8 @@ impl Field<'_> {
     }
 }
 
-/// All fields of the schema whose parent is present in one of the schema's examples.
+/// Lists the fields that the schema defines. A field is included only if its parent appears in one of the schema's
+/// examples.
 fn fields(schema: &Value) -> Vec<Field<'_>> {
     let root = |example| Field { example, pointer: String::new(), rule: schema };
     let mut pending: Vec<_> = list(&schema["examples"]).iter().map(root).collect();
@@ -125,7 +127,8 @@ fn the_schema_and_the_parser_agree_on_types_bounds_patterns_and_enums() {
                 let is_other_rule =
                     matches!(outcome, Err(Refusal::Invalid(_))) && field.rule.get("enum").is_none();
                 *accepted.entry(case).or_default() |= outcome.is_ok() || is_other_rule;
-            // Serde also accepts a list in place of a struct, but the schema deliberately does not.
+            // Skip the case where a list is given in place of an object. Serde accepts a list for a struct, but the
+            // schema deliberately does not.
             } else if outcome.is_ok() && !(value.is_array() && field.rule["properties"].is_object())
             {
                 differences.insert(format!("only the parser accepts {case}"));

@@ -1,4 +1,4 @@
-//! Containers of type MESOS: commands with volumes, which the agent runs itself.
+//! Tests of containers of type MESOS. Such a container is a command with volumes, and the agent runs it without Docker.
 
 use serde_json::{Value, json};
 
