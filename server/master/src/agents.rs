@@ -140,7 +140,7 @@ pub(crate) struct Liveness {
     sequence: u64,
 }
 
-/// A deferred kill. It waits for the reconnection of the agent that may have the task.
+/// A kill request that is deferred until the agent that may be running the task reconnects.
 #[derive(Debug)]
 pub(crate) struct WaitingKill {
     /// The agent specified in the KILL call, if any.
@@ -156,7 +156,8 @@ pub(crate) struct Agents {
     pub(crate) unreachable: OrdMap<AgentId, Arc<UnreachableAgent>>,
     pub(crate) gone: OrdMap<AgentId, Timestamp>,
     pub(crate) waiting_kills: BTreeMap<(FrameworkId, TaskId), WaitingKill>,
-    /// Index of `waiting_kills` by agent. Entries may be stale: the kill may have been sent or replaced since.
+    /// Index of `waiting_kills` by agent. An entry may be stale, because its kill request may have been sent or
+    /// replaced after the entry was added.
     pub(crate) kills_by_agent: BTreeMap<AgentId, BTreeSet<(FrameworkId, TaskId)>>,
     by_link: BTreeMap<LinkId, AgentId>,
     by_nonce: BTreeMap<Bytes, AgentId>,
@@ -217,8 +218,8 @@ impl Agents {
 
     /// Restores an agent from the record that an earlier leader stored.
     pub(crate) fn recover(&mut self, record: AgentRecord) {
-        // Do not index the nonce of a gone agent. The agent may since have registered from the same work directory,
-        // with the same nonce but under a new id.
+        // Do not index the nonce of an agent that is marked gone. A new agent may since have registered from the same
+        // work directory, and that agent has the same nonce but a different id.
         if !matches!(record.admission, Admission::Gone(_)) {
             self.index_nonce(&record.nonce, &record.id);
         }
@@ -233,8 +234,8 @@ impl Agents {
         }
     }
 
-    /// Indexes the agent by its nonce. An agent is skipped if its nonce is empty, which is the case if it was restored
-    /// after a loss of the registry.
+    /// Indexes the agent by its nonce, unless the nonce is empty. An agent has an empty nonce if it was restored after
+    /// the registry was lost.
     fn index_nonce(&mut self, nonce: &Bytes, id: &AgentId) {
         if !nonce.is_empty() {
             self.by_nonce.insert(nonce.clone(), id.clone());

@@ -11,7 +11,8 @@ use crate::effect::{Refusal, Reply};
 use crate::master::Master;
 
 impl Master {
-    /// Checks that the call comes from the framework's current stream, carries it out and replies.
+    /// Handles a scheduler call. Checks that the call carries the id of the framework's current event stream, then
+    /// performs the call and replies.
     pub(crate) fn call(
         &mut self,
         request: RequestId,

@@ -18,7 +18,8 @@ pub struct Config {
     pub ping_timeout: Duration,
     /// Number of unanswered pings after which an agent is unreachable.
     pub max_pings: u32,
-    /// How long agents admitted by an earlier leader have to re-register. Compat: 60 s, where Mesos allows 10 min.
+    /// How long an agent may take to re-register if an earlier leader admitted it. Compat: Ekiden allows 60 s, whereas
+    /// Mesos allows 10 min.
     pub agent_reregister_timeout: Duration,
     /// Interval between heartbeats on a framework's stream, as announced in SUBSCRIBED.
     pub heartbeat_interval: Duration,

@@ -55,7 +55,7 @@ pub enum Effect {
         /// The link.
         link: LinkId,
     },
-    /// Send `Command::Timer` back at the given time, or at once if that has passed.
+    /// Send `Command::Timer` back to the core at the given time, or at once if that time has already passed.
     ArmTimer {
         /// When to send it.
         at: Instant,

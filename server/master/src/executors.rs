@@ -9,7 +9,7 @@ use wire::mesos::v1::{DurationInfo, KillPolicy};
 
 use crate::master::Master;
 
-/// The kill grace period for a task whose executor is shut down: 3 s, which fits within the 5 s that
+/// The kill grace period for a task whose executor is being shut down. These 3 s fit within the 5 s that
 /// `--executor_shutdown_grace_period` allows.
 const SHUTDOWN_GRACE_NANOS: i64 = 3_000_000_000;
 

@@ -79,7 +79,7 @@ pub(crate) fn framework_info(name: &str) -> FrameworkInfo {
     }
 }
 
-/// Returns a Docker task for agent `m-S0`, or for the agent named after an `@` in `id`.
+/// Returns a task for agent `m-S0`. If `id` has the form `TASK@AGENT`, the task is for that agent instead.
 pub(crate) fn task(id: &str, requested: &str) -> TaskInfo {
     let (id, agent) = id.split_once('@').unwrap_or((id, "m-S0"));
     TaskInfo {
@@ -112,8 +112,8 @@ impl Cluster {
         }
     }
 
-    /// Starts a new master one second later, from the same records. The first new master has the id `n`, the next `nn`,
-    /// and so on.
+    /// Simulates a failover: starts a new master one second later, from the same stored records. The master after the
+    /// first failover has the id `n`, the master after the second has `nn`, and so on.
     pub(crate) fn fail_over(self) -> Self {
         let now = self.now + Duration::from_secs(1);
         let records: Vec<_> = self.records.iter().map(|(p, v)| (p.as_str(), v.as_ref())).collect();

@@ -33,7 +33,8 @@ pub enum Connection {
     Subscribed(StreamId),
     /// Disconnected since this time.
     Disconnected(Instant),
-    /// Recovered at this time from a stored record or an agent's report, and not resubscribed since.
+    /// The master recovered the framework at this time, from a stored record or from an agent's report. The framework
+    /// has not resubscribed since then.
     Recovered(Instant),
 }
 

@@ -28,8 +28,8 @@ fn framework(id: &str) -> pb::FrameworkInfo {
 enum Step {
     Register,
     CloseLink(usize),
-    /// An agent re-registers. The first number selects the agent, and the second says how many of its tasks are
-    /// missing.
+    /// An agent re-registers. The first number selects the agent. The second number says how many of its tasks the
+    /// agent fails to report.
     Return(usize, usize),
     Subscribe,
     Resubscribe(usize),
@@ -175,7 +175,8 @@ impl Harness {
         }
     }
 
-    /// Describes the frameworks, agents and tasks that the leader knows, without times and connections.
+    /// Describes the frameworks, agents and tasks that the leader knows about. Timestamps and connection details are
+    /// left out.
     fn describe(&self) -> Vec<String> {
         let master = &self.cluster.master;
         let agents = master.agents.registered.values();

@@ -91,7 +91,7 @@ impl Core for Master {
         std::mem::take(&mut self.effects)
     }
 
-    /// Runs one allocation cycle for all the resources that this batch of commands has freed.
+    /// Ends a batch of commands. Runs a single allocation cycle for all the resources that the batch has freed.
     fn end_batch(&mut self) -> Vec<Effect> {
         if self.allocator.is_due() && !self.is_allocation_armed {
             self.allocate();
@@ -208,8 +208,8 @@ impl Master {
         }
     }
 
-    /// Schedules two allocation cycles, as needed: one runs after the commands that are already queued, and the other
-    /// runs when an offer filter expires.
+    /// Arms up to two timers, each of which triggers an allocation cycle. If an allocation is due, one timer fires
+    /// after the commands that are already queued. The other timer fires when the next offer filter expires.
     fn arm_allocation(&mut self) {
         if self.allocator.is_due() && !self.is_allocation_armed {
             self.is_allocation_armed = true;

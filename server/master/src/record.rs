@@ -1,7 +1,7 @@
-//! Durable records: one per agent, one per framework, and the operator settings (switches).
+//! The master's durable records: one per agent, one per framework, and the operator's settings (called switches).
 //!
-//! Values are a versioned enum, encoded with postcard. A new format is a new variant, and old ones stay
-//! readable.
+//! Each value is an enum with one variant per format version, encoded with postcard. To change a format, add a new
+//! variant. Values in the old formats then stay readable.
 
 mod switches;
 

@@ -47,7 +47,8 @@ impl Master {
                 }
             }
         }
-        // Clean up stale deactivation records, which an older release leaves behind when it removes an agent.
+        // Remove the deactivation records of agents that no longer exist. An older release leaves such a record behind
+        // when it removes an agent.
         let deactivated = master.switches.deactivated.clone();
         for id in deactivated.keys() {
             if master.agents.description(id).is_none() {

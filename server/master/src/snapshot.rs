@@ -41,7 +41,8 @@ pub struct Snapshot {
     pub offers: OrdMap<OfferId, Arc<Offer>>,
     /// Outstanding inverse offers.
     pub inverse_offers: OrdMap<OfferId, Arc<InverseOffer>>,
-    /// How frameworks have answered inverse offers; [`Self::maintenance_status`] lists them by machine.
+    /// The answers that frameworks have given to inverse offers. [`Self::maintenance_status`] lists these answers by
+    /// machine.
     pub inverse_offer_answers: OrdMap<(AgentId, FrameworkId), InverseOfferAnswer>,
     /// Weights, deactivated and draining agents, and maintenance.
     pub switches: Switches,
@@ -54,7 +55,7 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// Returns a task that has not ended, or whose final update has not been acknowledged.
+    /// Looks up a task. A task can be found until it has ended and its final update has been acknowledged.
     pub fn task(&self, framework: &FrameworkId, task: &TaskId) -> Option<&Arc<Task>> {
         self.frameworks.get(framework)?.tasks.get(task)
     }

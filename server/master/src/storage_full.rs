@@ -1,13 +1,13 @@
 //! Postpones work that needs a durable write while the replicated log is out of disk space.
 //!
-//! A command that needs a write would block all later commands until space is available. That includes status updates,
-//! acknowledgements and pings. To avoid this, the master postpones the removal of timed-out agents and frameworks, and
-//! the completion of drains. If admitting an agent needs a write, the agent is asked to retry later. Everything else
-//! continues, and an agent can re-register if its stored record is unchanged. Changes that clients request never reach
-//! the core, because the HTTP layer rejects them.
+//! A command that needs a write would block all later commands until space is available, including status updates,
+//! acknowledgements and pings. To avoid this, the master postpones removing timed-out agents and frameworks, and
+//! postpones completing drains. If admitting an agent needs a write, the agent is asked to retry later. Everything else
+//! continues, and an agent can re-register if its stored record is unchanged. The master's core need not postpone
+//! change requests from clients, because the HTTP layer rejects them first.
 //!
-//! Marathon's core, by contrast, postpones nothing. It must store that a task has ended before it acknowledges the
-//! status update, and all later work depends on that write.
+//! Marathon's core, by contrast, postpones nothing. It must store the end of a task before it acknowledges the status
+//! update, and all later work depends on that write.
 
 use std::time::Duration;
 
@@ -85,8 +85,8 @@ impl Master {
         true
     }
 
-    /// Whether the stored record already lists the agent as admitted and has the same description. If so, nothing has
-    /// to be written.
+    /// Whether the agent's stored record already marks the agent as admitted and contains this `description`. If so,
+    /// nothing has to be written.
     fn matches_stored_record(&self, id: &AgentId, description: &AgentDescription) -> bool {
         if self.agents.gone.contains_key(id) {
             return true; // A gone agent is refused permanently, which needs no write.
@@ -149,7 +149,8 @@ mod tests {
         assert!(persisted(&effects).is_empty());
         let effects = cluster.update("m-S0", "t", TaskState::Finished, 2);
         assert_eq!(sent_updates(&effects).len(), 1);
-        // An agent whose description has changed must retry, because the master cannot store the new description.
+        // If an agent re-registers with different resources, it is told to retry, because the master cannot store the
+        // change.
         cluster.close_link("m-S0");
         assert!(is_told_to_retry(&cluster.reregister("m-S0", "cpus:5", &held)));
         set_storage_full(&mut cluster, false);

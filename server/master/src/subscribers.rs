@@ -1,8 +1,8 @@
-//! Subscribers of the operator API's event stream, and the changes that they are sent.
+//! Subscribers of the operator API's event stream, and the changes that are sent to them.
 //!
 //! A subscriber first gets the whole state and then every later change, in order. `Change` values are built only while
-//! there are subscribers. The state and tasks are passed by reference and rendered elsewhere, so that rendering does
-//! not block the core.
+//! there are subscribers. A `Change` holds only references to the state or to tasks. It is rendered outside the
+//! master's core, so that rendering does not block the core.
 
 use std::sync::Arc;
 
@@ -20,7 +20,8 @@ use crate::snapshot::Snapshot;
 use crate::tasks::Task;
 use crate::view::v1;
 
-/// A change sent to subscribers; [`v1::event`] renders it. It includes the data needed to decide who may see it.
+/// A change that is sent to subscribers, rendered by [`v1::event`]. Each change includes the data needed to decide
+/// which subscribers may see it.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Change {
     /// The subscription starts.
@@ -125,8 +126,8 @@ impl Master {
         self.publish(|master| master.task_update(task));
     }
 
-    /// Publishes the task's latest status if it has new information. `before` is an earlier copy of the task; nothing
-    /// is published if the task's state has changed since then.
+    /// Publishes a task's latest status if that status contains new information. `before` is an earlier copy of the
+    /// task; nothing is published if the task's state has changed since that copy was made.
     pub(crate) fn publish_task_status(&mut self, before: Option<&Arc<Task>>) {
         self.publish(|master| {
             let before = before?;

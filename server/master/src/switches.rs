@@ -62,8 +62,8 @@ pub enum Switch {
 pub struct Switches {
     /// Weights that have been set; all other roles have weight 1.
     pub weights: OrdMap<Role, Weight>,
-    /// The deactivated agents, each paired with its drain if it has one. These agents may be registered, recovered or
-    /// unreachable.
+    /// The deactivated agents. For an agent that is also being drained, the value describes the drain. These agents may
+    /// be registered, recovered or unreachable.
     pub deactivated: OrdMap<AgentId, Option<Drain>>,
     /// The maintenance schedule and the machines that are down.
     pub maintenance: Arc<Maintenance>,
@@ -111,7 +111,8 @@ impl Master {
             Switch::MachinesDown(machines) => self.machines_down(&machines),
             Switch::MachinesUp(machines) => self.machines_up(&machines),
         };
-        // Review the affected agents before replying, so that the reply also waits for any resulting writes.
+        // Review the affected agents before replying. The review may cause writes, and a reply is held back until all
+        // earlier writes are durable.
         self.review_agents();
         match outcome {
             Ok(()) => self.reply(request, Reply::Done),
@@ -127,7 +128,8 @@ impl Master {
         }
     }
 
-    /// Queues a changed agent for `review_agents` if the change may affect a drain or maintenance.
+    /// Handles a change to an agent. If the change may affect a drain or maintenance, queues the agent for
+    /// `review_agents`.
     pub(crate) fn review_later(&mut self, agent: &AgentId) {
         if self.switches.is_deactivated(agent) || self.notices.windows.contains_key(agent) {
             self.to_review.insert(agent.clone());

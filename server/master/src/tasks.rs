@@ -29,11 +29,13 @@ pub struct Task {
     pub state: TaskState,
     /// State and uuid of the last update forwarded to the framework.
     pub forwarded: Option<(TaskState, Bytes)>,
-    /// Everything that does not change, such as name, labels, discovery, container and health check.
+    /// The parts of the task that never change, such as its name, labels, discovery info, container and health check.
     pub description: Arc<pb::Task>,
-    /// Status history, oldest first and without `data`; consecutive updates of the same state count as one.
+    /// The task's status history, oldest first. The statuses omit their `data` field. Consecutive updates with the same
+    /// state are merged into one entry.
     pub statuses: Vec<Arc<TaskStatus>>,
-    /// The latest update from the task's agent, including `data`. Kept until the framework acknowledges it.
+    /// The latest status update from the task's agent, including its `data` field. The update is kept until the
+    /// framework acknowledges it.
     pub(crate) pending: Option<Arc<TaskStatus>>,
     /// A kill request that is on hold until the agent reconnects.
     pub(crate) waiting_kill: Option<Option<pb::KillPolicy>>,

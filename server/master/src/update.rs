@@ -6,7 +6,7 @@ use wire::mesos::v1::{self as pb, TaskStatus, task_status};
 /// A task status decided by the master, without an update from the agent.
 #[derive(Debug, Clone)]
 pub(crate) struct MasterStatus {
-    /// State for partition-aware frameworks; others may receive TASK_LOST instead.
+    /// The state that is sent to partition-aware frameworks. Other frameworks may receive TASK_LOST instead.
     pub(crate) state: TaskState,
     pub(crate) reason: task_status::Reason,
     pub(crate) message: String,

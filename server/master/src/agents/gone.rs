@@ -55,8 +55,8 @@ impl Master {
         }
     }
 
-    /// Forgets agents that have been gone for `max_age` milliseconds. If too many gone agents remain, also forgets the
-    /// oldest ones.
+    /// Forgets agents that were marked as gone at least `max_age` milliseconds ago. If there are still too many gone
+    /// agents, also forgets the oldest ones.
     pub(super) fn forget_gone(&mut self, max_age: i64) {
         let mut gone: Vec<_> = self.agents.gone.iter().map(|(id, at)| (*at, id.clone())).collect();
         gone.sort();

@@ -69,8 +69,9 @@ impl Master {
             let missed = liveness.unanswered;
             warn!(agent.id = %id, missed_pings = missed, "agent `{id}` missed {missed} pings");
             self.effects.push(Effect::CloseLink { link });
-            // Marking the agent unreachable requires a write. If the replicated log is full, let the agent's reconnect
-            // timer mark it instead. That timer is postponed until space is available.
+            // Marking the agent unreachable requires a write to the replicated log. If the log is full, do not mark the
+            // agent now. The agent's reconnect timer will do so later, because that timer is postponed until the log
+            // has space again.
             if !self.is_storage_full {
                 self.schedule_unreachable(id);
             }
@@ -85,7 +86,8 @@ impl Master {
         self.arm(at, Timer::Ping { agent: id.clone(), link });
     }
 
-    /// Handles the end of a connection: rescinds the agent's offers and gives it time to come back.
+    /// Handles the end of an agent's connection. Rescinds the offers for that agent, and gives the agent time to
+    /// reconnect.
     pub(crate) fn link_closed(&mut self, link: LinkId) {
         let Some(id) = self.agents.of_link(link).map(|agent| agent.id.clone()) else {
             self.agents.by_link.remove(&link);

@@ -1,4 +1,5 @@
-//! Handles agents that do not reconnect: marks them unreachable, forgets them or removes them.
+//! Handles agents that do not reconnect. Such agents are marked unreachable, and are eventually forgotten. Also handles
+//! the removal of agents.
 
 use std::time::Duration;
 
@@ -20,8 +21,8 @@ impl Master {
     /// Marks a disconnected agent unreachable unless it has come back in time.
     pub(crate) fn agent_deadline(&mut self, id: &AgentId, link: LinkId) {
         let is_still_disconnected = self.agents.get(id).is_some_and(|agent| {
-            // Ignore this timer if the agent has reconnected since the timer was armed. If the newer link was closed as
-            // well, that link has its own timer.
+            // Ignore this timer if the agent has reconnected since the timer was armed. If the agent has then
+            // disconnected again, the second disconnection has its own timer.
             agent.link.is_none() && self.agents.last_link(id) == Some(link)
         });
         if is_still_disconnected {
@@ -157,7 +158,8 @@ impl Master {
         }
     }
 
-    /// Sends FAILURE to every connected framework; called after the updates for the agent's tasks.
+    /// Sends a FAILURE event for the agent to every connected framework. Called after the status updates for the
+    /// agent's tasks have been sent.
     pub(super) fn notify_agent_lost(&mut self, id: &AgentId) {
         for stream in self.frameworks.streams() {
             let failure = event::Failure {

@@ -41,7 +41,7 @@ impl Master {
         }
     }
 
-    /// Handles the timer that allows the next queued agent to be marked unreachable.
+    /// Called when the rate limit's timer fires. Marks the next agent in the removal queue as unreachable.
     pub(crate) fn removal_due(&mut self) {
         self.agents.removals.is_throttled = false;
         self.remove_next();

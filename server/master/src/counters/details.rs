@@ -56,7 +56,8 @@ impl Details {
         *Arc::make_mut(counts).entry(counter).or_default() += count;
     }
 
-    /// Counts the reason why a task has ended. Does nothing if the status is not terminal or gives no reason.
+    /// Increments the counter for the reason why a task has ended. Does nothing if the status is not terminal or gives
+    /// no reason.
     pub(crate) fn count_reason(&mut self, status: &TaskStatus) {
         let state = TaskState::from_number(status.state).filter(|state| state.is_terminal());
         let reason = status.reason.and_then(|reason| Reason::try_from(reason).ok());
@@ -73,7 +74,8 @@ impl Master {
         self.counters.allocation_runs
     }
 
-    /// Counts a call before it is carried out, while its offers are still outstanding.
+    /// Counts a scheduler call. Must run before the call is carried out, because accepted and declined offers are
+    /// counted only if they are still outstanding.
     pub(crate) fn count_call(&mut self, framework: &FrameworkId, call: &Call) {
         let (offers, counters, kind) = (&self.offers, &mut self.counters, call.r#type());
         let outstanding = |ids: &[OfferId]| {

@@ -7,7 +7,8 @@ use model::{Resources, Role, Scalar};
 use wire::mesos::v1::FrameworkInfo;
 use wire::mesos::v1::offer_filters::ResourceQuantities;
 
-/// Returns the minimums that replace `--min_allocatable_resources` for this framework.
+/// Returns the framework's own minimum allocatable resources for each role. For this framework, they override
+/// `--min_allocatable_resources`.
 pub(crate) fn minimums_of(
     info: &FrameworkInfo,
 ) -> Result<BTreeMap<Role, MinimumAllocatable>, String> {

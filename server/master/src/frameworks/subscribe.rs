@@ -234,7 +234,8 @@ impl Master {
     }
 }
 
-/// Replaces the `FrameworkInfo`. Its user and its checkpointing flag cannot change, so they keep their values.
+/// Replaces the framework's `FrameworkInfo`. The user and the checkpointing flag are not allowed to change, so their
+/// old values are kept.
 fn set_info(framework: &mut Framework, mut info: FrameworkInfo) {
     if framework.info.user != info.user || framework.info.checkpoint() != info.checkpoint() {
         warn!(framework.id = %framework.id, "keeping the old user and checkpoint setting of a framework, because neither can be changed");

@@ -104,7 +104,7 @@ impl Master {
                 continue;
             }
             self.recover_framework(id.clone(), info.clone(), self.wall);
-            // The agent that reported this framework is being added to the registry, so store the framework too.
+            // Store the framework in the registry too, because the agent that reported it is being added there.
             if let Some(framework) = self.frameworks.get(&id) {
                 let record = framework.record(self.config.epoch.0);
                 self.effects.push(Effect::Persist(record.put()));

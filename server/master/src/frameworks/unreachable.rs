@@ -42,7 +42,7 @@ impl UnreachableTasks {
         self.by_id.is_empty()
     }
 
-    /// Adds a task. If there are now more than `limit`, removes the oldest one and returns it.
+    /// Adds a task. If there are now more than `limit` tasks, removes and returns the oldest task.
     pub(crate) fn insert(&mut self, task: Arc<Task>, limit: usize) -> Option<Arc<Task>> {
         self.remove(&task.id);
         let number = self.by_age.get_max().map_or(0, |(last, _)| last + 1);

@@ -7,7 +7,8 @@ use wire::mesos::v1::master::response::{GetState, get_agents, get_frameworks};
 use super::*;
 use crate::view::v1;
 
-/// The part of the state that events cover. Offers, acknowledgements and agent connections produce no events.
+/// A subscriber's copy of the master's state, limited to what events report. Offers, acknowledgements and agent
+/// connections produce no events, so they are left out.
 #[derive(Debug, Default, PartialEq)]
 struct Mirror {
     agents: BTreeMap<String, pb::AgentInfo>,

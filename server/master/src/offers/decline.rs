@@ -30,10 +30,12 @@ impl Master {
         }
     }
 
-    /// Returns the filter duration for a completely unused offer: `refuse`, but at least one allocation interval.
+    /// Returns the filter duration for a completely unused offer. The duration is `refuse`, but at least one allocation
+    /// interval.
     ///
-    /// Compat: in Mesos, declined resources wait for the next allocation cycle. Without the minimum filter duration, a
-    /// framework that refuses resources for 0 seconds would get the same offer again as fast as the network allows.
+    /// Compat: this minimum imitates Mesos, where declined resources wait for the next allocation cycle. Without the
+    /// minimum, a framework that refuses resources for 0 seconds would get the same offer again as fast as the network
+    /// allows.
     pub(crate) fn filter_for_unused_offer(&self, refuse: Duration) -> Duration {
         refuse.max(self.config.allocator.interval)
     }

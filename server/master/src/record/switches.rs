@@ -1,7 +1,7 @@
 //! Records of operator settings (switches): weights, maintenance and deactivated agents.
 //!
-//! They are stored in a separate folder, because older Ekiden releases refuse to become leader if they find an unknown
-//! record below `/master`. If such a release leads during a rolling upgrade, it ignores these settings.
+//! These records are stored outside `/master`, because older Ekiden releases refuse to become leader if they find an
+//! unknown record there. If an older release leads during a rolling upgrade, it simply ignores these settings.
 
 use std::sync::Arc;
 

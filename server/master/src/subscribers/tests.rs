@@ -18,8 +18,8 @@ fn watched() -> Cluster {
     cluster
 }
 
-/// Drains the published events and returns their type names. For a TASK_UPDATED event, returns the state from its
-/// status instead.
+/// Drains the published events and returns their type names. For a TASK_UPDATED event, returns the name of the task
+/// state in the event's status instead.
 fn published(cluster: &mut Cluster) -> Vec<&'static str> {
     let events = cluster.published.drain(..).map(|change| v1::event(&change));
     events

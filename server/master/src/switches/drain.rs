@@ -29,7 +29,7 @@ pub struct Drain {
     pub max_grace_period: Option<pb::DurationInfo>,
     /// Whether the agent is marked gone once it is drained.
     pub mark_gone: bool,
-    /// Whether all tasks have ended and their final updates have been acknowledged.
+    /// Whether all tasks on the agent have ended and their final updates have been acknowledged.
     pub is_drained: bool,
 }
 
@@ -129,7 +129,8 @@ impl Master {
         let Some(agent) = self.agents.get(id).cloned() else { return };
         let Some(link) = agent.link else { return };
         self.send_drain(id);
-        // Measured by the wall clock, so that a failover does not restart the time-out.
+        // Measure the drain's elapsed time by the wall clock, so that a master failover does not restart the drain
+        // time-out.
         let elapsed = self.wall.as_millis().saturating_sub(drain.started_at.as_millis());
         let elapsed = Duration::from_millis(u64::try_from(elapsed).unwrap_or(0));
         let remaining = self.config.drain_timeout.saturating_sub(elapsed);
@@ -149,8 +150,8 @@ impl Master {
         }
     }
 
-    /// Kills the remaining tasks of a draining agent. Does nothing if the agent has reconnected since the timer was
-    /// armed, because the new link has its own timer.
+    /// Kills the remaining tasks of a draining agent when the drain's deadline timer fires. Does nothing if the agent
+    /// has reconnected since the timer was armed, because the agent's new link has its own timer.
     pub(crate) fn drain_deadline(&mut self, link: LinkId) {
         if let Some(id) = self.agents.of_link(link).map(|agent| agent.id.clone()) {
             self.resume_drain(&id);
@@ -183,8 +184,8 @@ impl Master {
         }
     }
 
-    /// Caps the grace period of a kill on a draining agent, if the agent runs a release that is too old to apply the
-    /// cap itself.
+    /// Limits a task's kill grace period to the maximum that its agent's drain allows. This is done only if the agent's
+    /// release is too old to apply that limit itself.
     pub(crate) fn limit_grace(
         &self,
         task: &Task,
@@ -202,9 +203,9 @@ impl Master {
         Some(KillPolicy { grace_period: Some(pb::DurationInfo { nanoseconds }) })
     }
 
-    /// If the task was killed on a draining agent, sets the drain as the update's reason.
+    /// If the task was killed on a draining agent, sets the status update's reason to `REASON_AGENT_DRAINING`.
     ///
-    /// Compat: in Mesos, the agent does this rather than the master.
+    /// Compat: in Mesos, the agent sets this reason. Here the master sets it.
     pub(crate) fn attribute_to_drain(&self, agent: &AgentId, update: &mut UpdateStatus) {
         let Some(drain) = self.switches.drain(agent) else { return };
         let killed = TaskState::Killed.number();

@@ -1,12 +1,14 @@
 //! Inverse offers, which ask a framework to leave an agent.
 //!
-//! A framework gets an inverse offer if it has tasks or offers on an agent that has a maintenance window. It gets
-//! another inverse offer when the filter in its reply expires. A framework can also set a label to declare that it
-//! moves its own tasks. It then gets an inverse offer for every draining agent as well. Such a framework's inverse
-//! offers stay outstanding until the drain or maintenance ends, so that the framework always receives the rescind
-//! event.
+//! A framework gets an inverse offer if it has tasks or offers on an agent that has a maintenance window. The
+//! framework's reply includes a filter; when that filter expires, the framework gets another inverse offer.
 //!
-//! A framework has at most one inverse offer per agent, and none while it is disconnected. Nothing here is stored.
+//! A framework can set a label to declare that it moves its own tasks. Such a framework also gets an inverse offer for
+//! every draining agent. Its inverse offers stay outstanding until the drain or maintenance ends, so that it always
+//! receives the rescind event.
+//!
+//! A framework has at most one inverse offer per agent, and none while it is disconnected. Nothing in this module is
+//! persisted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -197,7 +199,8 @@ impl Master {
         }
     }
 
-    /// Drops the inverse offers and filters of a framework that has lost its stream. Its earlier answers are kept.
+    /// Drops the inverse offers and filters of a framework that has lost its event stream. The framework's answers to
+    /// earlier inverse offers are kept.
     pub(crate) fn drop_inverse_offers(&mut self, framework: &FrameworkId) {
         for (agent, notices) in &mut self.notices.by_agent {
             let Some(notice) = notices.get_mut(framework) else { continue };

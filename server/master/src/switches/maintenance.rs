@@ -80,8 +80,8 @@ impl Master {
 }
 
 impl Snapshot {
-    /// Returns the machines that are down and the other scheduled machines. Each of the latter comes with the
-    /// frameworks' responses to its inverse offers.
+    /// Returns the machines that are down, and the machines that are scheduled for maintenance but are not down. Each
+    /// machine in the second list comes with the frameworks' responses to the inverse offers for that machine.
     pub fn maintenance_status(&self) -> ClusterStatus {
         let mut statuses: BTreeMap<Machine, Vec<InverseOfferStatus>> = BTreeMap::new();
         for ((agent, framework), answer) in &self.inverse_offer_answers {

@@ -84,7 +84,8 @@ pub(crate) fn weights(all: &[(&str, f64)]) -> Switch {
     Switch::UpdateWeights(infos.collect())
 }
 
-/// The machine that all agents of the fixture run on, with its host name capitalized differently.
+/// Identifies the machine on which all of the fixture's agents run. The host name here is capitalized differently from
+/// the one that the agents report.
 pub(crate) fn node() -> pb::MachineId {
     pb::MachineId { hostname: Some("NODE".into()), ip: Some("10.0.0.21".into()) }
 }

@@ -1,4 +1,5 @@
-//! Role weights. The configured weights apply until an operator first changes a weight.
+//! Role weights. The weights in the master's configuration apply only until an operator changes any weight for the
+//! first time.
 
 use allocator::Weight;
 use imbl::OrdMap;
@@ -23,8 +24,8 @@ impl Master {
         check_size("weights", write.value.as_ref().map_or(0, |value| value.len()))?;
         self.effects.push(Effect::Persist(write));
         self.set_weights(weights);
-        // Outstanding offers were allocated using the old weights, so rescind them all if the change affects any role
-        // that a framework has.
+        // Outstanding offers were allocated using the old weights. Rescind them all if any framework has a role that
+        // the change affects.
         let roles: Vec<Role> = self.frameworks.known.values().flat_map(|f| f.roles()).collect();
         if roles.iter().any(|role| updated.iter().any(|updated| role.is_within(updated))) {
             let offers = self.offers.clone();

@@ -44,8 +44,8 @@ impl Master {
         }
     }
 
-    /// Defers the kill if the task may be on an agent that has yet to re-register; otherwise replies with the task's
-    /// state.
+    /// Handles a kill request for a task that the master does not know. If the task may be on an agent that has yet to
+    /// re-register, the kill is deferred. Otherwise the master replies with the task's state.
     fn kill_unknown(
         &mut self,
         framework: &FrameworkId,
@@ -107,8 +107,8 @@ impl Master {
                 self.send_kill(link, framework, task, policy);
             }
         }
-        // Scan all deferred kills only once the last agent has re-registered. Thousands of agents may be
-        // re-registering, so a scan for each agent would be too slow.
+        // Wait until the last agent has re-registered before scanning all deferred kill requests. Thousands of agents
+        // may be re-registering, so scanning after each one would be too slow.
         if self.agents.recovered.is_empty() {
             self.answer_waiting_kills();
         }
@@ -121,8 +121,8 @@ impl Master {
         }
     }
 
-    /// Answers deferred kills with a reconciliation update. A kill stays deferred as long as its task could be on an
-    /// agent that has yet to re-register.
+    /// Answers deferred kill requests by sending the framework a reconciliation update. A kill request stays deferred
+    /// as long as its task could be on an agent that has not re-registered yet.
     pub(crate) fn answer_waiting_kills(&mut self) {
         let recovered = &self.agents.recovered;
         self.agents.kills_by_agent.retain(|agent, _| recovered.contains_key(agent));

@@ -10,8 +10,8 @@ use crate::master::Master;
 use crate::update::MasterStatus;
 
 impl Master {
-    /// Handles the loss of a task's agent: releases the task's resources. The task may come back with the
-    /// agent.
+    /// Handles a task whose agent has become unreachable, and releases the task's resources. The task may reappear if
+    /// the agent re-registers.
     pub(crate) fn task_unreachable(&mut self, framework: &FrameworkId, id: &TaskId) {
         let Some(task) = self.frameworks.task(framework, id).cloned() else { return };
         if task.state.is_terminal() {
@@ -43,8 +43,8 @@ impl Master {
         let key = (framework.clone(), id.clone());
         self.agents.unreachable_tasks.entry(task.agent.clone()).or_default().insert(key);
         if let Some(evicted) = evicted {
-            // The oldest unreachable task was evicted. Compat: as in Mesos, no update is sent for it; the framework
-            // learns its state through reconciliation.
+            // The list of unreachable tasks was full, so its oldest task was evicted. Compat: as in Mesos, no update is
+            // sent for the evicted task; the framework learns the task's state through reconciliation.
             self.agents.forget_unreachable_task(&evicted);
         }
         if !is_partition_aware {

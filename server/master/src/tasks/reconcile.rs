@@ -73,8 +73,9 @@ impl Master {
     }
 }
 
-/// Builds a reconciliation status. Its state comes from the last forwarded update. If no update was forwarded, the
-/// task's current state is used. The details come from the latest status.
+/// Builds the task status that answers a reconciliation request. The state is taken from the last update that was
+/// forwarded to the framework. If no update was forwarded, the task's current state is used. The other details are
+/// taken from the task's latest status.
 fn latest_status(task: &Task, wall: Timestamp) -> TaskStatus {
     let state = task.forwarded.as_ref().map_or(task.state, |(state, _)| *state);
     let last = task.statuses.last();

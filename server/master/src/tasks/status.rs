@@ -72,7 +72,7 @@ impl Master {
     ///
     /// Compat: Mesos sends no update between the launch and TASK_STARTING, so frameworks do not expect progress
     /// updates. The master therefore acknowledges these updates itself. It forwards them only to frameworks that have
-    /// opted in, and omits the uuid.
+    /// opted in, and removes the uuid so that those frameworks do not acknowledge them too.
     fn record_progress(&mut self, link: LinkId, framework: &Framework, update: UpdateStatus) {
         let UpdateStatus { framework_id, mut status, .. } = update;
         let task_id = status.task_id.clone();
@@ -130,7 +130,8 @@ impl Master {
         self.allocator.release(self.now, &share, &task.agent, &task.resources, None);
     }
 
-    /// Records a task reported by a re-registering agent, or tells the agent to kill it.
+    /// Records a task reported by a re-registering agent. Tells the agent to kill the task instead if its framework is
+    /// unknown, or if its id is now in use on another agent.
     pub(crate) fn adopt_reported_task(
         &mut self,
         agent: &AgentId,
@@ -147,7 +148,8 @@ impl Master {
         let state = TaskState::from_number(message.state).unwrap_or(TaskState::Staging);
         if let Some(task) = self.frameworks.task(&framework_id, &task_id) {
             if task.agent != *agent {
-                // The task id was reused on another agent while this agent was away. Keep the newer task.
+                // While this agent was away, the framework reused the task id for a task on another agent. Keep that
+                // newer task, and kill the one on this agent.
                 warn!(task.id = %task_id, "killing task `{task_id}` on agent `{agent}`, because it is also running on another agent");
                 self.send_kill(link, &framework_id, &task_id, None);
                 return;
@@ -168,7 +170,8 @@ impl Master {
         }
     }
 
-    /// Adds a task that is new to this leader; returns `None` if it cannot be added.
+    /// Adds a task that an agent has reported and that this leader did not know about. Returns `None` if the task
+    /// cannot be added.
     fn add_reported_task(
         &mut self,
         agent: &AgentId,

@@ -10,7 +10,8 @@ use wire::mesos::v1::FrameworkInfo;
 use crate::config::Config;
 use crate::frameworks::{Capabilities, minimums_of};
 
-/// Maximum size in bytes of a framework's or agent's description, so that its record fits into the replicated log.
+/// Maximum size in bytes of a framework's or agent's description. The limit ensures that the record that stores the
+/// description fits into the replicated log.
 pub(crate) const MAX_BYTES: usize = 900_000;
 
 /// Why a `FrameworkInfo` is invalid.

@@ -151,7 +151,8 @@ fn check_limits(info: &TaskInfo, requested: &Resources) -> Result<(), InvalidTas
             "mem" => requested.mem().to_f64(),
             _ => return Err(InvalidTask::Limit(resource.clone())),
         };
-        // Written this way so that NaN is refused: it compares false with everything.
+        // Test with `>=` and negate the result, instead of testing with `<`. Both comparisons are false for NaN, so
+        // only this form rejects a NaN limit.
         let is_enough = limit.value >= request;
         if !is_enough {
             let (resource, limit) = (resource.clone(), limit.value);

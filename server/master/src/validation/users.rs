@@ -7,8 +7,8 @@ pub fn user_of<'a>(task_user: Option<&'a str>, framework: &'a FrameworkInfo) -> 
     name(task_user.filter(|user| !user.is_empty()).unwrap_or(framework.user.as_str()))
 }
 
-/// Returns the users that a launch needs permission for: the task's own user, and any user named in Docker's `user`
-/// parameter.
+/// Returns the Unix users that the framework must be allowed to run as in order to launch this task: the task's own
+/// user, and any user named in Docker's `user` parameter.
 pub fn launch_users<'a>(
     task: &'a TaskInfo,
     framework: &'a FrameworkInfo,

@@ -89,7 +89,8 @@ struct CachedFramework<F> {
 
 impl<F: Fragment> CachedFramework<F> {
     fn update(&mut self, framework: &Arc<Framework>, snapshot: &Snapshot) {
-        // If the framework is unchanged, so are its offers, because offers are immutable.
+        // If the framework is unchanged, so are its offers: the framework lists the ids of its offers, and an offer
+        // never changes.
         if self.source.as_ref().is_some_and(|source| Arc::ptr_eq(source, framework)) {
             return;
         }
@@ -110,8 +111,8 @@ impl<F: Fragment> CachedFramework<F> {
     }
 }
 
-/// Renders `outline` as JSON, and fills each of its empty arrays from the entry in `lists` that has the same field
-/// name. `lists` must be in the same order as the fields.
+/// Renders `outline` as JSON and fills in its empty arrays. Each entry of `lists` holds the name of an array field and
+/// the contents for that array. The entries must be in the same order as the fields.
 fn fill<F: Fragment>(
     outline: &impl Serialize,
     lists: impl IntoIterator<Item = (&'static str, Vec<F>)>,
@@ -119,7 +120,8 @@ fn fill<F: Fragment>(
     let text = serde_json::to_string(outline).expect("a view always serialises to JSON");
     let (mut rest, mut fragments) = (text.as_str(), Vec::new());
     for (name, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
-        // This pattern cannot match inside a JSON string, because quotes are escaped there.
+        // This pattern cannot accidentally match text inside a JSON string value, because quotes in such a value are
+        // escaped.
         let opening = format!("\"{name}\":[");
         let start = rest.find(&opening).expect("the outline has each list, in this order");
         let (before, after) = rest.split_at(start + opening.len());

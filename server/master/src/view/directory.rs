@@ -1,4 +1,5 @@
-//! Builds the updates for `/ekiden/v1/directory`. Snapshots share unchanged data, so diffing skips unchanged tasks.
+//! Builds the updates for `/ekiden/v1/directory` by comparing two snapshots. The snapshots share their unchanged data
+//! in memory, so the comparison skips unchanged tasks.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -12,8 +12,8 @@ use crate::view::amounts::Sum;
 
 /// Mesos metrics for events that never occur in this master. They are reported as 0 because exporters expect them.
 const ALWAYS_ZERO: &[&str] = &[
-    // This master has only one queue, which it shares with the allocator and reports as `master/event_queue_messages`.
-    // Read requests bypass that queue. The following queue metrics therefore have nothing to count.
+    // The following queue metrics have nothing to count. This master has only one queue, which it shares with the
+    // allocator. That queue is reported as `master/event_queue_messages`, and read requests bypass it.
     "allocator/event_queue_dispatches",
     "allocator/mesos/event_queue_dispatches",
     "master/event_queue_dispatches",
@@ -22,7 +22,8 @@ const ALWAYS_ZERO: &[&str] = &[
     "master/slave_shutdowns_scheduled",
     "master/slave_shutdowns_completed",
     "master/slave_shutdowns_canceled",
-    // These message types do not exist in the scheduler API or in the protocol between master and agents.
+    // These metrics count message types that exist neither in the scheduler API nor in the protocol between master and
+    // agents.
     "master/messages_authenticate",
     "master/messages_deactivate_framework",
     "master/messages_executor_to_framework",

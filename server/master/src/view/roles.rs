@@ -17,8 +17,8 @@ struct RoleUsage<'a> {
     offered: Sum,
     allocated_or_offered: Sum,
     reserved: Sum,
-    /// The sum of two amounts: all reserved resources, whether in use or not, and the unreserved resources that tasks
-    /// use.
+    /// The resources that the role consumes: all its reserved resources, whether in use or not, plus the unreserved
+    /// resources that its tasks use.
     consumed: Sum,
 }
 

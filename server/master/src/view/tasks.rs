@@ -109,8 +109,10 @@ fn embedded<T: Serialize>(message: Option<&T>) -> Option<Value> {
     message.and_then(|message| serde_json::to_value(message).ok())
 }
 
-/// Whether API responses show this status. Compat: in Mesos, a staging task has no status. Here it can have one, which
-/// reports the launch progress, so responses omit that status.
+/// Whether API responses show this status.
+///
+/// Compat: in Mesos, a staging task has no status. In Ekiden, a staging task can have a status that reports its launch
+/// progress. Responses omit that status, to match Mesos.
 pub(super) fn is_listed(status: &pb::TaskStatus) -> bool {
     status.state != model::TaskState::Staging.number()
 }

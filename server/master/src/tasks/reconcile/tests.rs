@@ -32,7 +32,7 @@ fn implicit_reconciliation_reports_all_tasks() {
 #[test]
 fn a_known_task_is_answered_with_its_last_forwarded_state() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
-    // The task finishes while the agent is still repeating the unacknowledged TASK_RUNNING.
+    // The task finishes while the agent is still resending a TASK_RUNNING update that has not been acknowledged.
     let update = UpdateStatus {
         framework_id: pb::FrameworkId { value: "m-0000".into() },
         status: cluster.get_task("t").pending.as_deref().unwrap().clone(),

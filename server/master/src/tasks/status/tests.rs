@@ -101,8 +101,8 @@ fn a_task_whose_id_was_reused_elsewhere_is_killed_on_the_returning_agent() {
     let mut cluster = cluster().agent(TOTAL).agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.close_link("m-S0");
     cluster.wait(20);
-    // A master refuses to reuse the id of an unreachable task. Fail over, so that the id can be reused: the new master
-    // does not know that task.
+    // A master does not let a framework reuse the id of an unreachable task. So fail over to a new master, which does
+    // not know the unreachable task and therefore accepts the id.
     let mut cluster = cluster.fail_over();
     let mut info = framework_info("F");
     info.id = Some(wire::mesos::v1::FrameworkId { value: "m-0000".into() });

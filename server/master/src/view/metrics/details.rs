@@ -12,7 +12,7 @@ use crate::frameworks::Framework;
 use crate::snapshot::Snapshot;
 use crate::view::roles::dominant_shares;
 
-/// Covers the protobuf enum values of all call, event and operation types, except 0 (UNKNOWN).
+/// A range that includes the protobuf enum value of every call type, event type and operation type, except 0 (UNKNOWN).
 const TYPE_NUMBERS: std::ops::Range<i32> = 1..32;
 
 pub(super) fn add(metrics: &mut BTreeMap<String, f64>, snapshot: &Snapshot) {

@@ -6,7 +6,8 @@ use wire::mesos::v1::master::response::GetRoles;
 
 use crate::snapshot::Snapshot;
 
-/// Response of GET_ROLES: the roles of `/roles`, each with the scalar resources that it uses or is offered.
+/// The response to GET_ROLES. It lists the same roles as `/roles`. Each role comes with the scalar resources that are
+/// allocated or offered to it.
 pub fn roles(snapshot: &Snapshot) -> GetRoles {
     let roles = super::known(snapshot).into_iter().map(|(name, role)| pb::Role {
         weight: snapshot.switches.weight(&Role::from(name.as_str())),
