@@ -74,7 +74,8 @@ impl Quantity {
         }
     }
 
-    /// Splits `other` into the part that `self` covers and the remainder; `None` when the kinds differ.
+    /// Splits the amount `other` into two: the part that `self` can supply, and the remainder. Returns `None` if the
+    /// two amounts have different types (scalar, ranges or set).
     fn part_of(&self, other: &Self) -> Option<(Self, Self)> {
         match (self, other) {
             (Self::Scalar(a), Self::Scalar(b)) => {
@@ -92,7 +93,8 @@ impl Quantity {
         }
     }
 
-    /// Adds an amount, which must satisfy `is_compatible_with`. Scalars saturate instead of overflowing.
+    /// Returns the sum of this amount and `other`. The two must be compatible, as defined by `is_compatible_with`.
+    /// Scalars saturate instead of overflowing.
     fn with(&self, other: &Self) -> Self {
         match (self, other) {
             (Self::Scalar(a), Self::Scalar(b)) => Self::Scalar(a.saturating_add(*b)),
@@ -249,7 +251,8 @@ impl Resources {
         self.reservations().into_iter().map(entry).collect()
     }
 
-    /// The same amounts without their reservations, so that every name appears once.
+    /// Returns these resources with all reservations removed. Amounts that share a name are added together, so each
+    /// name appears once.
     #[must_use]
     pub fn without_reservations(&self) -> Self {
         if self.reservations().is_empty() {
@@ -270,8 +273,8 @@ impl Resources {
         self.only(|reserved_for| reserved_for.is_none_or(|reserved| role.is_within(reserved)))
     }
 
-    /// The amounts for which `is_wanted` returns true. It is called with the role that an amount is reserved for, or
-    /// with `None` if the amount is unreserved.
+    /// Returns the amounts for which `is_wanted` returns true. `is_wanted` receives the role that an amount is reserved
+    /// for, or `None` if the amount is unreserved.
     #[must_use]
     pub fn only(&self, is_wanted: impl Fn(Option<&Role>) -> bool) -> Self {
         if self.0.keys().all(|kind| is_wanted(kind.reserved_for.as_ref())) {
@@ -281,8 +284,8 @@ impl Resources {
         Self(Arc::new(entries.map(|(kind, amount)| (kind.clone(), amount.clone())).collect()))
     }
 
-    /// Selects the amounts in `wanted`, using reserved resources first; `None` when there is not enough. `wanted`
-    /// itself must contain no reservations.
+    /// Takes the amounts listed in `wanted` from these resources, using reserved resources first. Returns `None` if
+    /// there are not enough resources. `wanted` itself must contain no reservations.
     pub fn pick(&self, wanted: &Self) -> Option<Self> {
         let mut picked = BTreeMap::new();
         for (name, _, amount) in wanted.iter() {
@@ -311,7 +314,8 @@ impl Resources {
         wanted.all(|(kind, wanted)| self.0.get(kind).is_some_and(|held| held.contains(wanted)))
     }
 
-    /// The sum; `None` when an amount overflows, the kinds differ, or both have the same port or item.
+    /// Adds two sets of resources. Returns `None` if an amount overflows, if the same resource has a different type
+    /// (scalar, ranges or set) on each side, or if both sides contain the same port or set item.
     pub fn checked_add(&self, other: &Self) -> Option<Self> {
         if self.is_empty() || other.is_empty() {
             return Some(if self.is_empty() { other.clone() } else { self.clone() });
@@ -347,7 +351,7 @@ impl Resources {
         })
     }
 
-    /// The difference; `None` when `other` has something that these resources lack.
+    /// Subtracts `other` from these resources. Returns `None` if `other` contains anything that these resources lack.
     pub fn checked_sub(&self, other: &Self) -> Option<Self> {
         if other.is_empty() {
             return Some(self.clone());

@@ -44,10 +44,11 @@ impl Scalar {
         Self(units as i64 * 1_000)
     }
 
-    /// A quantity given in units, rounded half away from zero at the third decimal.
+    /// Creates a quantity from a number of units. The number is rounded to three decimal places, and ties are rounded
+    /// away from zero.
     ///
     /// # Errors
-    /// When the number is not finite, negative or over 9e12.
+    /// When the number is NaN, infinite, negative or over 9e12.
     #[expect(clippy::cast_possible_truncation, reason = "the range is checked first")]
     pub fn from_f64(units: f64) -> Result<Self, InvalidScalar> {
         if !units.is_finite() {

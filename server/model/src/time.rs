@@ -16,7 +16,8 @@ impl Instant {
     /// The clock's arbitrary starting point.
     pub const ZERO: Self = Self(0);
 
-    /// The instant `nanos` nanoseconds after the start; the range covers 584 years.
+    /// The instant that is `nanos` nanoseconds after the clock's starting point. A `u64` of nanoseconds covers 584
+    /// years.
     pub const fn from_nanos(nanos: u64) -> Self {
         Self(nanos)
     }

@@ -90,7 +90,7 @@ pub(crate) struct RawResource<'a> {
     pub(crate) amount: Option<Amount>,
     /// The older way to name a reservation; `*` means none.
     pub(crate) role: Option<&'a str>,
-    /// The newer way to name reservations: a stack with the most specific one last.
+    /// The newer way to specify reservations: a stack, with the most specific reservation last.
     pub(crate) reservations: Vec<Reservation<'a>>,
     /// The first unsupported field found.
     pub(crate) unsupported: Option<&'static str>,

@@ -6,7 +6,7 @@ fn resources(text: &str) -> Resources {
     Resources::parse(text).unwrap()
 }
 
-/// Unreserved amounts and amounts reserved for two roles; every port appears once.
+/// Generates resources, some unreserved and some reserved for one of two roles. No port appears more than once.
 fn some_resources() -> impl Strategy<Value = Resources> {
     let ports = prop::collection::btree_map(0u64..30, 0usize..3, 0..10);
     ([0i64..5_000, 0i64..5_000, 0i64..5_000], 0i64..5_000, ports).prop_map(|(cpus, mem, ports)| {
