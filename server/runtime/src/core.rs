@@ -46,8 +46,8 @@ pub trait Core {
 /// An effect, classified by how the pipeline handles it.
 #[derive(Debug)]
 pub enum Output<W, T, E> {
-    /// A write and its size. The size counts towards the batch's size limit. The write must be durable before the
-    /// batch's other effects run.
+    /// A write, and its size in bytes. The size counts towards the size limit of the batch that contains the write. The
+    /// write must be durable before the batch's other effects run.
     Write(W, usize),
     /// A timer, which is delivered to the core as a command at the given time.
     Timer(Instant, T),

@@ -92,13 +92,14 @@ impl<C: Core> Pipeline<C> {
         !self.waiting.is_empty()
     }
 
-    /// Whether the limit on unreleased batches has been reached, so that no further batch can be applied yet.
+    /// Whether the maximum number of batches is already waiting to be released. If so, no further batch can be applied
+    /// yet.
     pub fn is_full(&self) -> bool {
         self.in_flight.len() >= MAX_IN_FLIGHT
     }
 
-    /// Applies queued commands as one batch and returns its writes. If there are any, the driver stores them atomically
-    /// and then calls [`Self::committed`].
+    /// Applies the queued commands as one batch, and returns the batch's writes. If the batch has writes, the driver
+    /// must store them atomically and then call [`Self::committed`].
     #[must_use]
     pub fn apply_batch(&mut self, clock: impl Fn() -> Now) -> Vec<C::Write> {
         let mut outputs = Outputs::of(Vec::new());
@@ -113,7 +114,8 @@ impl<C: Core> Pipeline<C> {
         self.close(outputs)
     }
 
-    /// Like [`Self::apply_batch`], for the effects that a core produced during recovery.
+    /// Like [`Self::apply_batch`], but takes the effects that a core produced during recovery instead of applying
+    /// commands.
     #[must_use]
     pub fn begin_with(&mut self, effects: Vec<C::Effect>) -> Vec<C::Write> {
         self.close(Outputs::of(effects))
