@@ -31,7 +31,8 @@ use crate::world::World;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The scheduler reconciles a task after this long without a status update.
 const RECONCILE_AFTER: Duration = Duration::from_secs(10);
-/// Resources of each task. Agents reserve some of their resources for this framework's role.
+/// The resources that each task needs. In the simulation, agents reserve some of their resources for this framework's
+/// role.
 const RESOURCES: &str = "cpus:0.1;mem:32";
 
 /// A task that has not ended.
@@ -264,8 +265,8 @@ impl World {
             (subscription.node, subscription.leadership, subscription.stream.clone());
         let connection = subscription.connection;
         if self.faults.loses_calls && self.random.percent(10) {
-            // Simulate a lost call. A real client would get no response and would drop its subscription, and with it
-            // all of its offers.
+            // Simulate a lost call. A real client would get no response and would drop its subscription. It would then
+            // lose all its offers too.
             self.batch.subscription = None;
             return self.send(connection, Side::Master, Message::Fin);
         }

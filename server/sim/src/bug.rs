@@ -12,13 +12,13 @@ pub enum Bug {
     JournalAfterEngine,
     /// Marathon's acknowledgements of terminal updates are never sent.
     AcknowledgementDropped,
-    /// Neither end of the agent link compares epochs. Leases are not checked either, since that would hide
-    /// the bug.
+    /// Neither the master nor the agent compares epochs on the link between them. Lease checks are disabled too,
+    /// because they would hide this bug.
     EpochNotChecked,
     /// A re-registering agent leaves one task out of its report.
     IncompleteReregistration,
-    /// A leader's writes are not fenced, so they are applied even after it is deposed. Leases are not checked either,
-    /// since that would hide the bug.
+    /// A leader's writes are not fenced, so they are applied even after the leader is deposed. Lease checks are
+    /// disabled too, because they would hide the bug.
     FenceNotChecked,
     /// A process acts without checking whether its lease has expired.
     LeaseNotChecked,

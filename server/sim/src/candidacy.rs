@@ -13,7 +13,7 @@ use crate::masters::{Masters, Task};
 pub(crate) enum Candidacy {
     #[default]
     Out,
-    /// Waiting to be elected. Also holds the state that was loaded when the campaign started.
+    /// Waiting to be elected. The second field holds the state that was loaded when the campaign started.
     Campaigning(Task<Result<Leadership, SessionError>>, Loaded),
     Leading(Leadership, VecDeque<PendingWrite>),
 }
@@ -80,8 +80,8 @@ impl Candidacy {
         matches!(self, Self::Leading(leadership, _) if leadership.lease().is_held())
     }
 
-    /// Proposes writes under this leadership's fence. To inject a bug, set `unfenced` to an election: the writes then
-    /// use the fence of that election's current leader instead.
+    /// Proposes writes under this leadership's fence. `unfenced` injects a bug: if it names an election, the writes use
+    /// the fence of that election's current leader instead.
     pub(crate) fn propose(
         &mut self,
         masters: &Masters,
@@ -103,8 +103,9 @@ impl Candidacy {
         {
             let write = session.propose(&fence, writes).now_or_never();
             if fence != leadership.fence {
-                // The writes made with this leadership's own fence are stuck. Outcomes are polled in order, so those
-                // writes would hide the outcome of the new write. Drop them.
+                // This write uses another leader's fence. The earlier writes, which used this leader's own fence, are
+                // stuck. Outcomes are polled in order, so those writes would hide the outcome of the new write. Drop
+                // them.
                 pending.clear();
             }
             pending.push_back(write.expect("a leader has only a few writes outstanding"));

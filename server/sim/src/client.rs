@@ -1,7 +1,7 @@
-//! The users of the platform: they create, scale, restart and delete apps, and remember the answers.
+//! Simulated users of the platform. They create, scale, restart and delete apps, and remember the cluster's responses.
 //!
-//! The cluster must honour every response it sends. If a response is lost, the request may or may not have been
-//! applied. The next leader's state shows whether it was, and that outcome must not change afterwards.
+//! The cluster must honour every response that it sends. If a response is lost, the request may or may not have been
+//! applied. The next leader's state shows whether the request was applied, and that outcome must not change afterwards.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,8 @@ use serde_json::{Value, json};
 use crate::event::{Event, ProcessId};
 use crate::world::World;
 
-/// What a client knows about an app: its instance count and version marker, or `None` if the app does not exist.
+/// What a client knows about an app: the instance count, and a string that marks the app's version. `None` if the app
+/// does not exist.
 pub(crate) type AppState = Option<(u32, String)>;
 
 /// A request that has not been answered.
@@ -189,8 +190,8 @@ impl World {
     }
 
     fn change(&mut self, request: RequestId, change: AppChange) -> Command {
-        // Compat: as in the original Marathon, a scale request that interrupts an upgrade leaves the old version
-        // running, so scale requests are never forced here.
+        // Compat: as in the original Marathon, if a forced scale request interrupts an upgrade, instances of the old
+        // version keep running. The simulated client therefore never forces a scale request.
         let may_force = !matches!(change, AppChange::Scale { .. });
         let force = may_force && self.random.percent(50);
         Command::ChangeApps(ChangeApps { request, changes: vec![change], force, caller: None })
@@ -237,7 +238,8 @@ impl World {
         }
     }
 
-    /// Handles a response to the client. From now on, the cluster's state must be consistent with that response.
+    /// Handles the response to one of the simulated client's requests. From now on, the cluster's state must be
+    /// consistent with that response.
     pub(crate) fn client_answered(&mut self, request: RequestId, reply: &Reply) {
         let Some(Pending { app, outcome, .. }) = self.client.pending.remove(&request) else {
             return;
@@ -251,7 +253,8 @@ impl World {
         }
     }
 
-    /// Forgets the requests sent to a process that has crashed or is no longer the leader; they will never be answered.
+    /// Forgets the requests that were sent to a process that has since crashed or lost leadership. Those requests will
+    /// never be answered.
     pub(crate) fn client_lost(&mut self, node: usize, leadership: Option<u64>) {
         self.client.pending.retain(|_, pending| {
             pending.node != node

@@ -1,7 +1,7 @@
 //! Simulates only the masters (three or five), with production timing, membership changes and frequent faults.
 //!
-//! The leader of each election increments a counter by pipelining writes. This is enough to detect a lost write, a
-//! stale read or a broken fence. [`run_with_clients`] adds ZooKeeper clients.
+//! The leader of each election increments a counter with pipelined writes. That simple workload is enough to detect a
+//! lost write, a stale read or a failure to fence off an old leader. [`run_with_clients`] adds ZooKeeper clients.
 
 mod clients;
 mod counter;
@@ -220,7 +220,8 @@ impl Scenario {
         Ok(())
     }
 
-    /// Runs until all masters are healthy members and the counters of both elections advance.
+    /// Runs the simulation until all masters are healthy members, and until the leader of each of the two elections is
+    /// incrementing its test counter.
     fn converge(&mut self) -> Result<(), Violation> {
         self.run_until("all masters vote", |scenario| {
             matches!(scenario.operator, Operator::Idle) && scenario.masters.is_whole()

@@ -1,7 +1,7 @@
 //! A simulated operator who drains and reactivates agents while faults occur, and sometimes cancels a drain.
 //!
-//! The operator acts between events and has its own random number generator. A run without an operator is therefore
-//! unaffected by this module: its seed still produces the same events.
+//! The operator acts between simulation events and has its own random number generator. So this module does not affect
+//! runs that have no operator: in those runs, a given seed still produces the same events.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Drives a [`Pipeline`] from the event queue. Tracks the pipeline's next run (a "turn"), and the writes that are still
-//! waiting for the disk.
+//! Drives a [`Pipeline`] from the simulator's event queue. Keeps track of the pipeline's next run, which is called a
+//! "turn". Also holds the writes that the disk has not accepted yet.
 
 use std::time::Duration;
 
@@ -25,7 +25,8 @@ impl<C: Core> Driver<C> {
         self.writes.is_empty() && !self.pipeline.is_full()
     }
 
-    /// Returns the delay until the next turn, or `None` if no turn is needed or an earlier turn is already scheduled.
+    /// Schedules the next turn, and returns the delay until then. A turn applies one batch of queued commands. Returns
+    /// `None` if no turn is needed or an earlier turn is already scheduled.
     pub(crate) fn plan_turn(&mut self, now: Instant, latency: Duration) -> Option<Duration> {
         let at = if self.pipeline.has_commands() {
             now + latency

@@ -150,7 +150,7 @@ pub(crate) enum AgentEvent {
 
 #[derive(Debug)]
 pub(crate) enum EngineEvent {
-    /// A call reaches the container engine; the response goes to the given incarnation of the agent.
+    /// A call reaches the container engine. The response goes to the agent process that `incarnation` identifies.
     Call { incarnation: u64, job: JobId, call: EngineCall },
     /// The caller times out, because the engine is hanging and has not answered the call.
     TimedOut { number: u64 },

@@ -268,8 +268,8 @@ impl World {
         match process {
             ProcessId::Node(node) if self.nodes[node].is_up => {
                 let paused_until = &mut self.nodes[node].paused_until;
-                // Never shorten a pause. Some events have already been postponed until its end, and newer events would
-                // overtake them if the pause ended earlier.
+                // Never shorten a pause. Some events have already been postponed until the end of the pause. If the
+                // pause ended earlier, newer events would overtake them.
                 *paused_until = (*paused_until).max(Some(until));
                 self.masters.hosts[node].paused_until = paused_until.unwrap_or(until);
             }
@@ -322,8 +322,8 @@ impl World {
         self.trace.note(self.now, || "all faults healed".to_owned());
         self.faults.is_over = true;
         self.faults.loses_calls = false;
-        // Let each paused process resume at its scheduled time instead of resuming it here. Otherwise, new events could
-        // overtake the events that were postponed by the pause.
+        // Paused processes are not resumed here; each one resumes at its scheduled time. If a process resumed early,
+        // new events could overtake the events that were postponed until the end of its pause.
         for node in 0..self.nodes.len() {
             self.nodes[node].crash_countdown = None;
             self.free_disk(node);

@@ -36,7 +36,8 @@ use crate::world::World;
 
 /// How long everything may take to settle after the faults have been healed.
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(900);
-/// How long a request or fault can keep having effects. For example, a lost kill is resent after 30 s.
+/// How long a request or fault can keep having effects. For example, if a kill request is lost, it is resent 30 s
+/// later.
 const AFTEREFFECT_PERIOD: Duration = Duration::from_secs(40);
 /// How long everything must stay settled.
 const STABLE_PERIOD: Duration = Duration::from_secs(20);

@@ -270,7 +270,8 @@ impl World {
                 self.begin_job(machine, Job::Discard { task, container, name });
             }
             Effect::FindContainers => self.begin_job(machine, Job::Find),
-            // The simulated engine does not know when the container ended, so the removal delay restarts from now.
+            // The simulated engine does not know when the container ended. The agent therefore counts the delay before
+            // removing the container from the current time.
             Effect::FindExitTime(name) => {
                 self.enqueue_for_agent(machine, Command::ExitTimeFound(name, None))
             }

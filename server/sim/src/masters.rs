@@ -209,7 +209,7 @@ impl Masters {
         self.leases.check(&newest)
     }
 
-    /// The host's coordination node; `None` until it has opened its first session.
+    /// The host's coordination node; `None` until the node has opened its first session.
     fn node(&self, host: usize) -> Option<&Node> {
         self.hosts[host].process.as_ref()?.node()
     }

@@ -30,8 +30,8 @@ pub(crate) enum Kind {
 #[derive(Debug)]
 pub(crate) struct Connection {
     pub(crate) kind: Kind,
-    /// The node that the master runs on. The `leadership` field identifies which of that master's terms as leader the
-    /// connection belongs to.
+    /// The node that the master runs on. A master can be the leader several times, so the `leadership` field records
+    /// the term as leader in which this connection was opened.
     pub(crate) node: usize,
     pub(crate) leadership: u64,
     /// Incarnation of the process that connected to the master.
@@ -126,8 +126,8 @@ impl World {
         }
         for (connection, other) in ends {
             if machine_is_gone {
-                // The peer no longer responds. The other side may take a long time to notice, especially if it is not
-                // writing.
+                // The machine is gone, so its end of the connection simply stops responding. The surviving end may take
+                // a long time to notice, especially if it is not sending anything.
                 let late = self.random.millis(50, 25_000);
                 self.cut(connection, late, late);
             } else if self.random.percent(50) {

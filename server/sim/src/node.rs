@@ -99,7 +99,8 @@ impl World {
         }
     }
 
-    /// Advances the coordination nodes, and lets each process react to the changes in its own coordination node.
+    /// Advances the simulation by one tick. Each master process contains a coordination node (a raft member). This
+    /// method first advances all those nodes, then lets each process react to the changes in its own node.
     pub(crate) fn tick(&mut self) {
         self.schedule(self.now + self.masters.tick, Event::Tick);
         let violation = self.masters.step().err();
@@ -150,8 +151,8 @@ impl World {
         }
     }
 
-    /// Proposes any writes that are ready, releases any effects that are ready, and then schedules the driver's next
-    /// turn.
+    /// Advances the leader for `role` on `node`. Proposes the writes that are ready, releases the effects that are
+    /// ready, and then schedules the leader's next turn.
     pub(crate) fn advance_leader(&mut self, node: usize, role: Election) {
         let Some(leadership) = self.leadership_of(node, role) else { return };
         self.propose_batch(node, role);

@@ -22,7 +22,8 @@ use crate::trace::Trace;
 
 /// Wall-clock time at which a world starts, in milliseconds since 1970.
 const START_MILLIS: i64 = 1_700_000_000_000;
-/// Maximum number of events. No run needs that many, so reaching it means an endless loop.
+/// Maximum number of events in one run. A normal run needs far fewer, so a run that reaches this limit must be in an
+/// endless loop.
 const MAX_EVENTS: u64 = 3_000_000;
 
 /// Raft timing. It is slower than in production, because otherwise simulating minutes of heartbeats would dominate the
@@ -157,7 +158,8 @@ impl World {
         }
     }
 
-    /// Counts one step towards a process's planned crash; returns false if the process crashes at this step.
+    /// If a crash is planned for `process`, counts down one step towards that crash. Returns false if the process
+    /// crashes at this step.
     pub(crate) fn survives_step(&mut self, process: ProcessId) -> bool {
         let crash_countdown = match process {
             ProcessId::Node(node) => &mut self.nodes[node].crash_countdown,

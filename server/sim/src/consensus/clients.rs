@@ -1,5 +1,5 @@
-//! ZooKeeper clients that speak the real protocol to the real servers. Also holds their shared state, which the
-//! invariants check.
+//! Simulated ZooKeeper clients that speak the real protocol to the real server code. This module also holds the state
+//! that the clients share, which the invariant checks inspect.
 
 mod client;
 mod connection;
@@ -29,7 +29,8 @@ const CLIENTS: usize = 4;
 pub(super) struct Clients {
     /// The hosts that clients connect to.
     pub(super) hosts: Range<usize>,
-    /// Whether clients randomly switch servers, go silent and close their sessions. The first client never does.
+    /// Whether clients randomly switch servers, go silent and close their sessions. The first client never does any of
+    /// these things.
     pub(super) are_disruptive: bool,
     clients: Vec<Client>,
     shared: Shared,
@@ -57,7 +58,8 @@ pub(super) struct Tally {
     pub(super) events: u64,
     /// Watch events for changes made while the client was switching servers.
     pub(super) missed_events: u64,
-    /// Connections that ended while some of their writes had been applied but not answered.
+    /// The number of connections that ended after one of their writes had been applied, but before the client received
+    /// the answer.
     pub(super) lost_answers: u64,
     pub(super) expiries: u64,
 }
@@ -137,8 +139,8 @@ impl Clients {
             }
         }
         for path in (0..CLIENTS).map(counter_path).chain([MEMBERS.to_owned()]) {
-            // One zxid per znode is enough, because no znode here changes in both ways. Counter znodes change only
-            // their data, and `MEMBERS` changes only its children.
+            // Tracking one zxid per znode is enough, because none of these znodes changes both its data and its
+            // children. Counter znodes change only their data, and `MEMBERS` changes only its children.
             if let Some(node) = state.client().get(&path) {
                 shared.changes.note(&path, node.mzxid.max(node.pzxid).as_u64());
             }

@@ -1,4 +1,5 @@
-//! A service whose leader increments a counter. Recent values are kept in a ring of records, so gaps are detectable.
+//! A simulated service whose leader increments a counter. The most recent values are stored in a fixed number of
+//! records that are reused in rotation, so a lost write shows up as a gap in those values.
 
 use coordination::{Election, Loaded};
 use model::{Epoch, RecordWrite};
@@ -72,7 +73,8 @@ impl Counter {
             if candidacy.holds_lease() || self.bug == Some(Bug::LeaseNotChecked) {
                 reads::check(leading.proposed, self.acknowledged)?;
             }
-            // Write even if the lease has expired, to test that fencing alone stops a deposed leader's writes.
+            // Propose writes even if the lease has expired. This tests that fencing is enough on its own to stop the
+            // writes of a deposed leader.
             let unfenced = (self.bug == Some(Bug::FenceNotChecked)).then_some(self.election);
             if (leading.proposed < leading.committed + IN_FLIGHT || unfenced.is_some())
                 && random.percent(5)

@@ -77,8 +77,8 @@ impl Operator {
                     };
                 }
             }
-            // The new master may have been rejected by a peer that has no leader, and so does not know yet that the old
-            // master was replaced. Restart the new master, as systemd would.
+            // A peer may have rejected the new master by mistake. This happens if the peer has no leader, and so has
+            // not yet learnt that the old master was replaced. Restart the new master, as systemd would.
             Self::AwaitingJoin(host)
                 if masters
                     .failure(*host)

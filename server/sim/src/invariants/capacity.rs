@@ -14,7 +14,8 @@ use crate::world::World;
 /// if the upgrade could proceed without it.
 fn cap(spec: &RunSpec) -> usize {
     let desired = spec.instances() as usize;
-    // Round `over` down by counting up to it, which avoids a float-to-integer cast. The numbers are small.
+    // Round `over` down by counting the integers up to it. This avoids a float-to-integer cast, and is cheap because
+    // instance counts are small.
     let over = f64::from(spec.instances()) * spec.upgrade_strategy().maximum_over_capacity + 1e-9;
     let over = (0..=spec.instances()).take_while(|more| f64::from(*more) <= over).count() - 1;
     desired + over.max(usize::from(over == 0))
@@ -28,8 +29,8 @@ fn live(snapshot: &Snapshot, app: &AppId) -> usize {
     snapshot.instances_of(app).filter(|instance| is_live(instance)).count()
 }
 
-/// Counts the live instances, except those that were considered lost in `before`. A lost instance may come back while
-/// its replacement is running, and that must not count as a launch.
+/// Counts the app's live instances in `current`, except those that were considered lost in `before`. A lost instance
+/// may come back while its replacement is running, and its return must not be counted as a launch.
 fn live_excluding_returned(current: &Snapshot, before: &Snapshot, app: &AppId) -> usize {
     let was_lost = |instance: &Instance| {
         let known = before.instances_of(app).find(|known| known.id == instance.id);

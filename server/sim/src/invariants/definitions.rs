@@ -1,6 +1,7 @@
-//! An app whose creation was acknowledged is never lost, and an acknowledged deletion is final.
+//! Checks that an app is never lost once its creation has been acknowledged, and never reappears once its deletion has
+//! been acknowledged.
 //!
-//! Definitions are stored before the reply is sent, and clients read their own writes.
+//! Marathon stores a definition before it replies, and clients read their own writes.
 
 use marathon_core::Snapshot;
 use model::AppId;
@@ -16,8 +17,8 @@ fn app_state(snapshot: &Snapshot, app: &AppId) -> AppState {
 }
 
 impl World {
-    /// Checks a client's read. The responding process is the leader, or was the leader until just now, so the result
-    /// must be consistent with earlier responses.
+    /// Checks the result of a client's read against the responses that the client has already received. The two must be
+    /// consistent, because the responding process is the leader, or was the leader until just now.
     pub(crate) fn check_read(&mut self, node: usize, app: &AppId) {
         let Some(marathon) = &self.nodes[node].marathon else { return };
         let found = app_state(&marathon.published, app);

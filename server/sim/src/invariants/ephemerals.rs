@@ -1,4 +1,5 @@
-//! An ephemeral node exists for exactly as long as its session, both in the state and in what clients read.
+//! Checks that an ephemeral node exists for exactly as long as its session. This must hold both in the replicated state
+//! and in the replies that clients receive.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +16,8 @@ pub(crate) const MEMBERS: &str = "/members";
 pub(crate) struct Ephemerals {
     /// For each session, an upper bound on the zxid at which its ephemeral znode was created.
     created: BTreeMap<SessionId, u64>,
-    /// For each ended session, an upper bound on the zxid at which it ended. Keyed by the name of the session's znode.
+    /// For each ended session, an upper bound on the zxid at which the session ended. The key is the name of the
+    /// session's ephemeral znode.
     ended: BTreeMap<String, u64>,
 }
 

@@ -1,9 +1,9 @@
-//! A ZooKeeper session lasts for at least its time-out, and never expires while its client is being served. Once the
-//! faults have healed, the sessions of silent clients expire.
+//! Checks ZooKeeper session expiry. A session must last for at least its time-out, and must never expire while its
+//! client is being served. Once the simulated faults have ended, the sessions of silent clients must expire.
 //!
 //! A single successful reply does not guarantee that the session survives, because the raft leader may already have
-//! decided to expire it. A client therefore counts as served only when its writes have succeeded without a break for a
-//! whole time-out.
+//! decided to expire the session. A client therefore counts as being served only if its writes have succeeded without
+//! interruption for a whole time-out period.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -65,8 +65,9 @@ impl Expiry {
     }
 }
 
-/// Checks that a session whose client is silent expires within three times the session time-out. This margin allows the
-/// last fault to end, and a new raft leader to restart the session timers.
+/// Checks that a session whose client is silent expires within three times the session time-out. The extra time is
+/// needed because the last injected fault may still be active, and because a new raft leader restarts the session
+/// timers.
 pub(crate) fn check_silence(open: usize, silence: Duration) -> Result<(), Violation> {
     Violation::unless(open == 0 || silence < TIMEOUT * 3, NAME, || {
         format!("{open} sessions are still open after {silence:?} of silence")

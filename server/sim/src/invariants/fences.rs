@@ -7,7 +7,7 @@ use model::Epoch;
 
 use crate::Violation;
 
-/// For each epoch of Mesos or Marathon, the log position at which its leader loaded the state.
+/// For each epoch of Mesos or Marathon, the log position at which that epoch's leader loaded the state.
 #[derive(Debug, Default)]
 pub(crate) struct Fences(BTreeMap<Epoch, Zxid>);
 

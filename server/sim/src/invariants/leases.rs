@@ -1,5 +1,5 @@
-//! At most one process holds an election's lease. The lease ends before any master applies the deletion of the holder's
-//! election znode.
+//! At most one process holds an election's lease. The lease must end before any master deletes the lease holder's
+//! election znode from its copy of the state.
 
 use coordination::{Election, Leadership, Lease, Session};
 use model::Epoch;

@@ -1,4 +1,5 @@
-//! All masters belong to one cluster, apply the same entry at each index, and have the same state after it.
+//! Checks that all masters belong to one cluster, apply the same entry at each log index, and have the same state after
+//! applying that entry.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
-//! No task is started twice, and no task ever has two containers.
+//! Checks that no task is started twice, and that no task ever has two containers.
 //!
-//! An agent that receives a second RunTask for a known id answers with the task's state.
+//! If an agent receives a second RunTask for a task that it already knows, the agent answers with the task's state.
 //!
 //! Containers removed by hand are an exception. If a container ran and was removed while the agent was down, the agent
 //! cannot tell that the container ever existed, and creates it again.

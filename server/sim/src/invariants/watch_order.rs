@@ -1,5 +1,5 @@
-//! A watch fires only once, and its event arrives before any reply that reflects the change. This holds even if the
-//! client has switched servers.
+//! Checks that a ZooKeeper watch fires only once, and that its event arrives before any reply that reflects the watched
+//! change. This must hold even if the client has switched servers.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -181,8 +181,8 @@ impl World {
     }
 
     /// Starts a container. If the caller has timed out (`has_timed_out`), the task may already have been reported as
-    /// failed. Starting the container anyway does not violate an invariant, because a call to remove it is then queued
-    /// behind this call.
+    /// failed. Starting the container anyway does not violate an invariant, because a request to remove the container
+    /// is then already queued behind this start request.
     fn start(&mut self, machine: usize, name: &str, has_timed_out: bool) -> EngineReply {
         let Some(container) = self.machines[machine].engine.containers.get_mut(name) else {
             return EngineReply::Unknown;

@@ -66,7 +66,8 @@ impl World {
         self.schedule(self.now + length, Event::EngineRecovers(machine));
     }
 
-    /// Ends a hang: carries out the held-back calls and sends the held-back answers.
+    /// Ends a simulated hang of the machine's engine. Sends the answers and executes the calls that were held back
+    /// during the hang.
     pub(crate) fn end_hang(&mut self, machine: usize) {
         let hang = std::mem::take(&mut self.machines[machine].engine.hang);
         if hang.kind.is_none() {

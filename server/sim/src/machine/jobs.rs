@@ -32,7 +32,8 @@ pub(crate) enum EngineCall {
 }
 
 impl EngineCall {
-    /// Injected bug: makes the container's name depend on the incarnation of the agent process.
+    /// An injected bug: appends the incarnation number of the agent process to the container's name, so that the name
+    /// changes when the agent restarts.
     fn rename(&mut self, incarnation: u64) {
         let name = match self {
             Self::Create(spec) => &mut spec.name,
@@ -178,8 +179,8 @@ impl World {
                 }
                 _ => self.try_again(machine, id, Job::Watch(watched)),
             },
-            // The core retries a failed stop only for a container that belongs to a task. For any other container, the
-            // job retries by itself.
+            // If stopping a task's container fails, the agent's core retries. The core does not retry for a container
+            // that belongs to no task, so in that case this job does the retrying.
             Job::Stop { task, name, grace } => match (answer, task) {
                 (EngineReply::Failed(reason), Some((task, container))) => {
                     self.enqueue_for_agent(machine, Command::StopFailed(task, container, reason));

@@ -37,8 +37,8 @@ impl Journal {
         Some((record, end))
     }
 
-    /// Appends records. They always survive a process crash. They also survive a power loss if any of them requires a
-    /// sync.
+    /// Appends records to the journal. The records always survive a process crash. If any of the records requires a
+    /// sync, all of them also survive a power loss.
     pub(crate) fn append(&mut self, records: &[Record]) {
         self.bytes.extend_from_slice(&encode(records));
         if records.iter().any(Record::is_synced) {

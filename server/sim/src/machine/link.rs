@@ -123,8 +123,8 @@ impl World {
         self.send(connection, Side::Master, Message::Agent(frame));
     }
 
-    /// Injected bug: returns the epoch that the connected master expects in `frame`, so that the master's epoch check
-    /// passes even if the agent follows a different master.
+    /// Used to inject a bug. Returns the epoch that `frame` needs in order to pass the connected master's epoch check.
+    /// With that epoch, the frame is accepted even if the agent follows a different master.
     fn expected_epoch(&self, connection: u64, frame: &AgentFrame) -> u64 {
         match frame.body {
             Some(

@@ -29,8 +29,8 @@ pub(super) struct Process {
     port: Arc<Port>,
     /// The boot-time clock in nanoseconds.
     boot_clock: Arc<AtomicU64>,
-    /// The boot-time clock reading up to which the process has been run. The runtime's own clock still has to advance
-    /// by the time that has passed since then.
+    /// The process has been run up to this reading of the boot-time clock. The runtime's own clock lags behind, and
+    /// must still be advanced by the time that has passed since this reading.
     ran_until: Instant,
     asleep_until: Instant,
     disk: Arc<Notify>,
@@ -55,7 +55,7 @@ impl<T> Task<T> {
         self.0.is_finished()
     }
 
-    /// The result, if there is one. After calling this on a finished task, do not use the task again.
+    /// Takes the task's result, if there is one. If the task has finished, it must not be used again after this call.
     pub(crate) fn take(&mut self) -> Option<T> {
         match self.is_over().then(|| (&mut self.0).now_or_never())?? {
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
@@ -101,7 +101,7 @@ impl Process {
         }
     }
 
-    /// Sets the boot-time clock. If `may_run` is true, also runs the process up to that time.
+    /// Sets the process's boot-time clock to `clock`. If `may_run` is true, also runs the process up to that time.
     pub(super) fn advance(
         &mut self,
         now: Instant,
@@ -140,8 +140,8 @@ impl Process {
         };
     }
 
-    /// Suspends the machine, which stops the runtime's clock. This differs from pausing the process, which lets that
-    /// clock keep running.
+    /// Suspends the simulated machine, which stops the clock of the process's async runtime. In contrast, that clock
+    /// keeps running if only the process is paused.
     pub(super) fn sleep(&mut self, until: Instant) {
         self.asleep_until = until;
     }

@@ -1,5 +1,6 @@
-//! Simulates a full disk. Changes requested by clients are rejected before they reach a core. A core's own writes use
-//! up the remaining space, and then have to wait.
+//! Simulates a full disk. Changes that clients request are rejected before they reach the master's or Marathon's state
+//! machine. Writes that a state machine makes on its own initiative use up the remaining space. After that, such writes
+//! have to wait.
 
 use model::Instant;
 

@@ -84,8 +84,8 @@ fn dropped_kills_are_detected() {
 
 #[test]
 fn skipped_lease_checks_are_detected() {
-    // With this bug, the first violation may be a convergence failure. But at least one seed must also produce a stale
-    // read.
+    // Look for one specific invariant rather than at the first violation, which with this bug may be a convergence
+    // failure. At least one seed must produce a stale read, which violates the `definitions` invariant.
     assert!(violates(Bug::LeaseNotChecked, "definitions"));
 }
 

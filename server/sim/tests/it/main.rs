@@ -1,4 +1,4 @@
-//! Tests of the simulation: seeds that must pass, and bugs that must be found.
+//! Tests of the simulation: runs with certain seeds must pass, and injected bugs must be detected.
 
 mod bugs;
 mod consensus;

@@ -23,7 +23,8 @@ pub(super) struct Client {
     pub(super) bug: Option<Bug>,
     pub(super) session: Option<Session>,
     pub(super) connection: Option<Connection>,
-    /// The client's previous connection. Its last requests are still in flight, and race with the reconnection.
+    /// The client's previous connection. The last requests sent on that connection are still in flight, so they race
+    /// with the client's attempt to reconnect.
     pub(super) abandoned: Option<Connection>,
     pub(super) silent_until: Instant,
     pub(super) order: SessionOrder,
@@ -89,7 +90,8 @@ impl Client {
         true
     }
 
-    /// Sometimes interrupts the client's work, and returns a description if it did.
+    /// Randomly decides whether to disrupt the client. Returns a description of the disruption, or `None` if there was
+    /// none.
     pub(super) fn maybe_disrupt(
         &mut self,
         shared: &mut Shared,

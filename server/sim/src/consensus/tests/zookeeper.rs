@@ -32,8 +32,8 @@ fn the_seeds_pass_and_exercise_moves_events_and_expiries() {
     assert!(sum(|it| it.events) >= 20 * SEEDS, "{tallies:?}");
     assert!(sum(|it| it.missed_events) >= SEEDS, "{tallies:?}");
     assert!(sum(|it| it.lost_answers) >= SEEDS, "{tallies:?}");
-    // Each run ends by silencing the clients, which expires up to four sessions. Any further expiries happened during
-    // the faults.
+    // Each run ends by silencing the clients, which makes up to four sessions expire. Any expiries beyond those four
+    // must have happened while faults were being injected.
     assert!(sum(|it| it.expiries.saturating_sub(4)) >= 2, "{tallies:?}");
     assert_eq!(tally_of(0), tallies[0], "the same seed must give the same run");
 }
@@ -92,8 +92,9 @@ fn an_observer_serves_clients_never_votes_or_leads_and_rejoins_after_a_wipe() ->
     scenario.clients.hosts.start = OBSERVER;
     scenario.converge()?;
     scenario.serve_clients()?;
-    // Restart each voter in turn, which sends it to the back of both elections. If the observer were wrongly
-    // campaigning, it would end up as the oldest candidate and win both.
+    // Restart each voter in turn. A restarted voter becomes the newest candidate in both elections (Mesos and
+    // Marathon). If the observer were wrongly campaigning, it would end up as the oldest candidate, and would win both
+    // elections.
     for voter in 0..OBSERVER {
         scenario.crash(voter, ms(1_000));
         scenario.converge()?;
@@ -109,7 +110,8 @@ fn an_observer_serves_clients_never_votes_or_leads_and_rejoins_after_a_wipe() ->
     scenario.run_for(ms(1_500))?;
     assert_eq!(scenario.masters.cluster(OBSERVER).unwrap().applied(), applied);
 
-    // The observer does not increase the quorum size: two of the four masters are enough.
+    // The observer does not count towards the quorum. Of the four masters, only three are voters, so two running voters
+    // are enough.
     scenario.crash(OBSERVER, FOREVER);
     scenario.crash(one, ms(0));
     scenario.await_writes(10)?;
