@@ -6,8 +6,8 @@ use sqlx::{FromRow, SqliteConnection};
 use crate::{History, Page, PageQuery, ReadError};
 
 pub(crate) const SCHEMA: &str = include_str!("../../../migrations/sqlite/additions/audit.sql");
-/// Caps the number of audit records for failed anonymous requests, so that they cannot fill the database. The cap is
-/// the database size limit divided by this value.
+/// Used to cap the number of audit records for failed anonymous requests, so that such records cannot fill the
+/// database. The cap is the database's size limit in bytes divided by this value.
 const BYTES_PER_ANONYMOUS_FAILURE: i64 = 32 << 10;
 
 /// A request that made or attempted a change. Records are ordered by (`recorded_ms`, `id`).
@@ -38,8 +38,8 @@ pub struct AuditRecord {
     pub outcome: String,
     /// The HTTP status, if there was an answer.
     pub status: Option<u16>,
-    /// Whether the leader wrote this record for a forwarded request. Such a record replaces the forwarding master's
-    /// record.
+    /// Whether the leader wrote this record for a request that another master forwarded. Such a record replaces the
+    /// record that the forwarding master wrote for the same request.
     pub is_relayed: bool,
 }
 
@@ -120,8 +120,8 @@ pub(crate) async fn insert(
     Ok(())
 }
 
-/// Deletes up to `max_rows` records of failed anonymous requests, if their number exceeds the cap derived from
-/// `max_bytes`.
+/// Limits the number of records of failed anonymous requests, keeping the newest. The limit is derived from
+/// `max_bytes`. One call deletes at most `max_rows` records.
 pub(crate) async fn trim(
     connection: &mut SqliteConnection,
     max_bytes: i64,

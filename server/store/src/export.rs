@@ -21,7 +21,7 @@ const OVERLAP_MS: i64 = 1_000;
 /// A reader's position in the export. The default value starts at the beginning.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bookmark {
-    /// Everything recorded before this time had been read by the end of the last export round.
+    /// The reader has read all records up to this time. Updated at the end of each export round.
     read_ms: i64,
     round: Option<Round>,
     /// Whether to export audit records. This is false if the reader is an older master, which does not send this field
@@ -57,13 +57,14 @@ pub struct Export {
 }
 
 impl Bookmark {
-    /// Also requests the audit trail. An older master ignores this flag and omits it from the bookmark that it returns.
+    /// Makes this bookmark request the audit trail as well. An older master ignores that request, and returns a
+    /// bookmark without the `wants_audit` flag.
     pub fn with_audit(self) -> Self {
         Self { wants_audit: true, ..self }
     }
 
-    /// Makes the bookmark readable by older masters, which do not know the audit table. If the current export round has
-    /// reached that table, the round is restarted.
+    /// Makes the bookmark readable by masters that run an older version, which has no audit table. If the current
+    /// export round has reached the audit table, the round is restarted.
     pub fn for_any_version(self) -> Self {
         Self { round: self.round.filter(|round| round.table != Table::Audit), ..self }
     }
@@ -128,8 +129,8 @@ impl History {
         }
         let round =
             from.round.unwrap_or(Round { stored_ms, table: Table::Versions, after: (0, 0) });
-        // If the clock was set back, `read_ms` may be later than the newest records. Clamp `read_ms`, so that those
-        // records are not skipped.
+        // If the clock was set back, `read_ms` may be later than the timestamps of the newest records. Clamp `read_ms`,
+        // so that the export does not skip those records.
         let from = Bookmark { read_ms: from.read_ms.min(round.stored_ms), ..from };
         read(&self.readers()?, from, round).await.map_err(|error| self.failed(error))
     }

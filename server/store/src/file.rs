@@ -52,7 +52,8 @@ impl FileError {
             Self::Migrate(
                 MigrateError::Execute(error) | MigrateError::ExecuteMigration(error, _),
             ) => is_damage(error) || is_foreign(error),
-            // The schema is unknown, so a newer version or another program must have created the file.
+            // Any other migration error means that the file's schema is unknown. A newer version of Ekiden, or another
+            // program, must have created the file.
             Self::Migrate(_) => true,
         }
     }
@@ -186,7 +187,7 @@ pub(crate) async fn set_aside(path: &Path, now_ms: i64, reason: &str) -> Result<
     Ok(())
 }
 
-/// Removes files that were set aside earlier, so that repeated corruption does not fill the disk.
+/// Removes damaged history files that were set aside earlier, so that repeated corruption does not fill the disk.
 async fn remove_older(path: &Path, newest: &Path) {
     let Some(name) = path.file_name() else { return };
     let mut prefix = name.to_owned();

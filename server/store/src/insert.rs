@@ -77,7 +77,8 @@ async fn insert_deployment(
     connection: &mut SqliteConnection,
     deployment: &DeploymentRecord,
 ) -> Result<(), sqlx::Error> {
-    // `succeeded` and `failed` are final, and `running` never replaces another outcome.
+    // If the deployment is already stored, update its outcome, with two exceptions: a stored outcome of `succeeded` or
+    // `failed` is final, and a new outcome of `running` never replaces the stored one.
     sqlx::query(
         "INSERT INTO deployments (version_ms, deployment_id, apps, steps, outcome, reason, ended_ms, client_ip, \
          uri, recorded_ms) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) \

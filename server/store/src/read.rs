@@ -71,7 +71,7 @@ pub struct TaskFilter {
     pub since_ms: Option<i64>,
     /// Tasks that ended before this time.
     pub until_ms: Option<i64>,
-    /// Selects tasks that were recorded by a leader whose epoch is lower than this one.
+    /// Selects tasks that were recorded by a leader whose epoch is lower than this value.
     pub before_epoch: Option<i64>,
 }
 
@@ -254,7 +254,8 @@ impl History {
         ReadError::Sql(error)
     }
 
-    /// Removes the extra row, which was only requested to see whether there is a next page.
+    /// Turns the result of a query into a page. The query fetches one row more than the page size, to find out whether
+    /// there is a next page. This function removes that extra row.
     pub(crate) fn page<T>(
         &self,
         rows: Result<Vec<T>, sqlx::Error>,

@@ -14,8 +14,8 @@ pub enum Record {
     Version(Box<VersionRecord>),
     /// A deployment has started or ended.
     Deployment(Box<DeploymentRecord>),
-    /// A new leader has taken over and resumed the listed deployments. Any other deployment that is recorded as running
-    /// must have ended unobserved.
+    /// A new leader has taken over and resumed the listed deployments. If any other deployment is recorded as running,
+    /// it must have ended without its end being recorded.
     Resumed {
         /// The ids of the running deployments.
         running: Vec<String>,
@@ -95,7 +95,8 @@ pub struct VersionRecord {
 /// A deployment. Records are ordered by (`version_ms`, `deployment_id`).
 #[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
 pub struct DeploymentRecord {
-    /// The root group version that the deployment creates, which is also the time of the request.
+    /// The version of the root group that this deployment creates. A version is a timestamp, so this is also the time
+    /// when the deployment was requested.
     pub version_ms: i64,
     /// Its id.
     pub deployment_id: String,

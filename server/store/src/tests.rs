@@ -110,7 +110,8 @@ async fn records_survive_a_restart_and_are_never_duplicated() {
     first.wait_for_tasks(&["b", "a"]).await;
     first.stop().await;
     let second = start(settings(folder.path()));
-    // A later leader sees the same terminal update, because the agent resends it until it is acknowledged.
+    // Record `b` again. A later leader can see the same terminal update as its predecessor, because the agent resends
+    // an update until it is acknowledged.
     second.history.record(task(2, 0, "b"));
     second.history.record(task(2, 1, "c"));
     second.wait_for_tasks(&["c", "b", "a"]).await;
@@ -387,7 +388,8 @@ async fn a_locked_file_skips_records_instead_of_blocking() {
     for sequence in 1..=100 {
         running.history.record(task(1, sequence, &format!("t{sequence}")));
     }
-    // Read the problem before the writer runs again, because the writer may clear the problem or report another.
+    // Read the reported problem now, before the writer runs again. The writer may clear this problem or report a
+    // different problem.
     let problem = running.history.status().borrow().problem.clone().unwrap();
     assert!(problem.contains("8 records are already waiting for the disk"), "{problem}");
     let status = running.status(|status| status.skipped >= 100).await;

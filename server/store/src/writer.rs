@@ -92,7 +92,7 @@ pub(crate) struct Shared {
     /// creation time.
     pub(crate) stored_ms: AtomicI64,
     status: watch::Sender<Status>,
-    /// Notified whenever the writer has taken records from the queue, and when it has ended.
+    /// Notified whenever the writer takes records from the queue, and once more when the writer stops.
     taken: Notify,
 }
 
@@ -102,7 +102,8 @@ impl Shared {
         self.readers.borrow().clone()
     }
 
-    /// Counts skipped records. Logs a warning once, and not again until the problem has been resolved.
+    /// Counts records that were skipped because of `problem`. Logs one warning, and no more until the problem has been
+    /// resolved.
     fn skip(&self, records: usize, problem: &str) {
         self.status.send_modify(|status| {
             status.skipped += records as u64;
@@ -150,7 +151,8 @@ impl History {
 
     /// Waits until at least half of the queue is free. Call this before adding records that are not urgent.
     pub async fn wait_for_capacity(&self) {
-        // Do not reserve queue slots, because reserved slots would be unavailable to urgent records.
+        // Only observe the queue's free capacity, without reserving any slots. Reserved slots would be unavailable to
+        // urgent records.
         let wanted = self.queue.max_capacity().div_ceil(2);
         loop {
             let taken = self.shared.taken.notified();
@@ -191,7 +193,8 @@ pub struct Writer {
     shared: Arc<Shared>,
     open: Option<Open>,
     next_attempt: Option<Instant>,
-    /// Whether storing the last batch failed. If so, the reported problem is cleared only after a batch succeeds.
+    /// Whether the last batch could not be stored. If so, the store keeps reporting a problem until a later batch
+    /// succeeds.
     last_batch_failed: bool,
 }
 
@@ -258,8 +261,8 @@ impl Writer {
         }
         match outcome {
             Ok(()) => {
-                // `stored_ms` must change with every batch. If it is unchanged, an export assumes that there are no new
-                // records.
+                // `stored_ms` must change with every batch, because an export takes an unchanged value to mean that
+                // there are no new records.
                 let before = self.shared.stored_ms.load(Ordering::Relaxed);
                 self.shared.stored_ms.store(
                     caught_up_ms.filter(|ms| *ms != before).unwrap_or(before + 1),
@@ -297,7 +300,7 @@ impl Writer {
         Err(error.into())
     }
 
-    /// Returns the open database. If its file has been deleted or found to be damaged, a new one is created.
+    /// Returns the open database. If the database file has been deleted or found to be damaged, creates a new database.
     async fn opened(&mut self) -> Result<&mut Open, FileError> {
         let (path, now) = (self.settings.path.clone(), (self.settings.now_ms)());
         if let Some(open) = &self.open {
