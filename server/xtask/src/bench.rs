@@ -1,4 +1,5 @@
-//! `cargo xtask bench`: builds the program as `up` does, then benchmarks it and the baselines for comparison.
+//! `cargo xtask bench`: builds Ekiden in the same way as `cargo xtask up`, then benchmarks Ekiden and the systems that
+//! it is compared with.
 
 use crate::{Result, Workspace, command, images, packages, up, web};
 
@@ -10,7 +11,7 @@ const ZOOKEEPER: &str = "zookeeper";
 const STATE: &str = "state";
 const WITHOUT_DOCKER: [&str; 3] = [ZOOKEEPER, STATE, "reregister"];
 
-/// Runs the benchmarks named in `journeys`, or all of them if it is empty, and prints their tables for
+/// Runs the benchmarks named in `journeys`, or all benchmarks if `journeys` is empty. Prints the results as tables for
 /// `end2end/README.md`.
 pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
     let with_a_cluster: Vec<_> = journeys.iter().filter(|journey| *journey != COMMITS).collect();

@@ -58,8 +58,8 @@ impl Engine {
     }
 }
 
-/// Adds a hint to a test failure if the engine has hung. A hung engine fails every container test with a time-out,
-/// which hides the cause.
+/// Adds a hint to a test failure if the Docker Engine has hung. A hung engine makes every container test time out, and
+/// the time-out error does not reveal the cause.
 pub(crate) fn explain_if_hung(failure: Failure) -> Failure {
     if succeeds(Command::new("timeout").args(["20s", "docker", "info"])) {
         return failure;
@@ -144,7 +144,8 @@ fn last_lines(file: &Path, count: usize) -> String {
 mod tests {
     use super::*;
 
-    /// Uses a network namespace, because two Docker engines in the same namespace remove each other's bridge.
+    /// The test starts its engine in a separate network namespace, because two Docker engines in the same namespace
+    /// remove each other's bridge.
     #[test]
     fn a_started_engine_responds_until_it_is_dropped() {
         if !machine::is_root() {

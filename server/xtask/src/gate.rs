@@ -38,7 +38,8 @@ const PACKAGES: [&str; 14] = [
     "openssl",
 ];
 
-/// Cargo arguments that select all host packages; `frontend` is built for another target.
+/// Cargo arguments that select all packages that are built for the host machine. `frontend` is excluded because it is
+/// built for wasm.
 const WORKSPACE: [&str; 3] = ["--workspace", "--exclude", "frontend"];
 
 /// Runs all steps in order and stops at the first failure.
@@ -211,8 +212,9 @@ impl Gate<'_> {
         }
         println!("testing needs cargo-nextest: installing it with cargo");
         let mut install = self.workspace.cargo();
-        // Omit `--locked`, because a lagging registry mirror may lack a locked version. Run outside the checkout, so
-        // that the workspace's compiler flags and target do not apply to the tool.
+        // Omit `--locked`, because a registry mirror that is out of date may not have the exact versions in nextest's
+        // lock file. Run outside the checkout, so that the workspace's compiler flags and target do not apply to
+        // nextest.
         install.current_dir(std::env::temp_dir()).args(["install", "cargo-nextest"]);
         execute(&mut install)
     }

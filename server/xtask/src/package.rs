@@ -26,7 +26,8 @@ mod version;
 use requirements::Requirements;
 use tree::Tree;
 
-/// Empty configuration folders to create, because git does not store empty folders.
+/// Configuration folders that are empty in the package. They must be created explicitly, because git does not store
+/// empty folders.
 const EMPTY_FOLDERS: [&str; 5] =
     ["etc/mesos-master", "etc/mesos-slave", "etc/marathon/conf", "etc/ekiden-lb", "etc/ekiden-dns"];
 

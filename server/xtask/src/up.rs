@@ -170,12 +170,13 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     Ok(workspace.program(profile, "ekiden"))
 }
 
-/// Compiles the server's largest libraries in parallel with the browser build, which is largely single-threaded.
+/// Compiles the server's largest libraries and the browser code at the same time. The build of the browser code is
+/// largely single-threaded, so it leaves cores free for the libraries.
 fn compile_side_by_side(workspace: &Workspace, profile: Profile) -> Result<()> {
     let mut libraries = workspace.cargo();
     libraries.args(["build", "--lib", "--profile", profile.name()]);
-    // `ekiden` has no library target. It is listed anyway, so that cargo builds the other crates with the features that
-    // `ekiden` needs.
+    // The `ekiden` package has no library target, but is listed anyway. Listing it makes cargo build the other crates
+    // with the features that `ekiden` needs.
     for package in ["ekiden", "app", "containerizer", "coordination", "marathon-core", "store"] {
         libraries.args(["--package", package]);
     }

@@ -42,7 +42,7 @@ fn resolve(workspace: &Workspace, revision: &str) -> Result<String> {
     })
 }
 
-/// Builds the program of a commit, without the consoles' scripts, and keeps it for later runs.
+/// Builds `ekiden` from the given commit, without the consoles' browser code. The binary is cached for later runs.
 fn build(workspace: &Workspace, commit: &str) -> Result<PathBuf> {
     let folder = workspace.target().join("earlier");
     let cached = folder.join(format!("ekiden-{commit}"));
@@ -67,8 +67,8 @@ fn export(workspace: &Workspace, commit: &str, folder: &Path) -> Result<()> {
     fs::create_dir_all(folder).map_err(|error| Failure::file("create", folder, &error))?;
     let archive = folder.with_extension("tar");
     command::run(git(workspace).args(["archive", "--output"]).arg(&archive).arg(commit))?;
-    // Use the current time as mtime. If the files had the commit's date, cargo could treat another commit's build as up
-    // to date.
+    // Give the extracted files the current time as their mtime. If they had the commit's date, they could look older
+    // than the build output of another commit, and cargo would skip the rebuild.
     let mut tar = Command::new("tar");
     command::run(tar.current_dir(folder).args(["--extract", "--touch", "--file"]).arg(&archive))
 }

@@ -14,8 +14,8 @@ use crate::{
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
-/// The packages of Debian's own Rust toolchain. It is used to build for the browser if rustup cannot download the wasm
-/// target.
+/// The packages of Debian's own Rust toolchain. If rustup cannot download the wasm target, the browser code is built
+/// with Debian's toolchain instead.
 const DEBIAN_PACKAGES: [&str; 4] = ["rustc-web", "cargo-web", "rust-web-src", "lld-19"];
 
 /// The toolchain that compiles for the browser.

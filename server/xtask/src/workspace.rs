@@ -19,8 +19,8 @@ pub struct Workspace {
 impl Workspace {
     /// Finds the checkout. The target folder is `CARGO_TARGET_DIR`, or else `target` inside the checkout.
     pub fn locate() -> Result<Self> {
-        // Cargo passes the folder at run time, both to this tool and to tests. The compile-time path is stale if the
-        // checkout has moved.
+        // Prefer the run-time value of `CARGO_MANIFEST_DIR`, which cargo sets both for this tool and for tests. The
+        // value from compile time is stale if the checkout has moved.
         let package = env::var_os("CARGO_MANIFEST_DIR")
             .map_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")), PathBuf::from);
         let root = root_above(&package).ok_or_else(|| {
@@ -66,7 +66,8 @@ impl Workspace {
     pub(crate) fn cargo(&self) -> Command {
         let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
         cargo.current_dir(&self.root);
-        // A build inside `cargo run` must not inherit the variables that cargo has set for this tool.
+        // This tool runs under `cargo run`, which sets variables that describe the tool's own package. Remove those
+        // variables, so that the nested build does not inherit them.
         for (name, _) in env::vars_os() {
             if name.to_str().is_some_and(|name| {
                 name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")

@@ -7,10 +7,12 @@ use sha2::{Digest, Sha256};
 
 use crate::inputs::hex;
 
-/// Maps plain names to hashed ones: `{"files": {"main.css": "main-0123456789ab.css"}}`.
+/// The manifest file, which maps each asset's plain name to its hashed name: `{"files": {"main.css":
+/// "main-0123456789ab.css"}}`.
 pub(crate) const MANIFEST: &str = "manifest.json";
 
-/// Extensions of already compressed files, and the minimum size in bytes worth compressing.
+/// `STORED` lists the extensions of files that are already compressed. `SMALLEST` is the size in bytes below which a
+/// file is not worth compressing.
 const STORED: [&str; 6] = [".png", ".jpg", ".webp", ".woff2", ".gz", ".br"];
 const SMALLEST: usize = 256;
 
@@ -76,7 +78,8 @@ impl Assets {
     }
 
     fn manifest(&self) -> String {
-        // For these names, the `Debug` output is valid JSON, because only quotes and backslashes need escaping.
+        // `Debug` formatting turns these file names into valid JSON strings. The only characters in them that could
+        // need escaping are quotes and backslashes, and `Debug` escapes those as JSON does.
         let lines: Vec<String> =
             self.names().map(|(name, hashed)| format!("    {name:?}: {hashed:?}")).collect();
         format!("{{\n  \"files\": {{\n{}\n  }}\n}}\n", lines.join(",\n"))

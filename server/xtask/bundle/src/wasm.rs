@@ -14,9 +14,10 @@ pub(crate) struct Bound {
     pub(crate) snippets: Vec<(String, Vec<u8>)>,
 }
 
-/// Generates the JavaScript for `module`.
+/// Generates the JavaScript bindings for the WebAssembly file `module`.
 ///
-/// `wasm-opt` is not used: it made the file 20% smaller, but 5% larger after brotli compression.
+/// `wasm-opt` is not used: it made the WebAssembly file 20% smaller before compression, but 5% larger after brotli
+/// compression.
 pub(crate) fn bind(module: &Path, scratch: &Path) -> Result<Bound> {
     if scratch.exists() {
         fs::remove_dir_all(scratch)

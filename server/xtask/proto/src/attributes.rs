@@ -16,7 +16,8 @@ use prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto,
 };
 
-/// Optional fields whose default is not emitted, because the schema marks these fields as deprecated.
+/// Optional fields whose default value is left out of the output when the field is unset, because the schema marks
+/// these fields as deprecated.
 const SILENT_DEFAULTS: [&str; 2] = [".mesos.v1.FrameworkInfo.role", ".mesos.v1.Resource.role"];
 
 /// Lists that are written as `[]` when they are empty, as in Mesos; all other empty lists are left out.
@@ -31,7 +32,8 @@ const ALWAYS_WRITTEN: [&str; 8] = [
     ".mesos.v1.master.Response.GetTasks.completed_tasks",
 ];
 
-/// Adds the attributes for these files, and returns the code to append to each package.
+/// Adds Rust attributes to `config` for the types in these `.proto` files. Returns the extra code to append to each
+/// package's generated code.
 pub(crate) fn add<'a>(
     config: &mut Config,
     files: impl Iterator<Item = &'a FileDescriptorProto>,
@@ -251,8 +253,8 @@ fn rust_path(proto: &str) -> String {
     format!("crate::{}::{}", modules.collect::<Vec<_>>().join("::"), name.to_upper_camel_case())
 }
 
-/// The Rust module that holds a package's generated code. For `mesos.v1`, this is a submodule whose items are
-/// re-exported.
+/// The Rust module that holds a protobuf package's generated code. The code for `mesos.v1` goes into a submodule,
+/// `messages`, whose items are re-exported.
 fn module_path(package: &str) -> String {
     let path = format!("crate::{}", package.replace('.', "::"));
     if package == "mesos.v1" { format!("{path}::messages") } else { path }

@@ -154,7 +154,7 @@ impl<'a> Root<'a> {
         run(Command::new("cp").args(["--archive", "--no-target-directory", "--"]).arg(from).arg(to))
     }
 
-    /// Adds busybox and a link for each of its commands, so that `docker exec` can run a shell.
+    /// Adds busybox to the image, along with a symlink for each busybox command, so that `docker exec` can run a shell.
     pub(crate) fn add_busybox(&self) -> Result<()> {
         let busybox = self.packages.0.join("bin/busybox");
         let busybox =
@@ -174,8 +174,8 @@ impl<'a> Root<'a> {
         let (loader, triple) = self.loader()?;
         let folders = ["usr/lib", "lib"].map(|base| packages.join(base).join(&triple));
         let program = packages.join(program);
-        // Some programs, such as Java, ship libraries next to the binary. The loader must be able to find those
-        // libraries, although this function does not copy them.
+        // Some programs, such as Java, ship libraries next to the binary. Add those folders to the loader's search
+        // path, so that it can resolve every dependency. This function does not copy the libraries in those folders.
         let adjacent = program
             .parent()
             .into_iter()

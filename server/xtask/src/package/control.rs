@@ -30,7 +30,8 @@ Description: runs containers and commands on a cluster of machines
     )
 }
 
-/// The content of `conffiles`. It lists all packaged files in `/etc`, because an upgrade must not overwrite them.
+/// The content of the Debian control file `conffiles`. It lists every file that the package installs in `/etc`, so that
+/// an upgrade does not overwrite those files.
 pub(super) fn conffiles(files: &[(String, u64)]) -> String {
     let settings = files.iter().filter(|(path, _)| path.starts_with("etc/"));
     settings.map(|(path, _)| format!("/{path}\n")).collect()

@@ -9,7 +9,7 @@ use std::{
 
 use crate::{Failure, Result, Workspace, command::capture};
 
-/// The root packages of the server and the browser code, each followed by its arguments for `cargo tree`.
+/// The `cargo tree` arguments that select each of the two root packages: the server and the browser code.
 const PARTS: [&[&str]; 2] =
     [&["--package", "ekiden"], &["--package", "frontend", "--target", "wasm32-unknown-unknown"]];
 
@@ -27,7 +27,8 @@ struct Library {
     licence: String,
 }
 
-/// This project's licence, followed by each licence text and the libraries it covers.
+/// Builds the licence notices: this project's licence, followed by each third-party licence text and the libraries that
+/// use it.
 pub(super) fn text(workspace: &Workspace) -> Result<String> {
     let mut libraries = BTreeSet::new();
     for part in PARTS {
@@ -57,7 +58,8 @@ pub(super) fn text(workspace: &Workspace) -> Result<String> {
     Ok(page(&own, &texts, &without))
 }
 
-/// Parses a line of `cargo tree` output. Returns `None` for workspace packages, whose lines include a folder.
+/// Parses a line of `cargo tree` output. Returns `None` for a package of this workspace, which is recognised by the
+/// folder path in its line.
 fn library(line: &str) -> Option<Library> {
     let (package, licence) = line.split_once('|')?;
     let (name, version) = package.split_once(" v")?;

@@ -1,4 +1,5 @@
-//! The package version: the workspace version plus the commit, so that a later build upgrades an earlier one.
+//! The package version. It combines the workspace version with the commit count and hash, so that the package manager
+//! treats a later build as an upgrade of an earlier one.
 
 use std::process::Command;
 
@@ -16,7 +17,8 @@ pub(super) fn current(workspace: &Workspace) -> String {
 }
 
 fn text(release: &str, history: Option<History>) -> String {
-    // In Debian versions, `~` sorts before the final release, whereas `-` would start the Debian revision.
+    // Replace `-` with `~`. In a Debian version, `~` makes a pre-release sort before the final release, whereas `-`
+    // would mark the start of the Debian revision.
     let release = release.replace('-', "~");
     match history {
         Some(History { count, hash }) => format!("{release}+{count}.g{hash}"),

@@ -1,4 +1,4 @@
-//! Rules for sizes, headers and names, which keep the directory listing readable.
+//! Rules for file sizes, file headers and names, which keep the repository easy to browse.
 
 use super::{File, Finding};
 

@@ -18,7 +18,8 @@ struct Repository<'a>(BTreeMap<&'a str, &'a File>);
 impl Repository<'_> {
     fn check(&self, file: &File) -> Vec<Finding> {
         let mut found = Vec::new();
-        // After `owner/name:`, the rest of the paragraph may name files in that project. Those names are not checked.
+        // Once a paragraph names another project as `owner/name:`, the rest of the paragraph may mention files in that
+        // project. Those file names are not checked.
         let mut is_external = false;
         for (at, line) in prose(file) {
             let (text, links) =
@@ -175,7 +176,8 @@ mod tests {
         *,
     };
 
-    /// The findings for a file with this name and text, in a repository that contains `docs/flags.md`.
+    /// Checks a file with the given `path` and `text`, and returns the violations. The only other file in the test
+    /// repository is `docs/flags.md`.
     fn found(path: &str, text: &str) -> Vec<String> {
         let flags = file("docs/flags.md", "# Flags\n\n## Where values come from\n");
         violations(check(&[flags, file(path, text)]))

@@ -28,7 +28,8 @@ pub(super) fn trailing_whitespace(file: &File) -> Vec<Finding> {
 /// Rejects machine-specific paths and registry host names, because a clone must build anywhere.
 pub(super) fn forbidden_words(file: &File) -> Vec<Finding> {
     let Some(text) = file.text() else { return Vec::new() };
-    // Lock files are exempt. They contain the registry's host name, but it is the same for every build.
+    // Lock files are exempt from this check. They do contain the package registry's host name, but that name is the
+    // same for every build.
     if file.path.ends_with("Cargo.lock") {
         return Vec::new();
     }
