@@ -11,14 +11,15 @@ use sha1::{Digest as _, Sha1};
 
 use crate::ErrorCode;
 
-/// Maximum number of entries in an ACL. ACLs are checked while log entries are applied, so they must stay short.
+/// Maximum number of entries in an ACL. ACLs are checked while the replicated log is being applied, so a long ACL would
+/// delay other writes.
 const MAX_ENTRIES: usize = 128;
 /// Maximum number of users that one connection may authenticate as.
 const MAX_USERS: usize = 16;
 /// Maximum length of an id in bytes.
 const MAX_ID_BYTES: usize = 512;
-/// Maximum length of an `ip` id in bytes, enough for any IPv6 network. Without this limit, a client could pad an id to
-/// make log entries slower to apply, because the id is parsed on every ACL check.
+/// Maximum length in bytes of an ACL id in the `ip` scheme. This is enough for any IPv6 network. The id is parsed on
+/// every ACL check. So without this limit, a client could pad an id to make log entries slower to apply.
 const MAX_NETWORK_BYTES: usize = 49;
 
 /// A set of permissions, with ZooKeeper's bits.
@@ -183,7 +184,8 @@ impl Identity {
         Self { address, digests: Vec::new(), is_super: false }
     }
 
-    /// Adds credentials. There is no list of users, so a wrong password only results in an id that matches nothing.
+    /// Adds the credentials that a client has sent. The server has no list of users, so it cannot reject a wrong
+    /// password. A wrong password just produces an id that matches no ACL entry.
     pub(crate) fn authenticate(
         &mut self,
         scheme: &str,

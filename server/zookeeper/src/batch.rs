@@ -11,8 +11,8 @@ use crate::acl::Identity;
 use crate::mutation::Mutation;
 use crate::{Change, ErrorCode, NodeId, OperationResult, SessionId, Tree, Zxid};
 
-/// Estimated memory cost, in bytes, of keeping a snapshot of the tree during one write. The cost arises because the
-/// write has to copy some internal nodes of the persistent map while a snapshot exists.
+/// Estimated memory cost, in bytes, of keeping a snapshot of the tree during one write. The snapshot shares the
+/// internal nodes of the tree's persistent map, so the write has to copy some of those nodes.
 const SNAPSHOT_BYTES: usize = 4 << 10;
 
 /// A random number that identifies a client connection uniquely across the cluster.
@@ -46,8 +46,8 @@ pub struct ClientSession {
     /// How long the client may stay silent before the session expires.
     pub timeout: Duration,
     pub(crate) password: Password,
-    /// The zxid at which the session was last opened or resumed. In an open or resume request, this field instead holds
-    /// the newest zxid known to the server that received the request.
+    /// The zxid at which the session was last opened or resumed. In a request to open or resume a session, this field
+    /// has a different meaning: it is the newest zxid that the receiving server knew of.
     pub(crate) attached: Zxid,
     /// The only connection whose writes are accepted.
     pub(crate) connection: Option<ConnectionId>,
@@ -57,7 +57,8 @@ pub struct ClientSession {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Batch {
     pub(crate) node: NodeId,
-    /// Increases with each batch from this master. Used to detect a batch that is resent after a leader change.
+    /// A sequence number that increases with each batch from this master. It is used to detect a batch that is resent
+    /// after a leader change.
     pub(crate) number: u64,
     /// The size limit of the tree. It is stored in the log entry so that all replicas apply the same limit, even if
     /// their flags differ.
@@ -133,8 +134,8 @@ pub enum Maintenance {
 pub struct Report {
     pub(crate) changes: Vec<Change>,
     pub(crate) receipts: Vec<Receipt>,
-    /// Size of the entry's batch in bytes. This counts towards the report's memory use, because a report keeps the
-    /// batch's paths and data in memory even after they are removed from the tree.
+    /// Size in bytes of the batch in the log entry. This counts towards the report's memory use, because the report
+    /// keeps the batch's paths and data in memory even after the nodes are deleted from the tree.
     pub(crate) batch_bytes: usize,
 }
 

@@ -14,7 +14,8 @@ use crate::{SessionId, StateMachine, name};
 /// The leader elections of the Mesos master and Marathon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Election {
-    /// The Mesos master: the node is `/mesos/json.info_%010d`, and it contains the `MasterInfo` as JSON.
+    /// The election of the Mesos master. A candidate's znode is `/mesos/json.info_%010d`, and it contains the
+    /// `MasterInfo` as JSON.
     Mesos,
     /// Marathon: the node is `/marathon/leader-curator/_c_<uuid>-latch-%010d`, and it contains Marathon's host and
     /// port.
@@ -28,7 +29,7 @@ pub struct Leader {
     pub node: Arc<str>,
     /// The session that owns it.
     pub session: Option<SessionId>,
-    /// The election node's czxid, which is higher than that of every earlier leader.
+    /// The election node's czxid, which is higher than the epoch of every earlier leader.
     pub epoch: Epoch,
     /// The election node's data, which contains the leader's address.
     pub content: Bytes,
@@ -46,8 +47,8 @@ impl Election {
         }
     }
 
-    /// The path of a candidate's node without its sequence number. `unique` becomes the UUID in Marathon's latch name.
-    /// The UUID distinguishes latches that belong to the same process.
+    /// The path of a candidate's election node, without the sequence number. For Marathon, the node's name contains a
+    /// UUID that is made from `unique`. The UUID tells apart the nodes that one process creates.
     pub fn candidate(self, unique: u128) -> String {
         match self {
             Self::Mesos => "/mesos/json.info_".to_owned(),

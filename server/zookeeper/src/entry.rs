@@ -23,8 +23,8 @@ pub const NEWEST_FORMAT: u16 = 3;
 /// The entry format that introduced ZooKeeper clients.
 pub const CLIENTS_FORMAT: u16 = 3;
 
-/// What an entry does. Append new variants at the end and assign them a new entry format number, so that older entries
-/// stay readable.
+/// The action that a log entry performs. To keep older entries readable, add new variants at the end of this enum, and
+/// assign them a new entry format number.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Opens a session for a process that has just started on a cluster member, and closes that member's earlier
@@ -49,7 +49,7 @@ pub enum Command {
     /// Completes a write whose records did not fit into one entry. First applies, in order, the chunks that were staged
     /// under the write's sequence number. Then applies the write's own records. The whole change is atomic.
     WriteStaged {
-        /// The write to complete. Its own records are applied after the staged records.
+        /// The write to complete. The records in this write are applied after the staged records.
         write: Write,
         /// Number of staged chunks that belong to the write.
         chunks: u32,
@@ -105,11 +105,11 @@ pub struct Chunk {
 pub struct Write {
     /// The session that makes the write.
     pub session: SessionId,
-    /// Sequence number of the write within the session. A retry carries the same number and gets the stored
-    /// outcome.
+    /// Sequence number of the write within the session. A retry of the write carries the same number, and receives the
+    /// stored outcome of the first attempt.
     pub sequence: u64,
-    /// The writer has received the outcome of every write with a lower sequence number, so those outcomes can be
-    /// dropped.
+    /// The writer has received the outcome of every write whose sequence number is lower than this value. Those stored
+    /// outcomes can therefore be dropped.
     pub answered: u64,
     /// If set, the write is applied only if the leader that this fence identifies is still leading.
     pub fence: Option<Fence>,

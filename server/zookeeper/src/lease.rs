@@ -136,9 +136,9 @@ impl Deadlines {
         }
     }
 
-    /// Brings forward the deadline of the former raft leader's session. The session's time-out is counted from
-    /// `last_heard`, the time when this node last heard from that leader. After an election, the resulting deadline has
-    /// usually passed already.
+    /// Makes the former raft leader's session expire sooner. The session's time-out is now counted from `last_heard`,
+    /// the time when this node last heard from that leader. By the time an election has finished, the new deadline has
+    /// usually passed.
     pub fn leader_replaced(&mut self, session: SessionId, last_heard: Instant) {
         if let Some(deadline) = self.by_session.get_mut(&session) {
             deadline.at = deadline.at.min(last_heard + self.timing.session_timeout());

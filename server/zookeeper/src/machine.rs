@@ -169,7 +169,8 @@ impl StateMachine {
         self.applied()
     }
 
-    /// Applies a write together with its staged chunks. `chunks` is the number of those chunks.
+    /// Applies a write, including any chunks of it that were staged in advance. `chunks` is the number of staged chunks
+    /// that the write should have.
     fn write(&mut self, write: &Write, chunks: u32) -> Outcome {
         let Some(session) = self.sessions.get(&write.session) else {
             return Outcome::Refused(Refusal::SessionClosed { session: write.session });

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Acl, ErrorCode, Lifetime, Operation, SessionId};
 
-/// One step of a write. A version of `None` matches every version. This enum is persisted, so append new variants at
-/// the end.
+/// One step of a write. A `version` of `None` matches every znode version. This enum is persisted, so add new variants
+/// only after the existing ones.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Mutation {
     Create(NewNode),

@@ -1,5 +1,5 @@
-//! The platform's operations on the client tree. Several operations can be grouped into a multi, which is applied
-//! atomically.
+//! The operations that Ekiden itself performs on the znode tree that ZooKeeper clients use. Several operations can be
+//! grouped into a multi, which is applied atomically.
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
-//! The nodes of the client tree that belong to the platform (the Mesos master and Marathon).
+//! The nodes in the ZooKeeper clients' tree that belong to the platform (the Mesos master and Marathon).
 //!
-//! Tools written for Mesos and Marathon read these nodes to find the leaders. By writing them, a client could depose a
-//! leader or block an election. So clients may not write to these paths, even if the node does not exist yet.
+//! Tools written for Mesos and Marathon read these nodes to find the leaders. A client that could write to these nodes
+//! could depose a leader or block an election. So clients may not write to any of these paths, even if no node exists
+//! there yet.
 
 use crate::{Acl, Permissions};
 
@@ -10,9 +11,9 @@ const SUBTREES: [&str; 2] = ["/mesos", "/marathon/leader-curator"];
 /// Nodes that belong to the platform, but under which clients may create children.
 const NODES: [&str; 1] = ["/marathon"];
 
-/// Whether the node at `path` belongs to the platform, so that clients must not create, set or delete it.
+/// Whether the node at `path` belongs to Ekiden itself. ZooKeeper clients must not create, set or delete such a node.
 ///
-/// `path` may be the prefix of a sequential name.
+/// For a sequential node, `path` may be given without the sequence number.
 pub fn belongs_to_platform(path: &str) -> bool {
     let is_under = |root: &&str| {
         path.strip_prefix(*root).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))

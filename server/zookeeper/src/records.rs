@@ -50,7 +50,7 @@ pub struct Records {
 }
 
 impl Records {
-    /// Checks everything that does not depend on the state.
+    /// Validates a write, using only the rules that do not depend on the existing records.
     ///
     /// # Errors
     /// If the path is malformed or the value is too large.

@@ -1,5 +1,5 @@
-//! The sessions held by the masters themselves. Each session owns ephemeral nodes, fences a leader's writes, and
-//! remembers which writes were applied.
+//! The sessions held by the masters themselves. A session owns ephemeral nodes and remembers which of its writes were
+//! applied. It also provides fencing: once a leader's session has closed, that leader's writes are refused.
 
 use std::fmt;
 use std::sync::Arc;
@@ -45,9 +45,9 @@ pub struct Fence {
     pub epoch: Epoch,
 }
 
-/// The open session of a master's process.
+/// The open session of a master process.
 ///
-/// Snapshots store the whole session in its serialised form.
+/// This struct is serialised as a whole into snapshots.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
     /// The cluster member whose server process holds the session.
@@ -58,7 +58,7 @@ pub struct Session {
     pub(crate) outcomes: OrdMap<u64, Outcome>,
     /// The writer has received the outcome of every write with a lower sequence number.
     pub(crate) answered: u64,
-    /// Staged chunks of writes that are not complete yet, by sequence number of the write.
+    /// The chunks received so far for each incomplete write, keyed by the write's sequence number.
     pub(crate) staged: OrdMap<u64, Staged>,
 }
 
@@ -72,8 +72,9 @@ impl Session {
         self.staged.values().map(Staged::bytes).sum()
     }
 
-    /// Drops the outcomes and chunks whose sequence number is below `answered`. Those outcomes will not be requested
-    /// again, and the writes that would complete those chunks will never arrive.
+    /// Drops the stored write outcomes and staged chunks whose sequence number is below `answered`. The writer already
+    /// has the answers to those writes. So it will not ask for their outcomes again, and it will never send the final
+    /// writes that would complete those chunks.
     pub(crate) fn forget_below(&mut self, answered: u64) {
         while self.outcomes.get_min().is_some_and(|(sequence, _)| *sequence < answered) {
             self.outcomes = self.outcomes.without_min().1;

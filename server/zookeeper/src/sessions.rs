@@ -35,7 +35,8 @@ use crate::batch::{Action, Group};
 use crate::watches::Watches;
 use crate::{Batch, ConnectionId, NodeId, SessionId, StateMachine};
 
-/// Size in bytes at which a batch is full. A write by Mesos or Marathon has to wait for at most one batch per master.
+/// Size in bytes at which a batch of client writes is full. The limit bounds the delay for Mesos and Marathon: each of
+/// their writes waits behind at most one batch from each master.
 const BATCH_BYTES: usize = 256 << 10;
 /// How long a client may take to complete its handshake, or to read the remaining output while its connection is
 /// closing.
@@ -53,14 +54,14 @@ pub struct Server {
     by_session: BTreeMap<SessionId, ConnectionId>,
     per_address: BTreeMap<IpAddr, usize>,
     shared: Shared,
-    /// Connections whose writes are not in a batch yet. They are served round-robin.
+    /// The connections whose writes have not been added to a batch yet. These connections are served round-robin.
     writers: VecDeque<ConnectionId>,
     last_batch: u64,
     woken: BTreeSet<ConnectionId>,
     /// The sum of the memory that is charged to the connections.
     memory: usize,
-    /// The last confirmed contact with the raft leader: the send time of the most recent session liveness report that
-    /// the leader has acknowledged.
+    /// The time of the last confirmed contact with the raft leader. This server regularly sends the leader a report of
+    /// which sessions are alive. The value is the time at which the latest acknowledged report was sent.
     contact: Instant,
     started: Instant,
 }
@@ -97,8 +98,8 @@ impl Server {
             by_session: BTreeMap::new(),
             per_address: BTreeMap::new(),
             writers: VecDeque::new(),
-            // The last batch number can be higher than the zxid, because an abandoned batch uses up a number but no
-            // zxid. Continue from whichever is higher.
+            // Continue numbering batches from the zxid or from this node's last batch number, whichever is higher. The
+            // batch number can be the higher one, because an abandoned batch uses up a batch number but no zxid.
             last_batch: state.zxid().as_u64().max(state.last_batch(node)),
             woken: BTreeSet::new(),
             memory: 0,
@@ -123,7 +124,7 @@ impl Server {
         self.shared.is_serving = is_serving;
     }
 
-    /// Adds a connection, unless there are too many. A refused connection counts as closed.
+    /// Adds a connection, or refuses it if there are too many. A refused connection is treated as already closed.
     pub fn connect(&mut self, arrival: Arrival, now: Instant) {
         let Settings { max_connections, max_connections_per_address: per_address, .. } =
             self.shared.settings;
@@ -150,8 +151,8 @@ impl Server {
     /// Does a limited amount of work for a connection, and returns what the connection needs next.
     pub fn step(&mut self, id: ConnectionId, now: Instant) -> Next {
         let Some(connection) = self.connections.get_mut(&id) else { return Next::Close };
-        // Also check here whether contact with the leader has been lost. If the process was paused, a request may
-        // arrive before the next tick.
+        // Check for lost contact with the raft leader here as well as in `tick`. If the process was paused, contact may
+        // have lapsed during the pause, and a request may arrive before the next tick notices.
         if connection.is_isolated(self.contact, now) {
             self.disconnect(id);
             return Next::Close;
@@ -287,7 +288,8 @@ impl Server {
         }
     }
 
-    /// Takes the pending warnings for logging. Their number is bounded, whatever clients do.
+    /// Takes the pending warnings so that they can be logged. The number of pending warnings is limited, so clients
+    /// cannot make it grow indefinitely.
     pub fn take_warnings(&mut self) -> BTreeSet<String> {
         std::mem::take(&mut self.shared.warnings)
     }

@@ -1,7 +1,9 @@
-//! The chunks of a change that is too large for one entry. They are held until the change's final write arrives.
+//! The chunks of a change that is too large for one log entry. The chunks are staged (held) here until the change's
+//! final write arrives.
 //!
-//! Staged records are replicated, but are invisible to all readers. They are dropped when their write is applied or
-//! refused, when the session confirms that it has received the write's outcome, and when the session is closed.
+//! Staged chunks are replicated, but are invisible to all readers. They are dropped in three cases: when the final
+//! write is applied or refused, when the session confirms that it has received the write's outcome, and when the
+//! session is closed.
 
 use std::sync::Arc;
 

@@ -24,14 +24,15 @@ pub(crate) use writes::{Author, MAX_ACL_CHECKS, MAX_EPHEMERALS, Stamp};
 pub struct Tree {
     nodes: OrdMap<Arc<str>, Arc<Znode>>,
     ephemerals: OrdMap<SessionId, OrdSet<Arc<str>>>,
-    /// Container and TTL nodes without children, by the time at which they expire.
+    /// The container nodes and TTL nodes that have no children, sorted by expiry time.
     expiring: OrdSet<(Timestamp, Arc<str>)>,
     bytes: u64,
 }
 
 impl Default for Tree {
     fn default() -> Self {
-        // The root's data is empty rather than null, because older versions cannot read null data from a snapshot.
+        // The root's data is empty rather than null, because older versions of Ekiden cannot read null data from a
+        // snapshot.
         let root = Znode { data: Some(Bytes::new()), ..Znode::default() };
         Self {
             bytes: root.weight("/"),
@@ -89,8 +90,8 @@ impl Tree {
         self.ephemerals.get(&session).into_iter().flatten().map(|path| &**path)
     }
 
-    /// Whether both trees are the same snapshot, which means that nothing changed between them. May return false for
-    /// equal trees.
+    /// Whether both trees are the same in-memory snapshot. If they are, their contents are equal. However, two trees
+    /// with equal contents may be different snapshots, in which case the result is false.
     pub fn is_same(&self, other: &Self) -> bool {
         self.nodes.ptr_eq(&other.nodes)
     }
@@ -137,7 +138,8 @@ impl Tree {
         }
         self.expiring.extend(node.expires_at().map(|at| (at, Arc::clone(&path))));
         self.bytes += node.weight(&path);
-        // When the root node is restored, it replaces the tree's initial, empty root.
+        // A new tree already has an empty root. Restoring the stored root replaces that node, so subtract the replaced
+        // node's size.
         if let Some(replaced) = self.nodes.insert(Arc::clone(&path), Arc::new(node)) {
             self.bytes -= replaced.weight(&path);
         }

@@ -1,4 +1,5 @@
-//! The watches of one server's connections, indexed by path. They are not replicated, and end with their connection.
+//! The watches that clients have set on one server, indexed by path. Watches are not replicated. A watch ends when its
+//! connection closes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

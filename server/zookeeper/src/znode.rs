@@ -22,7 +22,7 @@ pub enum Lifetime {
     Ephemeral(SessionId),
     /// The node is deleted after its last child has been deleted.
     Container,
-    /// When the node has no children and its data has not been modified within the TTL.
+    /// The node is deleted once it has no children and its data has not been modified for the length of the TTL.
     Ttl {
         /// The time to live in milliseconds.
         millis: u64,
@@ -109,8 +109,8 @@ impl Znode {
         self.children.is_empty().then_some(Timestamp::from_millis(at))
     }
 
-    /// Estimated memory use in bytes. To enforce the tree's size limit, all replicas must compute the same estimate, so
-    /// changing the formula requires a new log entry format.
+    /// Estimated memory use in bytes. The tree's size limit is based on this estimate, so all replicas must compute the
+    /// same value in order to accept the same writes. Changing the formula therefore requires a new log entry format.
     pub(crate) fn weight(&self, path: &str) -> u64 {
         (OVERHEAD + 2 * path.len() + self.bytes().len() + self.acl.weight()) as u64
     }
@@ -125,8 +125,8 @@ impl Znode {
             ctime: self.ctime,
             mtime: self.mtime,
             version: self.version,
-            // Creations plus deletions. Every child ever created either still exists or was deleted, so there
-            // were `creates - num_children` deletions.
+            // `cversion` is the number of child creations plus the number of child deletions. Every child ever created
+            // either still exists or was deleted, so there were `creates - num_children` deletions.
             cversion: self.creates.wrapping_mul(2).wrapping_sub_unsigned(num_children),
             aversion: self.aversion,
             ephemeral_owner: self.ephemeral_owner(),

@@ -30,11 +30,11 @@ impl Zxid {
         self.0 & u32::MAX as u64
     }
 
-    /// The zxid of the next entry, which was proposed in `term`.
+    /// Returns the zxid of the next entry. `term` is the raft term in which that entry was proposed.
     ///
-    /// If `term` is higher than the term in this zxid, the counter restarts at 1. Otherwise the zxid is incremented. If
-    /// the counter overflows, it carries into the term bits. Counting then continues from there until the raft term
-    /// exceeds the value in those bits.
+    /// A zxid consists of a term and a counter. If `term` is higher than this zxid's term, the result has the new term
+    /// and the counter restarts at 1. Otherwise the zxid is incremented. If the counter overflows, it carries into the
+    /// term bits. The zxid then keeps being incremented until the raft term exceeds the value in those bits.
     #[must_use]
     pub const fn next(self, term: u64) -> Self {
         if term > self.term() { Self(term << 32 | 1) } else { Self(self.0 + 1) }

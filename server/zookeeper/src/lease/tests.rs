@@ -76,8 +76,8 @@ fn the_former_leaders_session_is_timed_from_its_last_message() {
     assert_eq!(deadlines.due(at(610)).collect::<Vec<_>>(), [SESSION]);
 }
 
-/// One renewal of the lease: how long the holder waits before sending it, how long it travels, and whether it is lost.
-/// Durations are in real time.
+/// One renewal of the lease: how long the lease holder waits before sending the request, how long the request is in
+/// transit, and whether it is lost. The durations are in true time, unaffected by clock drift.
 #[derive(Debug, Clone)]
 struct Renewal {
     pause: u64,
@@ -119,8 +119,8 @@ proptest! {
             }
         }
         arrivals.sort_unstable();
-        // Every 10 ms, the leader checks whether the session has expired, and closes it if so. From then on, the lease
-        // holder must not act.
+        // Every 10 ms, the leader checks whether the session has expired, and closes it if so. Once the session is
+        // closed, the lease holder must no longer consider its lease valid.
         let mut deadlines = Deadlines::default();
         deadlines.observe([SESSION], clock_at(0, leader_rate, leader_offset));
         let end = now + 4_000_000;
@@ -164,7 +164,8 @@ proptest! {
     }
 }
 
-/// Whether the lease is still held at the real time `closed`. Only renewals whose responses arrived by then count.
+/// Replays `renewals`, and returns whether the lease is still held at `closed`, which is a real time rather than a
+/// reading of the holder's clock. A renewal counts only if its response has arrived by that time.
 fn replay(renewals: &[Renewal], closed: u64, rate: u64, offset: u64) -> bool {
     let mut lease = Holder::default();
     let mut now = 0;

@@ -44,8 +44,8 @@ impl StateMachine {
         self.applied()
     }
 
-    /// Applies a maintenance command. `now` is the raft leader's wall-clock time; the state machine's time may be far
-    /// ahead of it if a clock was set back.
+    /// Applies a maintenance command. `now` is the raft leader's wall-clock time. If a clock has been set back, the
+    /// state machine's own time may be far ahead of `now`.
     pub(super) fn maintain(&mut self, work: &Maintenance, now: Timestamp) -> Outcome {
         self.client.add_built_in_nodes();
         match work {
@@ -128,8 +128,9 @@ impl StateMachine {
         match self.client.perform_all(stamp, mutations, &mut self.report.changes) {
             Ok(results) => Verdict::Written(results),
             Err((_, ErrorCode::QuotaExceeded)) => {
-                // Reject this connection's later writes too. The client sees only a disconnect, and may rely on this
-                // guarantee: if one write was not applied, then no later write was applied.
+                // Reject this connection's later writes too. The client sees the quota error only as a disconnect.
+                // After a disconnect, a client may assume that if one write was not applied, then no later write was
+                // applied.
                 if let Some(session) = self.client_sessions.get_mut(&group.session) {
                     session.connection = None;
                 }

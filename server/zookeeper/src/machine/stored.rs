@@ -2,11 +2,12 @@
 //!
 //! Each piece is small compared with the whole state, so neither the writer nor the reader ever holds two copies of the
 //! state in memory. Data that can be derived from other pieces (the children of a node, the ephemeral nodes of a
-//! session) is not stored.
+//! session) is not stored. This module does not handle checksums, files or log positions.
 //!
-//! Invariants: every piece ever written stays readable, so a new layout gets a new variant at the end. A restored state
-//! responds to every entry exactly as the original would. This module does not handle checksums, files or log
-//! positions.
+//! Invariants:
+//! - Every piece ever written stays readable. To change a layout, keep the existing enum variants and append a new
+//!   variant to the enum.
+//! - A restored state responds to every log entry exactly as the original state would.
 
 use std::sync::Arc;
 
@@ -95,9 +96,9 @@ pub struct StoredNode {
 }
 
 impl Piece {
-    /// Encodes a node as `Node` if possible, and as `ExtendedNode` otherwise. Only ZooKeeper clients can set the
-    /// properties that require `ExtendedNode`. Older versions can therefore read the snapshots of a cluster that has
-    /// never served ZooKeeper clients.
+    /// Encodes a node as `Node` if possible, and as `ExtendedNode` otherwise. Older versions of Ekiden cannot read
+    /// `ExtendedNode`, but only ZooKeeper clients can set the properties that require it. So if a cluster has never
+    /// served ZooKeeper clients, older versions can still read its snapshots.
     fn of_node(path: &str, node: &Znode) -> Self {
         // Destructure exhaustively, so that a new field causes a compile error until it is handled here.
         let Znode {

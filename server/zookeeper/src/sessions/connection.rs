@@ -76,9 +76,9 @@ pub(super) struct Connection {
     pub(super) unsent: VecDeque<Logged>,
     /// How many bytes of the server's total memory use are attributed to this connection.
     pub(super) charged: usize,
-    /// Number of nodes visited, since the connection's last `step`, by reads that were queued between two writes. Such
-    /// reads are answered while log entries are being delivered, without yielding to other connections. Their cost is
-    /// therefore accumulated here, so that the cost limit applies to their total.
+    /// Number of znodes that this connection's queued reads have visited since its last `step`. A read that was queued
+    /// between two writes is answered while log entries are being delivered. The server does not yield to other
+    /// connections during delivery, so the cost limit must apply to all such reads together.
     pub(super) cost_since_step: usize,
     pub(super) statistics: Statistics,
     pub(super) last_reply: LastReply,
@@ -137,7 +137,8 @@ impl Connection {
         self.set_deadline(shared, Some(now + IO_TIMEOUT));
     }
 
-    /// Drops the unanswered requests. The replies that are already in the output are still sent.
+    /// Drops the unanswered requests and starts to close the connection. Replies that are already in the output buffer
+    /// are still sent.
     pub(super) fn abort(&mut self, shared: &mut Shared, now: Instant) {
         (self.queue, self.unsent) = Default::default();
         self.finish(shared, now);
@@ -161,8 +162,8 @@ impl Connection {
             .statistics
             .reply_bytes
             .record((self.output.bytes.len() - start).saturating_sub(4) as u64);
-        // Pings and other special packets have negative xids. The four-letter command `cons` does not show those, so
-        // keep the previous xid.
+        // Pings and other special packets have negative xids. The four-letter command `cons` reports the xid of the
+        // last reply but skips special packets, so keep the previous xid for such a packet.
         let xid = if to.xid < 0 { self.last_reply.xid } else { to.xid };
         self.last_reply = LastReply { opcode: to.opcode, xid, zxid, at: now };
     }
@@ -224,9 +225,9 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    /// Whether to stop taking requests. The limit on queued reads is low because of one special case: a read that is
-    /// queued between two writes is answered even if the output buffer is full. Each such read can therefore make the
-    /// buffer grow further.
+    /// Whether the connection should stop accepting requests. The limit on queued reads is low, because reads can
+    /// overfill the output buffer. A read that is queued between two writes is answered even if that buffer is already
+    /// full, so each such read makes the buffer grow further.
     pub(super) fn is_full(&self) -> bool {
         self.requests.len() >= 1_024 || self.reads >= 64 || self.bytes >= 4 << 20
     }

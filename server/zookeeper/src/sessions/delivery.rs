@@ -18,7 +18,8 @@ use crate::{
 };
 
 impl Server {
-    /// Advances to `state`. `reports` covers all entries since the previous state, in order.
+    /// Moves the server on to `state`. `reports` must contain, in order, the reports of all log entries that were
+    /// applied since the previous state.
     pub fn advance(&mut self, reports: &[Report], state: Arc<StateMachine>, now: Instant) {
         for report in reports {
             let mut changes = report.changes.iter();
@@ -73,8 +74,8 @@ impl Server {
 
     fn trigger(&mut self, event: Event, path: &str, acl: &Acl) {
         for (id, is_one_shot) in self.shared.watches.trigger(event, path) {
-            // Check the read permission for persistent watches here. Any client can set such a watch, so its events
-            // could otherwise reveal nodes that the client cannot read.
+            // If the watch is persistent, check the client's read permission before sending the event. Any client can
+            // set a persistent watch, so without this check the events could reveal nodes that the client may not read.
             if let Some(connection) = self.connections.get_mut(&id)
                 && (is_one_shot || acl.allows(&connection.identity, Permissions::READ))
             {

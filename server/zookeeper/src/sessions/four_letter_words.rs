@@ -16,7 +16,7 @@ pub const WORDS: [&str; 17] = [
     "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "mntr", "ruok", "srst",
     "srvr", "stat", "wchc", "wchp", "wchs",
 ];
-/// ZooKeeper's default trace mask. The mask cannot be changed, because there is no trace log.
+/// ZooKeeper's default trace mask. Clients cannot change the mask in Ekiden, because Ekiden has no trace log.
 const TRACE_MASK: u32 = 306;
 
 /// A server's role in its ensemble.

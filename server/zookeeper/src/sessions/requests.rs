@@ -16,11 +16,12 @@ use crate::{ClientSession, ErrorCode};
 const STEP_BUDGET: usize = 2_048;
 /// Request handling pauses while at least this many bytes are waiting to be sent.
 const OUTPUT_BYTES: usize = 256 << 10;
-/// How much input is buffered while request handling is paused. Input must still be read, because some clients do not
-/// read any replies until they have finished sending a request.
+/// Maximum amount of input that is buffered while request handling is paused. The server must keep reading during a
+/// pause, because some clients do not read any replies until they have finished sending a request.
 const READ_AHEAD_BYTES: usize = 32 << 20;
 const MAX_HANDSHAKE_BYTES: usize = 1_024;
-/// Maximum size of a decoded write. A write can become larger than its packet when the ACL scheme `auth` is expanded.
+/// Maximum size of a decoded write. This is higher than the packet limit, because expanding an ACL that uses the `auth`
+/// scheme can make a write larger than the packet that carried it.
 const MAX_WRITE_BYTES: usize = Settings::MAX_PACKET_LIMIT + (512 << 10);
 
 impl Connection {
@@ -72,8 +73,8 @@ impl Connection {
                 }
                 self.finish(shared, now);
             }
-            // Defer new credentials until the queue is empty. Otherwise they would apply to requests that were sent
-            // earlier.
+            // Do not process an `AUTH` request until the request queue is empty. Otherwise the new credentials would
+            // also apply to queued requests that were sent before them.
             Some(_)
                 if self.queue.len() > 0
                     && front.0.get(4..8) == Some(&opcode::AUTH.to_be_bytes()) =>
@@ -137,8 +138,8 @@ impl Connection {
     /// Handles one request. Returns false if the connection must accept no further requests.
     fn request(&mut self, shared: &mut Shared, mut body: Reader<'_>, now: Instant) -> bool {
         let (Some(xid), Some(code)) = (body.int(), body.int()) else { return false };
-        // The weight is deliberately much larger than the request's size. A list of short paths takes several times
-        // more memory once it is decoded.
+        // The weight estimates the request's memory use, and is deliberately much larger than the request's encoded
+        // size. A list of short paths, for example, takes several times more memory once it is decoded.
         let header = Header { xid, opcode: code, at: now, weight: 8 * body.0.len() };
         let decoder = Decoder { body, session: self.client.session, identity: &self.identity };
         let read = match decoder.decode(code) {

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-/// The limits and options of a server. The names in brackets are the keys of `zoo.cfg`.
+/// The limits and options of a server. Where a field's comment gives a name in brackets, that name is the matching key
+/// in `zoo.cfg`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
     /// The unit of the default session time-outs (`tickTime`).

@@ -17,8 +17,9 @@ const QUOTAS: &str = "/zookeeper/quota";
 pub(super) const UNDELETABLE: [&str; 4] = ["/", "/zookeeper", QUOTAS, CONFIG_NODE];
 
 impl Tree {
-    /// Adds the nodes that clients expect in every tree. Older releases do not create these nodes, so call this only
-    /// when applying a log entry of format 3 or later.
+    /// Adds the built-in nodes that ZooKeeper clients expect in every tree. Call this only when applying a log entry of
+    /// format 3 or later. Older releases apply entries of earlier formats without creating these nodes, and all
+    /// replicas must end up with the same tree.
     pub(crate) fn add_built_in_nodes(&mut self) {
         if self.get(CONFIG_NODE).is_some() {
             return;

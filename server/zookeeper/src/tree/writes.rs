@@ -17,11 +17,11 @@ use crate::{
     belongs_to_platform,
 };
 
-/// Maximum number of ephemeral nodes per session. Closing a session deletes them all at once, which delays the
-/// platform's writes.
+/// Maximum number of ephemeral nodes per session. When a session closes, all its ephemeral nodes are deleted at once,
+/// and a large deletion would delay the writes of Mesos and Marathon.
 pub(crate) const MAX_EPHEMERALS: usize = 20_000;
-/// Maximum number of ACL entries that one multi request may check. The limit exists because these checks delay the
-/// platform's writes.
+/// Maximum number of ACL entries that may be checked for one `multi` request. The limit exists because these checks
+/// delay the writes of the Mesos master and Marathon.
 pub(crate) const MAX_ACL_CHECKS: usize = 250_000;
 
 /// The author, transaction and time of a change.
@@ -46,7 +46,8 @@ pub(crate) enum Author<'a> {
 }
 
 impl Author<'_> {
-    /// Checks an operation on `path` against the ACL of `guard`. For create and delete, `guard` is the parent node.
+    /// Checks whether the author may perform an operation on `path`. `guard` is the node whose ACL applies: for create
+    /// and delete, this is the parent node.
     fn may(self, needed: Permissions, path: &str, guard: &Znode) -> Result<(), ErrorCode> {
         let Self::Client { identity, acl_checks, .. } = self else { return Ok(()) };
         acl_checks.set(acl_checks.get() + guard.acl.cost());
@@ -68,7 +69,8 @@ impl Tree {
         mutations: &[Mutation],
         changes: &mut Vec<Change>,
     ) -> Result<Vec<OperationResult>, (u32, ErrorCode)> {
-        // A single mutation fails before it changes anything, so only a multi needs a rollback.
+        // If a single mutation fails, it does so before changing anything. So only a multi needs a copy of the tree to
+        // roll back to.
         let undo = (mutations.len() > 1).then(|| (self.clone(), changes.len()));
         let mut results = Vec::with_capacity(mutations.len());
         for (index, mutation) in (0..).zip(mutations) {
@@ -216,8 +218,9 @@ impl Tree {
     }
 }
 
-/// The parent path of a node to create: everything before the last `/`. Unlike `parent`, this accepts `/` itself,
-/// because the name of a sequential node may be empty until its number is appended.
+/// Returns the parent path of a node that is about to be created: everything before the last `/`. Unlike `parent`, this
+/// function accepts the path `/`. That path is valid for a sequential node, whose name may be empty until the sequence
+/// number is appended.
 fn directory(path: &str) -> Result<&str, ErrorCode> {
     let slash = path.rfind('/').filter(|_| !path.contains('\0')).ok_or(ErrorCode::BadArguments)?;
     Ok(&path[..slash.max(1)])

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// The entries of a change that is split into chunks. The last entry carries `fence`.
+/// Builds the log entries for a change that is split into `parts`. The last entry carries `fence`.
 fn entries(sequence: u64, parts: &[Vec<RecordWrite>], fence: Option<&Fence>) -> Vec<Command> {
     let (last, chunks) = parts.split_last().unwrap();
     let stages = (0..).zip(chunks).map(|(index, records)| {
@@ -125,8 +125,8 @@ proptest! {
     fn every_change_is_atomic_wherever_the_log_is_truncated(
         changes in prop::collection::vec((change(), 1..6_usize, any::<bool>()), 1..8),
     ) {
-        // Build a log that contains all changes, split into chunks. Also record the expected state after each complete
-        // change.
+        // Build a log in which each change is split into chunks. Also record the state that is expected after each
+        // complete change.
         let mut expected = fixture();
         let mut states = vec![BTreeMap::new()];
         let mut log = Vec::new();

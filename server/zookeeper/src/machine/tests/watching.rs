@@ -5,7 +5,7 @@ use crate::{Change, ChangeKind, Namespace};
 
 type Nodes = BTreeMap<(bool, String), (Zxid, Zxid)>;
 
-/// Everything that can be watched, with the zxids that identify its current version.
+/// Returns every znode and record that can be watched. Each comes with the zxids that identify its current version.
 fn watched(machine: &StateMachine) -> Nodes {
     let nodes = machine.client().iter();
     let nodes = nodes.map(|(path, node)| ((true, path.to_owned()), (node.czxid, node.mzxid)));

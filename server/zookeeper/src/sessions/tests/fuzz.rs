@@ -103,7 +103,8 @@ fn check_bystander(cluster: &mut Cluster, id: ConnectionId) {
     assert_eq!(replies[1].text(), value);
 }
 
-/// Returns the platform's nodes. `/marathon` is left out, because clients may create nodes under it.
+/// Returns the znodes that belong to the platform rather than to clients. `/marathon` is left out, because clients may
+/// create nodes under it.
 fn platform_nodes(cluster: &Cluster) -> Vec<Znode> {
     let nodes = cluster
         .machine
@@ -116,14 +117,14 @@ fn platform_nodes(cluster: &Cluster) -> Vec<Znode> {
 struct Conversation {
     id: ConnectionId,
     unsent: Vec<u8>,
-    /// The number of requests. It is `None` if the framing is corrupt, or if the connection might close early for
-    /// another reason.
+    /// The number of requests in this conversation. `None` if the connection might close early, because of corrupt
+    /// framing or for any other reason.
     requests: Option<usize>,
 }
 
 impl Conversation {
-    /// Opens a connection and prepares random requests for it. `shared` is a session that several conversations may
-    /// compete for.
+    /// Opens a connection and prepares random requests for it. `shared` is the handshake for a session that several
+    /// connections may try to take over.
     fn start(cluster: &mut Cluster, random: &mut Random, shared: Hello) -> Self {
         let id = cluster.connect(random.below(2));
         let mut requests: Vec<_> = (0..random.below(40)).map(|_| random.request()).collect();

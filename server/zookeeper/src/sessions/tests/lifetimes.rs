@@ -86,7 +86,8 @@ fn a_silent_session_expires_and_a_new_leader_grants_a_full_timeout() {
 fn resuming_restarts_the_timer_of_that_session_only() {
     let mut cluster =
         Cluster::with(Settings { max_connections_per_address: 0, ..Settings::default() });
-    // Open enough sessions to give the persistent map several levels, so that diffing it skips shared subtrees.
+    // Open enough sessions to make the session map (a persistent tree) several levels deep. This exercises the case in
+    // which comparing two versions of the map skips the subtrees that they share.
     let sessions: Vec<_> = (0..300).map(|_| cluster.open(0).1).collect();
     let mut expiry = Expiry::default();
     expiry.observe(&cluster.machine, Instant::default());

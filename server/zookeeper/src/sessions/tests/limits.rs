@@ -145,8 +145,9 @@ fn the_reads_between_the_writes_of_a_batch_share_one_budget() {
 fn a_single_operation_copies_no_map() {
     let mut cluster = Cluster::new();
     let client = cluster.client(0);
-    // This test detects a copy of the znode map by a change in the root znode's address. The restored state shares no
-    // memory with any snapshot, so the address changes only if applying an entry has cloned the map.
+    // This test checks whether applying an entry clones the znode map. It detects a clone by a change in the memory
+    // address of the root znode. The test starts from a restored state, which shares no memory with any snapshot, so
+    // nothing else can cause that address to change.
     let mut machine = accounting::restored(&cluster.machine);
     let mut moves_root = |request| {
         let before = std::ptr::from_ref(machine.client().get("/").unwrap());

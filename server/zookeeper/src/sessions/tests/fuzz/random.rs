@@ -24,7 +24,8 @@ const ACLS: [&[Grant<'_>]; 5] = [
     &[(17, "world", "anyone"), (31, "digest", "bob:hash")],
 ];
 
-/// SplitMix64, so that the meaning of a seed does not depend on a library's version.
+/// A SplitMix64 random number generator. It is implemented here so that a library upgrade cannot change the numbers
+/// that a seed produces.
 pub(crate) struct Random(pub(super) u64);
 
 impl Random {
