@@ -1,8 +1,8 @@
 //! Embeds the web consoles' browser assets, and records when, by whom and from which commit the program was built.
 //!
 //! `EKIDEN_BUNDLE_DIR` names the folder in which `cargo xtask` has built the assets. If the variable is unset, as in
-//! `cargo install`, an optimised build generates the assets itself. An unoptimised build then omits them, and the
-//! consoles work without JavaScript.
+//! `cargo install`, the result depends on the build. An optimised build generates the assets itself. An unoptimised
+//! build omits them, and the consoles then work without JavaScript.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -26,8 +26,8 @@ fn main() -> io::Result<()> {
 }
 
 /// Records the build time, user and commit. The commit is taken from `EKIDEN_GIT_SHA`, and any change to that variable
-/// triggers recompilation. Only `cargo xtask up` sets the variable, so other builds do not recompile after every
-/// commit.
+/// triggers recompilation. To avoid recompiling after every commit, ordinary builds leave the variable unset; only
+/// `cargo xtask up` sets it.
 fn emit_build_info() {
     println!("cargo::rerun-if-env-changed=EKIDEN_GIT_SHA");
     let of_environment = |name| env::var(name).unwrap_or_default();

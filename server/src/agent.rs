@@ -257,8 +257,8 @@ fn commands(config: &AgentConfig, work_dir: &WorkDir) -> Result<Option<Process>,
     process.map(Some).map_err(StartError::Commands)
 }
 
-/// The containerizers enabled by the configuration. If the Docker Engine is unreachable, this only logs the error; each
-/// container launch tries again.
+/// Creates the containerizers that the configuration enables. If the Docker Engine is unreachable, the error is only
+/// logged, and each container launch tries the engine again.
 fn engines(
     config: &AgentConfig,
     work_dir: &WorkDir,
@@ -301,14 +301,14 @@ fn engines(
     engines
 }
 
-/// A Docker client with default settings, used for images, checks and resource usage. The agent's own settings matter
-/// only when creating containers.
+/// A Docker client with default settings, used for images, checks and resource usage. The defaults are sufficient,
+/// because the agent's Docker settings matter only when containers are created.
 fn plain_docker(config: &AgentConfig) -> Docker {
     let socket = config.docker_socket.clone();
     Docker::new(DockerConfig { socket, ..DockerConfig::default() })
 }
 
-/// Tracks the images that this agent has pulled; `None` if the agent does not use Docker.
+/// Opens the record of the images that this agent has pulled. Returns `None` if the agent does not use Docker.
 fn images(config: &AgentConfig, work_dir: &WorkDir) -> Option<Images> {
     let meta = work_dir.path().join("meta");
     (config.engine == Engine::Docker)

@@ -4,7 +4,8 @@ use model::Timestamp;
 use wire::mesos::v0::Version;
 use wire::mesos::v1::VersionInfo;
 
-/// The Mesos version that clients see and compare. Our own version is in the master's `Server` header.
+/// The Mesos version that is reported to clients, which they use in version checks. Ekiden's own version is in the
+/// master's `Server` header.
 pub(crate) const MESOS_VERSION: &str = "1.11.0";
 
 /// Time of the build in milliseconds since 1970, set by the build script.

@@ -30,7 +30,8 @@ const MAX_REDIRECTS: usize = 3;
 #[derive(Debug)]
 pub(crate) struct Client {
     addresses: Vec<String>,
-    /// The path used to probe servers. Requests for this path fail on a server that cannot reach a leader.
+    /// The path that is requested to check whether a server is available. The request fails if the server cannot reach
+    /// a leader.
     probe: &'static str,
     login: Login,
 }

@@ -187,8 +187,9 @@ impl ClusterSecret {
         Proof(parts.iter().fold(mac, Hmac::chain_update).finalize().into_bytes().into())
     }
 
-    /// Derives a key that all masters share. A web page cannot know this key, so it cannot forge a master's signature.
-    /// If the cluster has no secret, the key is derived from the cluster id alone.
+    /// Derives the key that all masters share for signing requests to each other. A web page in a browser has no way to
+    /// learn this key, so it cannot forge a master's signature. If the cluster has no secret, the key is derived from
+    /// the cluster id alone.
     pub(crate) fn of_masters(secret: Option<&Self>, cluster: u64) -> Self {
         Self(
             secret

@@ -55,7 +55,8 @@ pub(crate) trait EffectHandlers: Send + 'static {
     /// Effect emitted by the core.
     type Effect;
 
-    /// Dispatches an effect without blocking. If the target queue is full, the core is notified by a command.
+    /// Dispatches an effect without blocking. If the queue that should receive the effect is full, the core is sent a
+    /// command that says so.
     fn release(&mut self, effect: Self::Effect);
 }
 

@@ -302,8 +302,8 @@ fn read<T>(
     }
 }
 
-/// The values shown by `/flags`: effective settings and the listen address. For an ignored flag, the value shown is the
-/// one that describes what Ekiden actually does.
+/// The values that `/flags` shows: the effective settings and the listen address. If Ekiden ignores a flag, `/flags`
+/// shows the value that matches Ekiden's actual behaviour.
 pub(crate) fn shown(
     program: &Program,
     supported: &impl FlagSet,

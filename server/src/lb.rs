@@ -104,8 +104,8 @@ pub(crate) async fn run(flags: LbFlags) -> anyhow::Result<()> {
             cause.map(|cause| info!("the load balancer is stopping because of {cause}")).map_err(Into::into)
         }
     };
-    // Stop HAProxy before deregistering, so that Marathon keeps waiting for this balancer until the last request has
-    // ended.
+    // Stop HAProxy before this balancer deregisters from Marathon. That way, Marathon keeps delaying task kills for
+    // this balancer until HAProxy has finished its last request.
     balancer.stop().await;
     shutdown::drain(&stop, &tracker).await;
     outcome

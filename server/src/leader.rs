@@ -15,7 +15,8 @@ pub(crate) use self::announce::announce;
 pub(crate) use self::forward::Forwarder;
 use self::unreadable::Unreadable;
 
-/// Pause before the next campaign. A different pause applies if the stored state could not be read.
+/// How long a master waits before it campaigns for leadership again. If the master could not read the stored state, it
+/// uses a separate back-off instead.
 const PAUSE: Duration = Duration::from_millis(250);
 
 /// A service that runs on the one master that wins its election.

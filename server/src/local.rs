@@ -67,7 +67,8 @@ struct Cluster {
 
 impl Cluster {
     async fn start(mut flags: LocalFlags) -> anyhow::Result<()> {
-        // Look up this program's path now. If the executable is replaced later, the system reports the path as deleted.
+        // Look up this program's path at start-up. If we looked it up later, the executable might have been replaced by
+        // then, and the operating system would report the path as deleted.
         let program =
             std::env::current_exe().context("cannot determine the path of this program")?;
         let data = DataFolder::open(&flags.data)?;
@@ -185,7 +186,8 @@ impl Cluster {
     }
 
     fn report(&mut self, exit: &Ended) {
-        // A node that was stopped on request has already been removed from `self.nodes`.
+        // Check whether the exit is unexpected. A node that was stopped on request has already been removed from
+        // `self.nodes`.
         let is_current =
             self.nodes.get(&exit.node).is_some_and(|node| node.pid() == Some(exit.pid));
         if is_current {
@@ -235,7 +237,7 @@ impl Cluster {
         }
     }
 
-    /// Stops the masters last, so that the other nodes' last messages still reach them.
+    /// Stops all nodes. The masters are stopped last, so that they still receive the other nodes' final messages.
     async fn stop_all(&mut self) {
         let nodes = std::mem::take(&mut self.nodes);
         let (masters, others): (Vec<_>, Vec<_>) =

@@ -106,7 +106,8 @@ impl LogConfig {
                     .with_context(|| format!("--log_dir: cannot write to {}", folder.display()))?;
                 let layers = files.into_iter().map(|(level, file)| {
                     let layer = fmt::layer().with_ansi(false).log_internal_errors(false);
-                    // The most detailed file also receives the messages that `/logging/toggle` enables.
+                    // The INFO file is the most detailed log file. Let it accept DEBUG messages too, so that it
+                    // receives the messages that `/logging/toggle` enables.
                     let level = if level == LevelFilter::INFO { LevelFilter::DEBUG } else { level };
                     layer.with_writer(Mutex::new(file)).with_filter(level)
                 });

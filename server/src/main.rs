@@ -55,8 +55,8 @@ use crate::tls::Role;
 
 /// Exit status if the flags are invalid.
 const INVALID_FLAGS: u8 = 2;
-/// Exit status of an agent that the master has shut down. Such an agent should not be restarted: its machine has been
-/// retired, but a restart would make it rejoin the cluster as a new agent.
+/// Exit status of an agent that the master has shut down. The agent's machine has been retired, so the agent should not
+/// be restarted: it would rejoin the cluster as a new agent.
 const DISMISSED: u8 = 3;
 
 /// The subcommand to run, with its flags.

@@ -48,8 +48,8 @@ pub(crate) struct Service {
     pub(crate) handle: Handle,
 }
 
-/// Starts Marathon, which campaigns for leadership until `stop` is cancelled. The caller serves the router. The router
-/// includes the routes for the app history, which read from `history`.
+/// Starts Marathon, which campaigns for leadership until `stop` is cancelled. The caller must serve the returned
+/// router. That router includes the routes for the app history, which read from `history`.
 pub(crate) fn start(
     session: Session,
     config: MarathonConfig,

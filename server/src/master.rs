@@ -87,12 +87,14 @@ impl Shared {
         self.leading.load_full().filter(|leading| leading.handle.lease().is_held())
     }
 
-    /// Whether this process leads but must not respond, because it does not hold its lease.
+    /// Whether this process is the leader but does not currently hold its lease. A leader in that state must not answer
+    /// requests.
     pub(crate) fn is_suspended(&self) -> bool {
         self.leading.load().as_ref().is_some_and(|leading| !leading.handle.lease().is_held())
     }
 
-    /// Waits briefly for a leader to load its records or regain its lease, so that clients do not see an error.
+    /// If this master has been elected but is still loading its records, or has temporarily lost its lease, waits
+    /// briefly for it to become ready. This keeps clients from seeing an error in the meantime.
     pub(crate) async fn settled(&self) {
         let settled = async {
             while self.leading.load().is_none() && http::is_recovering(self) {

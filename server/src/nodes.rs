@@ -48,7 +48,8 @@ impl Process {
         self.tracker.spawn(self.stop.clone().run_until_cancelled_owned(work));
     }
 
-    /// Serves `sites` until the process is told to stop or a service fails, then drains.
+    /// Serves `sites` until the process is told to stop or a service fails. Then shuts down gracefully, giving work in
+    /// progress time to finish.
     async fn serve(self, sites: Vec<(tokio::net::TcpListener, Site)>) -> anyhow::Result<()> {
         for (listener, site) in sites {
             let serving = listen::serve(listener, site, self.tracker.clone(), self.stop.clone());

@@ -85,8 +85,8 @@ impl HttpRequest<'_> {
         tokio::select! {
             biased;
             answer = &mut answer => return answer,
-            // The connection has closed. Go on to await `answer`, which yields either a response that has already
-            // arrived or the error.
+            // The connection has closed. Await `answer` below anyway: it yields the response if one has already
+            // arrived, and the connection error otherwise.
             _ = &mut connection => {}
         }
         answer.await

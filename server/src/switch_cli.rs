@@ -1,4 +1,4 @@
-//! `ekiden agents`, `ekiden maintenance` and `ekiden roles`. Each returns what to print.
+//! The commands `ekiden agents`, `ekiden maintenance` and `ekiden roles`. Each command returns the text to print.
 
 mod agents;
 mod maintenance;

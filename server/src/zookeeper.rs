@@ -22,9 +22,9 @@ pub(crate) use self::host::Process;
 /// Pause after a failed accept, so that the loop does not spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// Serves clients until `stop` is cancelled. If the server fails, it cancels `stop` itself.
+/// Serves ZooKeeper clients until `stop` is cancelled. If the server fails, the server itself cancels `stop`.
 ///
-/// If the port is in use, the error is only logged, because Mesos and Marathon do not need this port.
+/// If the client port is in use, the error is only logged, because Mesos and Marathon do not need that port.
 pub(crate) fn start(
     node: &Node,
     mut settings: Settings,
@@ -57,7 +57,8 @@ pub(crate) fn start(
     Ok(())
 }
 
-/// Raises the open-file limit as far as allowed, and returns the new limit. Shells usually set it to 1,024.
+/// Raises the open-file limit as far as allowed, and returns the new limit. A process that is started from a shell
+/// usually begins with a limit of 1,024.
 pub(crate) fn raise_file_limit() -> u64 {
     let maximum = getrlimit(Resource::Nofile).maximum;
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {

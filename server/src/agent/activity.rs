@@ -19,7 +19,7 @@ pub(super) struct Counts {
     pub(super) destroy_errors: u64,
     pub(super) sandboxes_removed: u64,
     pub(super) sandbox_removals_failed: u64,
-    /// Sandboxes that belong to ended tasks and were left in place by the last garbage collection.
+    /// Number of sandboxes of ended tasks that the last garbage collection left in place.
     pub(super) sandboxes_pending: u64,
     /// Durations of the most recent image pulls in milliseconds, newest first.
     pub(super) pulls: Vec<f64>,

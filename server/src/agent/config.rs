@@ -154,8 +154,8 @@ pub(crate) enum Engine {
 pub(crate) struct UnknownContainerizer(String);
 
 impl Engine {
-    /// Reads `--containerizers`. Only `docker` and `noop` run containers; if both are listed, the one that comes first
-    /// is used.
+    /// Selects the container engine from `--containerizers`. Only the names `docker` and `noop` select an engine. If
+    /// the flag lists both, whichever is listed first is used.
     pub(crate) fn of_flag(containerizers: &[String]) -> Result<Self, UnknownContainerizer> {
         let mut engine = Engine::None;
         for name in containerizers {

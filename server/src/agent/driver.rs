@@ -83,8 +83,8 @@ impl Driver {
         Ok(())
     }
 
-    /// If the disk has become full or has space again, returns a command that tells the core so. The core must handle
-    /// this command before the rest of the batch.
+    /// Checks whether the disk has filled up or has regained space since the last check. If so, returns a command that
+    /// informs the core. The core must handle that command before the rest of the batch.
     fn check_disk_space(&mut self) -> Option<Command> {
         let has_space = self.journal.has_space();
         if has_space == std::mem::replace(&mut self.has_space, has_space) {

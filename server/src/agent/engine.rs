@@ -33,7 +33,7 @@ use super::work_dir;
 /// Maximum number of concurrent container starts. The engine only handles a few at a time anyway.
 const MAX_CONCURRENT_STARTS: usize = 16;
 
-/// Maximum number of concurrent command starts. More would only compete for CPU.
+/// Maximum number of command tasks that may be starting at the same time. Additional starts would only compete for CPU.
 const MAX_CONCURRENT_PROCESS_STARTS: usize = 16;
 
 /// Maximum number of concurrent exit-time queries, for containers whose exit the agent did not observe.
@@ -189,8 +189,8 @@ impl Containers {
         });
     }
 
-    /// Stops a container. If it belongs to a task, failures are reported to the core, which retries. For an orphaned
-    /// container, this function retries until the engine answers.
+    /// Stops a container. If the container belongs to a task, a failure is reported to the core, and the core retries.
+    /// If the container is an orphan, this function itself retries until the engine answers.
     pub(super) fn stop(&self, task: Option<(TaskKey, ContainerId)>, name: String, grace: Duration) {
         let this = self.clone();
         self.spawn(async move {
@@ -225,8 +225,8 @@ impl Containers {
     pub(super) fn discard(&self, task: TaskKey, container: ContainerId, name: String) {
         let this = self.clone();
         self.spawn(async move {
-            // An earlier start request that timed out cannot restart the container after this removal. The engine
-            // completes or rejects any such request before it answers the removal request.
+            // An earlier start request may have timed out and still be pending. It cannot start the container after
+            // this removal, because the engine completes or rejects that request before it answers the removal request.
             let mut removed = this.engine.remove(&name).await;
             if removed.as_ref().is_err_and(Error::is_retryable) {
                 this.report(Command::DiscardDelayed(task.clone(), container.clone())).await;
@@ -440,7 +440,7 @@ impl Containers {
         }
     }
 
-    /// Runs `work` until it ends or the process stops. Containers keep running either way.
+    /// Spawns `work`, which runs until it finishes or the agent's process stops. Neither event stops any container.
     fn spawn(
         &self,
         work: impl Future<Output = ()> + Send + 'static,
@@ -475,7 +475,7 @@ async fn create_sandbox(sandbox: &str, owner: Option<&str>) -> Result<(), Launch
     created.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))
 }
 
-/// Retries a call until the engine answers. An error from the engine counts as an answer.
+/// Retries `call` until the container engine responds. An error response from the engine also ends the retries.
 async fn until_answered<'a, T>(
     call: impl Fn() -> BoxFuture<'a, Result<T, Error>>,
 ) -> Result<T, Error> {

@@ -14,7 +14,8 @@ use super::sandboxes;
 use super::work_dir::WorkDir;
 use crate::clock::Clock;
 
-/// Opens the journal. Also returns the startup records that still need to be written.
+/// Opens the journal at startup. Also returns any records that could not be written at startup because the disk is
+/// full. The caller must write them later.
 pub(super) async fn begin_journal(
     work_dir: &WorkDir,
     core: &Agent,

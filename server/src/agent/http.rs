@@ -43,7 +43,7 @@ use crate::web::query::Query;
 /// Maximum number of requests that may wait for a file to grow; further requests are answered immediately.
 const MAX_WAITING: usize = 256;
 
-/// Maximum number of concurrent searches through files; further ones wait for a permit.
+/// Maximum number of file searches that may run at once. Further searches wait for their turn.
 const MAX_SEARCHING: usize = 2;
 
 /// Maximum number of clients that may wait for a container or follow its output; further clients are refused.
@@ -76,8 +76,8 @@ struct Shared {
     searching: Arc<Semaphore>,
     /// Limits how many clients can follow containers at the same time.
     following: Arc<Semaphore>,
-    /// The mutex is locked while usage is being measured. The request handlers do the measuring themselves, rather than
-    /// a background task, because their threads have a low priority.
+    /// Measures the containers' resource usage, and stays locked during each measurement. Measuring is done in the
+    /// request handlers rather than in a background task, because the handlers run on low-priority threads.
     sampler: Mutex<Sampler>,
     activity: Activity,
     fetcher: Arc<Fetcher>,

@@ -19,8 +19,8 @@ use super::sandboxes;
 use crate::clock::Clock;
 use crate::durable;
 
-/// Maximum number of tracked images. Beyond this limit, the agent forgets the least recently used images, and never
-/// removes them.
+/// Maximum number of images that the agent tracks. Beyond this limit, the agent stops tracking the least recently used
+/// images. It never deletes an image that it no longer tracks.
 const MAX_IMAGES: usize = 10_000;
 
 /// The images of this agent; cheap to clone.
@@ -180,7 +180,8 @@ impl Images {
         self.state().held.contains_key(name)
     }
 
-    /// Whether the engine still has the image, with no tags added since the pull. If not, stops tracking the image.
+    /// Whether the engine still has the image and nobody has added tags to it since this agent pulled it. If the image
+    /// is gone or has new tags, the agent stops tracking it.
     async fn is_still_ours(&self, id: &str, image: &Image) -> Result<bool, Error> {
         let found = self.0.docker.image(id).await?;
         let is_ours = found.is_some_and(|found| found.tags.is_empty() || found.tags == image.tags);

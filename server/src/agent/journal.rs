@@ -68,7 +68,7 @@ pub(crate) struct Journal {
 }
 
 impl Journal {
-    /// Reads the records of a journal; none if the file does not exist. Changes nothing.
+    /// Reads the records of a journal without modifying the file. Returns an empty list if the file does not exist.
     pub(crate) async fn read(path: &Path) -> Result<Vec<Record>, Error> {
         let bytes = match tokio::fs::read(path).await {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
@@ -121,7 +121,8 @@ impl Journal {
                 .open(&owned_path)
                 .map_err(failed("open", &owned_path))?;
             if content.valid_length < bytes.len() {
-                // Truncate the torn record, so that none of its bytes remain after newly appended records.
+                // Cut off the torn record. Otherwise, appending a shorter record would leave some of the torn record's
+                // bytes at the end of the file.
                 file.set_len(content.valid_length as u64)
                     .map_err(failed("truncate", &owned_path))?;
             }
@@ -158,7 +159,8 @@ impl Journal {
         Ok(())
     }
 
-    /// Whether there is disk space for new tasks and all their later records. Refills the reserve if possible.
+    /// Whether there is disk space for new tasks and all their later records. If possible, also refills the reserve
+    /// (the space that is preallocated past the end of the journal).
     pub(crate) fn has_space(&mut self) -> bool {
         self.reserve.extend(&self.file, self.length) && reserve::is_free(&self.path)
     }

@@ -41,8 +41,8 @@ use crate::tls;
 /// The capacity is large because all tasks send their unacknowledged updates in a single burst when a link opens.
 const QUEUE: usize = 262_144;
 
-/// How many bytes of outgoing frames are encoded before they can be written. The remaining frames stay unencoded to
-/// save memory: an unencoded frame shares its data with the agent's state, whereas encoding makes a copy.
+/// How many bytes of outgoing frames may be encoded in advance while they wait to be written. Further frames stay
+/// unencoded to save memory: an unencoded frame shares its data with the agent's state, whereas encoding makes a copy.
 const MAX_ENCODED_BYTES: usize = 1 << 20;
 
 /// How long the master may stop reading from the link before the connection is dropped.
@@ -94,7 +94,8 @@ enum Error {
 /// Handle of the link's task.
 pub(super) struct Link {
     commands: mpsc::Sender<LinkCommand>,
-    /// The most recent connection that lost a command because the queue was full. That connection must be closed.
+    /// The most recent connection for which a command was dropped because the `commands` queue was full. That
+    /// connection must be closed.
     lost: watch::Sender<ConnectionId>,
 }
 
@@ -153,8 +154,8 @@ impl Link {
 /// Resolves once a command for this connection has been lost.
 async fn command_is_lost(losses: &mut watch::Receiver<ConnectionId>, connection: ConnectionId) {
     if losses.wait_for(|newest| *newest >= connection).await.is_err() {
-        // The driver has ended, so no more commands can be lost and this future must never resolve. The connection
-        // still ends, because the driver's command queue has closed too.
+        // The driver has ended and sends no more commands, so none can be lost. Therefore never resolve. This does not
+        // leave the connection open: the connection ends when it finds that the driver's command queue has closed.
         std::future::pending::<()>().await;
     }
 }
@@ -275,8 +276,8 @@ impl Client {
         {
             return Err(Error::Redirected(leader.to_owned()));
         }
-        // A master that sends no epoch predates failover support. Give it the highest epoch, so that the link is never
-        // abandoned for a newer leader.
+        // If the master sends no epoch, it runs an old version that does not support failover. Assume the highest
+        // possible epoch for such a master, so that the agent never drops this link in favour of a newer leader.
         let epoch = text(EPOCH).and_then(|epoch| epoch.parse().ok()).unwrap_or(u64::MAX);
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
             let status = response.status();
@@ -300,7 +301,8 @@ impl Client {
         Ok(Opened { stream, epoch })
     }
 
-    /// Exchanges frames until the connection ends or the agent closes it. Also returns the number of frames received.
+    /// Exchanges frames until the connection ends or the agent closes it. Returns the number of frames received, and
+    /// how the connection ended.
     async fn exchange_frames(
         &mut self,
         address: &str,
@@ -396,8 +398,8 @@ async fn write_or_flush(
     }
 }
 
-/// Verifies the proof in the response headers that the master knows the cluster secret. On success, returns the agent's
-/// own proof.
+/// Checks the master's response headers for proof that the master knows the cluster secret. If the proof is valid,
+/// returns the agent's own proof.
 fn verify_and_prove(secret: &ClusterSecret, agent: Nonce, headers: &HeaderMap) -> Option<Proof> {
     let text = |name: &str| headers.get(name)?.to_str().ok();
     let nonces = Nonces { agent, master: Nonce::from_hex(text(NONCE)?)? };
@@ -420,8 +422,8 @@ impl Outgoing {
         Self { connection, waiting: VecDeque::new(), ready: BytesMut::new(), deadline }
     }
 
-    /// Queues the frames that are meant for this connection. If there is a close command, returns it and drops the
-    /// frames that follow it.
+    /// Queues the frames in `commands` that are meant for this connection. If a command closes the connection, all
+    /// later frames are dropped. The result is then `Some`, and holds the optional retry delay from that command.
     fn take(&mut self, commands: &mut Vec<LinkCommand>) -> Option<Option<Duration>> {
         let mut closing = None;
         for command in commands.drain(..) {
@@ -453,7 +455,8 @@ impl Outgoing {
     }
 }
 
-/// The back-off after this many consecutive failures: zero at first, then exponential, jittered to 50-100%.
+/// The delay before the next attempt, after `failures` consecutive failures. The delay is zero at first and then grows
+/// exponentially. Jitter scales it to between 50% and 100% of the full value.
 fn backoff(failures: u32) -> Duration {
     match failures {
         0 => Duration::ZERO,

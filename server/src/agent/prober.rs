@@ -34,8 +34,8 @@ use crate::probe::{HttpRequest, HttpResponse};
 
 /// Maximum number of concurrent connection attempts; further probes wait.
 const MAX_CONCURRENT_CONNECTIONS: usize = 256;
-/// Maximum number of check commands that may be starting at the same time. Each costs a process and several calls to
-/// the engine.
+/// Maximum number of check commands that may be starting at the same time. Starting one command takes a new process and
+/// several calls to the engine.
 const MAX_CONCURRENT_COMMANDS: usize = 64;
 /// How long a probe keeps its permit.
 const PERMIT_HOLD_TIME: Duration = Duration::from_secs(2);
@@ -160,8 +160,8 @@ async fn probe_network(network: &TaskNetwork, port: u16, is_v6: bool, probe: &Pr
     }
 }
 
-/// Turns an error into an outcome. The task does not become unhealthy just because the engine does not answer or has
-/// lost the container.
+/// Converts a containerizer error into a probe outcome. If the engine does not answer or has lost the container, the
+/// probe counts as not run, so the task does not become unhealthy.
 fn error_outcome(error: &containerizer::Error) -> Outcome {
     match error {
         containerizer::Error::Refused { .. } | containerizer::Error::Exec { .. } => {

@@ -88,7 +88,8 @@ impl Offered {
         }
     }
 
-    /// Compares the offered values with those stored in `file`, and stores the new ones.
+    /// Compares the resources and attributes that the agent now offers with those stored in `file`, and then stores the
+    /// current values.
     ///
     /// # Errors
     /// If the policy does not allow the change, or if the file cannot be written. A full disk is not an error.

@@ -1,10 +1,11 @@
-//! Garbage-collects the sandboxes of ended tasks. The fuller the disk, the sooner they are removed.
+//! Garbage-collects the sandboxes of ended tasks. The fuller the disk, the sooner the sandboxes are removed.
 //!
 //! The collector is stateless: every run scans all sandboxes, so none is missed after a restart. A sandbox is never
-//! removed while its task is alive, or before the framework has acknowledged the task's end. A sandbox's age is counted
-//! from the task's end time in the agent's records, which a task cannot tamper with. If the task is no longer in the
-//! records, the age is counted from the modification time of the sandbox folder. The agent sets that time when the task
-//! ends.
+//! removed while its task is alive, or before the framework has acknowledged that the task has ended.
+//!
+//! A sandbox's age is counted from the time at which its task ended. That time comes from the agent's records, which a
+//! task cannot tamper with. If the task is no longer in the records, the modification time of the sandbox folder is
+//! used instead. The agent sets this modification time when the task ends.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -48,7 +49,8 @@ pub(super) async fn collect(
     }
 }
 
-/// Removes every sandbox that is older than the age limit for a full disk. Returns how many were removed.
+/// Removes every sandbox that exceeds the age limit, using the limit that applies when the disk is full. Returns how
+/// many sandboxes were removed.
 pub(super) async fn free_space(
     work_dir: &Path,
     retention: Retention,
@@ -160,8 +162,8 @@ fn is_old(run: &Path, known: Option<&Known>, age: Duration, now: Timestamp) -> b
         None => {
             let Some(modified) = modified_at(run) else { return false };
             if modified > now {
-                // A modification time in the future must have been set by the task. Reset it, so that the age counts
-                // from now.
+                // A modification time in the future must have been set by the task. Reset the time to the present, so
+                // that the sandbox's age is counted from now.
                 if let Err(error) = work_dir::touch_sandbox(run) {
                     debug!("could not set the modification time of `{}`: {error}", run.display());
                 }

@@ -75,9 +75,9 @@ impl Address {
 
     /// Whether an agent that was admitted at address `self` keeps its identity when its address changes to `now`.
     fn is_same_agent(&self, now: &Self) -> bool {
-        // Compat: earlier versions registered the address 0.0.0.0 when listening on all addresses. They also listened
-        // on loopback regardless of `--hostname`. An agent that was admitted with 0.0.0.0 or a loopback address keeps
-        // its identity when it gets a real address.
+        // Compat: earlier Ekiden versions registered an agent with the address 0.0.0.0 if it listened on all addresses.
+        // Those versions also listened on loopback regardless of `--hostname`. So an agent that was admitted with
+        // 0.0.0.0 or a loopback address keeps its identity when it gets a real address.
         let is_loopback = |address: &Self| address.ip().is_some_and(|ip| ip.is_loopback());
         let was_unspecified = self.ip().is_some_and(|ip| ip.is_unspecified());
         let had_no_address = was_unspecified || (is_loopback(self) && !is_loopback(now));
@@ -205,7 +205,8 @@ impl WorkDir {
         self.offered = Some(offered);
     }
 
-    /// Checks the offered resources and attributes against those of the last start, and stores them.
+    /// Checks the offered resources and attributes against the ones that were stored when the agent last started. Then
+    /// stores the current ones.
     pub(crate) fn reconcile(&self, agent: &str, policy: Policy) -> Result<(), Error> {
         match &self.offered {
             Some(offered) => offered.reconcile(&self.offered_by(agent), agent, policy),
@@ -241,8 +242,8 @@ pub(crate) fn create_sandbox(sandbox: &Path) -> Result<(), Error> {
     fs::create_dir_all(sandbox).map_err(failed("create", sandbox))?;
     for stream in ["stdout", "stderr"] {
         let path = sandbox.join(stream);
-        // An archive fetched in an earlier attempt may have left a symlink or a pipe here. `append` replaces either
-        // with a regular file.
+        // An archive fetched in an earlier launch attempt may have left a symlink or a pipe at this path. If so,
+        // `append` replaces that symlink or pipe with a regular file.
         containerizer::sandbox::append(&path).map_err(failed("create", &path))?;
     }
     match (sandbox.parent(), sandbox.file_name().and_then(|name| name.to_str())) {
@@ -269,8 +270,8 @@ pub(crate) async fn ids(name: &str) -> Result<(u32, u32), Error> {
     }
 }
 
-/// Sets a sandbox's modification time to now. The sandbox's age then counts from the end of its task, even if the task
-/// had written nothing for a long time.
+/// Sets a sandbox's modification time to now. Calling this when a task ends makes the sandbox's age count from the end
+/// of the task, rather than from the task's last write.
 ///
 /// Source: apache/mesos: src/slave/slave.cpp, `removeExecutor` (`os::utime` before the collection is scheduled).
 pub(crate) fn touch_sandbox(sandbox: &Path) -> std::io::Result<()> {

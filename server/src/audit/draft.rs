@@ -1,4 +1,5 @@
-//! The audit entry of the current request. It is task-local, so API calls made by a form handler share the entry.
+//! The audit entry of the current request. The entry is kept in task-local storage, so a form handler and the API calls
+//! that it makes all share one entry.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -20,7 +21,7 @@ pub(super) const ENTRY: HeaderName = HeaderName::from_static("ekiden-audit-entry
 /// Maximum number of subjects (apps, agents and so on) in one entry. Also the maximum number of Marathon change records
 /// that one entry refers to.
 const MAX_LISTED: usize = 100;
-/// Maximum number of subjects for a failed anonymous request, whose entry must stay small.
+/// Maximum number of subjects that the audit entry of a failed anonymous request lists. Such entries must stay small.
 const MAX_ATTEMPTED: usize = 5;
 const MAX_TEXT: usize = 256;
 
@@ -118,8 +119,9 @@ pub(crate) fn note(note: Note) {
     edit_current(|draft| draft.add(note));
 }
 
-/// Records the client's address, and whether the request was forwarded by another master. A forwarded request keeps its
-/// entry id, so there is only one audit entry even if the leader's response is lost.
+/// Records the client's address, and whether the request was forwarded by another master. A forwarded request reuses
+/// the id of the forwarding master's audit entry. So the request produces only one entry, even if the leader's response
+/// is lost and both masters record the request.
 pub(crate) fn arrived(head: &mut Parts) {
     edit_current(|draft| {
         let record = &mut draft.record;

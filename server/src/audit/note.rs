@@ -35,7 +35,8 @@ impl Note {
         self
     }
 
-    /// Sets the outcome when the HTTP status does not show it, as with a redirect back to a form.
+    /// Sets the request's outcome explicitly. Use this when the HTTP status does not reveal the outcome, as with a
+    /// redirect back to a form.
     pub(crate) fn ended(self, outcome: Outcome) -> Self {
         Self { outcome: Some(outcome), ..self }
     }

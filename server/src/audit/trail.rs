@@ -1,5 +1,5 @@
-//! Writes audit entries to the history database. Failed anonymous requests are subject to a rate limit, because anyone
-//! can send them. Above the limit, they are only counted, not recorded individually.
+//! Writes audit entries to the history database. Entries for failed anonymous requests are rate-limited, because anyone
+//! can send such requests. Requests above the limit are only counted, not recorded individually.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};

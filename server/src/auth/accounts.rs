@@ -1,7 +1,7 @@
 //! A master's replica of the accounts.
 //!
-//! A coordination node catches up with the log before it finishes starting, so an empty replica always means that there
-//! are no accounts, not that they are still loading.
+//! A master catches up with the replicated log before it finishes starting. An empty replica therefore always means
+//! that there are no accounts, never that they are still loading.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -27,13 +27,14 @@ use crate::durable;
 
 /// The name of the file that holds a full-access token. The file is in a master's work directory.
 pub(crate) const OPERATOR_TOKEN_FILE: &str = "operator_token";
-/// Response header that carries the revision of an account change. Before a master relays the response, it waits for
-/// its own replica to reach that revision.
+/// Response header that carries the revision of an account change. Before a master relays such a response, it waits
+/// until its own copy of the accounts has reached that revision.
 pub(super) const REVISION: HeaderName = HeaderName::from_static("ekiden-accounts-revision");
 const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(1);
 
-/// The response header that carries the revision. It is returned once an account change has been stored.
+/// The response header that is returned once a change to the accounts has been stored. It carries the new revision of
+/// the accounts.
 pub(super) type Stored = [(HeaderName, String); 1];
 
 /// Checks credentials and stores changes; cheap to clone.
@@ -44,8 +45,8 @@ struct Shared {
     session: Session,
     masters_key: Arc<ClusterSecret>,
     records: watch::Sender<Arc<Records>>,
-    /// Held from the time the records are read until the change commits. Account changes are rare, so a simple lock is
-    /// enough.
+    /// A change to the accounts holds this lock from when it reads the records until it commits. Account changes are
+    /// rare, so a simple lock is enough.
     writing: Arc<Mutex<()>>,
     passwords: Passwords,
     throttle: Throttle,
@@ -69,7 +70,8 @@ impl Accounts {
         }))
     }
 
-    /// Keeps the replica up to date. The leader of `election` also creates the cluster's signing key.
+    /// Keeps this node's copy of the account records up to date. If this process is the leader of `election`, it also
+    /// creates the cluster's signing key.
     pub(crate) async fn run(self, election: Election, work_dir: PathBuf) {
         let follow = async {
             let mut changes = self.0.session.subscribe(Namespace::Platform, PREFIX);
@@ -118,8 +120,8 @@ impl Accounts {
         &self.0.passwords
     }
 
-    /// Signs with both the stored signing key and the cluster secret. Neither would be safe alone: the key is included
-    /// in backups, and every agent knows the secret.
+    /// Signs `text` with a combination of the stored signing key and the cluster secret. Neither would be safe alone:
+    /// the key is included in backups, and every agent knows the secret.
     pub(super) fn sign(&self, text: &str) -> Option<Redacted> {
         let key = self.records().key.clone()?;
         Some(Redacted(
@@ -194,7 +196,8 @@ impl Accounts {
         if writes.is_empty() {
             return Ok([(REVISION, self.records().revision.to_string())]);
         }
-        // Write in a separate task, so that the lock stays held even if the client disconnects.
+        // Write in a separate task that owns the lock guard. That way, the lock is held until the write finishes, even
+        // if the client disconnects and this request is cancelled.
         let session = self.0.session.clone();
         let write = tokio::spawn(async move {
             let _writing = writing;

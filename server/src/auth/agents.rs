@@ -46,7 +46,8 @@ pub(crate) struct Notice {
 }
 
 impl Notice {
-    /// No protobuf message starts with this byte, so a notice cannot be mistaken for a regular protobuf frame.
+    /// The first byte of an encoded notice. No protobuf message starts with this byte, so a notice cannot be mistaken
+    /// for a regular protobuf frame.
     const MARK: u8 = 0;
 
     /// Decodes a record received on the agent link; `None` if it is not a notice.
@@ -68,7 +69,8 @@ impl Notices {
         Self { accounts, last_sent: None }
     }
 
-    /// Waits until the agent needs a new notice, and returns it encoded. Cancel-safe.
+    /// Waits until the agent has to be told whether any accounts exist, either for the first time or because the answer
+    /// has changed. Returns the encoded notice. Cancel-safe.
     pub(crate) async fn changed(&mut self) -> Vec<u8> {
         let Some(accounts) = &self.accounts else { return std::future::pending().await };
         let last_sent = self.last_sent;
@@ -111,8 +113,9 @@ async fn answer(
     if !accounts.is_signed("agent", &pass) {
         return Json(Verdict::Denied(Denied::Unavailable));
     }
-    // A ticket shows that the master's console is reading on a user's behalf. Accept a ticket only if the master
-    // requires authentication for reads. Otherwise anyone could use that console to bypass an agent's authentication.
+    // A ticket shows that the master's console is reading from an agent on a user's behalf. Accept a ticket only if the
+    // master itself requires authentication for reads. Otherwise anyone could use the console to bypass the agent's
+    // authentication.
     if (locks_reads || accounts.records().has_accounts()) && has_ticket(&accounts, &query) {
         return Json(Verdict::Cluster);
     }
@@ -156,7 +159,7 @@ struct Shared {
     /// This file exists while the cluster has accounts.
     marker: PathBuf,
     has_accounts: watch::Sender<bool>,
-    /// The address of the master that sent the last notice, and the token from that notice.
+    /// The master's address and the token from the most recent notice that a master sent to this agent.
     master: ArcSwapOption<(String, Redacted)>,
     throttle: Throttle,
 }
@@ -190,7 +193,8 @@ impl MasterCheck {
         .await;
     }
 
-    /// Waits until the master has told this agent whether accounts exist, for the first time since the agent started.
+    /// Waits for the first notice from a master since this agent started. The notice tells the agent whether any
+    /// accounts exist.
     pub(crate) async fn wait_for_first_notice(&self) {
         let _ = self.0.has_accounts.subscribe().wait_for(|_| self.0.master.load().is_some()).await;
     }

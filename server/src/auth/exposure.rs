@@ -13,8 +13,8 @@ pub(crate) struct Exposure {
 }
 
 impl Exposure {
-    /// Creates the exposure check for `ports`. The first port must be the one that manages accounts. `has_tls` says
-    /// whether that port requires TLS.
+    /// Creates the check for whether `ports` are exposed to other machines. The first entry must be the port on which
+    /// accounts are managed. `has_tls` says whether that port requires TLS.
     pub(crate) fn new(ports: &[(SocketAddr, Arc<Gate>)], has_tls: bool) -> Self {
         let exposed = ports.iter().filter(|(address, _)| !address.ip().is_loopback());
         Self {

@@ -1,7 +1,7 @@
-//! Middleware that identifies the sender of a request. If the request needs credentials and they are missing or wrong,
-//! it is rejected.
+//! Middleware that identifies the sender of a request. It rejects a request that needs credentials if the credentials
+//! are missing or wrong.
 //!
-//! A forwarded request keeps its credentials, and the leader checks them again.
+//! A request that is forwarded to the leader keeps its credentials, and the leader checks them again.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -162,7 +162,8 @@ impl Gate {
         response
     }
 
-    /// Waits until the replica has reached `revision`, so that the client's next request sees its own change.
+    /// Waits until this master's replica of the accounts has reached `revision`, so that the client's next request sees
+    /// the change that the client has just made.
     async fn catch_up(&self, revision: Option<u64>) {
         if let (Source::Replica(accounts), Some(revision)) = (&self.source, revision) {
             let _ = timeout(
@@ -218,8 +219,9 @@ pub(crate) async fn identify(
     protection.apply(response.headers_mut());
     let revision = response.headers().get(REVISION).and_then(|it| it.to_str().ok()?.parse().ok());
     gate.catch_up(revision).await;
-    // A stream is cut off when the caller's access is revoked. The response to an account change, which carries a
-    // revision, is exempt: it must arrive in full even if the change revoked the caller's own access.
+    // A streamed response is cut off when the caller's access is revoked. The response to an account change is exempt,
+    // and is recognised by its revision header. That response must arrive in full even if the change revoked the
+    // caller's own access.
     let is_stream = revision.is_none() && response.body().size_hint().exact().is_none();
     if !is_stream || matches!(realm, Realm::Public | Realm::Agents) {
         return response;

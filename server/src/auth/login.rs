@@ -17,12 +17,13 @@ pub(crate) enum Login {
     #[default]
     None,
     Fixed(HeaderValue),
-    /// A file that is read for each request, so that it can be replaced without a restart.
+    /// A file that holds the credentials. It is read for each request, so the credentials can be replaced without a
+    /// restart.
     File(PathBuf),
     /// The credentials that a master uses to call another master.
     Master(Accounts),
-    /// The credentials that a master uses to read from an agent. They consist of a ticket: a short-lived token that the
-    /// agent cannot reuse for a different request.
+    /// The credentials that a master uses to read from an agent. The master sends a ticket, which is a short-lived
+    /// token that the agent cannot reuse for a different request.
     Ticket(Accounts),
 }
 

@@ -23,7 +23,8 @@ type Verdicts = BTreeMap<String, bool>;
 
 pub(super) struct Passwords {
     threads: Arc<Semaphore>,
-    /// Cached verification results, because scripts send their password with every request.
+    /// Cached results of password checks. Scripts send their password with every request, so without the cache every
+    /// request would need a slow password hash.
     verdicts: Arc<Mutex<Verdicts>>,
 }
 

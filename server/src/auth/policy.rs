@@ -23,7 +23,8 @@ pub(crate) enum Identity {
     /// The request has no credentials, and the server does not require any.
     #[default]
     Anonymous,
-    /// A principal from a credentials flag. It has no account role, so role restrictions do not apply.
+    /// A principal whose credentials were configured through a command-line flag. It has no account and therefore no
+    /// role, so role restrictions do not apply.
     Principal(String),
     /// A user with an account.
     User { name: String, role: Role },
@@ -111,9 +112,10 @@ impl Caller {
         }
     }
 
-    /// Once accounts exist, a principal from a credentials flag may administer the cluster only if an ACL rule allows
-    /// it. Otherwise any agent's or framework's credential could be used to reset an operator's password. This function
-    /// covers the case without ACLs; if there are ACLs, [`Self::check`] decides.
+    /// Once user accounts exist, a principal that is defined by a credentials flag needs an ACL rule to administer the
+    /// cluster. Without this restriction, any agent's or framework's credential could be used to reset an operator's
+    /// password. This function rejects such a principal when no ACLs are configured. If there are ACLs, [`Self::check`]
+    /// decides.
     pub(super) fn check_administrator(&self, has_accounts: bool) -> Result<(), Forbidden> {
         match &self.identity {
             Identity::Principal(name) if has_accounts && self.acls.is_none() => {

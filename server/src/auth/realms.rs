@@ -28,7 +28,8 @@ pub(super) enum Realm {
     Write,
     Frameworks,
     Agents,
-    /// The audit trail, and the endpoints that give full control of the cluster: accounts, backups and membership.
+    /// Requests for the audit trail, and requests to the endpoints that give full control of the cluster: accounts,
+    /// backups and membership.
     Administration,
 }
 

@@ -2,8 +2,7 @@
 //!
 //! Browsers send a cookie to every port of the cookie's host, and `SameSite` ignores ports. A page served from another
 //! port could therefore send requests with the user's cookie. So if a request comes from another origin, we accept the
-//! cookie only when both of these hold: the request is a read, and the browser hides the response from the requesting
-//! page.
+//! cookie only if the request is a read and the browser will hide the response from the requesting page.
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Redirect, Response};
@@ -39,7 +38,7 @@ const MAX_FORM: usize = 16 << 10;
 /// The accounts, and the election whose leader stores the changes.
 pub(super) type Server = State<(Accounts, Election)>;
 
-/// Routes for both consoles. Requests to these routes must be forwarded to the leader of `election`.
+/// The session routes, which both consoles use. Requests to these routes must be forwarded to the leader of `election`.
 pub(crate) fn routes(accounts: Accounts, election: Election) -> Router {
     Router::new()
         .route(SIGN_IN, post(sign_in))
@@ -155,7 +154,8 @@ fn sent_cookie(headers: &HeaderMap) -> Option<Redacted> {
     Some(Redacted(String::from_utf8_lossy(value).into_owned()))
 }
 
-/// The properties of a request that decide which security headers its response needs to protect the session.
+/// The facts about a request that determine which security headers the response needs in order to protect the user's
+/// session.
 pub(super) struct Protection {
     has_cookie: bool,
     /// Whether the browser uses HTTPS, directly or through a proxy. Always false if another master relayed the request,

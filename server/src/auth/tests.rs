@@ -1,4 +1,4 @@
-//! Sends requests through the gate of a master that has a real replicated log.
+//! Tests the authentication middleware by sending requests to a master that has a real replicated log.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -96,8 +96,8 @@ impl Master {
         let status =
             self.send(&self.token_login, "POST /ekiden/v1/users", &[], &user).await.status();
         if status.is_success() {
-            // Wait for the account to reach the replica. The gate waits for this too, but only briefly, so it may have
-            // responded before the account arrived.
+            // Wait until the new account is in this node's copy of the account records. The server also waits for that
+            // before it responds, but only briefly, so the response may have come first.
             let replicated = self.accounts.until(|records| records.users.contains_key(name));
             let replicated = tokio::time::timeout(Duration::from_secs(20), replicated).await;
             replicated.expect("the account did not reach the replica");

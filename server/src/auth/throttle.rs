@@ -1,7 +1,8 @@
-//! Limits how fast one address can guess passwords. Other addresses are not affected.
+//! Limits how fast one client address can guess passwords. Throttling one address does not affect any other address.
 //!
-//! An attempt is counted before it is verified, so parallel or aborted requests cannot evade the limit. Identical
-//! attempts count once, so a script with an outdated password does not lock its owner out.
+//! An attempt is counted before its password is checked, so parallel or aborted requests cannot evade the limit.
+//! Identical attempts count only once, so a script that keeps sending an outdated password does not lock out the person
+//! who runs the script.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};

@@ -112,8 +112,8 @@ async fn authorize(Extension(caller): Extension<Caller>, request: Request, next:
     next.run(request).await
 }
 
-/// Whether the caller owns the account `name`. A principal from a credentials flag never owns an account, even if the
-/// names match.
+/// Whether the caller owns the account `name`. A principal that is defined by a flag such as `--credentials` never owns
+/// an account, even if it has the same name.
 fn is_user(caller: &Caller, name: &str) -> bool {
     caller.role().is_some() && caller.name() == Some(name)
 }
@@ -146,8 +146,8 @@ async fn add(
     Ok((StatusCode::CREATED, stored))
 }
 
-/// Stores a change, unless the caller has lost access since the request began. That can happen because a request body
-/// can take minutes to arrive.
+/// Stores a change, unless the caller has lost access since the request began. Access is checked again here because a
+/// request body can take minutes to arrive, and the caller's account may have changed in that time.
 async fn change(
     accounts: &Accounts,
     election: Election,

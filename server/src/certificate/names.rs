@@ -24,8 +24,8 @@ fn is_plain(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_')
 }
 
-/// Record name for a certificate loaded from a file. The name is derived from the certificate's host names, because
-/// file paths differ between machines.
+/// Returns the record name for a certificate that was loaded from a file. The name is derived from the certificate's
+/// host names rather than from the file's path, because the path may differ between machines.
 pub(crate) fn of_file(certificate: &Certificate) -> String {
     let first = certificate.hosts.first().map_or("", String::as_str);
     let first = first.replace(|c| !is_plain(c), "_");
@@ -47,7 +47,8 @@ pub(crate) fn of_account(directory: &str, contact: Option<&str>) -> String {
     format!("{ACCOUNT}{directory} {}", contact.unwrap_or_default())
 }
 
-/// Extracts the host from the record name of an ACME order or an ACME-issued certificate.
+/// Extracts the host from the name of a stored record. The record must be an ACME order or a certificate issued through
+/// ACME; for any other name, the result is `None`.
 pub(crate) fn acme_host(name: &str) -> Option<&str> {
     name.strip_prefix(ACME).or_else(|| name.strip_prefix(ORDER))
 }

@@ -1,9 +1,9 @@
 //! Validates PEM text that contains a certificate, its issuers and its key. Also puts these parts in the order that
 //! HAProxy expects.
 //!
-//! The checks include OpenSSL's minimum strength for keys and signatures, because otherwise a file that HAProxy rejects
-//! could replace a working certificate on every load balancer. Error messages never quote the text, since it contains a
-//! private key.
+//! Keys and signatures must meet OpenSSL's minimum strength, because HAProxy rejects weaker ones. Without this check,
+//! an unusable file could replace a working certificate on every load balancer. Error messages never quote the PEM
+//! text, since it contains a private key.
 
 use std::collections::BTreeSet;
 
@@ -99,8 +99,8 @@ fn private_key(text: &str) -> Result<PrivateKeyDer<'static>, Invalid> {
     Ok(key)
 }
 
-/// Orders the chain: the certificate that matches the key, then its issuers in order, then the remaining certificates,
-/// such as cross-signed issuers.
+/// Puts a certificate chain in order. The certificate that matches `key` comes first, followed by its issuer, that
+/// issuer's issuer, and so on. Any remaining certificates, such as cross-signed issuers, come last.
 fn chain<'a>(
     blocks: &'a [CertificateDer<'_>],
     key: &PrivateKeyDer<'_>,
@@ -137,7 +137,8 @@ fn is_weak(certificate: &X509Certificate<'_>) -> bool {
         Ok(_) => false,
     };
     let signature = certificate.signature_algorithm.algorithm.to_id_string();
-    // TLS clients do not verify a root certificate's signature, so its strength does not matter.
+    // TLS clients do not verify a root certificate's signature, so a weak signature on a root certificate does not
+    // matter.
     let is_root = certificate.subject() == certificate.issuer();
     has_short_key || (!is_root && WEAK_SIGNATURES.contains(&signature.as_str()))
 }

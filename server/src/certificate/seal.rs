@@ -65,7 +65,8 @@ impl Seal {
         [nonce.as_slice(), &text].concat()
     }
 
-    /// Decrypts a value; `None` if it was altered, or encrypted with another secret or for another purpose.
+    /// Decrypts a value. Returns `None` if the ciphertext was altered, or if the value was encrypted with a different
+    /// secret or for a different `purpose`.
     pub(crate) fn open<T: DeserializeOwned>(
         &self,
         purpose: Purpose<'_>,

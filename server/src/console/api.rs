@@ -197,7 +197,8 @@ pub(super) fn files_routes() -> Router {
                     agent,
                     path: value(query, "path"),
                     offset,
-                    // An offset from the end needs an explicit length; without one, only the file size is returned.
+                    // A negative offset counts from the end of the file and needs an explicit `length`. If `length` is
+                    // missing, only the file's size is returned.
                     length: number("length").unwrap_or(if offset < 0 { 0 } else { MAX_READ }),
                     wait: number("wait").unwrap_or(0),
                 })

@@ -140,7 +140,7 @@ impl AppsConsole {
         Ok((view.unwrap_or(snapshot), self.marathon.now()))
     }
 
-    /// Adds each failed task's last output to the problem that is shown for the task's application.
+    /// For each application whose row reports a failed task, adds that task's last output to the row.
     async fn add_output(&self, snapshot: &Snapshot, rows: &mut [AppRow]) {
         let mut places = Vec::new();
         let mut troubles = Vec::new();
@@ -202,7 +202,7 @@ impl AppsBackend for AppsConsole {
             let query = AppsQuery { list: by_name, ..AppsQuery::default() };
             let found = list::apps(&snapshot, now, &query).page.rows;
             let apps = found.into_iter().map(|app| app.id).collect();
-            // Without a leading Mesos master, the search finds applications but no agents.
+            // If there is no Mesos leader, the search still finds applications, but it finds no agents.
             let agents = self.files.agents_named(&text).await.unwrap_or_default();
             Ok(FindResults { apps, agents })
         })

@@ -18,8 +18,8 @@ pub(crate) trait ForCaller {
     fn for_caller(self: Arc<Self>, caller: &Caller) -> Arc<Self>;
 }
 
-/// Adds a caller-specific backend to each request's extensions. The backend is inserted once for each trait, because
-/// different handlers extract it as different trait objects.
+/// Adds a caller-specific backend to each request's extensions. Different handlers extract the backend as different
+/// trait objects, so it is inserted once for each of those traits.
 pub(super) fn provide<B>(router: Router, shared: Arc<B>, erase: fn(Arc<B>) -> Backend) -> Router
 where
     B: ForCaller + Download,

@@ -199,7 +199,7 @@ impl FilesBackend for ClusterConsole {
     ) -> BackendFuture<'_, SandboxPath> {
         self.read(|snapshot| {
             snapshot.agents.get(&AgentId::from(agent.as_str())).ok_or_else(|| no_agent(&agent))?;
-            // Agents serve every sandbox under this short path as well as under its full path.
+            // An agent serves each sandbox under two paths: the full path, and the short path that is used here.
             Ok(SandboxPath {
                 path: format!("/frameworks/{framework}/executors/{executor}/runs/latest"),
             })
@@ -293,7 +293,8 @@ pub(crate) async fn mark_changes(mut published: Published, feed: ChangeFeed) {
     }
 }
 
-/// Marks the task topic as changed whenever `history_view` changes. Runs until the history is closed.
+/// Marks `Topic::Task` as changed in the console's change feed whenever `history_view` changes. Runs until the history
+/// is closed.
 pub(crate) async fn mark_history_changes(mut history_view: HistoryView, feed: ChangeFeed) {
     loop {
         let changed = tokio::select! {

@@ -22,7 +22,8 @@ pub(super) async fn tag(request: Request, next: Next) -> Response {
         return response;
     }
     let (mut parts, body) = response.into_parts();
-    // Reading without a limit is safe: the response is one page of a list, and is already in memory.
+    // Reading the body without a size limit is safe, because the body holds only one page of a list and is already in
+    // memory.
     let Ok(body) = to_bytes(body, usize::MAX).await else {
         return StatusCode::INTERNAL_SERVER_ERROR.into_response();
     };

@@ -54,8 +54,8 @@ pub(crate) struct DownloadRequest {
     pub(crate) agent: String,
     /// Path of the file on the agent.
     pub(crate) path: String,
-    /// Seconds to wait for the file to grow until it reaches the start of the requested range. See the agent's
-    /// `/files/download` endpoint.
+    /// If the requested range starts at or beyond the end of the file, how many seconds to wait for the file to grow.
+    /// See the agent's `/files/download` endpoint.
     wait: u64,
     /// Headers that select the requested range.
     headers: HeaderMap,

@@ -33,7 +33,7 @@ use crate::audit::{self, Note};
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 /// Maximum size of a form body, large enough for a URL-encoded app definition.
 const MAX_FORM: usize = 4 << 20;
-/// Maximum size of a response from Marathon. The longest is the list of secrets.
+/// Maximum size of a response from Marathon. The largest response is the list of secrets.
 const MAX_RESPONSE: usize = 16 << 20;
 
 /// Fields of a form, in order.
@@ -95,8 +95,8 @@ impl Fields {
         }
     }
 
-    /// URL of the page that shows a strategy form again. That page keeps the user's input and puts an error beside each
-    /// invalid field.
+    /// URL of the page that shows the submitted strategy form again. That page keeps the user's input and puts an error
+    /// beside each invalid field.
     fn strategy_page(&self) -> Option<String> {
         let typed = StrategyForm::from_pairs(&self.0)?.to_query();
         Some(format!("/ui/apps{}/-/strategy?{typed}", self.app().ok()?))
@@ -144,7 +144,7 @@ fn refused(message: String) -> ConsoleError {
     ConsoleError::Refused { message }
 }
 
-/// URL of the page to redirect to after a change, where its effect is visible.
+/// Returns the URL to redirect to after a change. It leads to a page that shows the effect of the change.
 fn redirect_target(change: &Change, outcome: &Outcome) -> String {
     match change {
         Change::Scale { app, .. }
@@ -168,8 +168,8 @@ fn redirect_target(change: &Change, outcome: &Outcome) -> String {
     }
 }
 
-/// Whether the browser reports that the form comes from a page of this server. Falls back to `Origin`, because browsers
-/// do not send `Sec-Fetch-Site` over plain HTTP.
+/// Whether the browser reports that the form comes from a page of this server. Uses the `Sec-Fetch-Site` header if it
+/// is present. Browsers do not send that header over plain HTTP, so the fallback is the `Origin` header.
 fn is_same_origin(headers: &HeaderMap, origin: &str) -> bool {
     let text = |name: &HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     match text(&SEC_FETCH_SITE) {
@@ -234,7 +234,8 @@ pub(super) async fn post(
         Ok(outcome) => Redirect::to(&redirect_target(&change, &outcome)).into_response(),
         Err(refusal) => {
             let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
-            // If a deployment blocks the change, the user can force the change, which stops that deployment.
+            // If a deployment blocks the change, offer the user the option to force the change. Forcing it stops the
+            // blocking deployment.
             let is_locked = !refusal.locked_by.is_empty();
             let message = refusal_text(refusal);
             refuse(

@@ -64,7 +64,8 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
     response
 }
 
-/// Whether the page can be refreshed without losing input: it was opened by a link and shows no form.
+/// Whether the page can be refreshed without losing input. This is true if the page was requested with GET and shows no
+/// form.
 fn has_no_form(request: &Request) -> bool {
     let query = request.uri().query().unwrap_or_default();
     request.method() == Method::GET

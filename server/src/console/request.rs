@@ -23,8 +23,8 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
     let kind = site.kind;
     let (scheme, host_header) = forwarded(headers);
     let host = host_name(host_header);
-    // Normally both consoles use the same URL scheme, so the link can omit it. If Marathon has its own HTTPS port, the
-    // schemes may differ, so the link must include one.
+    // Normally both consoles use the same URL scheme, so a link from one console to the other can omit the scheme. If
+    // Marathon has its own HTTPS port, the schemes may differ, so the link must include the scheme.
     let other_console_url = |scheme: &str, port: u16, path: &str| match tls::marathon_https() {
         Some(_) => format!("{scheme}://{host}:{port}{path}"),
         None => format!("//{host}:{port}{path}"),

@@ -174,7 +174,7 @@ fn file(name: &str, mode: &str, size: u64) -> FileEntry {
     }
 }
 
-/// Content of the sample's stdout: 40 lines, including one line in Chinese and one error message.
+/// Content of the sample task's `stdout`: 40 lines, including one line in Chinese and one error message.
 pub(crate) fn stdout() -> String {
     let line = |at: u32| {
         match at {

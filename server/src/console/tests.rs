@@ -197,7 +197,8 @@ async fn pages_have_a_strict_content_security_policy() {
     assert_eq!(page.headers["x-content-type-options"], "nosniff");
     let nonce = policy.split("'nonce-").nth(1).and_then(|rest| rest.split('\'').next()).unwrap();
     assert!(page.body.matches("<script").count() >= 2, "the page contains the data for hydration");
-    // A preload link may carry the nonce too, so check every script tag on its own.
+    // Check each script tag individually. Counting the nonces in the page would not work, because a preload link may
+    // carry the nonce too.
     let mut tags = page.body.split("<script").skip(1).filter_map(|rest| rest.split('>').next());
     let attribute = format!("nonce=\"{nonce}\"");
     assert!(tags.all(|tag| tag.contains(&attribute)), "every script carries the nonce");

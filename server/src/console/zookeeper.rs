@@ -21,7 +21,7 @@ use zookeeper_core::{Lifetime, SessionId, StateMachine, Tree, Znode, parent, val
 use super::ChangeFeed;
 use super::lists::page_start;
 
-/// How often the znode tree is checked for changes. Polling keeps the console off the write path.
+/// How often the znode tree is checked for changes. The console polls, so that it adds no work to the write path.
 const REFRESH: Duration = Duration::from_secs(1);
 
 /// Tells the console's change feed whenever znodes or client sessions have changed.
@@ -39,7 +39,8 @@ pub(crate) async fn mark_changes(cluster: Cluster, feed: ChangeFeed) {
     }
 }
 
-/// Looks up a node on a blocking thread, because a filter may have to read millions of names.
+/// Looks up a znode. The look-up runs on a blocking thread, because filtering the znode's children may require reading
+/// millions of names.
 pub(super) async fn answer(
     cluster: Option<&Cluster>,
     query: ZnodeQuery,
@@ -119,7 +120,8 @@ fn owner(state: &StateMachine, id: SessionId) -> Option<ZnodeOwner> {
     })
 }
 
-/// One page of children. The names are already sorted, so only those on the page are copied and looked up.
+/// Returns one page of a node's children. The child names are already sorted, so only the children on that page need to
+/// be copied and looked up.
 fn children(tree: &Tree, node: &Znode, query: &ZnodeQuery) -> Page<ZnodeRow> {
     let list = &query.list;
     let needle = list.q.trim().to_ascii_lowercase();

@@ -86,7 +86,8 @@ impl Connection {
     /// Like [`Self::folder`], but creates the parent znode if it is missing.
     pub(super) async fn make_folder(&self, role: Role) -> Result<String, Error> {
         let folder = self.folder(role);
-        // Check first: under a protected parent, a create fails with a permission error even if the node exists.
+        // Check whether the znode exists before creating it. If the parent's ACL forbids creating children, a create
+        // request fails with a permission error even if the znode already exists.
         if self.client.check_stat(&folder).await?.is_none() {
             self.client.mkdir(&folder, &self.options(CreateMode::Persistent)).await?;
         }

@@ -1,11 +1,11 @@
 //! Curator's leader latch, for a standalone Marathon that does not share its state with other candidates.
 //!
-//! If this Marathon took over from another one, it would not have that Marathon's state, so all apps would seem to
-//! vanish. Two rules guard against that:
-//! * This Marathon enters the election only when there are no other candidates, so standbys of the original Marathon go
-//!   first.
-//! * The first standalone Marathon to lead reserves the ZooKeeper path, which locks out any standalone Marathon with a
-//!   different work directory.
+//! If this Marathon took over from another one, it would not have the previous leader's state, so all apps would seem
+//! to vanish. Two rules guard against that:
+//! * This Marathon enters the election only when there are no other candidates. Any standby servers that run the
+//!   original Marathon therefore take over first.
+//! * The first standalone Marathon that becomes the leader reserves the ZooKeeper path. The reservation locks out any
+//!   standalone Marathon that has a different work directory.
 
 use anyhow::ensure;
 use tracing::warn;

@@ -7,11 +7,12 @@ use super::ZooKeeper;
 use super::connection::{Role, found, in_order};
 
 impl ZooKeeper {
-    /// Maintains an election node that contains `content`, until the future is dropped.
+    /// Announces this leader in ZooKeeper by keeping an election znode that contains `content`, until the future is
+    /// dropped.
     ///
-    /// Returns early if the URL points to this cluster's built-in ZooKeeper, where the leader already has a znode. That
-    /// case is detected by checking whether the session `node_session` owns the leader's znode. Comparing host names
-    /// would not work, because an external Apache ZooKeeper may run on the masters' machines.
+    /// Returns early if the ZooKeeper URL points to this cluster's built-in ZooKeeper, where the leader already has a
+    /// znode. To detect that case, this checks whether the session `node_session` owns the leader's znode. Comparing
+    /// host names would not work, because an external Apache ZooKeeper may run on the masters' machines.
     pub(crate) async fn announce(&self, role: Role, content: &[u8], node_session: u64) {
         self.retry("announce the leader", |connection| async move {
             connection.client.sync("/").await?;

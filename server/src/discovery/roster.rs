@@ -23,7 +23,7 @@ const POLL: Duration = Duration::from_millis(250);
 pub(crate) struct Roster {
     /// Number of founding masters, which are the first entries of `masters`.
     pub(crate) founders: usize,
-    /// Peer addresses of all registered masters. A master's number is its position, starting at 1.
+    /// Peer addresses of all registered masters. A master's number is its position in this list, starting at 1.
     pub(crate) masters: Vec<String>,
 }
 
@@ -85,12 +85,12 @@ impl Roster {
 }
 
 impl ZooKeeper {
-    /// Registers a master and waits for all founding masters to register. Meanwhile, it tells `waiting` why it is
-    /// waiting.
+    /// Registers a master and waits for all founding masters to register. While it waits, it calls `waiting` with the
+    /// reason.
     ///
     /// # Errors
-    /// Fails if the master is refused or a ZooKeeper request fails. There is no retry, because it might never succeed:
-    /// by mistake, the URL may list masters instead of ZooKeeper servers.
+    /// Fails if the master is refused or a ZooKeeper request fails. The request is not retried, because it might never
+    /// succeed: the URL may mistakenly list masters instead of ZooKeeper servers.
     pub(crate) async fn register(
         &self,
         applicant: &Applicant,
@@ -110,9 +110,9 @@ async fn register(
     let (client, options) = (&connection.client, connection.options(CreateMode::Persistent));
     let path = child(&connection.make_folder(Role::Master).await?, NODE);
     loop {
-        // Check for a leader before reading the list. In the other order, we could read an incomplete list and then see
-        // a leader that was elected after the list became complete. `admit` would then wrongly conclude that this
-        // leader belongs to another cluster.
+        // Check for a leader before reading the roster of masters. In the opposite order, we could read an incomplete
+        // roster and then see a leader that was elected after the roster became complete. `admit` would then wrongly
+        // conclude that the leader belongs to another cluster.
         let has_leader = !connection.candidates(Role::Master).await?.is_empty();
         let stored = found(client.get_data(&path).await)?;
         let mut roster = match &stored {

@@ -97,8 +97,8 @@ fn refusal(request: &Message, query: &Query) -> Option<ResponseCode> {
     }
 }
 
-/// Writes as many answers as fit. Additional records are optional, so they are dropped first. Dropping them does not
-/// set the truncation flag.
+/// Encodes a response, with as many answers as fit in `limit` bytes. If the response is too large, its additional
+/// records are dropped first, because they are optional. Dropping only those records does not set the truncation flag.
 fn encode(mut response: Message, limit: u16) -> Option<Vec<u8>> {
     let mut packet = Vec::new();
     let mut encoder = BinEncoder::new(&mut packet);
@@ -144,7 +144,8 @@ impl Lookup<'_> {
             response.authorities.extend(self.authority().map(record));
         }
         response.additionals = self.addresses_of_targets(&answers);
-        // Echo the name with the same letter case as in the question, because some resolvers verify it.
+        // Echo the name with the same letter case as in the question, because some resolvers check that the case
+        // matches.
         let record = |data| Record::from_rdata(query.name.clone(), *ttl, data);
         response.answers = answers.into_iter().map(record).collect();
         if self.zone.has(&name) { ResponseCode::NoError } else { ResponseCode::NXDomain }

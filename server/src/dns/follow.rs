@@ -34,7 +34,8 @@ const RETRY: Duration = Duration::from_millis(250);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// A stream that is silent for this long is considered dead.
 const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often hosts are looked up while the leader and the frameworks stay the same.
+/// How often the host names of the masters and frameworks are resolved again, even if the leader and the frameworks
+/// have not changed.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(30);
 /// Maximum size of one line of the master's stream, enough for about a million tasks.
 const MAX_LINE: usize = 512 << 20;
@@ -49,7 +50,8 @@ pub(crate) async fn run(server: Arc<Server>, detector: Detector, login: Login) {
 struct Follower<'a> {
     server: &'a Server,
     login: &'a Login,
-    /// The leader's address. Sent again whenever there may be new host names to resolve.
+    /// A channel that carries the leading master's address. The address is sent again whenever there may be new host
+    /// names to resolve.
     leader: watch::Sender<String>,
     has_warned: bool,
 }
@@ -77,7 +79,8 @@ impl Follower<'_> {
         }
     }
 
-    /// Reads the stream from `master` until it fails. If `master` redirects, returns the leader's address instead.
+    /// Reads the stream of updates from `master` until the stream fails. If `master` responds with a redirect, returns
+    /// the leader's address instead.
     async fn read(&mut self, master: &str) -> anyhow::Result<String> {
         let request = self.login.sign(Request::get(PATH).body(Bytes::new())?);
         let open = async { client::send(tls::connect(master).await?, request).await };
@@ -97,7 +100,8 @@ impl Follower<'_> {
                 line.extend_from_slice(piece);
                 anyhow::ensure!(line.len() <= MAX_LINE, "a line has more than {MAX_LINE} bytes");
                 if line.ends_with(b"\n") {
-                    // Applying the state of a large cluster takes seconds, and must not delay DNS queries.
+                    // Applying the state of a large cluster takes seconds. Use `block_in_place`, so that this work does
+                    // not delay DNS queries.
                     tokio::task::block_in_place(|| self.apply(master, &std::mem::take(&mut line)))?;
                 }
             }
@@ -118,7 +122,8 @@ impl Follower<'_> {
     }
 }
 
-/// Applies `edit` to a copy of the zone and publishes the copy. All callers run in one task, so no change is lost.
+/// Applies `edit` to a copy of the zone and publishes the copy. All callers run in the same task, so two edits cannot
+/// overlap and overwrite each other.
 fn change(server: &Server, edit: impl FnOnce(&mut Zone, u32)) {
     let mut zone = Zone::clone(&server.zone.load());
     edit(&mut zone, u32::try_from(Clock.wall().as_millis() / 1_000).unwrap_or(0));

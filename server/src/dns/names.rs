@@ -1,4 +1,4 @@
-//! The records of masters, agents, frameworks and tasks. Names are in lower case and end with a dot.
+//! The DNS records of masters, agents, frameworks and tasks. Names are in lower case and end with a dot.
 //!
 //! Source: mesosphere/mesos-dns: docs/docs/naming.md, records/generator.go.
 
@@ -139,8 +139,8 @@ impl<'a> Records<'a> {
     }
 }
 
-/// The agent's address if the task's ports are published on the agent or the task has no IP of its own; otherwise the
-/// container's addresses.
+/// The addresses at which a task can be reached. Returns the agent's address if the task's ports are published on the
+/// agent, or if the task has no IP of its own. Otherwise returns the container's addresses.
 ///
 /// Compat: Mesos-DNS always prefers the container's address. It even pairs that address with a host port, although
 /// nothing listens there.
@@ -196,8 +196,8 @@ pub(super) fn parse(name: &str) -> Option<Name> {
     Name::from_labels(name.split_terminator('.').map(str::as_bytes)).ok()
 }
 
-/// Converts a name to the zone's text form. An invalid label becomes `?`, because it might contain dots, which would be
-/// mistaken for label separators.
+/// Converts a DNS name to the text form that the zone uses. An invalid label is replaced with `?`. Such a label might
+/// contain dots, which would be mistaken for label separators.
 pub(super) fn text(name: &Name) -> String {
     let labels = name.iter().map(|label| if is_label(label) { label } else { b"?" });
     let bytes = labels.flat_map(|label| label.iter().chain(b"."));

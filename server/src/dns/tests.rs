@@ -296,7 +296,8 @@ async fn an_unresponsive_resolver_is_skipped() {
         let server = Server::new(Settings { domain, ..settings(&[&silent, &working]) });
         let request = query(WEB, A);
         let packet = request.to_vec().unwrap();
-        // On a busy machine the working resolver can miss the time limit too, so ask again as a client would.
+        // On a busy machine, even the resolver that works may not answer within the time limit. So retry the query, as
+        // a real client would.
         let answered = async {
             loop {
                 let decision = decide(&empty(), &server.settings, &packet, transport, 0);

@@ -1,7 +1,8 @@
-//! All records of the domain. Cloning is O(1), and an update takes time proportional to the size of the update.
+//! All DNS records of the domain. Cloning the zone is O(1), and applying an update takes time proportional to the size
+//! of that update.
 //!
 //! Invariant: a master failover does not remove any names. A new leader learns of tasks only when their agents
-//! re-register, so an agent's existing records are kept while the new leader is waiting for that agent.
+//! re-register. So while the new leader is waiting for an agent, the zone keeps that agent's existing records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
@@ -17,10 +18,11 @@ use super::names::{Data, NAME_SERVER, Records};
 pub(super) struct Zone {
     domain: Domain,
     entries: OrdMap<Key, Arc<Entry>>,
-    /// Entries that were received on an earlier connection to a master and that the current stream has not yet
-    /// confirmed.
+    /// Entries that were received on an earlier connection to a master, and have not yet been received again on the
+    /// current connection.
     unconfirmed: OrdSet<Key>,
-    /// The DNS records of masters and schedulers. Building these records requires a look-up of their host names.
+    /// The DNS records of masters and schedulers. To build these records, the host names of the masters and schedulers
+    /// must first be resolved.
     hosts: Arc<BTreeSet<(String, Data)>>,
     /// Reference count of each record. Names are stored with reversed labels, so subdomains sort after their parent.
     records: OrdMap<(String, Data), usize>,

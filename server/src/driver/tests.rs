@@ -144,8 +144,8 @@ struct Running {
 }
 
 impl Running {
-    /// Waits until the driver has done all it can without further input. Until then, a missing effect does not prove
-    /// that the driver is holding it back.
+    /// Waits until the driver has done all it can without further input. Call this before asserting that an effect is
+    /// being held back; otherwise the driver may simply not have reached that effect yet.
     async fn settle(&self) {
         let (done, is_done) = oneshot::channel();
         self.polls.send(done).expect("the driver has ended");
@@ -158,7 +158,8 @@ async fn poll_on_request(
     driver: impl Future<Output = Ended>,
     mut polls: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
 ) -> Ended {
-    // With tokio's cooperative budget disabled, the driver is pending only when it has nothing left to do.
+    // Disable tokio's cooperative budget, which can force a busy task to yield. The driver then returns `Pending` only
+    // when it has nothing left to do.
     let mut driver = Box::pin(tokio::task::coop::unconstrained(driver));
     loop {
         let done = tokio::select! {
@@ -183,7 +184,8 @@ fn run_adder(journal: impl Journal) -> Running {
     Running { handle, answers, ended: tokio::spawn(poll_on_request(driver, requests)), stop, polls }
 }
 
-/// A journal that accepts proposals one at a time, and fails every proposal from number `fails_from` onwards.
+/// A test journal that lets proposals through one at a time. The proposal numbered `fails_from` fails, and so do all
+/// later proposals.
 struct Gate {
     inner: Fenced,
     open: Arc<Semaphore>,
@@ -278,7 +280,8 @@ async fn effects_and_snapshots_wait_for_all_earlier_writes_to_commit() {
     let mut running = run_adder(gate);
     let first = add(&running.handle, Add::Durably).await;
     wait_for_proposals(&proposed, 1).await;
-    // This command needs no write, but it depends on the first command and must not overtake it.
+    // The second command needs no write. However, it depends on the first command, so it must not be answered until the
+    // first command's write has committed.
     let mut second = add(&running.handle, Add::InMemory).await;
     running.settle().await;
     assert!(second.try_recv().is_err());
@@ -308,7 +311,8 @@ async fn at_most_eight_batches_are_in_flight_and_waiting_commands_are_batched() 
     for (sum, answer) in (1..).zip(answers) {
         assert_eq!(answer.await.unwrap(), sum);
     }
-    // The twenty commands were queued together, so they were batched into one or two proposals.
+    // The first eight commands took one proposal each. The other twenty were queued together, so they were batched into
+    // one or two more proposals.
     assert!(proposed.load(Ordering::SeqCst) <= 10);
     assert_eq!(cluster.stored_sum().as_deref(), Some("28"));
 }
@@ -408,8 +412,8 @@ async fn batches_are_capped_in_size_and_each_is_a_single_proposal() {
     for (sum, answer) in (1..).zip(answers) {
         assert_eq!(answer.await.unwrap(), sum);
     }
-    // The 40 MiB of writes are split into three batches of up to 16 MiB. Each batch is one proposal, even though it is
-    // larger than a log entry.
+    // The 40 MiB of writes are split into three batches of up to 16 MiB. Each batch counts as one proposal, even though
+    // a batch is too large for a single log entry.
     assert_eq!(proposed.load(Ordering::SeqCst), 3);
     assert_eq!(cluster.node.session().load("/adder").iter().count(), 40);
     stop.cancel();
@@ -440,8 +444,8 @@ async fn a_driver_pauses_without_its_lease_and_resumes_with_the_same_core() {
     open.add_permits(1);
     assert_eq!(add(&running.handle, Add::Durably).await.await.unwrap(), 1);
     assert_eq!(running.answers.recv().await, Some(1));
-    // The next write commits, but the lease expires before the driver hears of the commit. The command after that has
-    // to wait for the write.
+    // The second write commits, but the lease expires before the driver learns of the commit. The third command then
+    // has to wait for that write.
     let mut second = add(&running.handle, Add::Durably).await;
     until("the second write", || cluster.stored_sum().as_deref() == Some("2")).await;
     clock.is_racing.store(true, Ordering::SeqCst);

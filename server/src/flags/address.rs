@@ -56,7 +56,8 @@ impl fmt::Display for Server {
     }
 }
 
-/// `zk://HOST:PORT,HOST:PORT/PATH`, which names either the masters' machines or an external ZooKeeper.
+/// A URL of the form `zk://HOST:PORT,HOST:PORT/PATH`. The hosts are either the masters' machines or the servers of an
+/// external ZooKeeper.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ZkUrl {
     /// The servers as they were written.
@@ -130,7 +131,7 @@ impl fmt::Display for ZkUrl {
     }
 }
 
-/// Splits what follows `zk://` into the credentials, if there are any, and the rest.
+/// Splits the text after `zk://` into two parts: the credentials, if there are any, and the remainder of the URL.
 ///
 /// A password may contain `@`, so the credentials end at the last `@`.
 /// Source: apache/mesos: src/zookeeper/url.hpp (`URL::parse`).

@@ -43,7 +43,8 @@ flags! {
         /// Name of this machine in offers and consoles; its address by default.
         hostname: Option<String>;
         /// Resolves the address of this machine to a host name if `--hostname` is not set.
-        // Compat: Mesos enables this flag by default, so clients of Mesos need a DNS server that knows every machine.
+        // Compat: Mesos enables this flag by default. As a result, Mesos agents report host names, and their clients
+        // need a DNS server that knows every machine.
         hostname_lookup: bool = "false";
         /// Rules for what each principal may do, as JSON or the path of a file.
         acls: Option<WithText<Acls>>;
@@ -76,8 +77,8 @@ flags! {
         domain: Option<WithText<DomainInfo>>;
         /// Which changes to resources and attributes are allowed when a registered agent restarts: none (`equal`),
         /// additions only (`additive`), or any (`any`). The agent keeps its id and its tasks.
-        // Compat: Mesos defaults to `equal`. When Mesos refused a change, the only way to proceed was to empty the work
-        // directory.
+        // Compat: Mesos defaults to `equal`. We do not, because when Mesos refuses a change, the only way to proceed is
+        // to empty the work directory.
         reconfiguration_policy: WithText<Policy> = "any";
         /// Containerizers to use: `docker` for Docker containers, `mesos` for commands without a container.
         containerizers: WithText<Containerizers> = "docker,mesos";
@@ -88,8 +89,8 @@ flags! {
         /// Runs commands as the user that the task or its framework specifies; only root can switch users.
         switch_user: bool = "true";
         /// Maximum number of processes and threads of a command without a container; 0 means no limit.
-        // Compat: in Mesos, `cgroups/pids` sets no limit. The default here is far above what servers need, yet keeps
-        // the machine usable if a task runs a fork bomb.
+        // Compat: in Mesos, the `cgroups/pids` isolator sets no limit. The default here is far above what a typical
+        // server process needs, yet low enough to keep the machine usable if a task runs a fork bomb.
         max_processes_per_task: u64 = "4096";
         /// Environment variables for every command. Takes a JSON object such as `{"LANG": "C.UTF-8"}`, or the path of a
         /// file that contains such an object.
@@ -150,7 +151,8 @@ flags! {
         /// When to remove unused images that this agent has pulled. The least recently used images go first. Takes
         /// `off`, a JSON object, or the path of a JSON file. Example: `{"image_disk_headroom": 0.1,
         /// "image_disk_watch_interval": {"nanoseconds": 300000000000}, "excluded_images": []}`.
-        // Compat: Mesos removes images only if this flag is set, and only those of the Mesos containerizer.
+        // Compat: Ekiden removes unused images by default. Mesos removes images only if this flag is set, and even then
+        // only images of the Mesos containerizer.
         image_gc_config: FlagImageGc = "{}";
         /// Directory for log files, which are named as in Mesos: `mesos-slave.INFO` links to the newest.
         log_dir: Option<PathBuf>;

@@ -36,7 +36,7 @@ pub(super) fn read(
         let name = written.to_lowercase();
         let Some((group, flag, is_negated)) = program.find(&name) else {
             problems.push(unknown(program, &name));
-            // Skip the value of an unknown flag, which would otherwise be reported as a second problem.
+            // Skip the unknown flag's value. Otherwise the value would be reported as a second problem.
             args.next_if(|next| value.is_none() && !next.starts_with("--"));
             continue;
         };

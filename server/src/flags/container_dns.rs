@@ -20,7 +20,7 @@ pub(crate) struct FlagContainerDns {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Config {
-    /// Networks of the Mesos containerizer; must be empty, because commands use the network of the host.
+    /// Networks of the Mesos containerizer. This list must be empty, because command tasks use the host's network.
     #[serde(default)]
     mesos: Vec<serde_json::Value>,
     #[serde(default)]

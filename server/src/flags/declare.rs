@@ -1,7 +1,7 @@
-//! `flags!`: declares each supported flag once.
+//! The `flags!` macro, which lets each supported flag be declared in one place.
 //!
-//! An entry generates both the field that holds the value and the row of the flag table, so neither can exist without
-//! the other.
+//! Each entry in the macro generates both the struct field that holds the flag's value and the flag's row in the flag
+//! table. So a flag can never have a field without a row, or a row without a field.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,8 @@ pub(crate) trait FlagSet: Sized {
     fn shown(&self) -> BTreeMap<String, String>;
 }
 
-/// Declares a struct of flags: doc comments are the help text, `=` sets the default, and `=>` calls methods of `Flag`.
+/// Declares a struct of flags. On each field, the doc comment becomes the help text, `=` sets the default value, and
+/// `=>` calls methods of `Flag`.
 macro_rules! flags {
     (
         $(#[doc = $about:literal])+

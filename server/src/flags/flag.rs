@@ -7,7 +7,8 @@ pub(crate) enum State {
     Works,
     /// Accepted with a warning, because it has no effect here.
     Ignored,
-    /// The program does not start, because running without the requested behaviour would be unsafe.
+    /// Setting the flag prevents the program from starting. The flag is unsupported, and it would be unsafe to run
+    /// without the behaviour that it requests.
     Refused,
 }
 
@@ -121,8 +122,8 @@ pub(crate) struct Group {
     pub(crate) folder: &'static str,
     /// Prefixes that turn a switch off.
     pub(crate) negations: &'static [&'static str],
-    /// Optional prefix for a flag name on the command line. It selects this group when another group has a flag of the
-    /// same name.
+    /// A prefix that may be put before a flag name on the command line. If another group has a flag of the same name,
+    /// the prefix selects this group's flag.
     pub(crate) qualifier: &'static str,
     pub(crate) flags: &'static [&'static [Flag]],
 }
@@ -149,7 +150,7 @@ pub(crate) struct Program {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
     pub(crate) groups: &'static [Group],
-    /// Name of the flag that takes its value from `/etc/mesos/zk`. The flag belongs to the first flag group.
+    /// Name of the flag that takes its value from `/etc/mesos/zk`. That flag belongs to the first entry of `groups`.
     pub(crate) zk_file_sets: &'static str,
 }
 

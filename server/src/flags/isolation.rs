@@ -2,8 +2,8 @@
 
 use super::value::FlagValue;
 
-/// Isolators that every command gets, even if they are not requested, provided that the agent may use cgroups and
-/// mounts.
+/// Isolators that apply to every command even if `--isolation` does not list them, provided that the agent is allowed
+/// to use cgroups and mounts.
 const ALWAYS: [&str; 13] = [
     "cgroups/cpu",
     "cgroups/mem",
@@ -49,8 +49,8 @@ impl FlagValue for Isolation {
     fn parse(text: &str) -> Result<Self, String> {
         let names = text.split(',').map(str::trim).filter(|name| !name.is_empty());
         let isolation = Self(names.map(str::to_owned).collect());
-        // A name without a slash refers to a Mesos module. We cannot tell what a module does, so assume that it
-        // restricts a command's privileges.
+        // A name without a slash refers to a Mesos module. We cannot tell what a module does, so assume that the module
+        // restricts the privileges of commands.
         let confines = |name: &&str| CONFINING.contains(name) || !name.contains('/');
         if let Some(name) = isolation.missing().into_iter().find(confines) {
             return Err(format!(

@@ -77,7 +77,8 @@ fn without_password(text: &str) -> String {
     masked().unwrap_or_else(|| text.to_owned())
 }
 
-/// The value with the highest precedence for each flag, and the problems found while reading.
+/// Holds each flag's value, taken from the source with the highest precedence. Also holds the problems that were found
+/// while reading the sources.
 #[derive(Debug)]
 pub(crate) struct Layers {
     pub(super) program: &'static Program,
@@ -201,7 +202,8 @@ impl Layers {
         Reader { at: group, group: flags, given: &self.given, problems: &mut self.problems }
     }
 
-    /// Log lines that list the effective values: one line per source, and one for the defaults.
+    /// Log lines that list the flags' effective values. There is one line for each source (files, environment, command
+    /// line) and one line for the defaults.
     pub(crate) fn effective_values(&self) -> Vec<String> {
         let mut lines: BTreeMap<String, String> = BTreeMap::new();
         let mut defaults = String::new();
@@ -231,8 +233,8 @@ impl Layers {
     }
 }
 
-/// Normalises a switch value from a variable or file. `is_negated` means that the negated name was used, so the value
-/// is inverted.
+/// Normalises the value of a boolean flag that was set in an environment variable or a file. If `is_negated` is true,
+/// the flag was set under its negated name, so the value is inverted.
 pub(super) fn switch_value(is_negated: bool, value: &str) -> String {
     match value {
         "" | "true" | "1" => (!is_negated).to_string(),

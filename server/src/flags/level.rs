@@ -1,4 +1,5 @@
-//! `--logging_level` of Mesos and of Marathon, which name their levels differently.
+//! The values of the `--logging_level` flag. Mesos and Marathon both have this flag, but use different names for the
+//! levels.
 
 use tracing_subscriber::filter::LevelFilter;
 
@@ -32,7 +33,7 @@ impl FlagValue for MesosLevel {
     }
 }
 
-/// Lowest severity that is logged for Marathon's messages. Uses Marathon's level names.
+/// The lowest severity at which Marathon's messages are logged. The levels have the same names as in Marathon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct MarathonLevel(pub(crate) LevelFilter);
 

@@ -111,7 +111,7 @@ flags! {
         /// outside Docker.
         trust_deployers: bool = "false";
         /// Minimum interval between two calls that revive offers.
-        // Compat: the default in the original is 5 s, so an app may have to wait that long.
+        // Compat: the original Marathon's default is 5 s, which can make an app wait that long for offers.
         min_revive_offers_interval: u64 = "200";
         /// Maximum number of deployments that run at the same time.
         max_running_deployments: u32 = "100";
@@ -129,7 +129,8 @@ flags! {
         kill_retry_timeout: u64 = "30000";
         /// Number of recent versions of each app to keep in the log, in addition to the versions in use. Older versions
         /// are kept in the history.
-        // Compat: the default is 50 in the original Marathon, which has no history store.
+        // Compat: the default is 50 in the original Marathon, which has no separate history in which to keep older
+        // versions.
         zk_max_versions: usize = "10";
         /// Lowest severity that is logged for Marathon's messages: `off`, `error`, `warn`, `info`, `debug` or `trace`.
         /// Defaults to the level of the Mesos master in the same process, or else to `info`.
@@ -206,8 +207,8 @@ impl MarathonFlags {
 
     /// The ZooKeeper URL at which the leading Marathon is announced. `mesos_zk` is the Mesos master's `--zk`.
     pub(crate) fn announced_in(&self, mesos_zk: Option<&ZkUrl>) -> Option<ZkUrl> {
-        // Default to `/marathon` only if Mesos uses `/mesos`. Any other path suggests a shared ZooKeeper, in which
-        // `/marathon` may belong to another cluster.
+        // Default to the znode `/marathon` only if Mesos uses `/mesos`. If Mesos uses any other path, the ZooKeeper is
+        // probably shared between clusters, and `/marathon` may belong to another cluster.
         let standard = mesos_zk.filter(|url| url.path() == "/mesos");
         self.zk.clone().or_else(|| standard.map(|url| url.with_path("/marathon")))
     }
@@ -225,7 +226,8 @@ impl MarathonFlags {
         if self.disable_http { self.https_port } else { self.http_port }
     }
 
-    /// Marathon's configuration in a process that is reached as `hostname`. `mesos_zk` is the `--zk` of its master.
+    /// Builds Marathon's configuration. `hostname` is the name at which clients reach this process. `mesos_zk` is the
+    /// `--zk` flag of the Mesos master.
     pub(crate) fn config(&self, mesos_zk: Option<&ZkUrl>, hostname: &str) -> MarathonConfig {
         let hostname = self.hostname.as_deref().unwrap_or(hostname);
         let default = MarathonConfig::new(hostname, self.port());

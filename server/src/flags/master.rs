@@ -40,8 +40,8 @@ flags! {
         /// Name or address under which browsers, clients and agents reach this machine; its address by default.
         hostname: Option<String>;
         /// Resolves the address of this machine to a host name if `--hostname` is not set.
-        // Compat: this flag is on by default in Mesos, which means that Mesos clients need a DNS server that knows
-        // every machine.
+        // Compat: this flag is off by default here but on by default in Mesos. When it is on, clients need a DNS server
+        // that can resolve the name of every machine.
         hostname_lookup: bool = "false";
         /// Hosts of all masters, listed in the same order on every master: `zk://HOST:2181,HOST:2181,HOST:2181/mesos`.
         /// The URL may instead name an existing ZooKeeper. The leader is then announced there, and credentials in the

@@ -53,7 +53,8 @@ fn write_pages(command: &Command, folder: &Path) -> io::Result<()> {
     page.generate_to(folder).map(drop)
 }
 
-/// The whole command line, with every supported flag and without hidden subcommands.
+/// Builds the definition of the whole command-line interface. It includes every supported flag, and leaves out hidden
+/// subcommands.
 fn command_line() -> Command {
     let cli = Cli::command();
     let visible = cli.get_subcommands().filter(|subcommand| !subcommand.is_hide_set());
@@ -83,8 +84,8 @@ fn described(name: &'static str, program: &'static Program) -> Command {
         .override_usage(format!("{} [--NAME=VALUE]...", program.name));
     for (at, group) in program.groups.iter().enumerate() {
         for flag in visible(group, State::Works) {
-            // If an earlier group has a flag with the same name, the bare name refers to that earlier flag. The current
-            // flag then needs its group's prefix.
+            // If an earlier group has a flag with the same name, the name without a prefix refers to that earlier flag.
+            // The current flag must then be shown with its group's prefix.
             let is_plain = program.find(flag.name).is_some_and(|(found, ..)| found == at);
             let prefix = if is_plain { "" } else { group.qualifier };
             let heading = format!("Flags of {}", group.title);

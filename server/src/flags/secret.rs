@@ -1,4 +1,5 @@
-//! Flags of `ekiden secret`. No flag takes the secret's value, because other users can read a program's arguments.
+//! Flags of `ekiden secret`. The secret's value cannot be passed in a flag, because other users can read a program's
+//! arguments.
 
 use std::path::PathBuf;
 

@@ -8,7 +8,8 @@ use super::{AGENT, Group, Layers, MARATHON, MASTER, Program, file, zookeeper};
 /// An environment variable counts as a security setting if a word in its name starts with one of these prefixes.
 const TOPICS: [&str; 8] =
     ["SSL", "TLS", "KEYSTORE", "AUTHENTICAT", "AUTHORIZ", "CREDENTIAL", "ACL", "SECCOMP"];
-/// Mesos gives this variable to executors, so a process that runs as a task may inherit it.
+/// This variable is ignored rather than refused. Mesos sets it for executors, so a process that runs as a task may
+/// inherit it.
 const EXECUTOR_TOKEN: &str = "MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
 /// The environment variables from which the start scripts of ZooKeeper and Marathon take JVM options.
 const JAVA_VARIABLES: [&str; 3] = ["JAVA_OPTS", "JVMFLAGS", "SERVER_JVMFLAGS"];
@@ -47,7 +48,8 @@ pub(super) fn problems(layers: &Layers, variables: &[(String, String)]) -> Vec<S
 }
 
 /// Finds security settings that are in an environment file but missing from the process's environment. This can happen
-/// because systemd skips lines that start with `export`, whereas the original packages read these files with a shell.
+/// when a line starts with `export`. The original packages read these files with a shell, which accepts such lines, but
+/// systemd skips them.
 fn unloaded_variables(layers: &Layers, variables: &[(String, String)]) -> Vec<String> {
     let mut problems = Vec::new();
     for (file, programs) in VARIABLE_FILES {
@@ -98,14 +100,14 @@ fn is_unknown(program: &Program, name: &str) -> bool {
         rest.is_some_and(|rest| group.find(&rest.to_lowercase()).is_some())
             || group.flags().any(|flag| flag.variables.contains(&name))
     };
-    // Also accept the variables of both the master and the agent. The two programs use the same `MESOS_` prefix and
-    // often share an environment file.
+    // Also accept any variable that belongs to the master or to the agent. Those two programs use the same `MESOS_`
+    // prefix and often share an environment file.
     let mut groups = program.groups.iter().chain(MASTER.groups).chain(AGENT.groups);
     has_prefix && !name.starts_with(TASK_PREFIX) && !groups.any(knows)
 }
 
-/// Finds security settings that one environment variable turns on while another variable, with higher precedence, turns
-/// them off.
+/// Finds security settings on which two environment variables disagree: one variable turns the setting on, but a
+/// variable with higher precedence turns it off.
 fn contradictions(program: &Program, variables: &[(String, String)]) -> Vec<String> {
     let find = |wanted: &&str| {
         let (name, value) = variables.iter().find(|(name, _)| name == wanted)?;

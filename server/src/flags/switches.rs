@@ -5,7 +5,8 @@ use clap::{Args, Subcommand};
 use super::FlagDuration;
 use super::cluster::Target;
 
-// This enum and the `Args` structs below have no doc comments, because clap would show them as the parent's help.
+// This enum and the `Args` structs below have no doc comments, because clap would show such comments as the help text
+// of the parent command.
 #[derive(Debug, Subcommand)]
 pub(crate) enum SwitchCommand {
     /// Lists, drains, deactivates and removes agents.

@@ -479,7 +479,8 @@ fn the_guides_files_are_read_regardless_of_line_endings_and_comments() {
     }
 }
 
-/// Command lines from the service files of the original packages; many scripts contain lines like these.
+/// These command lines come from the service files of the original Mesos and Marathon packages. Many scripts contain
+/// similar lines.
 #[test]
 fn typical_mesos_and_marathon_command_lines_cause_no_warnings() {
     let start_with = |line: &str| Start::with(&line.split_whitespace().collect::<Vec<_>>());

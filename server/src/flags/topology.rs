@@ -13,8 +13,8 @@ pub(crate) struct Topology {
     pub(crate) masters: BTreeMap<u8, Server>,
     /// The masters that do not vote.
     pub(crate) observers: BTreeSet<u8>,
-    /// Whether the masters' numbers come from `zoo.cfg`. Otherwise they are positions in `--zk`, which shift when a
-    /// master is removed.
+    /// Whether the masters' numbers come from `zoo.cfg`. Otherwise each master's number is its position in `--zk`, so
+    /// the numbers shift when a master is removed.
     pub(crate) is_numbered: bool,
     /// This master's number, if it was given.
     pub(crate) myid: Option<u8>,

@@ -126,7 +126,8 @@ macro_rules! numbers {
 
 numbers!(u8, u16, u32, u64, usize);
 
-/// Parses a whole number in a subcommand's arguments. Clap's own parsers do not say what they expected.
+/// Parses a whole number in a subcommand's arguments. This is used instead of clap's own parsers, whose error messages
+/// do not say what was expected.
 pub(super) fn whole_number<T>(text: &str, range: RangeInclusive<T>) -> Result<T, String>
 where
     T: FromStr + PartialOrd + fmt::Display,
@@ -214,7 +215,7 @@ impl FromText for Attributes {
     }
 }
 
-/// Joins the items of a list that are on separate lines.
+/// Turns a list with one item per line into a semicolon-separated list.
 ///
 /// Source: apache/mesos: src/v1/attributes.cpp (a line ending separates items, just as a semicolon does).
 fn join_lines(text: &str) -> String {

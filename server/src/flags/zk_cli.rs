@@ -136,8 +136,9 @@ impl ZkFlags {
     pub(crate) fn ensemble(&self) -> Result<ZkEnsemble> {
         let mut ensemble = if let Some(text) = &self.server {
             let (ensemble, path) = ZkEnsemble::parse(text).context("--server")?;
-            // Reject any path other than `/` or `/mesos`. Other clients treat the path as a chroot, so silently
-            // ignoring it could make a command delete the wrong nodes.
+            // Reject any path other than `/` or `/mesos`. Other ZooKeeper clients treat the path as a chroot, but this
+            // client does not. If the path were silently ignored, a command could delete nodes outside the chroot that
+            // the user intended.
             ensure!(
                 matches!(path, "" | "/" | "/mesos"),
                 "--server cannot have a chroot; give the full path of the node instead"
@@ -206,7 +207,8 @@ fn node_path(text: &str) -> Result<String, &'static str> {
     }
 }
 
-/// Validates a path, but keeps a trailing `/`. With that slash, a sequential node gets a purely numeric name.
+/// Validates a path, but keeps any trailing `/`. The slash matters when creating a sequential node: the node's name is
+/// then just the sequence number.
 fn path_as_written(text: &str) -> Result<String, &'static str> {
     node_path(text).map(|_| text.to_owned())
 }

@@ -1,6 +1,6 @@
 //! Reads `zoo.cfg` and `myid`, the configuration files of a ZooKeeper server.
 //!
-//! They name the members of the cluster and configure the port for ZooKeeper clients.
+//! These files list the members of the cluster and set the port for ZooKeeper clients.
 
 mod options;
 
@@ -77,7 +77,8 @@ pub(super) fn read(
 }
 
 impl ZooKeeperFiles {
-    /// The client port options of master `number`. Its `server.N` line overrides the global address and port.
+    /// The client port options of the master numbered `number`. An address or port in that master's `server.N` line
+    /// overrides the global setting.
     pub(crate) fn options_of(&self, number: u64) -> ClientOptions {
         let own = u8::try_from(number).ok().and_then(|number| self.addresses.get(&number));
         let (own, all) = (own.cloned().unwrap_or_default(), self.clients.clone());

@@ -1,10 +1,11 @@
 //! Records app versions and deployments, from the snapshots and events of the leading Marathon.
 //!
-//! Snapshots contain the versions; events say who requested a change and how its deployment ended. Both can arrive in
-//! any order and more than once. Records that belong to the same change are linked by the root group's version.
+//! Snapshots contain the versions. Events say who requested a change and how its deployment ended. Snapshots and events
+//! can arrive in any order and more than once. Records that belong to the same change are linked by the root group's
+//! version.
 //!
-//! One change can create thousands of versions, more than the store accepts at once. They are queued here rather than
-//! dropped. The queue needs little memory, because it shares the app definitions with the snapshot.
+//! One change can create thousands of versions, which is more than the store accepts at once. The versions are queued
+//! here rather than dropped. The queue needs little memory, because it shares the app definitions with the snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -35,8 +36,8 @@ pub(crate) async fn follow(marathon: Handle, history: History, clock: Clock) {
     let mut leading = marathon.leading();
     let mut events = marathon.follow_events();
     loop {
-        // Keep only the snapshot receiver. Holding the handle would keep the driver alive, because it exits only when
-        // all its handles are dropped.
+        // Keep only the snapshot receiver, not the core's handle. The driver exits only when all handles are dropped,
+        // so holding the handle here would keep the driver alive.
         let states = leading.borrow_and_update().as_ref().map(|core| core.subscribe());
         let Some(mut states) = states else {
             if leading.changed().await.is_err() {
@@ -55,7 +56,8 @@ pub(crate) async fn follow(marathon: Handle, history: History, clock: Clock) {
                             history.record(record);
                         }
                     }
-                    // The event reader fell behind, or the leadership ended. Missed changes are still in the snapshots.
+                    // The event stream has ended, because this reader fell behind or the leadership ended. Subscribe
+                    // again. Any changes that were missed can still be found in the snapshots.
                     None => {
                         events = marathon.follow_events();
                         history.record(resumed(&states.borrow(), clock.wall()));
@@ -95,7 +97,7 @@ async fn newest(history: &History) -> Option<i64> {
     })
 }
 
-/// Recording progress during one leadership term: what has been recorded, and what is still queued.
+/// Tracks which changes have been recorded in the history during one leadership term, and which are still queued.
 #[derive(Debug, Default)]
 struct Changes {
     versions: Versions,
@@ -107,9 +109,9 @@ struct Changes {
 }
 
 impl Changes {
-    /// Creates the state for a new leadership term, and queues the definitions that the history may lack: those at
-    /// version `newest` or later. `newest` itself is included, because an earlier leader may have recorded only part of
-    /// that change.
+    /// Creates the state for a new leadership term, and queues the app definitions that may be missing from the
+    /// history. These are the definitions whose version is `newest` or later. `newest` itself is included, because an
+    /// earlier leader may have recorded only some of the definitions with that version.
     fn resume(state: &Snapshot, newest: Option<i64>) -> Self {
         let is_new = |definition: &&Arc<VersionedRunSpec>| {
             newest.is_none_or(|newest| definition.version.as_millis() >= newest)
@@ -163,8 +165,8 @@ impl Changes {
         }
     }
 
-    /// Remembers which client requested a change. If any versions from that change were already recorded without a
-    /// caller, queues them to be recorded again.
+    /// Remembers which client requested a change. Some app versions from that change may already have been recorded
+    /// without the client's details. Those versions are queued to be recorded again.
     fn note_caller(&mut self, post: &ApiPost) {
         let version = post.app_definition.version.as_deref();
         let Some(changed_at) = version.and_then(|text| Timestamp::parse(text).ok()) else { return };
@@ -195,8 +197,8 @@ impl Changes {
                 let ended = at(&done.timestamp);
                 self.deployment(&done.plan, Outcome::Succeeded, None, ended, now)
             }
-            // Skip changes that were refused because of a deployment lock. This event is published for them too, but
-            // their deployment never started.
+            // Skip changes that were refused because another deployment held a lock. `DeploymentFailed` is also
+            // published for such a change, even though its deployment never started.
             Event::DeploymentFailed(failed)
                 if failed.reason != Refusal::Locked(Vec::new()).to_string() =>
             {
@@ -240,7 +242,8 @@ impl Changes {
     }
 }
 
-/// Builds a record that lists the running deployments. The history uses it to mark all other deployments as ended.
+/// Builds a record that lists the running deployments. When the history receives this record, it marks every deployment
+/// that is not listed as ended.
 fn resumed(state: &Snapshot, now: Timestamp) -> Record {
     let running = state.deployments.keys().map(ToString::to_string).collect();
     Record::Resumed { running, at_ms: now.as_millis() }

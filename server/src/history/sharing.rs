@@ -54,8 +54,8 @@ async fn copy(
         let answer =
             cluster.query(from, serde_json::to_vec(&bookmark.with_audit())?.into()).await?;
         if answer.is_empty() {
-            // The other master may have been downgraded, so fall back to a cursor (`Bookmark`) that older versions can
-            // parse.
+            // An empty answer may mean that the other master has been downgraded and cannot parse our cursor
+            // (`Bookmark`). Fall back to a cursor that older versions can parse.
             *bookmark = bookmark.for_any_version();
         }
         let Export { records, next } = serde_json::from_slice(&answer)?;

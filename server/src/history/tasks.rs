@@ -15,7 +15,8 @@ use wire::mesos::v1::task_status::Reason;
 use crate::clock::Clock;
 use crate::console::cluster::{Published, amount_of, task_row};
 
-/// How many tasks from earlier leaders the console shows; matches the master's per-framework limit.
+/// How many tasks the console shows from before the current leader was elected. The number matches the master's limit
+/// on completed tasks per framework.
 const MAX_EARLIER_TASKS: u32 = 1_000;
 /// How long a new leader waits for the history file before starting without it.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -24,7 +25,7 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) type EarlierTasks = watch::Receiver<Arc<Vec<TaskRow>>>;
 
 /// Watches the snapshots in `published` and records each task that ends, until the master stops publishing. Also loads
-/// the tasks that were recorded in previous leadership terms, and sends them on the channel `earlier`.
+/// the tasks that ended under previous leaders, and sends them on the `earlier` channel.
 pub(crate) async fn follow(
     mut published: Published,
     history: History,
@@ -187,8 +188,8 @@ impl Seen {
     }
 }
 
-/// Converts a recorded task to a console row. The host is left empty: it is shown only if the task's agent still
-/// exists, and only the master's current state can tell that.
+/// Converts a recorded task to a console row. The row's host is left empty here. A host is shown only if the task's
+/// agent still exists, and checking that requires the master's current state.
 fn row(task: TaskRecord) -> TaskRow {
     TaskRow {
         framework_id: task.framework_id,

@@ -1,4 +1,4 @@
-//! Tests the history, using real cores, a real file and the same queries as the consoles.
+//! Tests the history, using the real state machines, a real history file and the same queries as the consoles.
 
 use std::time::Duration;
 
@@ -127,8 +127,8 @@ fn report_end(master: &mut Master) {
         latest_state: ended.state,
         status: ended,
     };
-    // Use link 7, on which the test cluster's agent re-registered. Unlike a registration, this frame must carry the
-    // epoch and the link number.
+    // The test cluster's agent re-registered on link 7, so send the update on that link. Unlike a registration frame, a
+    // status update frame must carry the epoch and the link number.
     let (epoch, link) = (master.snapshot().config.epoch.0, 7);
     let body = Some(agent_frame::Body::UpdateStatus(update));
     let frame = Box::new(AgentFrame { epoch, link, body });
@@ -197,7 +197,8 @@ async fn the_console_still_shows_earlier_tasks_after_a_restart() {
 
     let second = Process::start(folder.path());
     let mut later = master_of(Epoch(8));
-    // This master never sees the task end, so the completed task that the console lists must come from the history.
+    // The second master never receives the task's final status. So if the console lists the task as completed, the row
+    // must have come from the history.
     apply(&mut later, Command::StreamClosed { stream: StreamId::new("s") });
     let (console, _publish) = second.console(&later);
     let completed =
@@ -229,7 +230,8 @@ async fn a_task_end_seen_by_two_masters_is_recorded_once() {
     publish.send_replace(Some(Arc::new(master.snapshot())));
     recorded(&first, 1).await;
     first.stop().await;
-    // The acknowledgement never reached the agent, so the agent reports the end again.
+    // The acknowledgement never reached the agent, so the agent reports the task's end again, this time to a second
+    // master.
     let second = Process::start(folder.path());
     let mut later = master_of(Epoch(8));
     let (console, publish) = second.console(&later);
@@ -241,8 +243,9 @@ async fn a_task_end_seen_by_two_masters_is_recorded_once() {
     })
     .await;
     assert_eq!((page.total, page.rows[0].is_earlier), (1, false));
-    // End a marker task. Tasks are recorded in the order in which they ended, so any duplicate of the nginx task would
-    // be stored before the marker.
+    // Check that the nginx task is not recorded twice. To do so, end a second task as a marker and wait until it is
+    // recorded. Tasks are recorded in the order in which they ended, so any duplicate would be stored before the
+    // marker.
     end_mark(&mut later);
     publish.send_replace(Some(Arc::new(later.snapshot())));
     let rows = recorded(&second, 2).await;

@@ -91,7 +91,8 @@ impl Balancer {
                 readiness::report();
                 is_ready = true;
             }
-            // Report once before waiting, because a steady flow of changes would always interrupt the wait below.
+            // Report the drained tasks once before waiting. Otherwise a steady flow of changes could keep interrupting
+            // the wait below, and no report would be sent.
             let mut is_drained = report_drained(&control, draining, &drained).await;
             let wait = async {
                 let started = Instant::now();
@@ -135,8 +136,9 @@ impl Balancer {
             return Ok(());
         }
         let outcome = self.reload(plan.clone()).await;
-        // If the reload fails (on a full disk, say), still update the running worker's servers. Marathon waits only a
-        // limited time before it kills a draining task, and the worker must stop using the task by then.
+        // Even if the reload fails (on a full disk, say), update the server list of the running HAProxy worker.
+        // Marathon waits only a limited time before it kills a draining task, and HAProxy must stop using the task by
+        // then.
         if outcome.is_err()
             && let Some((commands, after)) = self.loaded.change_towards(&plan)
         {
@@ -191,7 +193,8 @@ impl Balancer {
     }
 }
 
-/// Reports the tasks in `draining` that no HAProxy worker still uses. Returns whether all of them have drained.
+/// Reports which of the tasks in `draining` are no longer used by any HAProxy worker. Returns whether that is true of
+/// every task in `draining`.
 async fn report_drained(
     control: &Control,
     draining: &[String],

@@ -33,8 +33,8 @@ use super::client::Client;
 use crate::certificate::seal::Seal;
 use crate::cluster_secret::ClusterSecret;
 
-/// How long a challenge request waits for this balancer to learn its token. The CA may send the request before this
-/// balancer has read the order.
+/// How long this balancer delays its response to an ACME challenge if it does not know the challenge's token yet. The
+/// CA may send the challenge before this balancer has read the certificate order that contains the token.
 const CHALLENGE_WAIT: Duration = Duration::from_secs(4);
 
 /// Where certificates come from.

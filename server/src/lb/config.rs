@@ -1,8 +1,9 @@
 //! Renders HAProxy's configuration for a plan, without any I/O. Paths are relative to the work directory.
 //!
-//! After a reload, the old worker keeps its idle connections, because closing one could lose a request that is in
-//! flight. However, the old worker's server list can no longer be changed. It therefore forwards any further request to
-//! the current worker through `handover.sock`, and closes the connection after the response.
+//! After a reload, the old HAProxy worker keeps its idle connections open, because closing a connection could lose a
+//! request that is in flight. However, the old worker's server list can no longer be updated. So the old worker
+//! forwards any further request to the current worker through `handover.sock`, and closes the connection after the
+//! response.
 
 use std::fmt::{self, Formatter};
 use std::net::SocketAddr;
@@ -51,7 +52,8 @@ backend current_worker
   server current unix@handover.sock send-proxy-v2
 ";
 
-/// The last lines of every public HTTP frontend. They replace any forwarding headers that the client sent.
+/// The last configuration lines of every public HAProxy HTTP frontend. These lines replace any forwarding headers that
+/// the client sent.
 const FORWARD: &str = "  option idle-close-on-response
   http-request del-header '^(forwarded|x.real.ip|x.forwarded.(for|host|port|proto))$' -m reg
   http-request set-header X-Forwarded-For %[src]
@@ -60,8 +62,8 @@ const FORWARD: &str = "  option idle-close-on-response
   use_backend current_worker if { stopping } { var(proc.leaving) -m int 0 }
   use_backend %[var(txn.backend)]
 ";
-/// Health check options of a backend server. Connection failures in live traffic also mark the server down, so that
-/// retries do not alternate between dead servers.
+/// Health check options for a backend server. HAProxy also marks the server as down when connections for real requests
+/// fail. Otherwise retries could keep alternating between dead servers.
 const CHECK: &str =
     " check inter 2s downinter 500ms fall 2 rise 1 observe layer4 error-limit 2 on-error mark-down";
 const CHOOSE: &str = "  http-request set-var(txn.backend)";
@@ -98,10 +100,11 @@ pub(super) fn text(settings: &Settings, plan: &Plan, list: &str) -> String {
     text.to_string()
 }
 
-/// The text after a server's name, both in the configuration and in the command that adds the server.
+/// The text that follows a backend server's name. The same text is used in the HAProxy configuration and in the runtime
+/// command that adds the server.
 pub(super) fn server(service: &Service, Server { address, weight }: &Server) -> String {
-    // Marathon decides which tasks are healthy. This check just detects dead servers sooner, even while Marathon is
-    // unreachable.
+    // Marathon decides which tasks are healthy. HAProxy's own check only serves to detect dead servers sooner, and it
+    // keeps working while Marathon is unreachable.
     let check = if service.is_checked { CHECK } else { "" };
     let proxy = service.options.send_proxy.map(|option| format!(" {option}")).unwrap_or_default();
     format!("{address} weight {weight}{check}{proxy}")

@@ -52,8 +52,9 @@ impl Processes {
     }
 
     pub(super) fn workers(self) -> impl Iterator<Item = u32> {
-        // List the current worker last, because old workers hand requests over to the current one. If a caller checked
-        // the current worker first, the caller could miss a request that is handed over between two checks.
+        // List the current worker last. Callers check the workers for requests in this order, and old workers hand
+        // requests over to the current worker. If the current worker came first, a request could move to it after it
+        // had been checked, and the caller would miss that request.
         self.old.into_iter().chain([self.current])
     }
 }

@@ -26,14 +26,14 @@ const RETRY: Duration = Duration::from_millis(250);
 /// Shortest pause between two requests for routes.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// The latest routes; `None` while none are known. The first value is published when the first request to Marathon
-/// completes; if that request fails, the value comes from the cache file.
+/// The latest routes, or `None` while no routes are known. The first value is published when the first request to
+/// Marathon completes. If that request fails, the first value is read from the cache file instead.
 pub(super) type Latest = Option<Arc<Routes>>;
 
 pub(super) struct Feed {
     client: Client,
-    /// API path for this balancer's reports. The path contains the balancer's name. A new name is generated at each
-    /// start, so that balancers on cloned machines never have the same name.
+    /// API path to which this balancer sends its reports. The path contains the balancer's name. The balancer generates
+    /// a new name each time it starts, so that balancers on cloned machines never share a name.
     own_path: String,
     file: PathBuf,
     status: watch::Sender<Status>,
@@ -45,7 +45,8 @@ impl Feed {
         Self { client, own_path, file: folder.join("routes.json"), status }
     }
 
-    /// Follows the routes and sends reports until `stop` is cancelled, and then deregisters.
+    /// Starts a task that watches Marathon's routes and sends this load balancer's reports. When `stop` is cancelled,
+    /// the task deregisters the load balancer.
     pub(super) fn start(
         self,
         tracker: &TaskTracker,
@@ -89,12 +90,14 @@ impl Feed {
         }
     }
 
-    /// Waits for a revision other than `known`, and publishes it. A failure resets `known` to `None`.
+    /// Waits until Marathon has routes with a revision other than `known`, and publishes those routes. If the request
+    /// fails, `known` is reset to `None`.
     async fn poll(&self, known: &mut Option<u64>, publish: &watch::Sender<Latest>) -> Result<()> {
         let after = known.take();
         if after.is_none() {
-            // Register with Marathon (by sending an empty report) before fetching routes. Otherwise Marathon could kill
-            // a task in those routes without waiting for this balancer to drain it.
+            // Register with Marathon (by sending an empty report) before fetching the routes. Otherwise Marathon would
+            // not know about this balancer, and could kill a task listed in those routes without waiting for this
+            // balancer to drain the task.
             self.report(&Report::default()).await?;
         }
         let query = after.map(|revision| format!("?after={revision}")).unwrap_or_default();

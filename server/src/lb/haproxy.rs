@@ -146,8 +146,8 @@ impl Haproxy {
     pub(super) async fn stop(&mut self) {
         let Some(mut master) = self.master.take() else { return };
         let _ = timeout(SHUTDOWN_GRACE, async {
-            // During a reload, a stopping HAProxy worker passes requests on to the new worker. There is no new worker
-            // at shutdown, so tell this worker to serve the requests itself.
+            // An HAProxy worker that is stopping normally passes requests on to its successor, as a reload requires. At
+            // shutdown there is no successor, so tell the worker to serve the requests itself.
             let _ = self
                 .control
                 .change(&["experimental-mode on;set var proc.leaving int(1)".to_owned()])

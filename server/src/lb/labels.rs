@@ -44,7 +44,8 @@ pub(super) struct Options {
 }
 
 impl Options {
-    /// Applies the label `HAPROXY_n_{name}`, and returns whether it was recognized. Errors describe the expected value.
+    /// Applies the label `HAPROXY_n_{name}`, and returns whether the label was recognised. If the value is invalid, the
+    /// error says what kind of value was expected.
     pub(super) fn take(
         &mut self,
         name: &str,
@@ -114,7 +115,8 @@ impl Options {
         labels.into_iter().find_map(|(name, is_set)| is_set.then_some(name))
     }
 
-    /// Labels that have no effect because another label is missing, each paired with the missing label.
+    /// Finds the labels that have no effect because they depend on another label that is not set. Returns the name of
+    /// each such label together with the name of the missing label.
     pub(super) fn incomplete(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         let labels = [
             ("PATH", "VHOST", !self.paths.is_empty() && self.vhosts.is_empty()),

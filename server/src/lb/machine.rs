@@ -32,8 +32,8 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    /// Forces all checks to run again. Resolved addresses are kept, so a host name that no longer resolves keeps its
-    /// last known address.
+    /// Clears the cached results, so that all checks run again. Resolved addresses are not cleared, so a host name that
+    /// no longer resolves keeps its last known address.
     pub(super) fn refresh(&mut self) {
         *self = Self { hosts: std::mem::take(&mut self.hosts), ..Self::default() };
     }
@@ -150,7 +150,8 @@ impl Machine {
 
 async fn look_up(name: &str) -> Option<IpAddr> {
     let found = tokio::net::lookup_host((name.trim_matches(['[', ']']), 0)).await.ok()?;
-    // Pick the lowest address, so that round-robin DNS causes no reload. IPv4 sorts first.
+    // Always pick the lowest address. Otherwise round-robin DNS would change the result from one lookup to the next,
+    // and HAProxy would be reloaded. IPv4 addresses sort before IPv6 addresses.
     found.map(|address| address.ip()).min()
 }
 
@@ -181,7 +182,8 @@ pub(super) async fn remove_special_files(plan: &mut Plan) {
     }
 }
 
-/// Removes the ports that cannot be bound. The ports in `running` are already bound by HAProxy.
+/// Removes from `plan` the ports that cannot be bound. Ports in the `running` plan are not tested, because HAProxy has
+/// already bound them.
 pub(super) async fn close_taken_ports(settings: &Settings, plan: &mut Plan, running: &Plan) {
     let held: BTreeSet<_> = running.services.iter().flat_map(|service| &service.binds).collect();
     for at in 0..plan.services.len() {
@@ -215,7 +217,7 @@ mod tests {
     #[tokio::test]
     async fn a_failed_lookup_is_repeated_without_a_refresh() {
         let names = BTreeSet::from(["127.0.0.1".to_owned()]);
-        // A failed lookup leaves an entry with a name but no address.
+        // Set up the state that a failed lookup leaves behind: the name is marked as looked up, but has no address.
         let mut machine = Machine { looked_up: names.clone(), ..Machine::default() };
         let found = async {
             while machine.resolve_names(names.clone()).await.is_empty() {

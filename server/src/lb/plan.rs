@@ -46,7 +46,7 @@ pub(super) fn groups(app: &App, index: usize) -> &str {
 }
 
 /// Removes each address that a wildcard address already covers, so that the remaining addresses can all be bound. If
-/// the list contains `::`, `0.0.0.0` is added to it.
+/// the list contains the IPv6 wildcard `::`, the IPv4 wildcard `0.0.0.0` is added as well.
 pub(super) fn without_overlap(ips: &[IpAddr]) -> Vec<IpAddr> {
     let mut all: BTreeSet<IpAddr> = ips.iter().copied().collect();
     if all.contains(&Ipv6Addr::UNSPECIFIED.into()) {

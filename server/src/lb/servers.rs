@@ -25,8 +25,8 @@ impl Loaded {
         Self { plan, disabled: BTreeMap::new() }
     }
 
-    /// Like [`Self::change_to`], but applies only part of `plan`. It updates the server lists of the services whose
-    /// other settings are unchanged, and ignores the rest.
+    /// Like [`Self::change_to`], but applies only part of `plan`: the server lists of those services whose other
+    /// settings are unchanged. The rest of `plan` is ignored.
     pub(super) fn change_towards(&self, plan: &Plan) -> Option<(Vec<String>, Self)> {
         let mut reachable = self.plan.clone();
         for service in plan.services.iter().filter(|it| self.plan.services.contains(it)) {

@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use crate::discovery::{Role, ZooKeeper};
 
-/// Interval between readiness checks of a leader that is loading or suspended.
+/// How often to check whether the leader is ready, while it is loading its state or is suspended.
 const READY_POLL: Duration = Duration::from_millis(50);
 /// Interval between lease checks once the leader has been announced.
 const LEASE_POLL: Duration = Duration::from_secs(1);
@@ -55,8 +55,9 @@ pub(crate) async fn announce(
     }
 }
 
-/// Resolves when two consecutive checks find that the lease is not held. A partitioned leader never learns that it was
-/// replaced, so it must remove its own znode. Otherwise clients would not find the new leader.
+/// Resolves when two consecutive checks find that the lease is not held. The leader must then remove its own znode, or
+/// clients would not find the new leader. It cannot wait to be told, because a partitioned leader never learns that it
+/// was replaced.
 async fn suspended(is_ready: &(impl Fn() -> bool + Sync)) {
     let mut misses = 0;
     while misses < 2 {

@@ -31,7 +31,8 @@ use crate::web::{self, client};
 const LEADER_WAIT: Duration = Duration::from_secs(5);
 /// Shortest pause between two attempts.
 const RETRY: Duration = Duration::from_millis(5);
-/// How long to wait for a former leader to respond if the request cannot be retried.
+/// After a leader change, how long to keep waiting for the former leader's response to a request that cannot be
+/// retried.
 const FORMER_LEADER_TIMEOUT: Duration = Duration::from_millis(250);
 /// The largest body that any forwarded endpoint takes.
 const MAX_BODY: usize = 40 << 20;
@@ -154,7 +155,8 @@ impl Forwarder {
         if is_event_stream(&response) {
             return self.end_with_leadership(response, Some(leader));
         }
-        // Abort the body if the leader changes. If the old leader's machine has died, the client would otherwise hang.
+        // Abort the response body if the leader changes. Without this, the client would hang if the old leader's
+        // machine had died.
         let this = Arc::clone(self);
         response.map(|body| {
             let state = (body.into_data_stream(), this, leader);
@@ -228,8 +230,8 @@ async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next:
         );
     }
     let request = Request::from_parts(head, Body::from(Bytes::clone(&body)));
-    // Dropping `body` releases the semaphore permit that a large request body holds. The local handler reads the body
-    // again, and needs a permit to do so.
+    // Drop `body` first. A large request body holds a semaphore permit until it is dropped. The local handler reads the
+    // request body again, and needs a permit of its own to do so.
     drop(body);
     forwarder.handle_locally(request, next).await
 }

@@ -1,7 +1,8 @@
-//! Handles unreadable stored records: the leader resigns, logs the reason once, and backs off before campaigning again.
+//! Handles stored records that the leader cannot read. The leader resigns, logs the reason once, and backs off before
+//! campaigning again.
 //!
-//! The records stay unreadable unless a master that runs a newer version becomes the leader and changes them. Retries
-//! are therefore likely to fail for the same reason, and an operator has to act on the first log message.
+//! The records stay unreadable unless a master with a newer Ekiden version becomes the leader and changes them. Retries
+//! are therefore likely to fail for the same reason, so an operator has to act on the first log message.
 
 use std::time::Duration;
 
@@ -10,7 +11,8 @@ const FIRST_PAUSE: Duration = Duration::from_secs(5);
 /// The longest pause.
 const MAX_PAUSE: Duration = Duration::from_secs(60);
 
-/// Counts how many times in a row a candidate has failed to recover its stored state since it was last the leader.
+/// Counts a candidate's consecutive failures to recover its stored state. Only failures since the candidate was last
+/// the leader are counted.
 #[derive(Debug, Default)]
 pub(crate) struct Unreadable {
     count: u32,

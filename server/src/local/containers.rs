@@ -43,7 +43,7 @@ pub(super) async fn remove_all(socket: &Path, cluster: &str) -> anyhow::Result<u
     Ok(found.len())
 }
 
-/// Kills all of the cluster's command tasks. Call this before removing their folders.
+/// Kills all of the cluster's command tasks. Call this before removing the tasks' folders.
 pub(super) async fn end_commands(data: &DataFolder) -> anyhow::Result<()> {
     for work_dir in data.agent_work_dirs() {
         kill_commands(&work_dir).await?;
@@ -51,7 +51,8 @@ pub(super) async fn end_commands(data: &DataFolder) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Kills the command tasks of the agent in `work_dir`, and returns their number. The agent must already have exited.
+/// Kills the command tasks of the agent in `work_dir`, and returns how many were killed. The agent must already have
+/// exited.
 pub(super) async fn kill_commands(work_dir: &Path) -> anyhow::Result<usize> {
     // There is nothing to kill if the agent was never started or does not run command tasks.
     let Ok(identity) = std::fs::read_to_string(work_dir.join("meta/identity")) else {
@@ -69,8 +70,8 @@ pub(super) async fn kill_commands(work_dir: &Path) -> anyhow::Result<usize> {
 
 /// Simulates a machine crash by killing the containers of the agent in `work_dir`. Returns how many were running.
 ///
-/// The agent's process must have ended. If the agent created a container that has not started yet, that container is
-/// removed too, because the engine may already have received a request to start it.
+/// The agent's process must already have exited. A container that has been created but not started is removed, because
+/// it might still start: the engine may already have received the agent's start request.
 pub(super) async fn kill_agent(socket: &Path, work_dir: &Path) -> anyhow::Result<usize> {
     let file = work_dir.join("meta/identity");
     let identity = std::fs::read_to_string(&file)

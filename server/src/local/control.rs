@@ -64,7 +64,8 @@ impl Request {
 /// Listens in the data folder. Commands are handled one at a time; when the queue is full, clients wait.
 pub(super) fn listen(data: &Path) -> anyhow::Result<mpsc::Receiver<Request>> {
     let path = data.join(SOCKET);
-    // We hold the lock of the folder, so an existing socket was left behind by a cluster that has crashed.
+    // We hold the lock on the data folder, so no other cluster is using it. An existing socket must have been left
+    // behind by a cluster that crashed.
     match std::fs::remove_file(&path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             return Err(error).with_context(|| format!("cannot remove {}", path.display()));

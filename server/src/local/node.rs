@@ -191,7 +191,8 @@ impl Node {
             .stdin(Stdio::piped())
             .stdout(log.try_clone()?)
             .stderr(log)
-            // Ctrl-C at the terminal must reach only the parent, which stops its nodes in order.
+            // Put the node in its own process group, so that Ctrl-C at the terminal reaches only the parent process.
+            // The parent then stops the nodes in order.
             .process_group(0)
             .spawn()
             .with_context(|| format!("cannot start {} from {}", plan.name, program.display()))?;

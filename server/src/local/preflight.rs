@@ -33,7 +33,7 @@ pub(super) async fn check_ports_free(plans: &[Plan]) -> anyhow::Result<()> {
 }
 
 /// Waits until all masters are voters, all services respond and every agent has registered. `existing` lists the
-/// masters that had data at startup; any other masters are added to the cluster.
+/// masters that already had data at startup. While waiting, this function adds the remaining masters to the cluster.
 pub(super) async fn ready(flags: LocalFlags, existing: Vec<u8>, login: Login) {
     while is_ready(&flags, &existing, &login).await != Some(true) {
         tokio::time::sleep(POLL).await;

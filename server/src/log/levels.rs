@@ -1,6 +1,7 @@
-//! Changes the levels of the log while the process runs.
+//! Changes log levels while the process is running.
 //!
-//! Loggers are named by module path. Submodules inherit a logger's level unless they have their own.
+//! Loggers are named by module path. A submodule inherits the level of its parent module unless it has a level of its
+//! own.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

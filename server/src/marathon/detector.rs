@@ -16,14 +16,15 @@ use crate::flags::MasterAddress;
 use crate::tls;
 use crate::web::client;
 
-/// A cheap request that finds the leader: the leader answers it, and the other masters redirect it. `/redirect` is not
-/// used, because even the leader redirects that request. Following that redirect would replace an address that is known
-/// to work with one that may be unreachable.
+/// A cheap request for finding the leader: the leader answers the request, and the other masters redirect it.
+/// `/redirect` is unsuitable, because even the leader answers it with a redirect. Following the leader's redirect would
+/// replace an address that is known to work with an address that may be unreachable.
 const PROBE: &str = "/slaves?slave_id=none";
 const POLL: Duration = Duration::from_secs(1);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Keeps publishing the leading master as `MasterInfo` JSON, the format of its election znode. Never returns.
+/// Tracks the leading master and publishes it through `report`. The value is `MasterInfo` as JSON, the same format as
+/// in the master's election znode. Never returns.
 pub(crate) async fn detect(
     masters: MasterAddress,
     login: Login,
@@ -66,8 +67,8 @@ async fn find_leader(master: &str, login: &Login) -> Option<Authority> {
     let stream = tls::connect(master).await.ok()?;
     let request = Request::get(PROBE).body(Bytes::new()).ok()?;
     let response = client::send(stream, login.sign(request)).await.ok()?;
-    // On 401, assume that this master is the leader. Subscribing to it will then fail with the same error, which gets
-    // logged.
+    // If the master answers 401, assume that it is the leader. The attempt to subscribe to it will then also fail with
+    // 401, and that error gets logged.
     if matches!(response.status(), StatusCode::OK | StatusCode::UNAUTHORIZED) {
         return master.parse().ok();
     }

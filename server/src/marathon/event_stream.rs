@@ -23,7 +23,8 @@ type Sender = broadcast::Sender<Option<Arc<Published>>>;
 pub(crate) struct Events {
     /// Sends events to the console and to readers outside this process.
     readers: Sender,
-    /// The channel for subscribers inside this process. They are not included in the count of readers.
+    /// Sends events to the other subscribers inside this process. These subscribers are not counted as readers of the
+    /// event stream.
     followers: Sender,
     term: Arc<Mutex<Term>>,
 }
@@ -66,8 +67,8 @@ impl Events {
         self.send(Published::new(event, trees));
     }
 
-    /// Subscribes to all events until leadership ends. The queue is unbounded, so its reader must never block on a
-    /// client.
+    /// Subscribes to all events until this process stops being the leader. The returned queue is unbounded, so the code
+    /// that reads it must never wait for a client, or events would pile up in memory.
     pub(super) fn tap(&self) -> mpsc::UnboundedReceiver<Arc<Published>> {
         let (sender, receiver) = mpsc::unbounded_channel();
         self.term().tap = Some(sender);

@@ -34,9 +34,9 @@ pub(crate) enum AskError {
     LeadershipLost,
 }
 
-/// Access to Marathon; cheap to clone.
+/// A handle for sending requests to Marathon. It is cheap to clone.
 ///
-/// If the inbox is full, [`Handle::ask`] waits; requests are not rejected for that reason.
+/// If Marathon's inbox is full, [`Handle::ask`] waits for room instead of rejecting the request.
 #[derive(Debug, Clone)]
 pub(crate) struct Handle(Arc<Shared>);
 
@@ -74,9 +74,9 @@ impl Handle {
         &self.0.config
     }
 
-    /// `host:port` of the leading Marathon, if it is known and able to respond. `None` if this process holds the
-    /// election node but cannot respond, because it is suspended (has no lease), is still recovering, or has failed to
-    /// resign.
+    /// The `host:port` of the leading Marathon, or `None` if the leader is unknown. Also `None` if this process holds
+    /// the election znode but cannot serve requests. That happens when the process is suspended (has no lease), is
+    /// still recovering, or has tried to resign and failed.
     pub(crate) fn leader(&self) -> Option<String> {
         let is_leading = self.0.core.borrow().as_ref().map(|core| core.lease().is_held());
         let leader = self.0.leader.borrow();
@@ -94,7 +94,8 @@ impl Handle {
         core.as_ref().filter(|core| core.lease().is_held()).map(driver::Handle::snapshot)
     }
 
-    /// The core, available while this process leads. Used by components that follow the core's snapshots.
+    /// A channel that holds a handle to Marathon's core while this process is the leader, and `None` otherwise. Used by
+    /// components that watch the core's snapshots.
     pub(crate) fn leading(&self) -> watch::Receiver<Option<driver::Handle<Marathon>>> {
         self.0.core.clone()
     }
@@ -115,8 +116,8 @@ impl Handle {
         if core.send(command(pending.request)).await.is_err() {
             return Err(AskError::NotLeading);
         }
-        // Give up if the lease stays expired for `LEASE_WAIT`. A leader that is cut off from the other masters never
-        // learns that it was replaced, so the request would otherwise hang.
+        // Give up if this leader's lease stays expired for `LEASE_WAIT`. A leader that is cut off from the other
+        // masters never learns that it was replaced, so the request would otherwise hang.
         let lease_lost = async {
             while tokio::time::timeout(LEASE_WAIT, core.lease().held()).await.is_ok() {
                 core.lease().lapsed().await;
@@ -133,7 +134,8 @@ impl Handle {
         self.0.events.subscribe()
     }
 
-    /// Subscribes an internal component to future events, without counting it as a reader.
+    /// Subscribes an internal component to future events. The component is not counted among the event stream's
+    /// readers.
     pub(crate) fn follow_events(&self) -> EventStream {
         self.0.events.follow()
     }
@@ -143,7 +145,7 @@ impl Handle {
         self.0.events.readers()
     }
 
-    /// Sends an event from the HTTP layer (`event_stream_attached`) to all readers.
+    /// Sends an event that originates in the HTTP layer (`event_stream_attached`) to all readers of the event stream.
     pub(crate) fn publish(&self, event: wire::marathon::Event) {
         self.0.events.publish(event);
     }
@@ -191,12 +193,14 @@ impl Replies {
     }
 
     fn waiting(&self) -> std::sync::MutexGuard<'_, BTreeMap<RequestId, oneshot::Sender<Reply>>> {
-        // Every operation leaves the map consistent, so a panic elsewhere cannot have broken it.
+        // Ignore lock poisoning. Every operation leaves the map consistent, so a thread that panicked while holding the
+        // lock cannot have corrupted the map.
         self.0.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// A pending reply. Dropping it, as when the client disconnects, unregisters the request.
+/// A reply that a request is still waiting for. Dropping this value unregisters the request. That happens, for example,
+/// when the client disconnects.
 struct PendingReply<'a> {
     replies: &'a Replies,
     request: RequestId,

@@ -136,7 +136,8 @@ impl Api {
             .ok_or_else(|| ApiError::new(StatusCode::FORBIDDEN, message))
     }
 
-    /// Latest stored state, not filtered for the caller. Waits briefly while no leader is known, as the original does.
+    /// Returns the latest stored state, without filtering it by the caller's permissions. If no leader is known, waits
+    /// briefly for one, as the original Marathon does.
     async fn unfiltered_snapshot(&self) -> Result<Arc<Snapshot>, ApiError> {
         let mut waited = Duration::ZERO;
         loop {
@@ -176,8 +177,8 @@ pub(crate) fn router(api: Api, extra_routes: Router) -> Router {
         .fallback_service(NormalizePath::trim_trailing_slash(all_routes(api, extra_routes)))
 }
 
-/// A new route also needs an entry in `description/openapi.json`. Unless the route is only for operators, it needs an
-/// entry in `access.rs` too.
+/// Builds the router. When you add a route, also add it to `description/openapi.json`. Unless the route is only for
+/// operators, add it to `access.rs` too.
 fn all_routes(api: Api, extra_routes: Router) -> Router {
     Router::new()
         .route("/v2/apps", any(apps::collection))

@@ -58,7 +58,8 @@ impl leader::Candidate for Candidate {
             now: self.clock.now(),
             wall: self.clock.wall(),
         };
-        // Only the leader writes these records, so they cannot change between the two loads.
+        // The records are loaded in two calls, one for each prefix. They cannot change between the calls, because only
+        // the leader (this process) writes them.
         let loaded = [records::PREFIX, records::extensions::PREFIX].map(|it| self.session.load(it));
         Ok(Marathon::recover(start, loaded.iter().flat_map(|records| records.iter()))?)
     }
@@ -73,7 +74,8 @@ impl leader::Candidate for Candidate {
 }
 
 impl Candidate {
-    /// Campaigns until the process stops. If a latch is configured, campaigns only while holding it.
+    /// Campaigns for leadership until the process stops. If a ZooKeeper leader latch is configured, this process
+    /// campaigns only while it holds the latch.
     pub(super) async fn campaign(self) {
         let until = |stop: CancellationToken| {
             let candidate = Self { stop: stop.clone(), ..self.clone() };
@@ -129,9 +131,9 @@ impl Candidate {
             &self.stop,
         );
         let abdicated = self.abdication.notified();
-        // Send the wall-clock time as the first command. It makes the core resume the unfinished work in the stored
-        // records. The core also uses this time to correct timestamps that were written by a master whose clock is
-        // ahead.
+        // Send the wall-clock time as the first command. This command makes the core resume any unfinished work that it
+        // found in the stored records. The core also uses the time to correct timestamps that were written by a master
+        // whose clock is ahead.
         if handle.send(Command::WallClockRead(clock.wall())).await.is_err() {
             return;
         }
@@ -144,7 +146,8 @@ impl Candidate {
             () = webhooks::run(&self.config, tap, handle.subscribe(), leadership.lease()) => {}
             () = prober::run(probe_orders, self.config.core.max_concurrent_probes, handle.clone()) => {}
         }
-        // Wait for the driver to stop, so that it cannot reply to clients once the next core has started.
+        // Wait for the driver to stop. Otherwise it could still be replying to clients after this node has regained
+        // leadership and started a new core.
         driver.stop().await;
     }
 }

@@ -1,6 +1,7 @@
-//! Writes a log for operators of what happens to each app, one line per event.
+//! Logs what happens to each app, one line per event. The log is meant for operators.
 //!
-//! The lines are derived from events. An event leaves the core only after the change that it describes has been stored.
+//! The lines are derived from Marathon's events. Marathon publishes an event only after it has stored the change that
+//! the event describes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -87,8 +88,9 @@ fn of_instance(changed: &InstanceChanged) -> Option<Line<'_>> {
     Some(Line { app: Some(&changed.run_spec_id), is_trouble, text, ..Line::default() })
 }
 
-/// Builds the log line for a task that has failed or is running. The line adds details that only status updates
-/// contain: why the task failed, or which earlier run of the instance it replaces.
+/// Builds the log line for a task that has failed or is running. For a failed task, the line gives the reason. For a
+/// running task, it says which earlier run of the same instance the task replaces, if any. Only status updates contain
+/// these details.
 fn of_task(update: &StatusUpdate) -> Option<Line<'_>> {
     let (task, state, host) = (&update.task_id, &update.task_status, &update.host);
     let is_trouble = is_failure(state);

@@ -1,4 +1,5 @@
-//! Marathon's metrics, named as in the original since 1.7. They count from the start of this process.
+//! Marathon's metrics. They have the names that the original Marathon has used since version 1.7. Counting begins when
+//! this process starts.
 //!
 //! Source: d2iq-archive/marathon: docs/docs/metrics.md.
 
@@ -117,7 +118,8 @@ impl Metrics {
         match effect {
             Effect::Call(Call::Accept { launches, .. }) => {
                 self.add(OFFERS_USED, 1);
-                // Compat: the original Marathon uses a separate launch operation for each task.
+                // Compat: count one launch operation per task, because the original Marathon uses a separate operation
+                // for each task.
                 self.add(LAUNCHES, launches.len() as u64);
                 self.add(TASKS_LAUNCHED, launches.len() as u64);
             }

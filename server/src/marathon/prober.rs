@@ -20,7 +20,8 @@ use crate::probe::HttpRequest;
 /// How much of a response body is kept for the readiness results, in bytes.
 const BODY_LIMIT: usize = 16 * 1_024;
 
-/// Runs probes until the driver ends; `max_concurrent` is `--max_concurrent_marathon_health_checks`.
+/// Runs probes until Marathon's driver ends. `max_concurrent` is the value of
+/// `--max_concurrent_marathon_health_checks`.
 pub(super) async fn run(
     requests: mpsc::UnboundedReceiver<ProbeRequest>,
     max_concurrent: usize,

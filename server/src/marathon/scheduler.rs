@@ -1,8 +1,9 @@
-//! Client of the scheduler API, with one subscription to the leading Mesos master.
+//! Client of the Mesos scheduler API. It keeps one subscription to the leading Mesos master.
 //!
-//! Both directions use Protobuf. Calls are sent one after the other, so the master receives them in the core's order.
-//! Any failure ends the subscription. The next subscription starts with a reconciliation, which repairs what was lost.
-//! If the master is too busy for a call, the call is retried and the subscription is kept.
+//! Both calls and events are encoded as Protobuf. Calls are sent one at a time, so the master receives them in the
+//! order in which Marathon issued them. If the master is too busy for a call, the call is retried and the subscription
+//! is kept. Any other failure ends the subscription. The next subscription starts with a reconciliation, which makes up
+//! for any calls and events that were lost.
 
 mod calls;
 mod connection;
@@ -204,8 +205,8 @@ async fn read(
             info!(framework.id = %framework, master = %address, "subscribed to the Mesos master `{address}`");
             accepted.send_replace(Some(framework));
         }
-        // Pause reading events while many calls are queued. This cannot deadlock: the only event that the call sender
-        // waits for is the first one (SUBSCRIBED), which has already been handled at this point.
+        // Stop reading events while many calls to the master are queued. This cannot deadlock. The code that sends the
+        // calls waits for only one event, SUBSCRIBED, which comes first and has already been handled at this point.
         backlog.wait_for_room().await;
     }
 }
@@ -285,12 +286,12 @@ async fn send_one(
 ) -> Result<(), ConnectionError> {
     let mut pause = FIRST_PAUSE;
     loop {
-        // Send calls only while the leader lease is held. This also applies to calls that were queued before the lease
-        // expired.
+        // Send a call only while this process holds the leader's lease. If the lease has expired, even a call that was
+        // queued earlier must wait until the lease is renewed.
         lease.held().await;
         match connection.call(stream_id, call).await {
-            // The master did not accept the call, so retry it. If the master is gone for good, the code that reads the
-            // event stream will detect that.
+            // The master did not accept the call, so retry the call. Retrying cannot hide a master that is gone for
+            // good, because the code that reads the event stream detects that case.
             Err(error) if error.is_busy() => {
                 warn!("the Mesos master is busy, retrying the call: {error}");
             }

@@ -19,7 +19,7 @@ pub(super) struct StoredSecret {
 }
 
 impl StoredSecret {
-    /// Encrypts a secret's value into a document that can be decrypted only with the same `path`.
+    /// Encrypts a secret's value and returns the document to store. Decrypting the document requires the same `path`.
     pub(super) fn close(seal: &Seal, path: &SecretPath, value: &[u8], now: Timestamp) -> Bytes {
         let stored = Self { changed_ms: now.as_millis(), base64: BASE64_STANDARD.encode(value) };
         seal.close(Purpose::Secret(&path.to_string()), &stored).into()

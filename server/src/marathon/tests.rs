@@ -267,13 +267,14 @@ async fn an_app_is_launched_through_the_scheduler_api_and_survives_a_restart() {
     };
     cluster.until("deployed", done).await;
     let mut first = tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap();
-    // A snapshot is published before its events. So even though the test subscribed to events after Marathon had
-    // registered, it may still receive the registration event. Skip that event.
+    // The test subscribed to events after a snapshot showed that Marathon had registered. But Marathon publishes a
+    // snapshot before it publishes the corresponding events, so the test may still receive the registration event. Skip
+    // that event.
     if first.event_type() == "scheduler_registered_event" {
         first = tokio::time::timeout(TIMEOUT, events.next()).await.unwrap().unwrap();
     }
     assert_eq!(first.event_type(), "group_change_success");
-    // Records that are written in the background must be on disk before the process ends.
+    // The instance's record is written in the background. Wait until it is on disk before stopping the cluster.
     let is_written = || {
         let stored = cluster.stored();
         stored.instances_of(&nginx_id).any(|instance| instance.condition == Condition::Running)

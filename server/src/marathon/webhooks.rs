@@ -1,7 +1,8 @@
 //! Webhooks: the leader posts every event to the URLs from `--http_endpoints` and `/v2/eventSubscriptions`.
 //!
-//! Each URL has its own bounded queue and task, so it gets events in order and cannot delay other URLs. Subscriptions
-//! are persistent, but queued events are dropped when leadership ends.
+//! Each URL has its own bounded queue and its own delivery task. So each URL receives its events in order, and a slow
+//! URL cannot delay the others. Subscriptions are persistent, but queued events are dropped when this process stops
+//! being the leader.
 
 mod callback_url;
 mod delivery;
@@ -52,8 +53,8 @@ impl WebhookConfig {
     }
 }
 
-/// Delivers `events` until the future is dropped. This function never returns, because Marathon would give up
-/// leadership if it did.
+/// Delivers `events` until the future is dropped. This function must never return, because returning would make
+/// Marathon give up leadership.
 pub(super) async fn run(
     config: &MarathonConfig,
     events: mpsc::UnboundedReceiver<Arc<Published>>,
@@ -88,8 +89,9 @@ async fn distribute(
     let mut queues: BTreeMap<CallbackUrl, Queue> = BTreeMap::new();
     stored.mark_changed();
     while let Some(event) = events.recv().await {
-        // Refresh the URLs before each event. A snapshot that contains a new subscription is published before the
-        // subscriber gets its reply. The subscriber therefore receives every event that follows the reply.
+        // Refresh the webhook URLs before each event. When a client subscribes, the snapshot with the new subscription
+        // is published before the client gets its reply. The new URL is therefore seen here in time for every event
+        // that follows the reply.
         if stored.has_changed().unwrap_or(false) {
             let snapshot = Arc::clone(&stored.borrow_and_update());
             let urls = config.urls(&snapshot);

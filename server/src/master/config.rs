@@ -30,7 +30,8 @@ pub(crate) struct MasterConfig {
     pub(crate) cluster_secret: Option<Arc<ClusterSecret>>,
     /// The user accounts. The master tells its agents whether any exist.
     pub(crate) accounts: Option<Accounts>,
-    /// Core settings that come from flags. `MasterInfo` and the epoch are set anew for each leadership term.
+    /// The settings of the master's core that come from flags. Within these settings, `MasterInfo` and the epoch are
+    /// replaced each time this master becomes the leader.
     pub(crate) core: master_core::Config,
 }
 

@@ -28,9 +28,9 @@ impl EffectHandlers for EffectRunner {
         match effect {
             Effect::Reply { to, reply } => leading.replies.deliver(to, reply),
             Effect::SendEvent { stream, event } => {
-                // Notify the core when a stream or link overruns its queue. This happens only once, because a queue
-                // returns `Overrun` only once. If a stream or link ends for any other reason, the code that serves it
-                // notifies the core.
+                // If a stream or link overruns its queue, notify the core that it has closed. The core is notified only
+                // once, because a queue returns `Overrun` only once. If a stream or link ends for any other reason, the
+                // code that serves that stream or link notifies the core.
                 let size = event.encoded_len();
                 if leading.streams.frameworks.send(&stream, event, size) == Sent::Overrun {
                     leading.send_in_background(Command::StreamClosed { stream });

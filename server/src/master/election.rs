@@ -1,4 +1,5 @@
-//! The Mesos master's part in leader election: announcing itself, loading its records and running the core.
+//! The Mesos master's part in leader election. The master announces itself as a candidate. Once elected, it loads its
+//! records and runs its state machine.
 
 use std::sync::Arc;
 
@@ -114,8 +115,8 @@ pub(crate) async fn serve<J: Journal>(
     }
 }
 
-/// Republishes the leader's state snapshots on `publish`, whose readers stay subscribed across leader changes.
-/// Publishes `None` while the leader is suspended.
+/// Forwards the leader's state snapshots to the channel `publish`. Readers of that channel stay subscribed when the
+/// leader changes. Publishes `None` while the leader is suspended because its lease has lapsed.
 async fn republish(leading: &Leading, publish: &Publish) {
     let mut states = leading.handle.subscribe();
     let lease = leading.handle.lease();

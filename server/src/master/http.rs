@@ -80,8 +80,9 @@ impl StoringApi for Arc<Shared> {
                 Some(Endpoint::Operator) => operator::is_stored(&head.headers, body),
                 Some(Endpoint::Scheduler) => scheduler::is_stored(&head.headers, body),
                 Some(Endpoint::Teardown) => true,
-                // Operator actions (`Switch`), such as draining an agent, check the disk space themselves. They have
-                // to, because the console can also trigger them, and the console's requests bypass this check.
+                // Operator actions (`Switch`), such as draining an agent, do their own check for disk space. They
+                // cannot rely on the check here, because the console can also trigger them, and the console's requests
+                // do not pass through this code.
                 Some(Endpoint::Control(_) | Endpoint::Classic(_)) | None => false,
             }
     }

@@ -66,7 +66,8 @@ impl Leading {
     pub(crate) fn send_in_background(self: &Arc<Self>, command: Command) {
         let leading = Arc::clone(self);
         self.tracker.spawn(async move {
-            // Sending fails only after leadership has ended, when the command no longer matters.
+            // Ignore errors. Sending fails only if this master is no longer the leader, and then the command no longer
+            // matters.
             let _ = leading.send(command).await;
         });
     }

@@ -40,7 +40,8 @@ const MAX_BUFFER: usize = 64 << 10;
 #[derive(Debug)]
 pub(crate) struct Links {
     open: Mutex<BTreeMap<LinkId, Link>>,
-    /// Number of links opened so far. Ids start at 1, since 0 means "no link" on the wire.
+    /// Number of links opened so far, which is also used to assign link ids. Ids start at 1, because 0 means "no link"
+    /// on the wire.
     opened: AtomicU64,
     permits: Arc<Semaphore>,
 }
@@ -120,7 +121,7 @@ struct Incoming<R> {
 }
 
 impl<R: AsyncRead + Unpin> Incoming<R> {
-    /// Reads frames from a new connection, the first of which must arrive within `timeout`.
+    /// Creates a frame reader for a new connection. The first frame must arrive within `timeout`.
     fn new(reader: R, timeout: Duration) -> Self {
         Self {
             reader,
@@ -178,7 +179,8 @@ where
         debug!(link = link.0, "agent link {} ended", link.0);
     }
     leading.links.close(link);
-    // Sending fails only after leadership has ended, when the command no longer matters.
+    // Ignore a failure to send. It can happen only after the leadership has ended, and by then the command no longer
+    // matters.
     let _ = leading.send(Command::LinkClosed { link }).await;
 }
 
@@ -210,8 +212,8 @@ async fn write(
     let mut buffer = BytesMut::new();
     loop {
         tokio::select! {
-            // Send notices before other frames. A new agent must learn whether user accounts exist before it gets its
-            // first task.
+            // Send account notices before other frames. A new agent must learn whether user accounts exist before it
+            // gets its first task.
             biased;
             notice = notices.changed() => recordio::encode_into(&notice, &mut buffer),
             count = frames.recv_many(&mut waiting, 256) => {

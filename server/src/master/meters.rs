@@ -32,7 +32,8 @@ pub(crate) struct Meters {
     /// This node's session on the replicated log, and the list of masters that replicate the log.
     log: Option<(Session, watch::Receiver<Vec<Member>>)>,
     timers: Mutex<Timers>,
-    /// Counts in-flight writes: each holds a clone of this `Arc` until it commits or is abandoned.
+    /// Counts in-flight writes through its reference count. Each write holds a clone of this `Arc` until the write
+    /// commits or is abandoned.
     writing: Arc<()>,
 }
 
@@ -63,8 +64,8 @@ impl Meters {
             ("registrar/queued_operations", Arc::strong_count(&self.writing) - 1),
             ("registrar/registry_size_bytes", bytes),
             ("registrar/log/ensemble_size", voters),
-            // Report the log as recovered if there are any voters. The member list is empty unless this master is in
-            // contact with the raft leader.
+            // Report the log as recovered if there are any voters. Voters are listed only while this master is in
+            // contact with the raft leader; at other times the member list is empty.
             ("registrar/log/recovered", usize::from(voters > 0)),
         ];
         let mut all = BTreeMap::from(gauges.map(|(name, value)| (name.to_owned(), value as f64)));

@@ -41,7 +41,8 @@ struct Contents {
 }
 
 impl StateCache {
-    /// Renders a document. This may wait for other requests, so call it from a thread that may block.
+    /// Renders a document. This may block until other requests have finished with the cache, so call it only from a
+    /// thread that is allowed to block.
     pub(crate) fn render(&self, document: Document, snapshot: &Arc<Snapshot>) -> Vec<Fragment> {
         self.is_used.store(true, Ordering::Relaxed);
         let mut contents = self.contents();

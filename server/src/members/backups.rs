@@ -34,7 +34,8 @@ pub(super) async fn download(State(cluster): State<Cluster>) -> Result<Bytes, Fa
     Ok(Bytes::from_owner(Backup { bytes: cluster.backup().await?, _permit }))
 }
 
-/// Writes backup files for clients. A client chooses only the file name, so it cannot overwrite unrelated files.
+/// Writes backup files at the request of clients. A client can choose only the file name, not the folder, so it cannot
+/// overwrite unrelated files.
 #[derive(Debug, Clone)]
 pub(crate) struct Backups {
     cluster: Cluster,

@@ -1,4 +1,4 @@
-//! `ekiden member`, `ekiden backup` and `ekiden restore`. Each returns what to print.
+//! The commands `ekiden member`, `ekiden backup` and `ekiden restore`. Each command returns the text to print.
 
 use std::path::Path;
 

@@ -15,14 +15,16 @@ use crate::cluster_secret::ClusterSecret;
 use crate::flags::{self, AgentFlags};
 use crate::web::{Access, Site, listen};
 
-/// Reads the cluster secret given by the agent's flags. Fails immediately if there is no secret and `--master` names
-/// another machine. The agent link repeats this check for every master that it discovers later.
+/// Reads the cluster secret from the file that the agent's flags name. Fails immediately if there is no secret and
+/// `--master` names another machine. If the agent discovers other masters later, it repeats this check when it connects
+/// to them.
 async fn agent_secret(flags: &AgentFlags) -> anyhow::Result<Option<Arc<ClusterSecret>>> {
     if let Some(path) = &flags.cluster_secret_file {
         return Ok(Some(Arc::new(ClusterSecret::read(path)?)));
     }
     for master in flags.master.addresses() {
-        // Skip the check if the master's name does not resolve yet. The agent link repeats the check later.
+        // Check whether the master is on another machine. If the master's name does not resolve yet, skip the check;
+        // the agent link repeats it later.
         let addresses = tokio::net::lookup_host(&master).await;
         let is_elsewhere =
             addresses.is_ok_and(|mut found| !found.any(|address| address.ip().is_loopback()));
@@ -146,7 +148,8 @@ pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
         .with_tls(crate::tls::cluster())
         .with_member(&config.hostname)
         .behind(gate);
-    // Trust only configured hosts, because anyone with write access to ZooKeeper can announce an arbitrary host name.
+    // Trust only the master hosts that are named in the configuration, not those discovered through ZooKeeper. Anyone
+    // with write access to ZooKeeper can announce an arbitrary host name.
     let access = config.masters.iter().fold(access, |access, master| access.with_member(master));
     let service =
         agent::start(config, Clock, process.tracker.clone(), process.stop.clone()).await?;

@@ -1,8 +1,8 @@
 //! Chooses the key with which Marathon encrypts secrets and private keys.
 //!
 //! The key is derived from the cluster secret. A master that listens only on loopback needs no cluster secret for
-//! authentication, but creates one anyway for encryption. If the master later listens on the network, it keeps that
-//! secret, so its stored data remains readable.
+//! authentication, but it still creates a secret for encryption. If the master later listens on the network, it keeps
+//! the same secret, so it can still decrypt its stored data.
 
 use std::path::Path;
 
@@ -12,8 +12,8 @@ use crate::certificate::seal::Seal;
 use crate::cluster_secret::ClusterSecret;
 
 /// Derives the encryption key from `secret`, or else from the secret file in `work_dir`. If that file is missing, it is
-/// created only when this is the only master (`is_alone`). With several masters, each would generate a different
-/// secret.
+/// created only when this is the only master (`is_alone`). If several masters each created the file, they would end up
+/// with different secrets.
 pub(super) fn seal(
     secret: Option<&ClusterSecret>,
     work_dir: &Path,

@@ -40,8 +40,8 @@ pub(super) async fn bind(
     }
 }
 
-/// Returns the cluster secret, which remote masters and agents must know. If other machines can reach this master,
-/// there is always a secret.
+/// Returns the cluster secret, which remote masters and agents must know. Returns `None` only if no secret file is
+/// configured and this master listens on loopback, where other machines cannot reach it.
 pub(super) fn secret(
     settings: &MasterNode,
     address: &Address,

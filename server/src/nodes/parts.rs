@@ -1,4 +1,5 @@
-//! Builds the Mesos master, Marathon and their consoles on a running coordination node.
+//! Builds the Mesos master, Marathon and their consoles. They all run on top of a coordination node that has already
+//! been started.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -32,7 +33,8 @@ use crate::web::{Access, Site, authority};
 
 /// How long to wait for a page's data before sending the page anyway.
 const PAGE_DEADLINE: Duration = Duration::from_millis(300);
-/// How often the consoles get the masters' status. Updates are throttled because replication lag changes constantly.
+/// How often the masters' status is sent to the consoles. The status includes the replication lag, which changes
+/// constantly, so the updates have to be throttled.
 const MASTERS_REFRESH: Duration = Duration::from_secs(1);
 
 /// The ports used in links from one console to the other.
@@ -73,7 +75,8 @@ impl<'a> Parts<'a> {
             stop.cancel();
         });
         let (history, writer) = history::open(work_dir, bounds, Clock);
-        // If the history writer fails, history records are skipped and counted. Nothing else depends on the writer.
+        // The process can keep running if the history writer fails. History records are then dropped, and the dropped
+        // records are counted. Nothing else depends on the writer.
         process.tracker.spawn(writer.run(process.stop.clone().cancelled_owned()));
         process.spawn(history::share(node.cluster(), history.clone()));
         let key = Arc::new(ClusterSecret::of_masters(secret, node.cluster().id()));
@@ -184,7 +187,8 @@ impl<'a> Parts<'a> {
             .merge(forwarder.before(console.layer(Extension(history.clone())).merge(accounts)))
     }
 
-    /// Records finished tasks in the history, and gives the console the tasks that earlier leaders recorded.
+    /// Starts recording finished tasks in the history. Returns a view through which the console can read the tasks that
+    /// earlier leaders recorded.
     fn record_tasks(
         &self,
         published: &console::cluster::Published,
@@ -296,8 +300,8 @@ impl<'a> Parts<'a> {
         }
     }
 
-    /// Creates a change feed for a console. The feed already reports changes in free disk space and in the masters'
-    /// status.
+    /// Creates a change feed for a console, and starts a task that notifies the feed whenever the free disk space or
+    /// the masters' status changes.
     fn change_feed(&self) -> (ChangeFeed, Changes) {
         let (feed, changes) = ChangeFeed::new();
         let (mut storage, cluster, marker) =

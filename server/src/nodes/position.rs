@@ -30,8 +30,8 @@ impl Position {
         let given = myid.map(|number| NodeId(number.into()));
         if !topology.has_several() {
             let port = masters.values().next().map_or(peer_port, |server| server.port);
-            // The stored number takes precedence over `myid`. The two can differ in an existing data folder, because
-            // earlier versions stored 1 regardless of `myid`.
+            // The stored node id takes precedence over `myid`. The two can differ in an existing data folder, because
+            // earlier versions always stored the id 1, whatever `myid` said.
             let node = stored.or(given).unwrap_or(NodeId(1));
             return Ok(Self { node, peer: Server { host: address.hostname.clone(), port } });
         }

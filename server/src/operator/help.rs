@@ -1,7 +1,7 @@
-//! `/help`: a list of the endpoints, and a page for each, as Markdown, HTML or JSON.
+//! `/help`: lists the endpoints and serves a help page for each one, as Markdown, HTML or JSON.
 //!
-//! The pages come from the text files in `help/` and are separated by blank lines. A page's first line holds the path
-//! and the methods, its second line is a summary, and each further line is a paragraph.
+//! The pages come from the text files in `help/`. Within a file, blank lines separate the pages. A page's first line
+//! holds the endpoint's path and HTTP methods, its second line is a summary, and each further line is a paragraph.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::web::query::Query;
 /// The help pages of either the master or the agent.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Help {
-    /// The process name, which is the optional first segment of each endpoint path.
+    /// The name of the process. Each endpoint path may optionally start with this name as its first segment.
     process: &'static str,
     pages: &'static str,
 }
@@ -99,8 +99,8 @@ fn by_process(pages: &[Page]) -> Value {
     json!({"processes": list})
 }
 
-/// Renders pages as HTML. Nothing needs escaping: no part of the request is shown, and a test checks that the pages
-/// contain no markup.
+/// Renders help pages as HTML. Nothing needs escaping: the output includes no part of the request, and a test checks
+/// that the text of the pages contains no markup.
 fn html(pages: &[Page]) -> String {
     let mut html = "<!DOCTYPE html><html lang=en><meta name=color-scheme content='light dark'>\
         <title>Endpoints</title><h1><a href=/help>Endpoints</a></h1><dl>"

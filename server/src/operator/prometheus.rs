@@ -25,8 +25,8 @@ pub(crate) enum Kind {
     Summary,
 }
 
-/// Output lines. Samples may be added in any order, and are grouped by metric because Prometheus requires all lines of
-/// a metric to be adjacent.
+/// The lines of the Prometheus output. Samples may be added in any order. They are grouped by metric, because
+/// Prometheus requires all lines of a metric to be adjacent.
 #[derive(Debug, Default)]
 pub(crate) struct Exposition(BTreeMap<String, String>);
 

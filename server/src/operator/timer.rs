@@ -14,7 +14,7 @@ const RANKS: [(&str, usize); 8] = [
     ("max", 10_000),
 ];
 
-/// The metrics of the timer `name`, given its samples in milliseconds, newest first.
+/// Returns the metrics of the timer `name`. `samples` holds the measured durations in milliseconds, newest first.
 pub(crate) fn metrics(name: &str, mut samples: Vec<f64>) -> BTreeMap<String, f64> {
     let mut all = BTreeMap::new();
     all.extend(samples.first().map(|latest| (name.to_owned(), *latest)));

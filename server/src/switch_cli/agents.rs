@@ -1,4 +1,5 @@
-//! `ekiden agents`. A name that matches several agents is rejected as ambiguous.
+//! The `ekiden agents` command. If the user gives a name that matches several agents, the name is rejected as
+//! ambiguous.
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -48,7 +49,8 @@ pub(super) async fn run(client: &Client, command: AgentsCommand) -> Result<Strin
         AgentsCommand::Deactivate(name) => {
             let agent = find(&agents, &name.agent)?;
             call(client, "DEACTIVATE_AGENT", agent, json!({})).await?;
-            // Only an active agent changes state. A draining agent keeps draining when it is deactivated.
+            // Deactivation changes the state only if the agent was active. For example, a draining agent keeps
+            // draining.
             (
                 agent,
                 if agent.state == AgentState::Active {

@@ -76,7 +76,8 @@ async fn list(client: &Client, agents: &[ListedAgent]) -> Result<String> {
     Ok(table(["MACHINE", "STATE", "START", "DURATION", "AGENTS", "TASKS"], rows.into_iter()))
 }
 
-/// Finds the machine for each name. `unknown` is used in the error message if a name matches no machine.
+/// Finds the machine for each name. If a name matches no machine, the error message is that name followed by the text
+/// in `unknown`.
 fn resolve(
     names: &[String],
     known: &[MachineId],

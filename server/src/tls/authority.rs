@@ -148,8 +148,9 @@ impl Authority {
         })
     }
 
-    /// Issues a certificate into the holder's folder and returns that folder. An existing key is reused, so that a
-    /// renewal changes only the certificate file and is therefore atomic.
+    /// Issues a certificate, writes it to the holder's folder, and returns that folder. If the folder already contains
+    /// a key, the key is reused. A renewal therefore changes only one file, the certificate, which makes the renewal
+    /// atomic.
     pub(crate) fn issue(
         &self,
         holder: &Holder,
@@ -195,8 +196,8 @@ fn params(
     let now = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_millis(now.as_millis().try_into()?);
     let mut params = CertificateParams::new(hosts)?;
     params.distinguished_name.push(DnType::CommonName, name);
-    // Use a random serial number. The default serial is derived from the key, so a renewed certificate would have the
-    // same serial, and browsers reject duplicates.
+    // Use a random serial number. By default the serial number is derived from the key, so a renewed certificate would
+    // have the same serial number as the old certificate. Browsers reject such duplicates.
     params.serial_number = Some(rand::random::<u64>().into());
     params.not_before = now - CLOCK_SKEW;
     params.not_after = now + lifetime;

@@ -22,7 +22,7 @@ use crate::clock::Clock;
 /// The first byte that a TLS client sends.
 const HANDSHAKE_RECORD: u8 = 0x16;
 const REFRESH: Duration = Duration::from_secs(1);
-/// Number of times that the certificate files are checked before the same warning is logged again.
+/// Number of refreshes (checks of the certificate files) after which the same warning may be logged again.
 const QUIET_REFRESHES: u32 = 600;
 /// Maximum number of connection warnings per period, so that clients cannot flood the log. A period lasts
 /// `QUIET_REFRESHES` times `REFRESH`.
@@ -79,7 +79,8 @@ impl Endpoint {
         }
     }
 
-    /// Reads the files again if they have changed. Returns a warning if they need attention.
+    /// Reloads the TLS files if they have changed. Returns a warning if they cannot be loaded, or if the certificate is
+    /// close to expiry or has expired.
     pub(super) fn refresh(&self, now: Timestamp) -> Option<String> {
         if !self.loaded.load().is_current(&self.settings) {
             match Loaded::read(&self.settings, now) {
@@ -115,7 +116,7 @@ impl Endpoint {
                 Stream::connect_plain(address).await
             }
             Err(error) => {
-                // Log the error here, because most callers ignore it and try the next master.
+                // Log the error here, because most callers ignore the error and move on to the next master.
                 let message =
                     format!("could not open a TLS connection to {address}: {}", explained(error));
                 self.warn(message.clone());
@@ -156,7 +157,8 @@ impl Endpoint {
                 Err((error, socket)) => (explained(error), socket),
             };
         report(&error);
-        // Closing with unread data would reset the connection, and the client might miss the alert.
+        // Read and discard any remaining input. Closing a socket that has unread data would reset the connection, and
+        // the client might then miss the TLS alert.
         let _ = socket.shutdown().await;
         let _ = timeout(LINGER, tokio::io::copy(&mut socket, &mut tokio::io::sink())).await;
         Err(error)

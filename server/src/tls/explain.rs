@@ -15,7 +15,8 @@ pub(super) fn explained(error: io::Error) -> io::Error {
     cause(&error).map(describe).map_or(error, io::Error::other)
 }
 
-/// An error with all its causes. Hyper's own messages leave out why a connection failed.
+/// Formats an error together with all its causes. The causes are needed because Hyper's top-level messages do not say
+/// why a connection failed.
 pub(crate) fn with_causes(error: &(dyn std::error::Error + 'static)) -> String {
     anyhow::Chain::new(error).map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }

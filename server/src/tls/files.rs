@@ -26,8 +26,9 @@ pub(super) struct Loaded {
     pub(super) server: Option<Arc<ServerConfig>>,
     /// When the served certificate expires.
     pub(super) expiry: Option<Timestamp>,
-    /// The role to assume for a peer whose certificate has no role. If our own certificate has a role, the default is
-    /// `Client`, so that such a peer is not accepted as a master. Otherwise the default is `None`.
+    /// The role to assume for a peer whose certificate has no role. If our own certificate has a role, this is
+    /// `Client`, so that a peer without a role is not accepted as a master. If our own certificate has no role either,
+    /// this is `None`.
     pub(super) default_role: Option<Role>,
     stamps: Vec<Stamp>,
 }
@@ -41,7 +42,8 @@ struct Own {
 
 impl Loaded {
     pub(super) fn read(settings: &Settings, now: Timestamp) -> Result<Self> {
-        // Record the file metadata before reading, so that the next refresh detects a concurrent change.
+        // Record the files' metadata before reading their contents. If a file changes while we read it, the next
+        // refresh then sees different metadata and reloads the file.
         let stamps = stamps(settings);
         let read = |files: &Identity| Own::read(files, settings, now);
         let identity = settings.identity.as_ref().map(read).transpose()?;

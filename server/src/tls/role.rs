@@ -14,7 +14,7 @@ pub(crate) enum Role {
 }
 
 impl Role {
-    /// The role in a certificate. Certificates from other authorities usually have none.
+    /// Reads the role from a certificate. Certificates issued by other certificate authorities usually have no role.
     pub(super) fn of(certificate: &[u8]) -> Option<Self> {
         let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
         [Self::Client, Self::Agent, Self::Master].into_iter().find(|role| {

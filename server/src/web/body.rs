@@ -26,8 +26,8 @@ use tower_http::timeout::{TimeoutBody, TimeoutError};
 
 /// Bodies up to this size are read without a permit from the `LARGE` semaphore.
 const SMALL: usize = 1 << 20;
-/// Limits how many bodies above `SMALL` are processed at once, because parsing a body takes far more memory than the
-/// body itself.
+/// Limits how many request bodies larger than `SMALL` are processed at once. Parsing a body takes far more memory than
+/// the body itself.
 static LARGE: Semaphore = Semaphore::const_new(6);
 /// How long a request with a body above `SMALL` waits for a permit.
 const PERMIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -195,8 +195,8 @@ impl BodyError {
     }
 }
 
-/// A fully read body. A large body holds a permit that other requests may be waiting for, so drop the body as soon as
-/// it is parsed.
+/// A request body that has been read completely. If the body is large, this value holds a semaphore permit that other
+/// requests may be waiting for. So drop it as soon as the body is parsed.
 #[derive(Debug)]
 pub(crate) struct Received {
     bytes: Bytes,

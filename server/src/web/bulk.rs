@@ -18,13 +18,15 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::workers;
 
-/// A connection moves to the sender threads if its response has at least this many bytes.
+/// If a response has at least this many bytes, its connection moves to the low-priority threads that send large
+/// responses.
 const LARGE: u64 = 1 << 20;
-/// A sender yields the CPU after this many bytes. Otherwise the kernel may keep even higher-priority threads waiting
-/// until the sender's time slice ends.
+/// A sender thread yields the CPU each time it has sent this many bytes. Otherwise the kernel may keep other threads
+/// waiting until the sender's time slice ends, even if they have a higher priority.
 const YIELD_BYTES: u64 = 512 << 10;
 
-/// Response extension that marks a large body. Its token is cancelled when the body has been sent or abandoned.
+/// Response extension that marks a response as having a large body. The token is cancelled when the body has been sent
+/// or abandoned.
 #[derive(Debug, Clone)]
 struct Sent(CancellationToken);
 
@@ -79,7 +81,7 @@ impl HttpBody for Pieces {
 #[derive(Debug, Clone)]
 pub(super) struct Mover(mpsc::UnboundedSender<Move>);
 
-/// Receives move requests for one connection, and moves the connection between the main threads and the sender threads.
+/// Receives the requests to move one connection between the main threads and the sender threads, and carries them out.
 #[derive(Debug)]
 pub(super) struct Moves(mpsc::UnboundedReceiver<Move>);
 
@@ -97,7 +99,8 @@ pub(super) fn mover() -> (Mover, Moves) {
 }
 
 impl Mover {
-    /// Returns `response`, after moving the connection to the sender threads if the body is large.
+    /// Returns `response` unchanged. If the response body is large, first moves the connection to the low-priority
+    /// threads that send large responses.
     pub(super) async fn prepare(&self, mut response: Response) -> Response {
         if let Some(until) = response.extensions_mut().remove::<Sent>() {
             let (arrived, arrival) = oneshot::channel();

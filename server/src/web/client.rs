@@ -16,7 +16,7 @@ pub(crate) async fn send(
     stream: Stream,
     mut request: Request<Bytes>,
 ) -> io::Result<Response<Incoming>> {
-    // Put the master's IP address in `Host`: a master rejects unknown host names, but always accepts an address.
+    // Put the master's IP address in `Host`. A master rejects unknown host names, but always accepts an IP address.
     let address = HeaderValue::try_from(stream.peer.to_string()).map_err(io::Error::other)?;
     request.headers_mut().entry(HOST).or_insert(address);
     request.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));

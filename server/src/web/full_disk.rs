@@ -23,7 +23,8 @@ pub(crate) trait StoringApi {
     /// The largest request body that the API accepts.
     const MAX_BODY: usize;
 
-    /// Why changes cannot be stored; `None` if they can, or if another master handles them.
+    /// The reason why changes cannot be stored. `None` if changes can be stored, or if another master is responsible
+    /// for storing them.
     fn no_space(&self) -> Option<NoSpace>;
     /// Whether this write request must be persisted before the response is sent.
     fn is_stored(head: &Parts, body: &Bytes) -> bool;
@@ -52,8 +53,8 @@ pub(crate) async fn refuse<A: StoringApi>(
     next.run(Request::from_parts(head, Body::from(bytes))).await
 }
 
-/// Reads a request's body, or reuses the body if [`refuse`] has already read it. Each read of a large body takes a
-/// permit from a semaphore, so a second read would have to wait for a second permit.
+/// Reads a request's body, or reuses the body if [`refuse`] has already read it. Reusing the body avoids a wait: each
+/// read of a large body takes a permit from a semaphore, so a second read would need a second permit.
 pub(crate) async fn read_once(
     head: &Parts,
     body: Body,

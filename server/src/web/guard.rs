@@ -70,7 +70,8 @@ enum Refusal {
 enum Intent {
     /// A normal read. Browsers do not let pages on other sites read the response.
     Read,
-    /// An event stream. A page on another site may be able to read the stream, or to hold it open for a long time.
+    /// A request for an event stream. Unlike with a normal read, a page on another site may be able to read the
+    /// response, or to hold the connection open for a long time.
     ExposedRead,
     /// A JSONP request. The response is a script, which any page can include.
     Script,
@@ -122,7 +123,7 @@ impl Access {
         self
     }
 
-    /// Accepts the requests that another master has checked and signed with `key`.
+    /// Makes the guard accept requests that another master has already checked and has signed with `key`.
     pub(crate) fn trusting(self, key: Arc<ClusterSecret>) -> Self {
         Self { masters_key: Some(key), ..self }
     }
@@ -192,8 +193,9 @@ impl Access {
             target.is_some_and(|target| page.is_at(target))
                 || forwarded_host(headers).is_some_and(|target| page.is_at(&target))
                 || text(headers, &SEC_FETCH_SITE) == Some("same-origin")
-                // Some proxies forward neither the browser's host nor `Sec-Fetch-Site`. For those, accept a page on the
-                // default port if its host name is in `--allowed_hosts`.
+                // Some proxies forward neither the browser's `Host` header nor `Sec-Fetch-Site`. To support such
+                // proxies, also accept a request from a page that uses the default port and a host name listed in
+                // `--allowed_hosts`.
                 || (page.has_default_port() && self.names.is_listed(page.host()))
         };
         // For an HTTPS request, distrust a page loaded over plain HTTP: anyone on the network could have forged it.

@@ -184,8 +184,8 @@ async fn respond(
     Ok(mover.prepare(response).await)
 }
 
-/// The role that a client's certificate must have to access this path, or an alias of it, when mutual TLS is enabled.
-/// Only the endpoints for agents and frameworks require a role.
+/// The role that a client's certificate must have to access `path` when mutual TLS is enabled. Only the endpoints for
+/// agents and frameworks require a role. An alias of an endpoint requires the same role as the endpoint itself.
 fn role_for(path: &str) -> Option<Role> {
     if path == wire::link::PATH {
         return Some(Role::Agent);
@@ -214,7 +214,8 @@ mod tests {
 
     #[tokio::test]
     async fn requests_are_served_until_the_server_is_stopped() {
-        // No other test uses this address, so no test can take over the port once it is free.
+        // No other test uses this IP address, so no other test can take over the port after this test's server has
+        // released it.
         let listener = bind("127.0.0.250:0".parse().unwrap()).await.unwrap();
         let address = listener.local_addr().unwrap();
         let router = Router::new().route(

@@ -1,8 +1,8 @@
 //! The host names that a server accepts in requests.
 //!
-//! A website can point its own name at this machine (DNS rebinding). Browsers then treat that site and this server as
-//! the same origin, so the site's scripts can read and change everything here. The server therefore accepts a host name
-//! only if such a site cannot control it.
+//! A malicious website can point its own DNS name at this machine (DNS rebinding). Browsers then treat the website and
+//! this server as the same origin, so the website's scripts can read and change everything on this server. The server
+//! therefore accepts only host names that an outside website cannot control.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -102,7 +102,8 @@ impl Names {
         self.own.insert(normalize(name));
     }
 
-    /// Whether to accept a request for `host`. IP addresses are always accepted, because they cannot be rebound.
+    /// Whether to accept a request for `host`. An IP address is always accepted, because DNS rebinding attacks work
+    /// only with host names.
     pub(super) fn knows(&self, host: &str) -> bool {
         address(host).is_some() || self.knows_name(&normalize(host))
     }
@@ -167,9 +168,9 @@ impl Machine {
         for line in lines(&self.hosts) {
             let Some((address, aliases)) = line.split_first() else { continue };
             let Ok(address) = address.parse::<IpAddr>() else { continue };
-            // Ad-blocking lists map third-party names to loopback, and those names must not count as ours. So a line
-            // with a loopback address is accepted only if it contains our listen address or this machine's host name
-            // (as in Debian's `127.0.1.1 name.domain name`).
+            // Ad-blocking lists in the hosts file map third-party names to loopback, and those names must not count as
+            // names of this machine. So a line with a loopback address is accepted only if the line contains our listen
+            // address or this machine's host name. An example of the latter is Debian's `127.0.1.1 name.domain name`.
             let is_blocked = address.is_loopback() || address.is_unspecified();
             let is_ours = hostname != "localhost" && aliases.contains(&hostname);
             if !is_blocked || is_ours || (address == ip && !address.is_unspecified()) {

@@ -38,7 +38,8 @@ pub(crate) fn sign(key: &ClusterSecret, head: &mut Parts) {
     }
 }
 
-/// Whether another master has signed the request. If so, the request is treated as coming from the original client.
+/// Checks whether another master has relayed and signed the request. If so, marks the request as coming from the
+/// original client and returns true.
 pub(super) fn accept(key: &ClusterSecret, request: &mut Request) -> bool {
     let verified_client = || {
         let given = request.headers().get(RELAYED_FOR)?.to_str().ok()?;
@@ -49,8 +50,8 @@ pub(super) fn accept(key: &ClusterSecret, request: &mut Request) -> bool {
     let Some(client) = verified_client() else { return false };
     request.extensions_mut().insert(ConnectInfo(client));
     request.extensions_mut().insert(Relayed);
-    // Mark the request as encrypted only if the client's own connection was. The connection between the masters is
-    // irrelevant.
+    // Mark the request as encrypted only if the client's own connection was encrypted. It does not matter whether the
+    // relayed connection between the masters is encrypted.
     if forwarded(request.headers()).0 == "https" {
         request.extensions_mut().insert(Encrypted);
     } else {

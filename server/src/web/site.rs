@@ -45,7 +45,8 @@ const ALWAYS_PROMPT: [&str; 10] = [
     "/api/v1/scheduler",
     "/master/api/v1/scheduler",
 ];
-/// Requests to [`ALWAYS_PROMPT`] paths still go to the worker threads if their body exceeds this size.
+/// A request to one of the [`ALWAYS_PROMPT`] paths normally bypasses the worker threads. If its body exceeds this size,
+/// it goes to a worker thread anyway.
 const PROMPT_BODY: u64 = 64 << 10;
 
 /// The routes of one port, behind the layers that protect them. [`super::listen::serve`] accepts only this type.
@@ -96,7 +97,8 @@ impl Predicate for IsWorthCompressing {
         let kind =
             headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
         let is_eligible = match kind.split(';').next().unwrap_or_default().trim_end() {
-            // Compress HTML even if its length is unknown: a page is sent in one piece, so it is not a stream.
+            // Compress HTML even if its length is unknown. An unknown length usually indicates a stream, but a page is
+            // always sent in one piece.
             "text/html" => response.body().size_hint().exact().is_none_or(is_large),
             "application/json" | "text/javascript" => {
                 response.body().size_hint().exact().is_some_and(is_large)

@@ -125,7 +125,7 @@ async fn a_body_that_is_too_large_is_refused_after_it_was_sent() {
     let answer = client.answer();
     assert_eq!(answer.status, 413);
     assert_eq!(answer.body, "the body is larger than 1 MiB, the limit of this endpoint");
-    // Without a Content-Length, the limit is noticed only while the body is read.
+    // Without a Content-Length header, the server finds out that the body is too large only while reading it.
     let chunked = "POST /length HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n";
     client.send(chunked);
     for _ in 0..12 {

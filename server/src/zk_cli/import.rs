@@ -1,8 +1,8 @@
 //! `import`: copies a tree from another ZooKeeper.
 //!
-//! The import first reads the whole tree and compares it with the destination, so nothing is written if a node is
-//! unreadable or there is a conflict. It then writes the nodes, raises the sequence counters, and finally sets the ACLs
-//! that could lock out the importer. An interrupted import can be completed by running it again.
+//! The import first reads the whole tree and compares it with the destination. So nothing is written if a node is
+//! unreadable or there is a conflict. The import then writes the nodes and raises the sequence counters. ACLs that
+//! could lock out the importer are set last. To complete an interrupted import, run it again.
 
 mod counters;
 mod destination;

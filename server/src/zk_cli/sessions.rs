@@ -10,7 +10,8 @@ use zookeeper_client::{Client, Error, SessionState, StateWatcher};
 
 use crate::flags::{FlagDuration, Server, ZkEnsemble};
 
-/// The client library drops an unresponsive connection after two fifths of the session time-out.
+/// The session time-out. It also determines how soon the client library drops an unresponsive connection: after two
+/// fifths of this time.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The sessions of one command.
@@ -69,12 +70,13 @@ impl Sessions {
         let client = connector.connect(&server.to_string()).await?;
         self.states.retain(|state| !state.peek_state().is_terminated());
         self.states.push(client.state_watcher());
-        // Sync first, because the previous command in a script may have written through another server.
+        // Sync before returning the client. In a script, the previous command may have written through another server,
+        // and this server may not have applied that write yet.
         client.sync("/").await?;
         Ok(client)
     }
 
-    /// Waits for the sessions to end: a client that has been dropped closes its session in the background.
+    /// Waits for the sessions to end. This is needed because a dropped client closes its session in the background.
     pub(super) async fn closed(self) {
         let all = async {
             for mut state in self.states {

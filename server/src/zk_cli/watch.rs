@@ -25,7 +25,8 @@ pub(super) async fn run(
         let client = open().await?;
         let watcher = client.watch(path, mode).await;
         let watcher = watcher.map_err(|error| failure("watch", path, &error))?;
-        // Servers accept a watch on an unreadable node, but recent versions do not deliver its events.
+        // Warn if the node is unreadable. A ZooKeeper server accepts a watch on such a node, but recent server versions
+        // do not deliver the watch's events.
         if client.get_data(path).await == Err(Error::NoAuth) {
             stdio::note(&format!(
                 "warning: {path} is not readable, so some changes may be missed; use --digest"

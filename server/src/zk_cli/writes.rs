@@ -57,7 +57,8 @@ pub(super) async fn create_parents(client: &Client, path: &str) -> Result<()> {
     for parent in path.match_indices('/').skip(1).map(|(at, _)| &path[..at]) {
         match client.create(parent, &[], &options).await {
             Ok(_) | Err(Error::NodeExists) => {}
-            // Servers check the permission first, so `NoAuth` can hide the fact that the parent already exists.
+            // Servers check permissions before they check whether a node exists, so creating a parent that already
+            // exists can fail with `NoAuth`. Ignore that error unless the parent is known to be missing.
             Err(Error::NoAuth) if client.check_stat(parent).await != Ok(None) => {}
             Err(error) => return Err(failure("create", parent, &error)),
         }

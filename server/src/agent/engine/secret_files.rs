@@ -19,7 +19,8 @@ use tracing::warn;
 pub(in crate::agent) struct SecretFolder(Arc<Path>);
 
 impl SecretFolder {
-    /// Removes the files of ended tasks, if an earlier process left any behind.
+    /// Opens the secrets folder. If an earlier agent process left behind the secret files of ended tasks, removes those
+    /// files.
     pub(in crate::agent) fn open(work_dir: &Path, state: &Snapshot) -> Self {
         let folder = work_dir.join(FOLDER);
         for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
@@ -39,9 +40,9 @@ impl SecretFolder {
     }
 }
 
-/// Writes a launch's secret files. Call this only after reporting `ImageReady`, or the files could be left behind. The
-/// files are deleted when the container is removed. Until the core has received `ImageReady`, there is no guarantee
-/// that it will request that removal.
+/// Writes the secret files for a task launch. Call this only after reporting `ImageReady` to the agent's core. The
+/// files are deleted when the container is removed, and the core is guaranteed to request that removal only once it has
+/// received `ImageReady`. Files written earlier could therefore be left behind.
 pub(super) async fn write(files: &[SecretFile]) -> Result<(), LaunchFailure> {
     for file in files {
         let copy = file.clone();

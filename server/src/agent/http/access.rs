@@ -123,7 +123,8 @@ fn visible(caller: &Caller, actions: &[Action], all: &Arc<Snapshot>) -> Arc<Snap
     shown
 }
 
-/// Checks `action` on the container's task. An unknown container passes the check, so that the call returns 404.
+/// Checks that the caller may perform `action` on the container's task. An unknown container passes this check, so that
+/// the API call goes on to return 404.
 fn check_container(
     caller: &Caller,
     action: Action,

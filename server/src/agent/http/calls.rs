@@ -43,8 +43,8 @@ pub(super) async fn answer(
                 required(call.attach_container_output, "attach_container_output")?.container_id;
             output::attach(api, waiting::Watch::new(api, snapshot, &id)?, encoding?).await
         }
-        // Reject this unsupported call here. Its clients accept only streaming responses, so the content negotiation
-        // below would give them a misleading 406.
+        // Reject this unsupported call before the content negotiation below. Clients that make this call accept only
+        // streaming responses, so the negotiation would give them a misleading 406.
         Type::LaunchNestedContainerSession => Err(unsupported(kind)),
         Type::SetLoggingLevel => {
             let arguments = required(call.set_logging_level, "set_logging_level")?;

@@ -47,8 +47,9 @@ impl Endpoint {
             "/files/search" => Self::Search,
             "/files/download" => Self::Download,
             _ if path == "/help" || path.starts_with("/help/") => Self::Help,
-            // Compat: Mesos matches the longest prefix. The pymesos client posts to `/api/v1/operator`, and other
-            // clients post to `/api/v1/state`.
+            // Compat: Mesos routes a request to the endpoint with the longest matching path prefix, so any path below
+            // `/api/v1/` reaches this API. Clients rely on that: pymesos posts to `/api/v1/operator`, and others post
+            // to `/api/v1/state`.
             _ if path.starts_with("/api/v1/") => Self::Calls,
             _ => Self::Unknown,
         }

@@ -33,9 +33,11 @@ const LOG: &str = "/slave/log";
 /// Maximum number of bytes that one `/files/read` returns: sixteen 4 KiB pages.
 pub(super) const MAX_READ: u64 = 16 * 4_096;
 
-/// Tells the file endpoints which files to serve. The master also uses these endpoints, to serve its log.
+/// Tells the file endpoints which files to serve. The endpoints are not only for the agent: the master uses them to
+/// serve its log.
 pub(crate) trait Source: Sync {
-    /// If `path` names a served file outside the sandboxes (that is, the log), returns that file's path on disk.
+    /// Returns the location on disk of a served file that is outside the sandboxes. The log is the only such file, so
+    /// the result is `None` for any other `path`.
     fn file(&self, path: &str) -> Option<String>;
 
     /// The work directory and the agent id, which together locate the sandboxes to serve.
@@ -105,8 +107,8 @@ pub(crate) async fn browse(api: &impl Source, query: &Query) -> Response {
     }
 }
 
-/// Not in Mesos: lists a folder of any size, page by page. The parameters and the response format are the same as for
-/// the console's lists. `offset` and `limit` override `page` and `size`.
+/// Lists a folder of any size, page by page. Mesos does not have this endpoint. The parameters and the response format
+/// are the same as for the console's lists. `offset` and `limit` override `page` and `size`.
 pub(super) async fn list(api: &Api, query: &Query, text: &str) -> Response {
     let page = async {
         let count = |name: &str| match number(query, name)? {
@@ -185,7 +187,8 @@ fn log_file(api: &Api) -> Option<String> {
     Some(format!("{}/mesos-slave.INFO", api.shared.flags.get("log_dir")?))
 }
 
-/// Resolves the requested path and runs `work` on it, on a thread where it may block.
+/// Resolves the requested path to a file, and runs `work` on that file. Both steps run on a thread where blocking is
+/// allowed.
 async fn blocking<T: Send + 'static>(
     api: &impl Source,
     path: &str,
@@ -275,8 +278,8 @@ async fn open(
         if metadata.is_dir() {
             return Err(Refusal::Invalid(directory_error.to_owned()));
         }
-        // Never open a device or a pipe. Check the file type again after opening, because the file may have been
-        // replaced.
+        // Check the file type before opening, so that a device or a pipe is not opened. Check it again after opening,
+        // because the file may have been replaced in between.
         let not_regular = || Refusal::Invalid(format!("'{path}' is not a regular file"));
         if !metadata.is_file() {
             return Err(not_regular());

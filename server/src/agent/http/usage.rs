@@ -1,7 +1,8 @@
 //! The resource usage of running tasks: `/monitor/statistics`, `/containers` and GET_CONTAINERS.
 //!
-//! All requests share one sample of all containers, so additional clients cause no extra measuring. Each view is given
-//! a snapshot, and shows only the tasks in that snapshot.
+//! All containers are measured together, and all requests share the resulting sample. So additional clients cause no
+//! extra measurements. Each function that renders a response is given a snapshot of the agent's state, and shows only
+//! the tasks in that snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -42,7 +43,8 @@ pub(super) async fn sample(api: &Api) -> Arc<Sample> {
     let mut sampler = api.shared.sampler.lock().await;
     let snapshot = api.snapshot();
     let running: BTreeSet<_> = running(&snapshot).map(|task| task.container_name.clone()).collect();
-    // Always reuse a sample taken while we waited for the lock, so that no request waits for two measurements.
+    // If a sample was taken while we waited for the lock, always reuse it. That way, no request has to wait for two
+    // measurements.
     if let Some(latest) = &sampler.latest
         && (latest.taken >= requested_at
             || (latest.taken.elapsed() < MAX_SAMPLE_AGE && running.is_subset(&latest.running)))
@@ -68,8 +70,8 @@ impl Sample {
         let memory = requested.scalar("mem").thousandths().saturating_mul(1 << 20) / 1_000;
         let memory = u64::try_from(memory).ok();
         Some(v1::ResourceStatistics {
-            // Compat: clients divide by the limits. If the kernel enforces no limit, report the requested amount
-            // instead.
+            // Compat: clients divide usage by these limits, so the limits must always be set. If the kernel enforces no
+            // limit, report the amount that the task requested.
             cpus_limit: measured.cpus_limit.or(cpus),
             mem_limit_bytes: measured.mem_limit_bytes.or(memory),
             cpus_soft_limit: cpus,

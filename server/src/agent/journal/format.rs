@@ -31,10 +31,12 @@ const LEGACY_HEADER: usize = 8;
 /// Maximum length of a valid record; a greater length means that the file is damaged.
 const MAX_RECORD: usize = 32 << 20;
 
-/// Disk sector size. After a power loss, unwritten data reads as zeros starting at a sector boundary.
+/// Disk sector size. After a power loss, data that never reached the disk reads as zeros, and those zeros start at a
+/// sector boundary.
 const SECTOR: usize = 512;
 
-/// If the file ends in this many zero bytes, the end was never written. No valid record ends in so many zeros.
+/// If the journal file ends in at least this many zero bytes, its last write never reached the disk. No valid record
+/// ends in this many zeros.
 const UNWRITTEN: usize = 64;
 
 /// The contents of a file.

@@ -9,7 +9,8 @@ use std::path::Path;
 use rustix::fs::{FallocateFlags, StatVfs, fallocate, statvfs};
 use rustix::io::Errno;
 
-/// Size of a full reserve: enough for several thousand terminal updates and their acknowledgements.
+/// Size of the journal's reserve of disk space when it is fully allocated. This is enough for several thousand terminal
+/// updates and their acknowledgements.
 const FULL_SIZE: u64 = 4 << 20;
 
 /// The reserve is refilled when it is smaller than this.
@@ -28,14 +29,16 @@ pub(super) struct Reserve {
 }
 
 impl Reserve {
-    /// Preallocates space past the end of a file of `length` bytes, if the disk has room.
+    /// Preallocates disk space after the end of `file`, if the disk has room. `length` is the file's current length in
+    /// bytes.
     pub(super) fn after(file: &File, length: u64) -> Self {
         let mut reserve = Self { end: length, is_unsupported: false };
         reserve.extend(file, length);
         reserve
     }
 
-    /// Refills the reserve if it is low. Returns false if there is not enough disk space.
+    /// Preallocates more disk space if little preallocated space remains past the end of the file. Returns false if the
+    /// disk does not have enough room.
     pub(super) fn extend(&mut self, file: &File, length: u64) -> bool {
         if self.is_unsupported || self.end >= length + REFILL_THRESHOLD {
             return true;

@@ -3,8 +3,9 @@
 //! If there are several masters, the agent long-polls each of them to learn of a new leader. Until a leader is
 //! reported, the agent tries the masters in turn and follows their redirects.
 //!
-//! If none of the hosts in a `zk://` URL responds as a master, the agent also polls the masters announced in that
-//! ZooKeeper. Epochs always come from the masters, because an external ZooKeeper's zxids are unrelated to our epochs.
+//! If none of the hosts in a `zk://` URL responds as a master, the agent treats those hosts as an external ZooKeeper,
+//! and also polls the masters that are announced there. Leadership epochs always come from the masters themselves,
+//! because an external ZooKeeper's zxids are unrelated to our epochs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +29,8 @@ use crate::web::client;
 
 /// Pause before retrying a master that did not answer.
 const RETRY: Duration = Duration::from_millis(500);
-/// How often an agent that has fallen back to ZooKeeper checks whether the fallback is still needed.
+/// How often the agent retries its configured masters after falling back to ZooKeeper. The agent uses ZooKeeper to find
+/// the leader only while none of those masters answers.
 const RECHECK: Duration = Duration::from_secs(5);
 
 /// Chooses the master to connect to.
@@ -92,12 +94,13 @@ impl Detector {
         self.redirect.is_some()
     }
 
-    /// Records a failed connection attempt, which may mean that no master runs on the configured hosts.
+    /// Records a failed connection attempt. The failure may mean that no master runs on the configured hosts, so it
+    /// triggers a check of whether to fall back to ZooKeeper.
     pub(crate) fn note_failure(&self) {
         self.failed.notify_one();
     }
 
-    /// Resolves when a leader is reported. Only reports made after the last connection attempt started count.
+    /// Resolves when a leader is reported. Ignores any report that was made before the last connection attempt started.
     pub(crate) fn leader_changed(&self) -> impl Future<Output = ()> + use<> {
         next_leader(self.newest.clone(), |_| true)
     }
@@ -178,8 +181,9 @@ async fn follow_announced(
         let masters = announced.borrow_and_update().clone();
         let has_masters = !masters.is_empty();
         if has_masters {
-            // Forget the last reported leader. If the cluster has been recreated, its epochs start low again, and its
-            // leaders would otherwise be ignored as outdated.
+            // Forget the last reported leader. If the cluster has been recreated, its epoch numbers start again from
+            // the beginning. The new cluster's leaders would then look older than the remembered leader, and would be
+            // ignored.
             report.send_replace(None);
         }
         let following = join_all(masters.into_iter().map(|master| follow(master, report.clone())));

@@ -91,7 +91,8 @@ async fn timeouts_and_closed_ports_are_failures() {
     assert!(cause.starts_with(&format!("no connection to port {}: ", closed.port)), "{cause}");
 }
 
-/// Starts a TLS server on IPv4 or IPv6 loopback, using a port that is closed in the other address family.
+/// Starts a TLS server on the IPv4 or the IPv6 loopback address. On the other loopback address, the same port refuses
+/// connections.
 async fn served_in_one_family(is_v6: bool) -> Closed {
     loop {
         let port = tls::serve(&loopback(is_v6).to_string()).await;
@@ -171,7 +172,7 @@ fn command(program: &str) -> ProbeAction {
 async fn unresponsive_servers_time_out_without_delaying_other_probes() {
     let server = Served::start(200).await;
     let (prober, mut commands) = prober(NoOp::new());
-    // These servers never accept: the kernel opens the connection, but nobody answers.
+    // These servers never call `accept`. The kernel still completes each TCP handshake, but the probe gets no response.
     let mut silent = Vec::new();
     for number in 0..3 * PERMITS as u64 {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -179,8 +180,8 @@ async fn unresponsive_servers_time_out_without_delaying_other_probes() {
         silent.push((listener, port));
         prober.submit(Probe { number, ..probe(http(port), None) });
     }
-    // The probes above have no time limit and never end. The next probe can therefore run only if they release their
-    // semaphore permits while they are still waiting.
+    // The probes submitted above have no time limit and never end. There are more of them than the prober's semaphore
+    // has permits. So the next probe can run only if a probe that is waiting for a response releases its permit.
     prober.submit(Probe { number: 100, ..probe(http(server.port), None) });
     assert_eq!(next(&mut commands).await, (100, Outcome::Responded(200)));
     // A time limit still applies after the probe has given up its permit.

@@ -136,7 +136,8 @@ async fn get_range(agent: &Running, path: &str, range: &str) -> (StatusCode, Str
 /// Checks that `request` is kept waiting, then calls `change` and returns the response.
 async fn answered_after<T>(request: impl Future<Output = T>, change: impl FnOnce()) -> T {
     let mut request = Box::pin(request);
-    // A single poll would prove nothing, because every request is pending while its file is being opened.
+    // Wait a while to check that the request stays pending. A single poll would prove nothing, because every request is
+    // briefly pending while the requested file is being opened.
     let early = tokio::time::timeout(std::time::Duration::from_millis(200), &mut request).await;
     assert!(early.is_err(), "the request was answered before the file changed");
     change();
@@ -160,8 +161,8 @@ async fn a_reader_at_the_end_of_a_file_is_answered_when_it_grows() {
     let later = answered_after(get_range(&agent, &waiting, "bytes=4-"), append).await;
     assert_eq!(later, (StatusCode::PARTIAL_CONTENT, "bytes 4-7/8".to_owned(), b"two\n".to_vec()));
 
-    // Start a new file under the same name, as log rotation does, but atomically: the name always exists, and its file
-    // is never empty.
+    // Replace `stdout` with a new file, as log rotation does. Do it atomically, so that `stdout` is never missing or
+    // empty.
     let rotate = || {
         let name = format!("{directory}/stdout");
         let new = format!("{name}.new");

@@ -162,7 +162,8 @@ async fn the_agent_reconnects_when_the_master_stops_reading() {
     let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
     let agent = Running::start(config(&folder, &master, Engine::NoOp)).await;
     let (mut connection, _) = master.admit().await;
-    // The agent rejects each of these tasks because the id is too long, and echoes the huge id in its reply.
+    // Send tasks with a huge id. The agent rejects each task because the id is too long, and its reply repeats the
+    // whole id.
     let mut task = docker_task("web.1", "image", "true", 31_000);
     task.task_id.value = "/".repeat(1 << 20);
     for _ in 0..24 {

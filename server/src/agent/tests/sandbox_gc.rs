@@ -71,7 +71,8 @@ async fn sandbox_retention_counts_from_the_task_end_not_from_the_last_write() {
         make_old(sandbox, HOUR);
     }
     end(&mut connection, "silent.1").await;
-    // Create an expired sandbox as a marker: once it is gone, the collector has examined the other sandboxes too.
+    // Create an expired sandbox as a marker. Once the garbage collector has removed the marker, we know that it has
+    // examined the other sandboxes too.
     let old = silent.with_file_name("ended-an-hour-ago");
     super::super::work_dir::create_sandbox(&old).unwrap();
     make_old(&old, HOUR);
@@ -85,8 +86,8 @@ async fn sandbox_retention_counts_from_the_task_end_not_from_the_last_write() {
     wait_until_removed(&old).await;
     assert!(silent.exists(), "its task has only just ended");
     agent.stop().await;
-    // A modification time in the future does not prevent removal, because the recorded end time is used, even after a
-    // restart.
+    // A sandbox whose modification time is in the future is still removed. The agent goes by the task's recorded end
+    // time instead, even after a restart.
     let far = SystemTime::UNIX_EPOCH + Duration::from_secs(4_070_908_800);
     File::open(&silent).unwrap().set_times(FileTimes::new().set_modified(far)).unwrap();
     let short_delay = with_gc_delay(config(&folder, &master, Engine::NoOp), Duration::from_secs(1));
@@ -118,8 +119,8 @@ async fn sandboxes_of_ended_tasks_are_removed_early_when_the_disk_fills_up() {
     make_old(&marker, HOUR * 24 * 8);
     wait_until_removed(&marker).await;
     assert!(ended.exists(), "the disk still has enough space");
-    // This file and the journal's reserve together fill more than 90 % of the disk, which leaves less than the 10 %
-    // headroom.
+    // Fill the disk. Together with the space reserved for the journal, this file takes up more than 90 % of the disk.
+    // The free space then falls below the required headroom of 10 %.
     fs::write(disk.path().join("filling"), vec![1; 55 << 20]).unwrap();
     wait_until_removed(&ended).await;
     assert!(running.exists(), "its task is still running");

@@ -94,7 +94,8 @@ pub(super) const UNAVAILABLE: &[&str] = &[
 ];
 
 impl Action {
-    /// Whether rules may list objects by name. Otherwise they apply to all objects or to none.
+    /// Whether ACL rules for this action may list objects by name. If not, a rule applies either to all objects or to
+    /// none.
     pub(super) fn has_named_objects(self) -> bool {
         matches!(self.objects_key(), "roles" | "users" | "framework_principals" | "paths")
     }

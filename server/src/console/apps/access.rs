@@ -29,10 +29,10 @@ impl AppsConsole {
         })
     }
 
-    /// Whether the caller may read `path`. A sandbox path contains `frameworks/ID/executors/ID/runs/ID`, and that
-    /// pattern may occur more than once in `path`. Only the agent can tell which occurrence is the real sandbox,
-    /// because only the agent knows its work directory. The caller therefore needs access to the sandbox named by each
-    /// occurrence.
+    /// Whether the caller may read `path`. A sandbox path contains the pattern `frameworks/ID/executors/ID/runs/ID`,
+    /// and that pattern may occur more than once in `path`. Only the agent can tell which occurrence is the real
+    /// sandbox, because only the agent knows its work directory. The caller must therefore have access to every sandbox
+    /// that `path` could refer to.
     pub(super) fn may_read(&self, path: &str) -> bool {
         if self.caller.check_file(path, |_| None).is_err() {
             return false;
@@ -51,7 +51,8 @@ impl AppsConsole {
         !segments.contains(&"..") && sandboxes.reduce(|a, b| a && b).unwrap_or(false)
     }
 
-    /// Runs `request` against the master if `is_allowed`; otherwise returns an error.
+    /// If `is_allowed` is true, runs `request`, which accesses sandbox files through the leading master. Otherwise
+    /// returns an error.
     pub(super) fn files_if<'a, T: 'a>(
         &'a self,
         is_allowed: bool,
@@ -61,7 +62,8 @@ impl AppsConsole {
             return request(&self.files);
         }
         Box::pin(async move {
-            // Without a leader we cannot tell who owns a sandbox, so return a retryable error rather than 403.
+            // Without a leader we cannot tell who owns a sandbox, so the caller may in fact be allowed. In that case,
+            // return a retryable error rather than 403.
             self.state()?;
             let message = "your role or the ACLs do not allow you to read these files".to_owned();
             Err(ConsoleError::Forbidden { message })

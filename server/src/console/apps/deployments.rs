@@ -26,8 +26,8 @@ use super::{preview, records, waits};
 const PAGE_SIZE: u32 = 25;
 /// Changes are shown for at most this many applications of a deployment.
 const MAX_CHANGED_APPS: usize = 5;
-/// Retry count and delay for reading the history. Retries are needed because a deployment appears in the history only a
-/// short time after it has ended.
+/// How many times to retry reading a deployment from the history, and how long to wait between attempts. Retries are
+/// needed because there is a short delay between the end of a deployment and its appearance in the history.
 const RETRIES: u32 = 5;
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
@@ -107,8 +107,8 @@ pub(super) fn deployment_row(
     }
 }
 
-/// Whether an instance counts as ready for an action. When the action stops the application, every instance that still
-/// exists counts.
+/// Whether an instance counts as ready in the progress of a deployment action. If the action stops the application,
+/// every instance that still exists is counted.
 fn is_ready(kind: ActionKind, target: Option<&VersionedRunSpec>, instance: &Instance) -> bool {
     match (kind, target) {
         (ActionKind::Stop, _) | (_, None) => true,
@@ -193,8 +193,8 @@ fn steps_of(record: &DeploymentRecord) -> Vec<Vec<(String, String)>> {
         .collect()
 }
 
-/// If the deployment has a change record, uses that record to override the history row. The change record distinguishes
-/// more outcomes and survives crashes.
+/// If the deployment has a change record, overrides fields of `row` (which comes from the history) with that record's
+/// data. The change record is preferred because it distinguishes more outcomes and survives crashes.
 fn with_change_record(
     snapshot: &Snapshot,
     version: Timestamp,
@@ -231,8 +231,8 @@ async fn ended_row(
         let has = |kind: ActionKind| {
             all_actions.iter().any(|action| action.app == *app && action.action == kind.name())
         };
-        // Use the deployment's steps to tell whether the application was created or removed. A missing definition would
-        // not prove either, because the definition may simply have expired from the history.
+        // Use the deployment's steps to tell whether the application was created or removed. We cannot infer this from
+        // a missing `before` or `after` definition, because the definition may simply have expired from the history.
         let gone = Value::Null;
         changes.extend(match (before, after) {
             _ if has(ActionKind::Start) => Some(change(app, None, None)),
@@ -242,7 +242,7 @@ async fn ended_row(
         });
     }
     let time = |ms: i64| u64::try_from(ms).unwrap_or(0);
-    // The end of this deployment has not been recorded yet, so its outcome is unknown.
+    // If the record still says `Running`, the deployment's end has not been recorded yet, so its outcome is unknown.
     let outcome = if record.outcome == Outcome::Running { Outcome::Unseen } else { record.outcome };
     Ok(EndedDeployment {
         id: record.deployment_id,

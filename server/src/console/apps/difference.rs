@@ -1,4 +1,4 @@
-//! Shortens the differences between two definitions of an application for display.
+//! Prepares the differences between two definitions of an application for display, shortening long values.
 
 pub(super) use marathon_core::difference::json;
 use marathon_core::difference::{between, without_secrets};

@@ -39,8 +39,8 @@ enum Lines {
 pub(super) struct LastLines(Arc<Mutex<VecDeque<(String, Lines)>>>);
 
 impl LastLines {
-    /// The last lines of each task in `tasks`, in the same order. The cache is keyed by executor id, which equals the
-    /// task id.
+    /// Returns the last lines of output of each task in `tasks`, in the same order as `tasks`. The cache is keyed by
+    /// executor id, which equals the task id.
     pub(super) async fn of(
         &self,
         files: &MasterFiles,
@@ -70,7 +70,8 @@ impl LastLines {
         cache.iter().find(|(name, _)| name == task).map(|(_, lines)| lines.clone())
     }
 
-    /// Caches the lines of a task; `None` removes the entry, so that they are read again.
+    /// Caches a task's last lines of output. If `lines` is `None`, removes the task from the cache, so that its output
+    /// is read again next time.
     fn store(&self, task: &str, lines: Option<Lines>) {
         let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         cache.retain(|(name, _)| name != task);

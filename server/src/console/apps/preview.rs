@@ -8,8 +8,8 @@ use super::difference::{change, json};
 use super::records::changed_group;
 use super::rows::count;
 
-/// Maximum number of apps that the preview lists by name, and also the maximum number of groups. The preview's instance
-/// totals also cover the apps that are not listed.
+/// Maximum number of apps that the preview lists by name. The same limit applies to groups. The preview's instance
+/// totals include the apps that are not listed.
 const MAX_NAMED: usize = 100;
 
 /// Builds the rollback preview for `query` from the result of the dry run.

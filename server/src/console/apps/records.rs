@@ -15,9 +15,9 @@ use wire::console::{
 use super::rows::{count, millis};
 use super::{difference, preview};
 
-/// Maximum number of apps that are named in each row of the change list; the same limit applies to groups.
+/// Maximum number of app names shown in each row of the change list. The same limit applies to group names.
 const NAMED_IN_LIST: usize = 3;
-/// Maximum number of apps that are named on the detail page of a change; the same limit applies to groups.
+/// Maximum number of app names shown on the detail page of a change. The same limit applies to group names.
 const NAMED_ON_PAGE: usize = 200;
 /// Maximum number of apps that get a line-by-line diff on the detail page of a change.
 const MAX_DIFFS: usize = 10;
@@ -89,8 +89,8 @@ pub(super) fn state(snapshot: &Snapshot, change: &Change) -> ChangeState {
 /// Why `change` failed. For an automatic rollback, returns the failure that triggered it.
 pub(super) fn reason(snapshot: &Snapshot, change: &Change) -> Option<String> {
     let failed: &Change = if operation(change) == Operation::AutomaticRollback {
-        // The rollback was triggered by the app's previous change. No other change can lie between the two, because the
-        // failed change's deployment kept the app locked.
+        // The rollback was triggered by the failure of the app's previous change. No other change to the app can come
+        // between that change and the rollback, because the failed change's deployment kept the app locked.
         let app = change.apps.keys().next()?;
         let mut newest_first = snapshot.changes.values().rev();
         newest_first.find(|it| it.version < change.version && it.touches(app))?.as_ref()

@@ -26,11 +26,12 @@ pub(super) fn tally(app: &App) -> Tally {
     }
 }
 
-/// The first status that applies, in this order: Delayed, Waiting, Deploying, Suspended, Running, Unscheduled.
+/// Returns the first status that applies to the app, in this order: Delayed, Waiting, Deploying, Suspended, Running,
+/// Unscheduled.
 ///
-/// The launch queue takes precedence over the deployment: an app in back-off during its first deployment is Delayed.
-/// Instances that have just been matched with an offer do not make the app Waiting: they are waiting only for a status
-/// update.
+/// The launch queue takes precedence over the deployment: an app that is in launch back-off during its first deployment
+/// is Delayed. An instance that has just been matched with an offer does not give the app the status Waiting, because
+/// the instance needs only a status update, not another offer.
 pub(super) fn status(snapshot: &Snapshot, now: Instant, app: &App) -> AppStatus {
     let id = app.definition.spec.id();
     if let Some(entry) = snapshot.queue.get(id) {

@@ -57,7 +57,7 @@ async fn recorded(
     };
     let prefix = format!("{}.instance-", app.safe_path());
     let records = history.failed_tasks(framework.as_str(), &prefix, MAX_FAILURES).await?;
-    // The task ids of another app may begin with the same prefix, so check the app of each record.
+    // Another app's task ids may also begin with `prefix`, so check which app each record belongs to.
     let is_ours = |record: &TaskRecord| {
         instance_of(&TaskId::new(record.task_id.as_str()))
             .is_some_and(|(instance, _)| app_of(&instance).as_ref() == Some(app))
@@ -72,10 +72,10 @@ async fn recorded(
     Ok(rows.collect())
 }
 
-/// Failures that are in the live state but that the history query may miss:
-/// - Unreachable tasks, because they have not ended.
-/// - The app's last failure. It may not be recorded yet, or it may be a kill after failed health checks, and the query
-///   skips killed tasks.
+/// Lists the app's failures that appear in the live snapshot but that the history query may miss:
+/// - Unreachable tasks. They have not ended, so they are not in the history.
+/// - The app's last failure. The history may not have recorded it yet. Also, if the task was killed for failing its
+///   health checks, the query misses it, because the query skips killed tasks.
 fn current(snapshot: &Snapshot, app: &AppId) -> Vec<FailureRow> {
     let unreachable = snapshot.instances_of(app).filter_map(|instance| {
         let task = instance.task.as_ref()?;

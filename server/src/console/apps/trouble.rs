@@ -1,7 +1,7 @@
 //! Explains why an application is not running properly, in one sentence with a timestamp.
 //!
-//! A failure is shown while its instance is down, and for a few minutes after the instance is running again. This keeps
-//! the reason from disappearing between two crashes.
+//! A failure is shown while the failed instance is down, and for a few minutes after the instance is running again.
+//! Without those extra minutes, the explanation would disappear between two crashes.
 
 use marathon_core::Snapshot;
 use marathon_core::health::Health;
@@ -13,7 +13,7 @@ use wire::console::{Trouble, TroubleKind};
 
 use super::rows::millis;
 
-/// How long a failure is still shown after its instance runs again, in milliseconds.
+/// How long a failure remains on display after the failed instance is running again, in milliseconds.
 const LINGER_MS: u64 = 5 * 60 * 1_000;
 
 /// The problem that keeps `app` from running properly, if there is one.

@@ -1,4 +1,4 @@
-//! What the current step of a deployment waits for: a stage of an upgrade, or the load balancers.
+//! Works out what the current step of a deployment is waiting for: either a stage of an upgrade, or the load balancers.
 
 use marathon_core::Snapshot;
 use marathon_core::deployment::Deployment;

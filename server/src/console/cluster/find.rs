@@ -13,8 +13,8 @@ pub(super) fn places(snapshot: &Snapshot, text: &str) -> FindResults {
         return FindResults::default();
     }
     let limit = MAX_RESULTS as usize;
-    // Convert the search text to the form used in task ids, which have `_` where app ids have `/`. Task ids that cannot
-    // match can then be skipped without parsing them.
+    // Convert the search text to the form used in task ids, which have `_` where app ids have `/`. A simple substring
+    // test can then rule out most task ids, so that only the remaining ids need to be parsed.
     let in_task = text.trim_start_matches('/').replace('/', "_");
     let tasks = snapshot.tasks().filter(|task| !task.state.is_terminal());
     let tasks = tasks.map(|task| task.id.to_string()).filter(|id| id.contains(&in_task));

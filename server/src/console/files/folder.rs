@@ -23,8 +23,8 @@ pub(super) fn streams(entries: &[FileEntry]) -> Vec<String> {
     STREAMS.iter().filter(|stream| has(stream)).map(ToString::to_string).collect()
 }
 
-/// A query that finds `stdout` and `stderr`. It is needed when a folder listing has several pages, because the current
-/// page may not include those files.
+/// A separate listing query that finds the files `stdout` and `stderr`. It is needed when a folder's listing has
+/// several pages, because the current page may not include those two files.
 pub(super) fn streams_query() -> ListQuery {
     ListQuery { q: "std".to_owned(), size: MAX_PAGE_SIZE, ..ListQuery::default() }
 }

@@ -1,8 +1,8 @@
-//! Lists secrets and handles their forms. Listing and form handling both call Marathon's public API with the caller's
+//! Lists secrets and handles the forms that change them. Both operations call Marathon's public API with the caller's
 //! permissions.
 //!
-//! Invariant: responses never contain a submitted secret value. A rejected form is therefore never offered for
-//! resubmission, because that page would have to include the value.
+//! Invariant: responses never contain a submitted secret value. A rejected form is therefore never shown again for
+//! resubmission, because the form would have to include the value.
 
 use std::sync::Arc;
 
@@ -41,7 +41,8 @@ pub(super) async fn run(
     Ok(redirect_target(&change, &outcome))
 }
 
-/// A backend that lists secrets on behalf of the sender of `request`; `None` on the cluster console.
+/// Creates a backend that lists secrets on behalf of the user who sent `request`. Returns `None` on the cluster
+/// console.
 pub(in crate::console) fn backend(
     site: &Site,
     request: &Request,

@@ -52,7 +52,7 @@ pub(super) async fn post(
     (note, response).into_response()
 }
 
-/// URL of the page to redirect to after a form is handled, where its effect is visible.
+/// The URL to redirect to after a form is handled: the page that shows the result of the form's action.
 fn redirect_target(action: &str, fields: &Fields) -> String {
     match (action, fields.get("agent")) {
         ("weight", _) => "/ui/roles".to_owned(),
@@ -122,7 +122,8 @@ fn machines(fields: &Fields) -> Result<Vec<MachineId>, String> {
     if ids.is_empty() { Err("select at least one machine".to_owned()) } else { Ok(ids) }
 }
 
-/// Parses an optional duration field whose unit is `unit_seconds`; `None` if the field is empty.
+/// Parses an optional form field that holds a duration. `unit_seconds` is the length of the field's unit in seconds.
+/// Returns `None` if the field is empty.
 fn duration(text: &str, what: &str, unit_seconds: f64) -> Result<Option<DurationInfo>, String> {
     let text = text.trim();
     if text.is_empty() {

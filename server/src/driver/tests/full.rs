@@ -103,8 +103,8 @@ async fn the_driver_survives_a_disk_that_fills_up_just_before_a_large_batch() {
         sum += 1;
         assert_eq!(add(&running.handle, Add::Bulky).await.await.unwrap(), sum);
     }
-    // The node detects a full disk when it tries to create the next log segment. It has not tried yet, because less
-    // than half of the current segment is used.
+    // The node detects a full disk only when it tries to create the next log segment. It does that once half of the
+    // current segment is used, which has not happened yet.
     let storage = cluster.node.session().storage().clone();
     assert!(!storage.is_full());
     let mut waiting = Vec::new();

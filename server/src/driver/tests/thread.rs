@@ -71,7 +71,8 @@ async fn a_slow_command_does_not_block_the_runtime() {
     let (resume, resumed) = mpsc::channel();
     let (done, is_done) = oneshot::channel();
     handle.send(Work { started, resumed, done }).await.unwrap();
-    // This runtime has a single thread, so this line is reached only if the core runs on another thread.
+    // The command blocks its thread until `resume` is sent. The test's runtime has only one thread, so the test can get
+    // past this line only if the core runs on a different thread.
     has_started.await.unwrap();
     resume.send(()).unwrap();
     assert!(is_done.await.unwrap(), "the core blocked the runtime");

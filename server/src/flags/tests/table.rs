@@ -63,8 +63,8 @@ const SAMPLES: &[(&str, &str)] = &[
     ("zk", "zk://127.0.0.1:2181/mesos"),
 ];
 
-/// A value to pass to an unsupported flag. The value causes a warning if the flag is ignored, and an error if the flag
-/// is refused.
+/// Returns a test value for an unsupported flag. If Ekiden ignores the flag, this value causes a warning. If Ekiden
+/// refuses the flag, this value causes an error.
 fn unsupported_value(flag: &Flag) -> &'static str {
     match flag.default {
         Some("true") if flag.is_switch => "false",
@@ -79,7 +79,8 @@ fn sample(flag: &Flag) -> &'static str {
     known.or(default).unwrap_or_else(|| panic!("`{}` needs a sample", flag.name))
 }
 
-/// Outcome of a start: on success, the effective values and the warnings; on failure, the problems.
+/// Reads the configuration as `program` would at startup. On success, returns the effective values and the warnings. On
+/// failure, returns the problems.
 fn outcome(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>), Vec<String>> {
     let problems = |stop| match stop {
         Stop::Problems(problems) => problems,
@@ -97,8 +98,8 @@ fn outcome(program: &Program, start: &Start) -> Result<(Vec<String>, Vec<String>
     Ok((read.effective_values, read.warnings))
 }
 
-/// Returns one `Start` for each way of setting the flag: command line, environment variable and file. Each comes with
-/// the label that the log shows for that setting.
+/// Returns one `Start` for each way of setting the flag: command line, environment variable and file. Each `Start` is
+/// paired with the text that identifies that setting in the log.
 fn from_each_source(
     program: &Program,
     group: &Group,
@@ -119,7 +120,7 @@ fn from_each_source(
         (by_argument, format!("`--{}{}={shown}`", group.qualifier, flag.name)),
         (by_variable, format!("`{variable}={shown}`")),
     ];
-    // `config_root` says where the flag files are, so it cannot be set in one of them.
+    // `config_root` says where the flag files are, so that flag cannot itself be set in a flag file.
     if flag.name != "config_root" {
         let by_file = base().file(&format!("{}/{}", group.folder, flag.name), value);
         all.push((by_file, format!("`{shown}` in ")));

@@ -39,8 +39,8 @@ impl ClientOptions {
             "4lw.commands.whitelist" => {
                 settings.words = value.split(',').map(|word| word.trim().to_owned()).collect()
             }
-            // These settings cannot be changed in Ekiden. Only the value that matches our behaviour counts as
-            // supported.
+            // Ekiden's behaviour for these settings is fixed. So each setting counts as supported only if its value
+            // matches that behaviour.
             "extendedTypesEnabled" => return Ok(value == "true"),
             "reconfigEnabled" | "admin.enableServer" => return Ok(value == "false"),
             "forceSync" => return Ok(value == "yes"),

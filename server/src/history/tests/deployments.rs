@@ -28,8 +28,8 @@ impl Platform {
         let node = Node::start(config).await.unwrap();
         let (stop, past) = (process.stop.clone(), process.history.clone());
         let mut config = MarathonConfig::new("127.0.0.1", 8080);
-        // Keep few change records: they pin app versions in the state, and these tests need versions that exist only in
-        // the history.
+        // Keep only a few change records. A change record keeps its app versions in Marathon's state, but these tests
+        // need versions that exist only in the history database.
         config.core.kept_changes = 5;
         let service = marathon::start(
             node.session(),
@@ -92,7 +92,8 @@ fn outcomes(rows: &[Value]) -> Vec<&str> {
     rows.iter().map(|row| row["outcome"].as_str().unwrap()).collect()
 }
 
-/// Creates /web with no instances, scales it to one instance, and cancels that deployment. The instance cannot run.
+/// Creates `/web` with no instances, scales it to one instance, and then cancels the scaling deployment. That
+/// deployment would never finish on its own, because the instance cannot run.
 async fn change(platform: &Platform) {
     let (status, body) = platform.send("POST", "/v2/apps", web(0)).await;
     assert_eq!(status, StatusCode::CREATED, "{body}");

@@ -1,9 +1,9 @@
 //! Orders certificates via ACME with HTTP-01 challenges, one host at a time.
 //!
-//! Before ordering, a balancer takes a lease on the host by doing a compare-and-swap on the host's order record. If the
-//! lease holder dies, the lease expires. The record is kept after a successful order, and this prevents duplicate
-//! orders. A balancer that has not yet seen the new certificate also has an outdated view of the record, so its
-//! compare-and-swap fails.
+//! Each host has a shared order record. Before ordering, a balancer takes a lease on the host by doing a
+//! compare-and-swap on that record. If the lease holder dies, the lease expires. The record is kept after a successful
+//! order, to prevent duplicate orders: a balancer that has not yet seen the new certificate also has an outdated copy
+//! of the record, so its compare-and-swap fails.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -91,7 +91,7 @@ pub(super) struct Orderer {
 
 impl Orderer {
     /// After each successful read of the shared state from Marathon, checks whether a certificate needs to be ordered.
-    /// Nothing is therefore ordered while Marathon is down.
+    /// While Marathon is down, no read succeeds, so nothing is ordered.
     pub(super) async fn run(
         self,
         mut states: watch::Receiver<Arc<State>>,
@@ -159,8 +159,8 @@ impl Orderer {
         let chain = order.poll_certificate(&POLLING).await?;
         let issued =
             pem::parse((chain + &key).as_bytes()).context("the authority's answer is unusable")?;
-        // Reject a certificate that is for another host or is already due for renewal. Accepting it would cause an
-        // endless series of orders.
+        // Reject a certificate that is for another host or is already due for renewal. The host would still need a
+        // certificate, so accepting this one would cause an endless series of orders.
         ensure!(
             issued.hosts.iter().any(|name| name == host),
             "the certificate is for {:?}",
@@ -191,7 +191,8 @@ impl Orderer {
         let (account, credentials) =
             client.create(&new, self.authority.directory.clone(), None).await?;
         let record = Record::Account(Confidential(serde_json::to_string(&credentials)?));
-        // If another balancer stored its account first, ours still works for this order.
+        // Another load balancer may have stored its own ACME account first. Even then, the account that we just created
+        // is valid for the current certificate order.
         self.store.swap(state, &name, record).await?;
         Ok(account)
     }
@@ -220,7 +221,8 @@ impl Orderer {
         if matches!(verdict, Ok(OrderStatus::Ready)) {
             return Ok(());
         }
-        // The order often says only that it is invalid; the reason is in the challenge.
+        // A failed ACME order often has only the status "invalid", with no reason. Look for the reason in the order's
+        // challenges.
         let mut authorizations = order.authorizations();
         while let Some(authorization) = authorizations.next().await {
             let mut authorization = authorization?;

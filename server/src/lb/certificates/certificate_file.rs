@@ -1,5 +1,5 @@
-//! One of the certificate files given by `--ssl_certs`. While the file is missing or half written, its last valid
-//! content stays in use.
+//! Tracks one of the certificate files that are listed in `--ssl_certs`. While the file is missing or only partly
+//! written, the load balancer keeps using the file's last valid content.
 
 use std::path::{Path, PathBuf};
 

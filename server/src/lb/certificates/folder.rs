@@ -46,12 +46,13 @@ impl Folder {
         seal.open(Purpose::State, &tokio::fs::read(self.path.join(STATE)).await.ok()?)
     }
 
-    /// Caches the state on disk, so that the balancer can start while Marathon is unreachable.
+    /// Caches the shared certificate state on disk, so that the balancer can start while Marathon is unreachable.
     pub(super) async fn cache(&self, seal: &Seal, state: &State) -> Result<()> {
         write(self.path.join(STATE), seal.close(Purpose::State, state)).await
     }
 
-    /// Returns a PEM file for each certificate, and deletes files that have been unused for longer than `GRACE`.
+    /// Writes a PEM file for each certificate that does not have one yet, and returns the paths for all the
+    /// certificates. Also deletes files that have been unused for longer than `GRACE`.
     pub(super) async fn provide(
         &mut self,
         certificates: &[&Certificate],

@@ -54,18 +54,21 @@ impl Follower {
         let cached_tag = cached.tag.clone();
         let (state, files) = (watch::Sender::new(Arc::new(cached)), watch::Sender::default());
         let mut follower = Self { own, store, folder, cached_tag, state, files };
-        // Fetch the certificates now, so that TLS works from the first request. On failure, `run` retries and logs why.
+        // Fetch the certificates now, so that TLS works from the first request. A failure is ignored here, because
+        // `run` retries the fetch and logs any error.
         let _ = timeout(POLL, follower.exchange()).await;
         follower.provide().await?;
         Ok(follower)
     }
 
-    /// Returns receivers that watch the list of certificate files for HAProxy and the shared state.
+    /// Returns two watch receivers: one for the list of certificate files that HAProxy loads, and one for the state
+    /// that the balancers share.
     pub(super) fn subscribe(&self) -> (watch::Receiver<Vec<PathBuf>>, watch::Receiver<Arc<State>>) {
         (self.files.subscribe(), self.state.subscribe())
     }
 
-    /// Runs until the future is dropped. Each update of `routes` is a hint that the replicated state may have changed.
+    /// Keeps the certificates up to date until the future is dropped. An update of `routes` is a hint that the
+    /// replicated state may have changed, and triggers an early check.
     pub(super) async fn run(mut self, mut routes: watch::Receiver<BTreeSet<String>>) {
         let mut reported = None;
         loop {
@@ -96,7 +99,8 @@ impl Follower {
         let known = Arc::clone(&self.state.borrow());
         let mut state = store.read(&known).await?.map_or(known, Arc::new);
         // Add this balancer's own certificates to the shared state before publishing that state. Otherwise the hosts
-        // that they cover would appear to have no certificate, and ACME orders would be placed for them.
+        // that these certificates cover would appear to have none, and new certificates would be ordered for those
+        // hosts via ACME.
         let shared = share(&mut self.own, store, &mut state).await;
         self.state.send_replace(Arc::clone(&state));
         if self.cached_tag != state.tag {

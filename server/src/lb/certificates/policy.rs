@@ -40,9 +40,9 @@ fn is_issued(name: &str) -> bool {
     names::source(name) == Some(Source::Acme)
 }
 
-/// Whether the certificate in a local file should replace the stored certificate for the same hosts. It should if the
-/// file has been edited since startup, or if the file's certificate is newer. Without this condition, two balancers
-/// with different files would keep overwriting each other's certificate.
+/// Whether the certificate in a local file should replace the stored certificate for the same hosts. True if the file
+/// has been edited since startup, or if the file's certificate is newer. If a file always replaced the stored
+/// certificate, two balancers with different files would keep overwriting each other's certificate.
 pub(super) fn replaces(own: &Certificate, is_edited: bool, stored: Option<&Certificate>) -> bool {
     stored.is_none_or(|stored| {
         own != stored && (is_edited || own.not_before_ms > stored.not_before_ms)
@@ -50,8 +50,8 @@ pub(super) fn replaces(own: &Certificate, is_edited: bool, stored: Option<&Certi
 }
 
 /// Selects the best certificate for each host. The preferences, in order: valid over invalid, operator-supplied over
-/// ACME, exact name over wildcard, and newer over older. The other certificates are omitted, because HAProxy ignores
-/// validity dates when it picks a certificate.
+/// ACME, exact name over wildcard, and newer over older. All other certificates are omitted. HAProxy ignores validity
+/// dates, so it might pick an expired certificate if it were given a choice.
 pub(super) fn served<'a>(
     own: &[&'a Certificate],
     state: &'a State,
@@ -110,8 +110,8 @@ pub(super) fn due<'a>(
         .min_by_key(|host| order(host).map_or(0, |order| order.failures))
 }
 
-/// Clears the order's challenges and blocks the order for the duration `time`. While it is blocked, no load balancer
-/// can take its lease.
+/// Clears the certificate order's challenges and blocks the order for the duration `time`. No load balancer may start
+/// work on a blocked order.
 pub(super) fn blocked(order: Order, now: Timestamp, time: Duration) -> Order {
     let millis = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
     let blocked_until_ms = now.as_millis().saturating_add(millis);

@@ -16,8 +16,8 @@ const PLAN: &str = r#""plan":{"#;
 pub(crate) struct Form {
     /// Leaves the group trees out of plans.
     pub(crate) is_light: bool,
-    /// Adds the Marathon 1.4 fields to apps. All readers must use the same value, because each event's JSON is rendered
-    /// once and then cached.
+    /// Whether to add the Marathon 1.4 fields to apps. This flag must be the same for all readers, because each event's
+    /// JSON is rendered once and then cached.
     pub(crate) has_old_apps: bool,
 }
 

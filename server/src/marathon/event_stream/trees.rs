@@ -1,4 +1,4 @@
-//! `original` and `target` of a plan: the root group before and after a change.
+//! Builds the `original` and `target` fields of a deployment plan: the tree of groups before and after a change.
 //!
 //! Compat: Marathon up to 1.7 includes all apps in these trees, and later versions include none. Our trees contain only
 //! the affected apps and their parent groups, so the size of a tree does not depend on the rest of the cluster.
@@ -40,7 +40,8 @@ impl Trees {
                 add(&mut target, app.after.and_then(|at| snapshot.version_of(id, at)));
             }
         } else if let Some(running) = snapshot.deployments.get(&id) {
-            // The change record may be evicted while the deployment still runs, so fall back to the deployment's plan.
+            // A deployment's change record may be deleted while the deployment is still running. In that case, use the
+            // deployment's plan instead.
             for intent in &running.plan.intents {
                 add(&mut original, intent.original.as_ref());
                 add(&mut target, intent.target.as_ref());

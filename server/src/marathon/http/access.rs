@@ -24,7 +24,8 @@ use super::error::ApiError;
 use crate::auth::{Caller, Role};
 use crate::marathon::AskError;
 
-/// Routes that every role may read. Deployers may also use them to change their own groups.
+/// Routes that users of every role may read. Users with the deployer role may also use these routes to change the
+/// groups that are assigned to them.
 const DEPLOYABLE: &[&str] = &[
     "/v2/apps",
     "/v2/apps/{*rest}",
@@ -124,7 +125,7 @@ impl Api {
         self.backend.ask(Box::new(limited)).await
     }
 
-    /// Previews a change. Fails if the caller would be refused even when making the change with `force`.
+    /// Previews a change. Fails if the caller would not be allowed to make the change, even with `force`.
     pub(super) async fn preview(
         &self,
         id: &PathId,
@@ -137,9 +138,9 @@ impl Api {
         Ok(unfiltered.preview(id, change)?)
     }
 
-    /// Checks early that the caller may change `id`. The core checks this too, but some handlers look the resource up
-    /// first. Without this check, they would report a resource outside the caller's groups as missing rather than
-    /// forbidden.
+    /// Checks that the caller may change `id`. Marathon's state machine makes the same check later, but some handlers
+    /// look up the resource before that. Without this early check, those handlers would report a resource outside the
+    /// caller's groups as missing rather than forbidden.
     pub(super) fn check_id(&self, id: &PathId) -> Result<(), Refusal> {
         self.scope.as_ref().map_or(Ok(()), |scope| scope.check_id(id))
     }

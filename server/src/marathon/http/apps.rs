@@ -21,7 +21,8 @@ use super::label_selector::Selector;
 use super::member::{DesiredApp, Existing};
 use super::query::Query;
 
-/// Maximum number of attempts to merge a change when the app is modified concurrently.
+/// Maximum number of attempts to merge a client's update into an app's definition. The merge is retried if another
+/// request modifies the app at the same time.
 pub(super) const MAX_ATTEMPTS: usize = 5;
 
 /// `/v2/apps`.
@@ -82,7 +83,8 @@ async fn create(api: &Api, request: Request) -> Result<Response, ApiError> {
     let mut posted: PostedApp = body::json(request).await?;
     api.name_networks(&mut posted);
     let spec = RunSpec::parse(posted)?;
-    // Wait briefly for a leader if there is none yet; the snapshot itself is not needed.
+    // Request a snapshot only because that call waits briefly for a leader if there is none yet. The snapshot itself is
+    // not needed.
     api.unfiltered_snapshot().await?;
     let deploying = api.deploy(AppChange::Create(spec.clone()), force, caller).await?;
     let app = api.format_app(render::created_app(&spec, &deploying));

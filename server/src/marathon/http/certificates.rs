@@ -82,8 +82,8 @@ pub(super) async fn store(api: Api, request: Request) -> Result<Response, ApiErr
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// Stores an uploaded certificate. Accepting any content type does not allow cross-site requests, because browsers send
-/// a CORS preflight before every cross-origin PUT.
+/// Stores an uploaded certificate. Any content type is accepted. This does not open the endpoint to cross-site
+/// requests, because browsers send a CORS preflight before every cross-origin PUT.
 async fn upload(api: &Api, name: &str, request: Request) -> Result<(), ApiError> {
     let refuse = |reason: String| {
         ApiError::unprocessable(format!("cannot store the certificate '{name}': {reason}"))
@@ -129,8 +129,8 @@ fn documents(snapshot: &Snapshot) -> impl Iterator<Item = (&str, &Document)> {
     snapshot.documents_in(Collection::Certificates).chain(snapshot.documents_in(Collection::Acme))
 }
 
-/// Computes a version tag by hashing the random nonces of all encrypted values. Unlike a revision number, this tag is
-/// not reused for different content after a backup is restored.
+/// Computes a version tag for the certificate store by hashing the random nonces of all its encrypted values. A
+/// revision number would not work: after a backup is restored, the same number could be reused for different content.
 fn tag(snapshot: &Snapshot) -> String {
     let nonces = documents(snapshot).flat_map(|(_, document)| document.value.iter().take(16));
     digest(&nonces.copied().collect::<Vec<_>>())

@@ -48,7 +48,7 @@ impl Api {
     }
 
     /// Applies a single change as a deployment. Use this only for a change that does not depend on an earlier read of
-    /// the app, because such a change cannot become outdated.
+    /// the app. A change that does depend on one can become outdated, and this method does not retry.
     pub(super) async fn deploy(
         &self,
         change: AppChange,
@@ -76,7 +76,7 @@ impl Api {
             move |request| Command::ChangeGroup(ChangeGroup { request, id, change, force, caller });
         match self.ask(Box::new(command)).await? {
             Reply::Deploying(deploying) => Ok(deploying),
-            // Compat: the original Marathon uses a different error message for group requests.
+            // Compat: the original Marathon words this error differently for group requests than for app requests.
             Reply::Refused(Refusal::AppExists(id)) => Err(ApiError::new(
                 StatusCode::CONFLICT,
                 format!("An app with the path {id} already exists."),
@@ -116,9 +116,9 @@ pub(super) fn add_deployment_id(headers: &mut HeaderMap, deploying: &Deploying) 
     }
 }
 
-/// Adds the location of the new app.
+/// Adds a `Location` header for the new app.
 ///
-/// Compat: the id is resolved against the server's root, not against `/v2/apps`.
+/// Compat: the app's id is appended directly to the server's base URL, not to `/v2/apps`.
 pub(super) fn add_location(headers: &mut HeaderMap, base: &str, app: &AppId) {
     if let Ok(location) = HeaderValue::try_from(format!("{base}{app}")) {
         headers.insert(header::LOCATION, location);

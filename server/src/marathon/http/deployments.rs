@@ -23,8 +23,8 @@ pub(super) async fn collection(api: Api, method: Method) -> Result<Response, Api
     Ok(Json(render::deployments(&snapshot)).into_response())
 }
 
-/// `/v2/deployments/{id}`: `DELETE` starts a new deployment that rolls this one back. With `force`, it only stops this
-/// deployment.
+/// `/v2/deployments/{id}`: `DELETE` rolls back the given deployment by starting a new deployment. With `force`, the
+/// given deployment is stopped and nothing is rolled back.
 pub(super) async fn member(
     api: Api,
     Path(id): Path<String>,

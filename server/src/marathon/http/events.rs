@@ -85,8 +85,8 @@ impl Reader {
 
     fn may_see(&self, event: &Event) -> bool {
         self.scope.as_ref().is_none_or(|scope| match event {
-            // A deployer may see the event for their own connection, because clients wait for this event as a sign that
-            // their stream is open.
+            // A user with the deployer role may see the "attached" event of their own connection, because clients wait
+            // for this event as a sign that their stream is open.
             Event::EventStreamAttached(it) => it.remote_address == self.attached.remote,
             _ => scope.shows_event(event),
         })

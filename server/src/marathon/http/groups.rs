@@ -77,7 +77,8 @@ async fn change(api: &Api, segments: &[&str], request: Request) -> Result<Respon
     let base = base(request.headers(), api);
     let is_creation = request.method() == Method::POST;
     let (id, change) = parse_change(api, segments, request).await?;
-    // Compat: the original Marathon honours `dryRun` only for PUT; with other methods it applies the change anyway.
+    // Honour `dryRun` for every method. Compat: the original Marathon honours it only for PUT, and applies the change
+    // anyway for other methods.
     if is_dry_run {
         let preview = api.preview(&id, change).await?;
         return Ok(Json(render::dry_run(&preview)).into_response());
@@ -101,7 +102,8 @@ async fn parse_change(
     if method == Method::DELETE {
         return Ok((id_of(segments).ok_or_else(|| missing(segments))?, GroupChange::Delete));
     }
-    // Compat: this is how `rollback_group` of the Python library restores a version.
+    // Compat: `rollback_group` in Marathon's Python client library restores a version with `PUT
+    // <group>/versions/<version>`.
     if let [group @ .., "versions", version] = segments
         && method == Method::PUT
     {
@@ -125,7 +127,8 @@ async fn parse_change(
     }
 }
 
-/// PATCH sets `enforceRole`. Only the default value is supported, so there is nothing to store.
+/// Handles PATCH, which can set only `enforceRole`. Ekiden supports only the default value of that field, so there is
+/// nothing to store.
 async fn patch(api: &Api, segments: &[&str], request: Request) -> Result<Response, ApiError> {
     let posted: PostedGroup = body::json(request).await?;
     let id = id_of(segments).ok_or_else(|| missing(segments))?;

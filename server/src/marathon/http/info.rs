@@ -41,7 +41,8 @@ pub(super) async fn info(api: Api, method: Method) -> Result<Response, ApiError>
     Ok(Json(info).into_response())
 }
 
-/// The options, using Marathon's names. Options that have no effect here show Marathon's defaults.
+/// The configuration options, under the names that the original Marathon uses. An option that has no effect in Ekiden
+/// is shown with the original's default value.
 fn marathon_config(config: &MarathonConfig, master: Option<&str>) -> Value {
     let core = &config.core;
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);

@@ -14,7 +14,7 @@ use super::error::ApiError;
 use super::{Api, body};
 use crate::flags::MarathonLevel;
 
-/// Longest duration of a temporary level, as in the original.
+/// The longest time for which a temporary log level can be set, as in the original Marathon.
 const MAX_SECONDS: i64 = i32::MAX as i64;
 
 /// Body of the request, and of the answer.

@@ -47,10 +47,11 @@ enum Target {
 }
 
 impl Target {
-    /// Parses the path. A percent-encoded slash is treated as a separator; doubled and trailing slashes are ignored.
+    /// Parses the request path. A percent-encoded slash is treated as a separator; doubled and trailing slashes are
+    /// ignored.
     ///
-    /// Compat: a trailing `restart` is an action only for POST, so an existing app whose id ends in `restart` can still
-    /// be deleted.
+    /// Compat: a final `restart` segment means "restart the app" only in a POST request. For other methods it is part
+    /// of the app id, so an existing app whose id ends in `restart` can still be deleted.
     fn of(method: &Method, uri: &Uri) -> Self {
         let rest = uri.path().strip_prefix("/v2/apps").unwrap_or_default();
         let rest = percent_decode_str(rest).decode_utf8_lossy();

@@ -12,8 +12,8 @@ use super::description::require_read_method;
 use super::error::ApiError;
 use crate::marathon::metrics::{REQUEST_BYTES, RESPONSE_BYTES, Report};
 
-/// `/metrics`: responds in the Prometheus text format if the `Accept` header asks for that format's version
-/// (`version=0.0.4`), as Prometheus does. Otherwise responds with JSON.
+/// `/metrics`: responds in the Prometheus text format if the `Accept` header contains `version=0.0.4`. That is the
+/// version of the format that Prometheus asks for. Otherwise responds with JSON.
 pub(super) async fn snapshot(
     State(api): State<Api>,
     method: Method,

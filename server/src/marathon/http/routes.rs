@@ -17,7 +17,8 @@ use super::error::ApiError;
 use super::query::Query;
 use super::{Api, body};
 
-/// Maximum duration of a long poll for new routes. Kept short, so that a balancer soon detects an unresponsive master.
+/// Maximum duration of a long poll for new routes. It is short, so that a balancer quickly notices when a master stops
+/// responding.
 const MAX_WAIT: Duration = Duration::from_secs(4);
 /// How often a long poll checks for new routes. The delay also merges a burst of changes into one response.
 const POLL: Duration = Duration::from_millis(25);

@@ -58,8 +58,8 @@ pub(super) async fn member(api: Api, request: Request) -> Result<Response, ApiEr
     }
 }
 
-/// Stores the request body as the secret's value. Any content type is safe to accept, because a cross-origin PUT always
-/// needs a CORS preflight.
+/// Stores the request body as the secret's value. Any content type is accepted. This does not allow cross-site request
+/// forgery, because browsers always send a CORS preflight before a cross-origin PUT.
 async fn set(api: &Api, path: &SecretPath, request: Request) -> Result<Response, ApiError> {
     let query = Query::of(request.uri());
     let (restart, force) = (query.bool("restart", false)?, query.bool("force", false)?);
@@ -85,8 +85,9 @@ async fn set(api: &Api, path: &SecretPath, request: Request) -> Result<Response,
     Ok(response)
 }
 
-/// Builds the changes that restart every app that uses the secret. Deployment locks are checked up front, so that a
-/// conflict leaves the secret unchanged.
+/// Builds the changes that restart every app that uses the secret. Unless `force` is set, fails if a deployment has
+/// locked any of those apps. This check comes before the secret is written, so that a conflict leaves the secret
+/// unchanged.
 fn restarts(state: &Snapshot, path: &SecretPath, force: bool) -> Result<Vec<AppChange>, Refusal> {
     let specs = state.apps.values().map(|app| &app.definition.spec);
     let users = specs.filter(|spec| spec.secrets().paths().any(|used| used == path));

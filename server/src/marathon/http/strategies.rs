@@ -12,8 +12,8 @@ use super::error::ApiError;
 use super::member::{change_id, find};
 use super::{Api, body};
 
-/// Handles requests for one app's strategy. Every HTTP method responds with the strategy that is in effect afterwards.
-/// `DELETE` restores the default.
+/// Handles requests for one app's strategy. For every HTTP method, the response holds the strategy that is in effect
+/// after the request. `DELETE` restores the default strategy.
 pub(super) async fn member(
     api: Api,
     Path(id): Path<String>,

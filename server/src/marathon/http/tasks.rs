@@ -134,7 +134,7 @@ pub(super) async fn delete_named(api: Api, request: Request) -> Result<Response,
             TaskIdForm::NoUuid(part) => {
                 return Err(no_uuid(part));
             }
-            // Compat: same error message as in the original Marathon, including the class name.
+            // Compat: same error message as in the original Marathon, including the Java class name.
             TaskIdForm::Invalid => {
                 return Err(ApiError::bad_request(format!(
                     "Invalid task id '{id}'. [taskId {id} no valid identifier (of class java.lang.String)]"
@@ -162,8 +162,8 @@ fn after_kill(query: &Query) -> Result<AfterKill, ApiError> {
     }
 }
 
-/// Kills the tasks. Returns the state that they had before the kill. If the app is scaled down, also returns the
-/// deployment response.
+/// Kills the tasks, and returns them as they were before the kill. If the request also scales the app down,
+/// additionally returns the response that describes the resulting deployment.
 async fn kill(
     api: &Api,
     tasks: TaskSelection,

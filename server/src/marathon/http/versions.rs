@@ -74,8 +74,9 @@ impl Api {
         })
     }
 
-    /// Versions that the state no longer contains, newest first. If the history cannot be read, the list is
-    /// empty, so that the caller can still serve the newest versions.
+    /// Reads from the history the app's versions that Marathon's state no longer contains, newest first. If the history
+    /// cannot be read, returns an empty list rather than an error, so that the caller can still serve the newest
+    /// versions.
     async fn past_versions(
         &self,
         snapshot: &Snapshot,
@@ -83,8 +84,9 @@ impl Api {
         filter: VersionFilter,
     ) -> Vec<VersionRecord> {
         let kept = self.backend.config().core.kept_versions;
-        // If the state holds fewer than `kept` versions of the app, no version has been evicted yet. So if the history
-        // has additional versions, they must belong to an earlier, deleted app that had the same id.
+        // If Marathon's state holds fewer than `kept` versions of the app, no version has been evicted from the state
+        // yet. Any additional versions in the history must then belong to an earlier app that had the same id and was
+        // deleted.
         let is_complete = snapshot.own_versions(app).count() < kept;
         let Some(history) =
             self.history.as_ref().filter(|_| !is_complete && snapshot.apps.contains_key(app))

@@ -69,7 +69,8 @@ async fn probes_support_tls_and_ipv6_and_do_not_verify_certificates() {
     }
 }
 
-/// Listeners that accept nothing: the kernel completes the connections, but nothing answers.
+/// Creates listeners that never call `accept`. The kernel still completes each connection, but the client gets no
+/// response.
 async fn silent(count: usize) -> Vec<TcpListener> {
     let mut silent = Vec::new();
     for _ in 0..count {

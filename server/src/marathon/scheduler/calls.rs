@@ -1,8 +1,8 @@
-//! Queue of the core's calls to the master.
+//! The queue of calls that Marathon's core makes to the Mesos master.
 //!
-//! No call is dropped. The queue cannot grow indefinitely, because the core makes only as many calls as its instances
-//! need. Most calls are triggered by events from the master, so the event reader also pauses while many calls are
-//! waiting.
+//! No call is dropped. Even so, the queue cannot grow indefinitely, because the core makes only as many calls as its
+//! app instances need. In addition, Marathon stops reading events from the master while many calls are waiting. This
+//! slows the arrival of new calls, because most calls are triggered by such events.
 
 use marathon_core::effect::Call;
 use tokio::sync::{mpsc, watch};

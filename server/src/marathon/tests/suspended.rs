@@ -29,7 +29,7 @@ async fn a_suspended_marathon_refuses_changes_and_resumes_with_the_same_core() {
     clock.races.store(true, Ordering::SeqCst);
     let handle = cluster.service.handle.clone();
     assert!(handle.snapshot().is_none() && handle.leader().is_none());
-    // A change that arrives now waits, and is refused unless the lease returns soon.
+    // A change that arrives while the lease is expired has to wait. It is refused unless the lease is regained soon.
     let waiting = tokio::spawn(async move {
         let changes = vec![AppChange::Create(nginx())];
         let command = |request| {
@@ -67,7 +67,8 @@ async fn marathon_campaigns_again_after_its_session_is_closed() {
     let info = cluster.node.session().leader(Election::Mesos).borrow().clone().unwrap();
     let before = cluster.node.session().id();
     cluster.node.close_session().await.unwrap();
-    // The mock master campaigns again too, so that there is a master to subscribe to.
+    // Closing the session also ended the mock Mesos master's leadership. Make the master campaign again, so that
+    // Marathon has a master to subscribe to.
     let session = cluster.node.session();
     cluster._master_leads = session.campaign(Election::Mesos, info).await.unwrap();
     assert_ne!(session.id(), before);

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use reqwest::Url;
 
-/// Maximum length of a URL in bytes. It equals the maximum length of a stored document's name.
+/// Maximum length of a callback URL in bytes. This is the same limit as for the name of a stored document.
 const MAX_LENGTH: usize = 2_048;
 
 /// An `http` or `https` URL. `Display` hides the password, and `Debug` hides everything but the origin.

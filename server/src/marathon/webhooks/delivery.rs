@@ -93,8 +93,9 @@ impl Courier {
             drop(permit);
             let mut outcome = self.post(&url, &body).await;
             for pause in PAUSES {
-                // Do not retry if the previous event could not be delivered either. The receiver is then probably down,
-                // and time spent on retries would only let stale events pile up in the queue.
+                // Do not retry this event if the previous event could not be delivered either. Two failures in a row
+                // suggest that the receiver is down, and time spent on retries would only let stale events pile up in
+                // the queue.
                 if outcome.is_ok() || missed > 0 {
                     break;
                 }

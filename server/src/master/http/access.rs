@@ -1,6 +1,7 @@
 //! The permissions that are required for the master's endpoints and for operator API calls.
 //!
-//! A new endpoint or call does not compile until it is listed here. Any other new route is open only to administrators.
+//! A new `Endpoint` variant or call type does not compile until it is listed here. If a route is added without an
+//! `Endpoint` variant and is not listed here, only administrators may use it.
 
 use axum::extract::{MatchedPath, Request};
 use axum::middleware::Next;
@@ -22,7 +23,8 @@ pub(super) async fn admit(route: MatchedPath, request: Request, next: Next) -> R
     let caller = Caller::of(request.extensions());
     match check_route(&caller, route.as_str(), &request) {
         Ok(()) => next.run(request).await,
-        // Errors are plain text in the API of Mesos and on the agents' link, and JSON elsewhere.
+        // The Mesos API and the agent link endpoint return errors as plain text. All other routes return errors as
+        // JSON.
         Err(forbidden) if matches!(route.as_str(), MESOS_PATHS | wire::link::PATH) => {
             Rejection::from(forbidden).into_response()
         }
@@ -155,8 +157,8 @@ pub(super) fn check_teardown(
 ) -> Result<(), Forbidden> {
     match snapshot.frameworks.get(&FrameworkId::from(framework)) {
         Some(known) => caller.check(Action::TeardownFramework, known.info.principal.as_deref()),
-        // The snapshot lags behind the core, so the framework may exist even though it is not listed. Its principal is
-        // unknown, so require permission to tear down all frameworks.
+        // The snapshot lags behind the core, so the framework may exist even though the snapshot does not list it. We
+        // cannot know the framework's principal in that case, so require permission to tear down all frameworks.
         None => caller.check_on_all(Action::TeardownFramework),
     }
 }

@@ -18,8 +18,8 @@ use super::super::Shared;
 use super::{responses, visible};
 use crate::auth::Caller;
 
-/// Interval between lines. A line that contains no changes is a heartbeat; it shows that this master is still the
-/// leader.
+/// Interval between the lines of the directory stream. A line that contains no changes is a heartbeat; it shows that
+/// this master is still the leader.
 const INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) async fn stream(State(shared): State<Arc<Shared>>, extensions: Extensions) -> Response {

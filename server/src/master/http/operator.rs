@@ -34,8 +34,8 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     Box::pin(serve(shared, leading, request)).await.into_response()
 }
 
-/// Whether the call must be persisted before the master responds. Returns false for operator actions (`Switch`),
-/// because they check for disk space themselves.
+/// Whether the call must be persisted before the master responds, and so needs disk space. Operator actions (`Switch`)
+/// are also persisted, but this function returns false for them, because they check for disk space themselves.
 pub(super) fn is_stored(headers: &HeaderMap, body: &Bytes) -> bool {
     let call = Media::of_content(headers).and_then(|media| media.decode::<Call>(body));
     call.is_ok_and(|call| call.r#type() == Type::Teardown)

@@ -31,7 +31,7 @@ pub(super) trait Encoder: Clone + Send + Sync + 'static {
     fn media(&self) -> Media;
     /// Whether the event is SUBSCRIBED, after which the heartbeats start.
     fn is_subscribed(event: &Self::Event) -> bool;
-    /// Appends the record for an event. Appending nothing hides the event from the client.
+    /// Appends the encoded event to `chunk`. An implementation can hide an event from the client by appending nothing.
     fn write(&self, event: &Self::Event, chunk: &mut BytesMut);
     /// Appends a heartbeat.
     fn write_heartbeat(&self, chunk: &mut BytesMut);

@@ -16,7 +16,8 @@ use crate::web;
 /// Maximum size of the body in bytes; it holds a single id.
 const MAX_BODY: usize = 64 * 1_024;
 
-/// Reads `frameworkId=…` from the body, whatever its content type, as Mesos does.
+/// Handles a request to tear down a framework. Like Mesos, this reads `frameworkId=…` from the body regardless of the
+/// content type.
 pub(super) async fn teardown(shared: Arc<Shared>, request: Request) -> Response {
     let Some(leading) = shared.leading() else {
         let uri = request.uri();

@@ -1,4 +1,5 @@
-//! The response of `/ekiden/v1/agents`. Unlike the Mesos endpoints, it also identifies the machines of offline agents.
+//! The response of `/ekiden/v1/agents`. Unlike the Mesos endpoints, this endpoint reports an agent's machine even if
+//! the agent is offline.
 
 use master_core::{Machine, Snapshot};
 use model::AgentId;

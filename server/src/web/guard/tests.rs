@@ -76,7 +76,8 @@ fn streams_and_jsonp_are_limited_to_pages_inside_the_network() {
         assert!(check("GET", path, &[host, ("sec-fetch-site", "cross-site")]).is_err());
         assert_eq!(check("GET", path, &[host]), Ok(()), "not a browser");
     }
-    // `<script referrerpolicy="no-referrer">` over plain HTTP.
+    // Imitate a browser that loads a `<script referrerpolicy="no-referrer">` over plain HTTP. Such a request has
+    // neither `Referer` nor `Sec-Fetch-Site`.
     let browser = ("user-agent", "Mozilla/5.0 (X11; Linux x86_64)");
     assert!(check("GET", "/state?jsonp=f", &[host, browser]).is_err());
     let same = ("sec-fetch-site", "same-origin");
@@ -103,7 +104,8 @@ fn our_own_pages_are_recognised_behind_a_reverse_proxy() {
     // Over TLS, the browser sends `Sec-Fetch-Site`, which says whether the page has the same origin as the server.
     let same = ("sec-fetch-site", "same-origin");
     assert_eq!(post(&[backend, ("origin", "https://a.example.org"), same]), Ok(()));
-    // A site that has pointed its own host name at the proxy (DNS rebinding) is refused despite these headers.
+    // A malicious site may point its own host name at the proxy (DNS rebinding). Its request is refused, even though
+    // `X-Forwarded-Host` and `Sec-Fetch-Site` make it look like a same-origin request.
     let evil = ("origin", "http://evil.example");
     assert!(post(&[backend, evil, ("x-forwarded-host", "evil.example"), same]).is_err());
     // No page may pretend to be a proxy.

@@ -1,8 +1,8 @@
 //! Makes new sequential nodes sort after the imported ones.
 //!
-//! A sequence number is the number of children that the parent has ever had. This counter cannot be set directly, so it
-//! is raised by creating and deleting a child. Both operations are in one transaction, so no temporary child is left
-//! behind.
+//! A new node's sequence number comes from its parent's counter, which is the number of children that the parent has
+//! ever had. The counter cannot be set directly, so it is raised by repeatedly creating and deleting a child. Each
+//! create is in the same transaction as its delete, so no temporary child is left behind.
 
 use anyhow::Result;
 use zookeeper_client::{Acls, Client, CreateMode, Error, Stat};
@@ -18,18 +18,20 @@ const DIGITS: usize = 10;
 const BATCH_BYTES: usize = 128 << 10;
 /// Encoded size of one create and one delete, excluding their paths.
 const PAIR_BYTES: usize = 65;
-/// Raising a counter by this much is slow enough to warrant a message to the user.
+/// If a sequence counter has to be raised by at least this much, the import prints a notice, because raising it will
+/// take a while.
 const LARGE_GAP: u32 = 100_000;
 
 /// The sequence number of the node's next sequential child, which equals the number of children ever created.
-/// `cversion` is creates plus deletes, and `num_children` is creates minus deletes, so half their sum is the number of
-/// creates.
+/// `cversion` counts child creations plus deletions, and `num_children` equals creations minus deletions. Half their
+/// sum is therefore the number of creations.
 pub(super) fn of(stat: &Stat) -> u32 {
     stat.cversion.wrapping_add(stat.num_children).cast_unsigned() / 2
 }
 
-/// The sequence number at the end of a path. Returns `None` if the number is at or above the parent's counter, because
-/// it cannot be a sequence number then (it may be a timestamp, for example).
+/// Returns the sequence number at the end of a znode path. Returns `None` if the number is at or above the parent
+/// znode's sequence counter. The parent cannot have issued such a number, so it must be something else, such as a
+/// timestamp.
 pub(super) fn number(path: &str, parent_counter: u32) -> Option<u32> {
     let digits = path.get(path.len().checked_sub(DIGITS)?..)?;
     digits.parse().ok().filter(|number| *number < parent_counter)

@@ -114,8 +114,8 @@ async fn visit(client: &Client, path: &str) -> Result<Found, Error> {
         tokio::join!(client.get_children(path), client.get_data(path), client.get_acl(path));
     let stat = match &data {
         Ok((_, stat)) => *stat,
-        // An unreadable node is not an error if it is ephemeral, because ephemeral nodes are not imported. Fetch only
-        // its stat to find out.
+        // A node that cannot be read is not an error if the node is ephemeral, because ephemeral nodes are not
+        // imported. Fetch only the node's stat, which shows whether it is ephemeral.
         Err(Error::NoAuth) => client.check_stat(path).await?.ok_or(Error::NoNode)?,
         Err(error) => return Err(error.clone()),
     };
@@ -129,8 +129,9 @@ async fn visit(client: &Client, path: &str) -> Result<Found, Error> {
     Ok(Found::Included { node: is_copied.then_some(node), children, counter: counters::of(&stat) })
 }
 
-/// Removes duplicate ACL entries, which can arise when `auth:` is expanded. The destination would drop the duplicates,
-/// and a second run would then report a conflict.
+/// Removes duplicate ACL entries, which can arise when `auth:` is expanded. The destination drops duplicates when it
+/// stores an ACL. If they were kept here, a second run of the import would find that the two ACLs differ, and would
+/// report a conflict.
 fn distinct(acl: &[Acl]) -> Vec<Acl> {
     let firsts = acl.iter().enumerate().filter(|(at, entry)| !acl[..*at].contains(entry));
     firsts.map(|(_, entry)| entry.clone()).collect()

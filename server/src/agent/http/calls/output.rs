@@ -47,7 +47,8 @@ pub(super) struct Encoding {
 }
 
 impl Encoding {
-    /// Negotiates the encoding. It comes from `Accept`, or from `Message-Accept` if `Accept` asks for RecordIO.
+    /// Negotiates the encoding of the response. The encoding is taken from the `Accept` header, or from
+    /// `Message-Accept` if `Accept` asks for RecordIO.
     pub(super) fn accepted(request: &HeaderMap) -> Result<Self, Rejection> {
         let mut headers = HeaderMap::new();
         headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
@@ -96,7 +97,8 @@ impl Output {
     /// Waits for the next records; `None` once the container has ended and all its output is sent.
     async fn advance(mut self) -> io::Result<Option<(Bytes, Self)>> {
         while !self.watch.is_agent_stopping() {
-            // Check whether the task has ended before reading the output, so that its final output is not missed.
+            // Check whether the task has ended first, and read the output second. In the opposite order, the task's
+            // final output could be missed.
             let has_ended = self.watch.has_ended();
             let mut records = BytesMut::new();
             if self.heartbeat_due <= Instant::now() {
@@ -134,8 +136,8 @@ impl Tail {
     /// The next bytes; empty if there are none yet.
     async fn read(&mut self, api: &Api) -> io::Result<Vec<u8>> {
         // Reopen the path first, and only then read from the old handle. If the path now names a new file, the old file
-        // has already been rotated and gets no more writes. The read that follows therefore cannot miss any of its
-        // data.
+        // has already been rotated and gets no more writes. So reading the old handle afterwards cannot miss any of the
+        // old file's data.
         let latest = files::open_if_present(api, &self.path).await.map_err(io::Error::other)?;
         let bytes = self.read_open_file().await?;
         let Some((latest, size)) = latest.filter(|_| bytes.is_empty()) else { return Ok(bytes) };

@@ -93,7 +93,8 @@ pub(super) fn executors(snapshot: &Snapshot) -> GetExecutors {
     all
 }
 
-/// As in `/state`, a framework counts as completed once all its tasks here have ended.
+/// Lists this agent's active and completed frameworks. As in `/state`, a framework counts as completed once all its
+/// tasks on this agent have ended.
 pub(super) fn frameworks(snapshot: &Snapshot) -> GetFrameworks {
     let mut has_live_tasks: BTreeMap<_, bool> = BTreeMap::new();
     for task in snapshot.tasks.values() {

@@ -100,7 +100,8 @@ async fn open_and_wait(
     Ok((file, size))
 }
 
-/// `attachment; filename=<base>`. The name is left out if a header cannot hold it.
+/// Builds the `Content-Disposition` header value `attachment; filename=<base>`. The file name is left out if it
+/// contains characters that are not allowed in a header.
 pub(super) fn disposition(base: &str) -> HeaderValue {
     let is_plain =
         base.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-' | '+'));
@@ -126,7 +127,7 @@ fn range_bounds(headers: &HeaderMap) -> Option<(&str, &str)> {
     headers.get(header::RANGE)?.to_str().ok()?.strip_prefix("bytes=")?.split_once('-')
 }
 
-/// The first byte of the range, unless the range counts from the end of the file.
+/// The offset at which the requested range starts. Returns `None` if the range is counted from the end of the file.
 fn range_start(headers: &HeaderMap) -> Option<u64> {
     range_bounds(headers)?.0.parse().ok()
 }

@@ -160,7 +160,8 @@ impl<'a> Folder<'a> {
             let name = OsStr::from_bytes(name).to_owned();
             let is_folder = match entry.file_type() {
                 FileType::Directory => true,
-                // The entry must be inspected if it is a link, or if the file system does not report its type.
+                // The entry is a link, or the file system does not report its type. Inspect the entry to find out
+                // whether it is a folder.
                 FileType::Symlink | FileType::Unknown => {
                     self.entry(&name).is_some_and(|entry| is_folder(&entry))
                 }
@@ -243,7 +244,8 @@ fn mode(metadata: &Metadata) -> String {
     [first].into_iter().chain(letters).collect()
 }
 
-/// The name of a user or group, or the number if the table has no name for it.
+/// Looks up the name of the user or group `id` in `table`, which is text in the format of `/etc/passwd` or
+/// `/etc/group`. If there is no such entry, returns `id` as a string.
 fn name_of(table: &str, id: u32) -> String {
     let id = id.to_string();
     let line = table.lines().find(|line| line.split(':').nth(2) == Some(&id));

@@ -46,7 +46,7 @@ impl SandboxFile {
         Ok(Self { sandbox, relative })
     }
 
-    /// A file that the agent serves under `path` but that lies outside the sandboxes, such as the log.
+    /// Wraps `file`, which lies outside the sandboxes, such as the agent's log. The agent serves the file under `path`.
     pub(super) fn of_file(file: &Path, path: &str) -> Result<Self, Refusal> {
         let real = fs::canonicalize(file).map_err(|error| refused(path, &error))?;
         Ok(Self { sandbox: real, relative: PathBuf::new() })

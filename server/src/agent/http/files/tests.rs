@@ -11,7 +11,8 @@ use super::download::{Range, disposition, range};
 use super::listing::{PageRequest, entries, page};
 use super::*;
 
-/// Creates a work directory with one sandbox of agent `S0`. Also returns the sandbox's path.
+/// Creates a work directory that contains one sandbox of agent `S0`. Returns the directory, its canonical path and the
+/// sandbox's path.
 fn work_dir() -> (TempDir, PathBuf, PathBuf) {
     let folder = TempDir::new().unwrap();
     let root = fs::canonicalize(folder.path()).unwrap();

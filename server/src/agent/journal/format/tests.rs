@@ -1,5 +1,5 @@
-//! Truncates or corrupts files at every offset. Each file must be recovered or rejected; no record may be lost
-//! silently.
+//! Truncates or corrupts journal files at every offset. Reading a damaged file must either recover its records or fail
+//! with an error. No record may be lost silently.
 
 use agent_core::Entry;
 use proptest::prelude::*;
@@ -84,8 +84,8 @@ fn any_corrupt_byte_is_reported_at_the_offset_of_its_record() {
                 other => panic!("byte {at} changed by {change}: {other:?}"),
             };
             let owner = starts.iter().rev().find(|start| **start <= at).copied();
-            // If the damage hits the magic number, the file is parsed in the legacy format. That format has its first
-            // record at offset 0, so the damage is reported there.
+            // If the magic number is damaged, the file is parsed in the legacy format. In that format the first record
+            // starts at offset 0, so the damage is reported at offset 0.
             assert_eq!(offset, owner.unwrap_or(0), "byte {at} changed by {change}");
         }
     }

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 
 use wire::console::LabelCount;
 
-/// Maximum number of labels in the filter's options, not counting the selected labels.
+/// Maximum number of labels that the label filter offers as options. Labels that are already selected do not count
+/// towards this limit.
 const MAX_OPTIONS: usize = 20;
-/// Maximum length of a label that is offered as a filter option. This leaves out values such as configuration
-/// templates.
+/// Labels longer than this many bytes are not offered as filter options. The limit keeps out labels whose values are
+/// long texts, such as configuration templates.
 const MAX_BYTES: usize = 200;
 
 /// The labels that occur most often in `labels`, sorted by name. Selected labels are always included, so that they can

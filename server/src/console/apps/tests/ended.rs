@@ -8,7 +8,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::*;
 
-/// Current time of the history's clock; records that are much older have expired.
+/// The current time according to the history's clock in these tests. Records that are much older than this count as
+/// expired.
 pub(super) const NOW_MS: i64 = 1_795_356_000_000;
 
 /// Creates a history that contains `records`; cancelling the returned token stops its writer.

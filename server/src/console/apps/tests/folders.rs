@@ -54,7 +54,8 @@ async fn a_label_filter_searches_below_the_open_group() {
 
 #[tokio::test]
 async fn the_destroy_group_dialog_also_counts_apps_hidden_by_a_filter() {
-    // The single offer launches five of the six instances, so one instance in this group is still waiting.
+    // The fixture has six instances, but its single offer launches only five. The instance that is still waiting
+    // belongs to this group, so it is not counted as running.
     for query in ["group=/shop&q=cart", "app=/shop"] {
         let page =
             get(shop().router(), &format!("/ui/apps?modal=destroy-group&{query}"), &[]).await;

@@ -63,8 +63,8 @@ async fn each_described_path_serves_exactly_the_described_methods() {
     let document = document().await;
     let mut differences = Vec::new();
     for (template, operations) in document["paths"].as_object().unwrap() {
-        // A path marked `x-also-an-id` may accept methods that are not documented for it. With those methods, the
-        // path's last segment is read as part of an app or group id, so the request goes to a different endpoint.
+        // A path marked `x-also-an-id` may accept methods that are not documented for it. For those methods, the server
+        // treats the path's last segment as part of an app or group id, so a different endpoint handles the request.
         let is_ambiguous = operations["x-also-an-id"] == true;
         for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
             let is_described = operations.get(method.to_lowercase()).is_some();

@@ -22,7 +22,8 @@ fn app(instances: u32) -> Value {
     json!({"id": "/team/web", "cmd": "x", "cpus": 0.1, "instances": instances, "secrets": {"db": {"source": "/team/db"}}})
 }
 
-/// The secret that Marathon sends to Mesos when a task refers to `/team/db` and Marathon decrypts with `key`.
+/// Returns the secret that Marathon sends to Mesos for a task that refers to `/team/db`. Marathon uses `key` to decrypt
+/// the stored secret.
 fn sent(cluster: &Cluster, key: u64) -> Secret {
     let variable = json!({"name": "DB", "secret": Secret::of_reference("/team/db".to_owned())});
     let task = json!({"name": "t", "task_id": {"value": "t"}, "agent_id": {"value": "a"},

@@ -25,7 +25,8 @@ pub(super) async fn subscribe(leading: Arc<Leading>, caller: Caller, media: Medi
     }
 }
 
-/// A subscriber to the operator event stream. Changes are shared between subscribers, but rendered separately for each.
+/// A subscriber to the operator event stream. All subscribers share the same `Change` values, but each change is
+/// rendered separately for each subscriber.
 #[derive(Clone)]
 struct Subscriber {
     caller: Caller,

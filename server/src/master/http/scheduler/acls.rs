@@ -33,7 +33,8 @@ pub(super) fn check_roles(caller: &Caller, call: &Call) -> Result<(), String> {
 /// Checks that a caller may take over a framework that has no principal. The caller needs the teardown permission,
 /// because after the takeover the caller could tear that framework down.
 ///
-/// A disconnected framework is exempt, because its own scheduler must be able to reconnect with new credentials.
+/// The check is skipped if the framework is disconnected, because the framework's own scheduler must be able to
+/// reconnect with new credentials.
 pub(super) fn check_takeover(
     caller: &Caller,
     call: &Call,

@@ -4,10 +4,10 @@ use master_core::Snapshot;
 use model::FrameworkId;
 use wire::mesos::v1::scheduler::Call;
 
-/// Checks that the call's framework belongs to the principal `name`, and fills in the principal if it is missing.
+/// Checks that the call's framework belongs to the principal `name`, and fills in the principal if the call omits it.
 ///
-/// A framework's principal cannot change. So if a framework registered without a principal before credentials were
-/// required, its principal stays unset.
+/// A framework's principal cannot change. A framework may have registered without a principal, before credentials were
+/// required; its principal then stays unset.
 pub(super) fn bind(call: &mut Call, name: &str, snapshot: &Snapshot) -> Result<(), String> {
     let id = call.framework_id.as_ref().map(|id| FrameworkId::new(id.value.as_str()));
     let known = id.and_then(|id| snapshot.frameworks.get(&id)).map(|it| &it.info.principal);

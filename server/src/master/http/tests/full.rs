@@ -1,4 +1,5 @@
-//! A master whose disk is full: reads and running tasks continue, and calls that must be stored are refused.
+//! Tests a master whose disk is full. Reads must still work and tasks must keep running, but calls that need a write
+//! must be refused.
 
 use coordination::{NoSpace, Storage};
 

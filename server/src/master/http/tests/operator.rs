@@ -90,7 +90,7 @@ pub(super) fn window(host: &str) -> Value {
         "start": {"nanoseconds": 4_000_000_000_000_000_001_i64}, "duration": {"nanoseconds": 60}}})
 }
 
-/// Removes values that vary between runs: timestamps, and all but two metrics.
+/// Removes values that vary between runs: timestamps and metrics. Only two of the metrics are kept.
 fn redact(value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(redact),
@@ -117,8 +117,8 @@ fn redact(value: &mut Value) {
     }
 }
 
-/// Compares `actual` with a golden file. Tests run once with JSON and once with protobuf. Only the JSON run may update
-/// the file, so the protobuf run must give the same result.
+/// Compares `actual` with a golden file. Each test runs once with JSON and once with protobuf. Only the JSON run may
+/// update the file, which ensures that the protobuf run is checked against the JSON result.
 pub(super) fn assert_golden(name: &str, media: &str, mut actual: Vec<Value>) {
     actual.iter_mut().for_each(redact);
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/master/http/tests/golden");

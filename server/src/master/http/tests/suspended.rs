@@ -55,8 +55,8 @@ async fn a_suspended_master_reports_no_leader_and_resumes_with_its_state() {
         let status = answer.map(|answer| answer.status());
         assert_eq!(status, Some(StatusCode::OK), "{path} does not need the lease");
     }
-    // The loop above cannot check `/metrics/snapshot`: its response is built on another thread, so it is never ready at
-    // the first poll. Check directly that it does not wait for the lease.
+    // The loop above requires a response at the first poll. That does not work for `/metrics/snapshot`, whose response
+    // is built on another thread. So check directly that this endpoint does not wait for the lease.
     assert!(!paths::endpoint("/metrics/snapshot").unwrap().depends_on_leader());
     let revive = json!({"type": "REVIVE", "framework_id": {"value": framework}});
     assert_eq!(cluster.post(Some(&stream), &revive).await, no_leader);
