@@ -117,7 +117,7 @@ pub(crate) async fn start(
         full_disk::begin_journal(&work_dir, &core, config.retention, clock, &activity).await?;
     match core.id() {
         Some(id) => {
-            info!(agent.id = %id, "agent `{id}` recovered from {}", work_dir.path().display())
+            info!(agent.id = %id, "agent `{id}` recovered its state from {}", work_dir.path().display())
         }
         None => info!(
             "started a new agent in {}; registering with {}",
@@ -342,7 +342,7 @@ async fn probe(docker: &Docker) {
         }
         Err(error) => {
             warn!(
-                "the Docker Engine does not answer; containers cannot start until it does: {error}"
+                "the Docker Engine is not answering; containers cannot start until it answers: {error}"
             );
         }
     }

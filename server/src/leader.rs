@@ -79,7 +79,7 @@ async fn lead<C: Candidate>(
             let reason = format!("{error:#}");
             if unreadable.note(&reason) {
                 error!(
-                    "{name} cannot recover its stored state and resigns: {reason}; it will keep trying without logging this again"
+                    "{name} cannot recover its stored state and is resigning as leader: {reason}; it will keep trying without logging this again"
                 );
             }
             return unreadable.pause();

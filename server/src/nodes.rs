@@ -58,7 +58,7 @@ impl Process {
         readiness::report();
         let has_failed = tokio::select! {
             reason = shutdown::requested(self.follow_stdin) => {
-                info!("stopping on {}", reason?);
+                info!("stopping because of {}", reason?);
                 false
             }
             () = self.stop.cancelled() => true,

@@ -14,7 +14,7 @@ use thiserror::Error;
 pub enum Malformed {
     /// The length header does not have the required form: decimal digits followed by a newline.
     #[error(
-        "a record must start with its length in decimal digits and a newline, found byte {found:#04x}"
+        "a record must start with its length in decimal digits and a newline, but byte {found:#04x} was found"
     )]
     Length {
         /// The first invalid byte.

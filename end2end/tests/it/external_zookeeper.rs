@@ -173,7 +173,7 @@ async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
     client.create(&original, b"original:8080", &open).await?;
     let latch = daemons.zk("zk", "/marathon");
     let mut first = daemons.start("marathon", 21, &[&daemons.zk("master", path), &latch])?;
-    daemons.wait_for_log(21, "original:8080 holds the latch").await?;
+    daemons.wait_for_log(21, "original:8080 holds the leader latch").await?;
     assert_eq!(get(&daemons.url(21, 8080, "/v2/apps")).await?.status, 503);
     client.delete(&original, None).await?;
     daemons.runs_an_app(21).await?;

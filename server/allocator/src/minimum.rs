@@ -23,7 +23,7 @@ pub enum MalformedMinimum {
     NotScalar(String),
     /// The named resource specifies a role. That is not allowed, because a minimum applies to the sum of the reserved
     /// and unreserved amounts.
-    #[error("minimum allocatable resources: `{0}` cannot name a role")]
+    #[error("minimum allocatable resources: `{0}` must not specify a role")]
     Reserved(String),
 }
 

@@ -36,7 +36,9 @@ pub enum RestoreError {
     #[error("{0}")]
     Newer(String),
     /// The target folder already contains data, which a restore never overwrites.
-    #[error("`{0}` already holds the data of a master; move it away, or choose another folder")]
+    #[error(
+        "`{0}` already holds the data of a master; move that data elsewhere, or choose another folder"
+    )]
     NotEmpty(PathBuf),
     /// The folder cannot be used.
     #[error(transparent)]

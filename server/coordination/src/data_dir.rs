@@ -26,7 +26,9 @@ use crate::raft::{RaftId, node_of};
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
     /// Another process is using the data folder.
-    #[error("data folder `{path}` is in use by process {holder}; stop it or choose another folder")]
+    #[error(
+        "data folder `{path}` is in use by process {holder}; stop that process or choose another folder"
+    )]
     InUse {
         /// The folder.
         path: PathBuf,
@@ -56,7 +58,7 @@ pub enum DataDirError {
         wanted: NodeId,
     },
     /// The identity file is missing or unreadable, although the folder contains a raft log.
-    #[error("`{path}` {what}")]
+    #[error("the coordination file `{path}` {what}")]
     Identity {
         /// The identity file.
         path: PathBuf,

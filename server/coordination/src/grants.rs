@@ -201,7 +201,7 @@ impl Replica {
         let state = self.published.state();
         for session in deadlines.due(*confirmed_at).collect::<Vec<_>>() {
             let Some(node) = state.session(session).map(|session| session.node) else { continue };
-            warn!(session.id = %session, "master {node} did not renew its session in time; closing it");
+            warn!(session.id = %session, "master {node} did not renew its session in time; closing the session");
             deadlines.closing(session, *confirmed_at + self.config.timing.stall_timeout());
             // Close the session in a separate task, so that a slow disk cannot delay this node's own lease renewal.
             let (replica, leader) = (Arc::clone(self), *id);

@@ -183,7 +183,7 @@ impl LeaseRenewer {
         }
         if self.has_had_session && state.sessions().any(|(_, session)| session.node == node) {
             error!(
-                "another process of master {node} has started; this process will not lead again"
+                "another process has started as master {node}; this process will not lead again"
             );
             self.session_lease.superseded();
             return;
@@ -235,7 +235,7 @@ impl LeaseRenewer {
         match lapse.check(now, self.session_lease.is_held()) {
             Some(LapseReport::Ongoing(time)) => warn!(
                 "this node has been unable to renew its lease for {time:?}; until it can, it launches nothing and \
-                 answers no requests; check its CPU and disk, and whether it reaches the other masters"
+                 answers no requests; check its CPU and disk, and whether it can reach the other masters"
             ),
             Some(LapseReport::Ended(time)) => warn!(
                 "this node has regained its lease after {time:?}, during which it launched nothing and answered no requests"

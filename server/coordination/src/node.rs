@@ -180,7 +180,7 @@ impl Node {
     async fn stop(&self) {
         self.session.session_lease.closing();
         if timeout(SESSION_CLOSE_TIMEOUT, self.close_session()).await.is_err() {
-            warn!("timed out closing the node session");
+            warn!("timed out closing this master's session");
         } else if self.replica.is_leader()
             && let Err(reason) = self.replica.hand_over().await
         {

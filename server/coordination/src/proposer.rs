@@ -69,7 +69,7 @@ pub enum WriteError {
         bytes: usize,
     },
     /// An earlier write by the same leader failed, and this write may depend on it.
-    #[error("not written, because an earlier write by this leader failed")]
+    #[error("the write was skipped, because an earlier write by this leader failed")]
     AfterFailure,
     /// The disk has no space for another log segment.
     #[error(transparent)]

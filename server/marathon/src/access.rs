@@ -33,9 +33,13 @@ pub struct Scope {
 pub enum Forbidden {
     #[error("'{0}' is outside your groups ({1})")]
     Outside(PathId, Scope),
-    #[error("this request reaches beyond your groups ({0}); limit it to one of them")]
+    #[error(
+        "this request reaches beyond your groups ({0}); limit the request to one of those groups"
+    )]
     ScopeTooWide(Scope),
-    #[error("deployment {0} changes apps outside your groups; wait for it, or ask an operator")]
+    #[error(
+        "deployment {0} changes apps outside your groups; wait for it to finish, or ask an operator"
+    )]
     ForeignDeployment(DeploymentId),
     #[error(
         "app '{0}' has {1}, which can give access to the agent; only operators may create or edit such an app, unless Marathon runs with --trust_deployers"

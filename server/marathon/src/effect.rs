@@ -185,14 +185,16 @@ pub enum Refusal {
     #[error("Group {0} not available in version {1}")]
     GroupVersionUnknown(AppId, Timestamp),
     /// HTTP 404.
-    #[error("there is no record of a change at {0}; /ekiden/v1/changes lists those that are kept")]
+    #[error(
+        "there is no record of a change at {0}; /ekiden/v1/changes lists the changes that are still stored"
+    )]
     ChangeUnknown(Timestamp),
     /// HTTP 422.
     #[error("app '{0}' would have more than {MAX_INSTANCES} instances; choose a smaller `scaleBy`")]
     TooManyInstances(AppId),
     /// HTTP 422.
     #[error(
-        "single instance app '{0}' may only have one instance; scale the other apps without `scaleBy`"
+        "single-instance app '{0}' may only have one instance; scale the other apps without `scaleBy`"
     )]
     SingleInstance(AppId),
     /// HTTP 409.
@@ -201,7 +203,7 @@ pub enum Refusal {
     )]
     NothingToPromote(DeploymentId),
     /// HTTP 409.
-    #[error("another request has changed '{0}'; read it and try again")]
+    #[error("another request has changed '{0}'; fetch the current version and try again")]
     DocumentChanged(String),
     /// HTTP 422.
     #[error("the limit of {0} entries has been reached; delete one first")]
@@ -232,7 +234,7 @@ pub enum Refusal {
     },
     /// HTTP 422: more tasks than one request may kill.
     #[error(
-        "cannot kill {count} tasks in one request, the limit is {limit}; scale the app down instead"
+        "cannot kill {count} tasks in one request (the limit is {limit}); scale the app down instead"
     )]
     TooManyKills {
         /// How many tasks the request selects.

@@ -14,7 +14,7 @@ pub struct Strategy(posted::Strategy);
 
 /// Why a strategy was refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{path} {problem}")]
+#[error("the strategy field {path} {problem}")]
 pub struct InvalidStrategy {
     /// The path of the invalid field, such as `/upgrade/steps(0)/share`.
     pub path: String,

@@ -20,7 +20,7 @@ pub type AppId = PathId;
 /// The error for a string that is not a valid path id.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "`{0}` is not a path id: segments may have lower-case letters, digits, dots and inner hyphens"
+    "`{0}` is not a path id: segments may contain lower-case letters, digits, dots and hyphens, but must not start or end with a hyphen"
 )]
 pub struct InvalidPathId(String);
 

@@ -94,7 +94,9 @@ impl Driver {
         if has_space {
             info!("there is disk space for `{disk}` again; accepting new tasks");
         } else {
-            warn!("the disk of `{disk}` is full; refusing new tasks while running ones continue");
+            warn!(
+                "the disk that holds `{disk}` is full; refusing new tasks, but existing tasks keep running"
+            );
         }
         Some(Command::DiskChanged { is_full: !has_space })
     }

@@ -39,7 +39,7 @@ pub(crate) enum Error {
     Damaged { path: String, offset: usize },
     #[error(
         "the journal `{path}` has a record at byte {offset} that this version cannot read ({reason}); \
-         it was written by a newer version, so run that one"
+         a newer version wrote the record, so run that version"
     )]
     Unknown { path: String, offset: usize, reason: String },
 }

@@ -87,7 +87,7 @@ enum Error {
     Replaced,
     #[error("the master closed the connection")]
     Closed,
-    #[error("the master is reading too slowly")]
+    #[error("the master is reading this agent's messages too slowly")]
     Overrun,
 }
 

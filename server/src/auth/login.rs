@@ -52,7 +52,7 @@ impl Login {
     pub(crate) fn following(path: Option<&Path>) -> Self {
         let Some(path) = path else { return Self::None };
         if let Err(error) = Self::read(path) {
-            warn!("sending no credentials for now: {error:#}");
+            warn!("sending requests without credentials for now: {error:#}");
         }
         Self::File(path.to_owned())
     }

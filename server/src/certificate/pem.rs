@@ -51,7 +51,7 @@ pub(crate) enum Invalid {
         "the private key matches none of the certificates; use the key with which the certificate was requested"
     )]
     Mismatch,
-    #[error("the certificate names no host; it needs a DNS name or a common name")]
+    #[error("the certificate has no host name; it needs a DNS name or a common name")]
     NoHost,
     #[error(
         "the certificate {0:?} relies on MD5, SHA-1 or a short key, which HAProxy rejects; have it reissued"

@@ -44,7 +44,7 @@ impl Latch {
             if let Some(holder) = connection.read(first).await? {
                 let holder = String::from_utf8_lossy(&holder);
                 warn!(
-                    "the Marathon at {holder} holds the latch in {}; waiting until it is free",
+                    "the Marathon at {holder} holds the leader latch in {}; waiting until the latch is free",
                     connection.url
                 );
             }

@@ -112,7 +112,7 @@ impl Follower<'_> {
         let update: Update = serde_json::from_slice(line)?;
         change(self.server, |zone, now| zone.apply(&update, now));
         if update.is_first {
-            info!("following the leading master {master}");
+            info!("receiving updates from the leading master {master}");
             self.has_warned = false;
         }
         if update.changes.iter().any(|(key, _)| matches!(key, Key::Leader | Key::Framework(_))) {

@@ -104,12 +104,12 @@ impl TlsFlags {
         let Some(settings) = settings else { return Ok(()) };
         if settings.servers == ServerCheck::Nothing {
             warn!(
-                "the certificates of servers are not checked; set --ssl_ca_file and --ssl_verify_server_cert"
+                "server certificates are not being verified; set --ssl_ca_file and --ssl_verify_server_cert"
             );
         }
         if settings.allows_plain {
             warn!(
-                "--ssl_support_downgrade allows connections without TLS; remove it once all machines have TLS"
+                "--ssl_support_downgrade allows connections without TLS; remove this flag once all machines have TLS"
             );
         }
         tls::install(settings)

@@ -54,7 +54,9 @@ pub(crate) async fn follow(
 
 async fn read_earlier(history: &History, epoch: Epoch) -> Vec<TaskRow> {
     if tokio::time::timeout(OPEN_TIMEOUT, history.opened()).await.is_err() {
-        warn!("the history did not open in time, so the tasks of earlier masters are not shown");
+        warn!(
+            "the history file did not open in time, so tasks recorded by earlier masters are not shown"
+        );
         return Vec::new();
     }
     let filter = TaskFilter { before_epoch: Some(number(epoch)), ..TaskFilter::default() };
@@ -63,7 +65,7 @@ async fn read_earlier(history: &History, epoch: Epoch) -> Vec<TaskRow> {
         Ok(page) => page.rows.into_iter().map(row).collect(),
         Err(error) => {
             warn!(
-                "cannot read the tasks of earlier masters from the history: {:#}",
+                "cannot read the tasks that earlier masters recorded in the history: {:#}",
                 anyhow::Error::from(error)
             );
             Vec::new()

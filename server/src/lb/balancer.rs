@@ -170,7 +170,9 @@ impl Balancer {
         match self.haproxy.control.change(&commands).await {
             Ok(()) => self.loaded = after,
             Err(error) => {
-                warn!("could not change the servers in place, so HAProxy is reloaded: {error:#}");
+                warn!(
+                    "could not update HAProxy's servers in place; reloading HAProxy instead: {error:#}"
+                );
                 self.must_reload = true;
             }
         }

@@ -75,7 +75,7 @@ impl Feed {
             let was_failing = self.status.borrow().marathon_problem.is_some();
             match &problem {
                 Some(problem) if !was_failing => {
-                    warn!("the last known routes stay in use: {problem}");
+                    warn!("cannot update the routes; still using the last known ones: {problem}");
                     if publish.borrow().is_none() {
                         let stored = tokio::fs::read(&self.file).await.unwrap_or_default();
                         publish.send_replace(serde_json::from_slice(&stored).ok().map(Arc::new));

@@ -97,7 +97,7 @@ impl Haproxy {
         let deadline = Instant::now() + LOAD_TIMEOUT;
         while Instant::now() < deadline {
             tokio::select! {
-                status = self.ended() => bail!("HAProxy ended with {status}; its messages in the log say why"),
+                status = self.ended() => bail!("HAProxy ended with {status}; see HAProxy's messages in the log for the reason"),
                 () = sleep(POLL) => {}
             }
             match (&before, self.control.processes().await) {
@@ -105,7 +105,7 @@ impl Haproxy {
                 (Some(before), Ok(now)) if now.reloads != before.reloads => {
                     ensure!(
                         now.current != before.current,
-                        "HAProxy could not reload; its messages in the log say why"
+                        "HAProxy could not reload; see HAProxy's messages in the log for the reason"
                     );
                     return Ok(());
                 }

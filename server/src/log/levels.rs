@@ -51,7 +51,7 @@ pub(crate) enum LevelError {
         "must be `ROOT`, `mesosphere.marathon`, a logger that GET /logging lists, or a module below one"
     )]
     Unknown,
-    #[error("the levels of at most {MAX_CHANGED} loggers can be changed")]
+    #[error("cannot change the level of more than {MAX_CHANGED} loggers")]
     TooMany,
 }
 

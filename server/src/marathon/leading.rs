@@ -139,7 +139,7 @@ impl Candidate {
         }
         self.core.send_replace(Some(handle.clone()));
         tokio::select! {
-            ended = driver.ended() => info!(?ended, "Marathon's driver has stopped"),
+            ended = driver.ended() => info!(?ended, "Marathon's main loop has stopped"),
             () = leadership.lost() => {}
             () = abdicated => {}
             () = scheduler.run() => {}

@@ -66,7 +66,7 @@ enum Ended {
     Refused(String),
     #[error("the leading master has changed")]
     MasterChanged,
-    #[error("Marathon's core has stopped")]
+    #[error("Marathon's main loop has stopped")]
     NoCore,
 }
 

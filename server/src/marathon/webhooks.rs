@@ -75,7 +75,8 @@ async fn courier(config: &MarathonConfig, lease: Lease) -> Option<Courier> {
     }
     let timeout = config.webhooks.timeout;
     let client = tokio::task::spawn_blocking(move || delivery::client(timeout)).await.ok()?;
-    let client = client.inspect_err(|error| error!("events cannot be posted: {error}")).ok()?;
+    let client =
+        client.inspect_err(|error| error!("cannot post events to webhooks: {error}")).ok()?;
     let form = Form { is_light: false, has_old_apps: config.core.old_app_form };
     Some(Courier { client, form, lease })
 }

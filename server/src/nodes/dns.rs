@@ -25,7 +25,9 @@ pub(crate) async fn dns(flags: DnsFlags) -> anyhow::Result<()> {
     let api = listen::bind(SocketAddr::new(flags.ip, flags.http_port)).await?;
     info!("serving the domain {} on {socket}", flags.domain);
     if !flags.ip.is_loopback() && !flags.resolvers.0.is_empty() {
-        warn!("{socket} forwards queries for anybody who can reach it; keep it off the internet");
+        warn!(
+            "the DNS server on {socket} forwards queries for anybody who can reach it; keep it off the internet"
+        );
     }
 
     let address_flags = AddressFlags { ip: Some(flags.ip), ..AddressFlags::default() };

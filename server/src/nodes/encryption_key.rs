@@ -23,7 +23,7 @@ pub(super) fn seal(
     if let Some(secret) = secret {
         if ClusterSecret::read(&path).is_ok_and(|own| own.bytes() != secret.bytes()) {
             warn!(
-                "--cluster_secret_file differs from {}; any secrets and certificates that were stored before the flag was set can only be decrypted with that file",
+                "--cluster_secret_file differs from {}; any secrets and certificates that were stored before the flag was set can only be decrypted with the latter file",
                 path.display()
             );
         }

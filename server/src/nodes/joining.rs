@@ -158,7 +158,7 @@ pub(super) async fn serve_while_waiting(
     // Report readiness now. Operators start masters one at a time, so `systemctl start` must not block while the first
     // master waits for the others.
     readiness::report();
-    info!("stopping on {}", shutdown::requested(follow_stdin).await?);
+    info!("stopping because of {}", shutdown::requested(follow_stdin).await?);
     Ok(())
 }
 

@@ -102,7 +102,7 @@ fn find<'a>(agents: &'a [ListedAgent], name: &str) -> Result<&'a ListedAgent> {
         [] => bail!("there is no agent `{name}`; see `ekiden agents list`"),
         _ => {
             let ids: Vec<_> = found.iter().map(|agent| agent.id.as_str()).collect();
-            bail!("`{name}` has several agents; name one of {}", ids.join(", "))
+            bail!("`{name}` matches several agents; specify one of these ids: {}", ids.join(", "))
         }
     }
 }
@@ -183,7 +183,9 @@ pub(super) mod tests {
         for name in ["S2", "B", "10.0.0.2"] {
             assert_eq!(find(&agents[..3], name).unwrap().id, "S2");
         }
-        for (name, problem) in [("a", "name one of S0, S1"), ("S", "no agent"), ("", "no agent")] {
+        for (name, problem) in
+            [("a", "one of these ids: S0, S1"), ("S", "no agent"), ("", "no agent")]
+        {
             assert!(find(&agents, name).unwrap_err().to_string().contains(problem), "{name}");
         }
     }

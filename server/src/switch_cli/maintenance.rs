@@ -95,7 +95,11 @@ fn resolve(
         let mut found = known.iter().filter(|machine| is_named(machine, name));
         let first = found.next().with_context(|| format!("`{name}` {unknown}"))?;
         if let Some(other) = found.find(|other| !is_same(first, other)) {
-            bail!("`{name}` could mean {} or {}; give HOST/IP", label(first), label(other));
+            bail!(
+                "`{name}` could mean {} or {}; specify the machine as HOST/IP",
+                label(first),
+                label(other)
+            );
         }
         Ok(first.clone())
     };
@@ -166,7 +170,7 @@ mod tests {
             ("S3", "b/10.0.0.3"),
             ("c/10.0.0.4", "c/10.0.0.4"),
             ("c", "`c` is unknown"),
-            ("b", "`b` could mean b/10.0.0.2 or b/10.0.0.3; give HOST/IP"),
+            ("b", "`b` could mean b/10.0.0.2 or b/10.0.0.3; specify the machine as HOST/IP"),
         ] {
             let found = resolve(&[name.to_owned()], &known, &agents, "is unknown");
             assert_eq!(

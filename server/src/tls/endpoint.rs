@@ -87,7 +87,7 @@ impl Endpoint {
                 Ok(loaded) => self.loaded.store(Arc::new(loaded)),
                 Err(error) => return Some(format!("keeping the previous TLS files: {error:#}")),
             }
-            info!("the TLS files have changed; new connections use them");
+            info!("the TLS files have changed; new connections use the new files");
             self.warnings().clear();
         }
         let expiry = self.loaded.load().expiry?;

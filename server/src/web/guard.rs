@@ -50,7 +50,7 @@ pub(crate) struct Access {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum Refusal {
     #[error(
-        "this server does not know the name '{0}': use its IP address, or start it with --allowed_hosts={0}"
+        "this server does not know the name '{0}': use the server's IP address, or start the server with --allowed_hosts={0}"
     )]
     UnknownHost(String),
     #[error(

@@ -82,7 +82,7 @@ pub(super) async fn delete_tree(client: &Client, root: &str) -> Result<()> {
     let delete = async |path: String| match client.delete(&path, None).await {
         Ok(()) | Err(Error::NoNode) => Ok(()),
         Err(Error::NotEmpty) => bail!(
-            "could not delete {path}: another client is adding children; stop it and try again"
+            "could not delete {path}: another client is adding children; stop that client and try again"
         ),
         Err(error) => Err(failure("delete", &path, &error)),
     };

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum ErrorCode {
     /// Another operation of the same multi failed.
-    #[error("another operation of the same multi failed")]
+    #[error("another operation in the same multi request failed")]
     RuntimeInconsistency,
     /// The path or an argument is malformed, or the operation is not allowed on this node.
     #[error("the path or an argument is malformed")]

@@ -278,16 +278,16 @@ async fn first_session(node: &Node) -> Result<(), StartError> {
     if replica.voters().len() == 1
         && let Err(reason) = replica.raise_feature_level().await
     {
-        warn!("the cluster's feature level will be raised later: {reason}");
+        warn!("could not raise the cluster's feature level, will try again later: {reason}");
     }
     if config.masters.len() > replica.roster().seats().count() {
         warn!(
-            "the configuration lists more masters than the cluster has; `ekiden member add` lets the others join"
+            "the configuration lists more masters than the cluster has; run `ekiden member add` to let the others join"
         );
     }
     if config.is_observer != replica.roster().observes(config.node) {
         warn!(
-            "this master keeps the role that it joined with, although `:observer` in zoo.cfg has changed; to change the role, run `ekiden member remove` and let it join again with an empty data folder"
+            "this master keeps the role that it joined with, although `:observer` in zoo.cfg has changed; to change the role, run `ekiden member remove` and let this master join again with an empty data folder"
         );
     }
     info!(node.id = %config.node, session.id = %session.id(), "master {} has opened session {}", config.node, session.id());

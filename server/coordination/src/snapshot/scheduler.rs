@@ -95,7 +95,7 @@ impl SnapshotScheduler {
                 // A time-out can simply mean that the process was paused. The snapshot is still valid; only the purge
                 // of the log is postponed until the next snapshot.
                 warn!(
-                    "raft did not register a snapshot in time; the log will be purged after the next one"
+                    "raft did not register a snapshot in time; the log will be purged after the next snapshot"
                 );
                 return Ok(());
             }

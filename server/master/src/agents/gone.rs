@@ -30,7 +30,7 @@ impl Master {
         let recovered = self.agents.recovered.remove(id).map(|record| (*record).clone());
         let unreachable = self.agents.take_unreachable(id).map(|agent| agent.record.clone());
         let Some(record) = registered.or(recovered).or(unreachable) else { return };
-        info!(agent.id = %id, "marking agent `{id}` gone");
+        info!(agent.id = %id, "marking agent `{id}` as gone");
         self.agents.by_nonce.remove(&record.nonce);
         self.effects.push(Effect::Persist(AgentRecord { admission, ..record }.put()));
         self.agents.gone.insert(id.clone(), self.wall);

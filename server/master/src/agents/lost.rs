@@ -67,7 +67,7 @@ impl Master {
     }
 
     fn store_unreachable(&mut self, record: AgentRecord) {
-        warn!(agent.id = %record.id, "marking agent `{}` unreachable", record.id);
+        warn!(agent.id = %record.id, "marking agent `{}` as unreachable", record.id);
         let since = self.wall;
         let record = AgentRecord { admission: Admission::Unreachable(since), ..record };
         self.effects.push(Effect::Persist(record.put()));

@@ -48,7 +48,7 @@ impl Master {
         let mut accepted = match self.take_accepted(framework, &accept.offer_ids) {
             Ok(accepted) => accepted,
             Err(problem) => {
-                warn!(framework.id = %framework, "refused an ACCEPT call of framework `{framework}`: {problem}");
+                warn!(framework.id = %framework, "refused an ACCEPT call from framework `{framework}`: {problem}");
                 self.refuse_operations(framework, &accept, &problem);
                 return;
             }
@@ -149,7 +149,7 @@ impl Master {
         operation: &pb::offer::Operation,
         message: &str,
     ) {
-        warn!(framework.id = %id, "refused an operation of framework `{id}`: {message}");
+        warn!(framework.id = %id, "refused an operation from framework `{id}`: {message}");
         let stream = self.frameworks.get(id).and_then(|framework| framework.stream().cloned());
         if let (Some(operation_id), Some(stream)) = (operation.id.clone(), stream) {
             let status = pb::OperationStatus {

@@ -65,7 +65,7 @@ pub enum InvalidSwitch {
     #[error("Machine '{0}' is not in DOWN mode and cannot be brought up")]
     NotDown(Machine),
     /// The result would be too large to be stored.
-    #[error("The {what} would take {bytes} bytes, at most {MAX_BYTES} are allowed")]
+    #[error("The {what} would take {bytes} bytes, but at most {MAX_BYTES} are allowed")]
     TooLarge {
         /// What is too large.
         what: &'static str,

@@ -21,7 +21,7 @@ impl Master {
             return;
         };
         if named_agent.is_some_and(|named_agent| named_agent != task.agent) {
-            warn!(task.id = %task_id, "ignored a kill of task `{task_id}` that names the wrong agent");
+            warn!(task.id = %task_id, "ignored a request to kill task `{task_id}`, because the request names the wrong agent");
             return;
         }
         info!(task.id = %task_id, "killing task `{task_id}`");

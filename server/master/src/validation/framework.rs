@@ -18,7 +18,7 @@ pub(crate) const MAX_BYTES: usize = 900_000;
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum InvalidFramework {
     /// The `FrameworkInfo` is too large to be stored.
-    #[error("FrameworkInfo has {bytes} bytes, at most {MAX_BYTES} are allowed")]
+    #[error("FrameworkInfo has {bytes} bytes, but at most {MAX_BYTES} are allowed")]
     TooLarge {
         /// Its size in bytes.
         bytes: usize,

@@ -229,11 +229,13 @@ impl Orderer {
             let challenges = &authorization.refresh().await?.challenges;
             if let Some(problem) = challenges.iter().find_map(|challenge| challenge.error.as_ref())
             {
-                bail!("validation failed; port 80 of `{host}` must lead to a balancer: {problem}");
+                bail!(
+                    "validation failed; port 80 of `{host}` must be routed to a load balancer: {problem}"
+                );
             }
         }
         verdict?;
-        bail!("the authority rejected the order without giving a reason")
+        bail!("the certificate authority rejected the order without giving a reason")
     }
 }
 

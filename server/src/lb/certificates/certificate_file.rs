@@ -36,7 +36,9 @@ impl CertificateFile {
                 info!("the certificate in {} has changed", self.path.display());
                 (self.certificate, self.is_edited) = (certificate, true);
             }
-            Err(error) if !was_broken => warn!("{error:#}; its previous content stays in use"),
+            Err(error) if !was_broken => {
+                warn!("{error:#}; still using the previous certificate from that file")
+            }
             Ok(_) | Err(_) => {}
         }
     }

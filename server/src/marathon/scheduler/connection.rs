@@ -38,7 +38,7 @@ pub(super) enum ConnectionError {
     NoResponse,
     #[error("the master answered {status}: {message}")]
     Status { status: StatusCode, message: String },
-    #[error("the master redirects to the leader: {0}")]
+    #[error("the master redirected the request to the leader: {0}")]
     Redirected(String),
     #[error("the answer to SUBSCRIBE has no stream id")]
     NoStreamId,

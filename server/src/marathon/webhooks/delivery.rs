@@ -31,7 +31,7 @@ pub(super) fn builder(timeout: Duration) -> ClientBuilder {
 /// A client that trusts this machine's certificate authorities. Their certificates are read from disk.
 pub(super) fn client(timeout: Duration) -> reqwest::Result<Client> {
     builder(timeout).build().or_else(|_| {
-        warn!("events cannot be posted over https: this machine trusts no certificate authority");
+        warn!("cannot post events to webhooks over https: this machine trusts no certificate authority");
         builder(timeout).tls_certs_only([]).build()
     })
 }
@@ -63,7 +63,10 @@ impl Queue {
         let is_queued = permit.is_ok_and(|permit| self.sender.try_send((body, permit)).is_ok());
         if !is_queued && !self.has_overflowed {
             self.has_overflowed = true;
-            warn!("the webhook at {} is too slow, dropping events", self.origin);
+            warn!(
+                "the webhook at {} is too slow, so some of its events are being dropped",
+                self.origin
+            );
         }
     }
 }

@@ -106,7 +106,7 @@ impl Destination {
         match self.client.create(path, &node.data, &options).await {
             Ok(_) => Ok(()),
             Err(Error::InvalidAcl) => bail!(
-                "the destination refuses the ACL of {path}; change it at the source to use only the schemes `world`, `ip` and `digest`"
+                "the destination refuses the ACL of {path}; change the ACL at the source to use only the schemes `world`, `ip` and `digest`"
             ),
             Err(Error::NoNode) => bail!("another client has deleted the parent of {path}"),
             Err(error) => Err(failure("create", path, &error)),

@@ -28,7 +28,10 @@ pub(super) fn subtree(hierarchy: Hierarchy) -> Hierarchy {
     let own = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let Some(folder) = delegated_cgroup(mount, &own, is_delegated) else { return hierarchy };
     if let Err(error) = move_to_leaf(&folder) {
-        warn!("cannot use the delegated cgroup `{}` to limit commands: {error}", folder.display());
+        warn!(
+            "cannot use the delegated cgroup `{}` to apply resource limits to command tasks: {error}",
+            folder.display()
+        );
         return hierarchy;
     }
     Hierarchy::Two { mount: folder }
