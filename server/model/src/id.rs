@@ -115,8 +115,8 @@ id_type!(
     MasterId
 );
 id_type!(
-    /// Identifies an agent (a machine that runs tasks). The leading master generates the id, in the form `<master
-    /// id>-S<n>`, when the agent first registers.
+    /// Identifies an agent (a machine that runs tasks). The leading master generates the id, in the form
+    /// `<master id>-S<n>`, when the agent first registers.
     AgentId
 );
 id_type!(

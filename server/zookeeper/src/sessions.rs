@@ -60,8 +60,8 @@ pub struct Server {
     woken: BTreeSet<ConnectionId>,
     /// The sum of the memory that is charged to the connections.
     memory: usize,
-    /// The time of the last confirmed contact with the raft leader. This server regularly sends the leader a report of
-    /// which sessions are alive. The value is the time at which the latest acknowledged report was sent.
+    /// This server regularly reports its live sessions to the raft leader. This field is the send time of the latest
+    /// report that the leader has acknowledged.
     contact: Instant,
     started: Instant,
 }

@@ -90,9 +90,10 @@ impl Marathon {
         self.review_vacating();
     }
 
-    /// Handles agents for which the master has not resent an inverse offer since we last subscribed. If we receive a
-    /// resource offer for such an agent outside a maintenance window, we stop vacating the agent. The resource offer
-    /// shows that the drain or maintenance window was cancelled while we were not subscribed.
+    /// Stops vacating agents whose drain or maintenance window was cancelled while we were not subscribed.
+    ///
+    /// We infer the cancellation from two facts: the master has not resent the agent's inverse offer, and it now offers
+    /// the agent's resources outside any maintenance window.
     pub(super) fn stop_vacating_offered(&mut self, offers: &[Offer]) {
         for offer in offers {
             if !self.is_in_maintenance(offer) && self.vacating.unconfirmed.remove(&offer.agent) {

@@ -37,7 +37,7 @@ impl Master {
         self.listener.local_addr().unwrap().to_string()
     }
 
-    /// Accepts the agent's next link and upgrades it.
+    /// Accepts the agent's next connection and completes its HTTP upgrade.
     pub(super) async fn accept(&self, number: u64) -> Connection {
         let (mut stream, _) =
             tokio::time::timeout(TIMEOUT, self.listener.accept()).await.unwrap().unwrap();

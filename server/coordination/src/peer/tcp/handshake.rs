@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! greeting  "EKDNPEER" | oldest protocol u8 | newest protocol u8 | 32 random bytes
-//! proof     HMAC-SHA256 under the cluster's secret of: side u8 | own greeting | other greeting
+//! proof     HMAC-SHA256(key = cluster secret, message = side u8 | own greeting | other greeting)
 //! ```
 
 use std::io;
