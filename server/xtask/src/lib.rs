@@ -99,7 +99,7 @@ fn dispatch(arguments: &[String]) -> Result<()> {
         "upgrade-test" => upgrade::run(&workspace, rest),
         "images" => images::run(),
         "pictures" => end_to_end(&workspace, "pictures", rest),
-        "data-folder" => end_to_end(&workspace, "data_folder", rest),
+        "data-folder" => end_to_end(&workspace, "cluster_data_folder", rest),
         "proto" => generate_messages(&workspace),
         "tidy" => tidy::run(&workspace),
         "fix" => fix::run_all(&workspace),
@@ -116,9 +116,9 @@ fn generate_messages(workspace: &Workspace) -> Result<()> {
     command::run(cargo.arg(workspace.target().join("proto")))
 }
 
-/// Runs one of the binaries in the `end2end` crate.
+/// Runs one of the examples of the `end2end` crate.
 fn end_to_end(workspace: &Workspace, program: &str, args: &[String]) -> Result<()> {
     let mut cargo = workspace.cargo();
-    cargo.args(["run", "--package", "end2end", "--bin", program, "--profile", "ci", "--"]);
+    cargo.args(["run", "--package", "end2end", "--example", program, "--profile", "ci", "--"]);
     command::run(cargo.args(args))
 }

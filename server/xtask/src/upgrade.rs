@@ -23,7 +23,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
     };
     let program = up::build(workspace, Profile::Ci)?;
     let mut cargo = workspace.cargo();
-    cargo.args(["run", "--package", "end2end", "--bin", "bench"]);
+    cargo.args(["run", "--package", "end2end", "--example", "bench"]);
     cargo.args(["--profile", Profile::Ci.name(), "--", "upgrade"]);
     command::run(cargo.env("EKIDEN_PROGRAM", program).env("EKIDEN_EARLIER_PROGRAM", earlier))
 }
