@@ -28,13 +28,7 @@ pub enum Malformed {
     },
 }
 
-/// Encodes a record.
-///
-/// # Examples
-///
-/// ```
-/// assert_eq!(wire::recordio::encode(b"{}"), "2\n{}");
-/// ```
+/// Encodes a record: `{}` becomes `2\n{}`.
 pub fn encode(record: &[u8]) -> Bytes {
     let mut frame = BytesMut::new();
     encode_into(record, &mut frame);

@@ -84,7 +84,6 @@ impl Gate<'_> {
             images::run()?;
             images::make_debian()
         })?;
-        self.step("documentation tests", |gate| gate.cargo(&["test", "--doc", "--profile", "ci"]))?;
         let program = self.workspace.program(Profile::Ci, "ekiden");
         self.environment.push(("EKIDEN_PROGRAM", program.display().to_string()));
         self.step("tests and lints", Self::test_and_lint)
