@@ -107,7 +107,7 @@ impl Node {
     pub async fn start(config: Config) -> Result<Self, StartError> {
         if let Execution::Stepped(stepped) = &config.execution {
             crate::random::seed(stepped.seed);
-            return Box::pin(start::start(config)).await;
+            return start::start(config).await;
         }
         let mut builder = Builder::new_multi_thread();
         builder

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, OnceLock};
 
+use futures_util::future::BoxFuture;
 use openraft::BasicNode;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
@@ -30,7 +31,15 @@ use crate::snapshot::{SnapshotScheduler, Snapshots};
 use crate::submitter::{self, Submitter};
 
 /// Starts a node on the current runtime.
-pub(super) async fn start(config: Config) -> Result<Node, StartError> {
+///
+/// An `async fn` is compiled in each crate that awaits it, and this one contains all of openraft. Behind a box it is
+/// compiled once, here.
+#[inline(never)]
+pub(super) fn start(config: Config) -> BoxFuture<'static, Result<Node, StartError>> {
+    Box::pin(run(config))
+}
+
+async fn run(config: Config) -> Result<Node, StartError> {
     let (execution, copy) = (config.execution.clone(), config.clone());
     let (data_dir, status, is_new) = execution.blocking(move || inspect(&copy)).await??;
     let service = Service::new(status.clone());
