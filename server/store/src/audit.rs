@@ -1,7 +1,7 @@
 //! The database table that holds the audit trail.
 
 use serde::{Deserialize, Serialize};
-use sqlx::{FromRow, SqliteConnection};
+use sqlx::SqliteConnection;
 
 use crate::{History, Page, PageQuery, ReadError};
 
@@ -11,7 +11,7 @@ pub(crate) const SCHEMA: &str = include_str!("../../../migrations/sqlite/additio
 const BYTES_PER_ANONYMOUS_FAILURE: i64 = 32 << 10;
 
 /// A request that made or attempted a change. Records are ordered by (`recorded_ms`, `id`).
-#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditRecord {
     /// The request's id, which is the same on every master that handled it.
     pub id: i64,
@@ -26,10 +26,8 @@ pub struct AuditRecord {
     /// The requested action, such as `SCALE_APP`.
     pub action: Option<String>,
     /// Names of the objects that the request targeted.
-    #[sqlx(json)]
     pub subjects: Vec<String>,
     /// Versions of the change records that it created.
-    #[sqlx(json)]
     pub changes: Vec<String>,
     /// How many subjects were left out of this record. In a summary record, this is instead the number of requests that
     /// were not recorded.

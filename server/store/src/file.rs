@@ -4,16 +4,18 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use sqlx::migrate::MigrateError;
+use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 use sqlx::pool::PoolOptions;
 use sqlx::sqlite::{
     SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqlitePool, SqliteSynchronous,
 };
-use sqlx::{ConnectOptions as _, Connection as _, SqliteConnection};
+use sqlx::{ConnectOptions as _, Connection as _, SqlStr, SqliteConnection};
 use tracing::{info, warn};
 
-/// The migrations from an empty file to the current schema.
-static MIGRATIONS: sqlx::migrate::Migrator = sqlx::migrate!("../../migrations/sqlite");
+/// The names and statements of the migrations from an empty file to the current schema, numbered from 1. The database
+/// keeps a checksum of each, so a released migration must never change.
+const MIGRATIONS: [(&str, &str); 1] =
+    [("history", include_str!("../../../migrations/sqlite/0001_history.sql"))];
 /// SQLite's sidecar files. They must never be carried over from an old database to a new one.
 const SIDECAR_SUFFIXES: [&str; 2] = ["-wal", "-shm"];
 /// Suffix for a file that is set aside; a timestamp follows it.
@@ -105,6 +107,13 @@ impl Open {
     }
 }
 
+fn migrator() -> Migrator {
+    let migrations = (1..).zip(MIGRATIONS).map(|(number, (name, sql))| {
+        Migration::new(number, name.into(), MigrationType::Simple, SqlStr::from_static(sql), false)
+    });
+    Migrator::with_migrations(migrations.collect())
+}
+
 async fn inode(path: &Path) -> Result<u64, FileError> {
     let access = |source| FileError::Access { path: path.to_owned(), source };
     Ok(tokio::fs::metadata(path).await.map_err(access)?.ino())
@@ -153,7 +162,7 @@ async fn try_open(path: &Path, busy_timeout: Duration) -> Result<Open, FileError
     let mut writer = SqliteConnection::connect_with(&writing).await?;
     // Use `run_direct` rather than `run`. The future that `run` returns cannot be spawned, because the compiler cannot
     // prove that it is `Send` for every lifetime of the connection.
-    MIGRATIONS.run_direct(None, &mut writer, false).await?;
+    migrator().run_direct(None, &mut writer, false).await?;
     sqlx::query(crate::audit::SCHEMA).execute(&mut writer).await?;
     let readers = PoolOptions::new()
         .max_connections(READERS)

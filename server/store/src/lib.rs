@@ -17,6 +17,7 @@ mod insert;
 mod prune;
 mod read;
 mod record;
+mod rows;
 mod writer;
 
 pub use audit::{AuditFilter, AuditRecord};

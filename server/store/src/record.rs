@@ -3,7 +3,6 @@
 //! Every record has a unique sort key that orders it within the history. Times are milliseconds since the Unix epoch.
 
 use serde::{Deserialize, Serialize};
-use sqlx::FromRow;
 
 /// Something to be recorded.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -27,7 +26,7 @@ pub enum Record {
 }
 
 /// An ended task, as recorded by the leading master. Records are ordered by (`epoch`, `sequence`).
-#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskRecord {
     /// Leadership epoch of the master that recorded the task.
     pub epoch: i64,
@@ -68,7 +67,7 @@ pub struct TaskRecord {
 }
 
 /// Who requested a change, as far as that is known.
-#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Caller {
     /// Address of the client.
     pub client_ip: Option<String>,
@@ -77,7 +76,7 @@ pub struct Caller {
 }
 
 /// One version of an app's definition. Records are ordered by (`version_ms`, `app_id`).
-#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionRecord {
     /// The version, which is the time of the change. Versions never decrease.
     pub version_ms: i64,
@@ -86,14 +85,13 @@ pub struct VersionRecord {
     /// The definition as JSON.
     pub definition: String,
     /// Who requested it.
-    #[sqlx(flatten)]
     pub caller: Caller,
     /// When this was recorded. The retention period starts at this time.
     pub recorded_ms: i64,
 }
 
 /// A deployment. Records are ordered by (`version_ms`, `deployment_id`).
-#[derive(Debug, Clone, Default, PartialEq, Eq, FromRow, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeploymentRecord {
     /// The version of the root group that this deployment creates. A version is a timestamp, so this is also the time
     /// when the deployment was requested.
@@ -105,14 +103,12 @@ pub struct DeploymentRecord {
     /// Its steps as JSON.
     pub steps: String,
     /// Its outcome.
-    #[sqlx(try_from = "String")]
     pub outcome: Outcome,
     /// Why it failed.
     pub reason: Option<String>,
     /// When it ended.
     pub ended_ms: Option<i64>,
     /// Who requested it.
-    #[sqlx(flatten)]
     pub caller: Caller,
     /// When this was recorded. The retention period starts at this time.
     pub recorded_ms: i64,

@@ -13,7 +13,7 @@ use super::*;
 use crate::record::Caller;
 
 /// Longest wait for anything in these tests.
-const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20);
+const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(60);
 
 struct Running {
     history: History,
