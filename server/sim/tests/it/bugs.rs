@@ -8,88 +8,78 @@ use sim::{Bug, Options, run};
 /// Number of seeds within which a bug must be found.
 const SEEDS: u64 = 200;
 
-/// Returns the first invariant that the bug violates.
-fn first_violation(bug: Bug) -> &'static str {
+/// Asserts that the bug violates `invariant` with at least one seed. Other seeds may fail on a different invariant.
+///
+/// The search begins at `likely`, a seed that has found the bug before. A change to the cores or the faults can make
+/// that seed miss, which only makes the search longer.
+fn assert_detected(bug: Bug, invariant: &str, likely: u64) {
     let options = Options { bug: Some(bug), ..Options::default() };
-    let failure = (0..SEEDS).find_map(|seed| run(seed, options).err());
-    failure
-        .unwrap_or_else(|| panic!("{bug:?} was not found within {SEEDS} seeds"))
-        .violation
-        .invariant
-}
-
-/// Whether the bug violates `invariant` for at least one seed. Other seeds may fail on a different invariant.
-fn violates(bug: Bug, invariant: &str) -> bool {
-    let options = Options { bug: Some(bug), ..Options::default() };
-    let mut failures = (0..SEEDS).filter_map(|seed| run(seed, options).err());
-    failures.any(|failure| failure.violation.invariant == invariant)
+    let mut seeds = (likely..SEEDS).chain(0..likely);
+    let violates = |seed| run(seed, options).is_err_and(|it| it.violation.invariant == invariant);
+    assert!(seeds.any(violates), "{bug:?} does not violate `{invariant}` within {SEEDS} seeds");
 }
 
 #[test]
 fn releasing_effects_before_their_write_is_durable_is_detected() {
-    first_violation(Bug::ReleaseBeforeDurable);
+    assert_detected(Bug::ReleaseBeforeDurable, "definitions", 4);
 }
 
 #[test]
 fn writing_the_journal_after_calling_the_engine_is_detected() {
-    assert_eq!(first_violation(Bug::JournalAfterEngine), "updates");
+    assert_detected(Bug::JournalAfterEngine, "updates", 73);
 }
 
 #[test]
 fn dropped_acknowledgements_are_detected() {
-    assert_eq!(first_violation(Bug::AcknowledgementDropped), "convergence");
+    assert_detected(Bug::AcknowledgementDropped, "convergence", 0);
 }
 
 #[test]
 fn skipped_epoch_checks_are_detected() {
-    // Search all seeds for an `epochs` violation. With some seeds, an old master's commands may violate a different
-    // invariant first.
-    assert!(violates(Bug::EpochNotChecked, "epochs"));
+    assert_detected(Bug::EpochNotChecked, "epochs", 10);
 }
 
 #[test]
 fn an_incomplete_reregistration_is_detected() {
-    assert!(violates(Bug::IncompleteReregistration, "terminal"));
+    assert_detected(Bug::IncompleteReregistration, "terminal", 0);
 }
 
 #[test]
 fn unfenced_writes_are_detected() {
-    first_violation(Bug::FenceNotChecked);
+    assert_detected(Bug::FenceNotChecked, "definitions", 28);
 }
 
 #[test]
 fn tasks_reported_without_their_resources_are_detected() {
-    assert_eq!(first_violation(Bug::ResourcesNotReported), "resources");
+    assert_detected(Bug::ResourcesNotReported, "resources", 2);
 }
 
 #[test]
 fn a_container_restarted_by_its_engine_is_detected() {
-    assert_eq!(first_violation(Bug::EngineRestarts), "started");
+    assert_detected(Bug::EngineRestarts, "started", 0);
 }
 
 #[test]
 fn container_names_that_differ_from_the_journal_are_detected() {
-    first_violation(Bug::ContainerRenamed);
+    assert_detected(Bug::ContainerRenamed, "terminal", 0);
 }
 
 #[test]
 fn a_leader_that_loads_its_state_too_early_is_detected() {
-    first_violation(Bug::LoadsTooEarly);
+    assert_detected(Bug::LoadsTooEarly, "definitions", 1);
 }
 
 #[test]
 fn dropped_kills_are_detected() {
-    assert_eq!(first_violation(Bug::KillDropped), "convergence");
+    assert_detected(Bug::KillDropped, "convergence", 0);
 }
 
 #[test]
 fn skipped_lease_checks_are_detected() {
-    // Look for one specific invariant rather than at the first violation, which with this bug may be a convergence
-    // failure. At least one seed must produce a stale read, which violates the `definitions` invariant.
-    assert!(violates(Bug::LeaseNotChecked, "definitions"));
+    assert_detected(Bug::LeaseNotChecked, "definitions", 7);
 }
 
 #[test]
 fn reordered_frames_are_detected() {
-    first_violation(Bug::LinkReorders);
+    assert_detected(Bug::LinkReorders, "terminal", 76);
 }
