@@ -24,7 +24,7 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
 /// Work folders of the agents of the cluster in `data`.
 fn agents(data: &Path) -> Vec<PathBuf> {
     let is_agent = |path: &PathBuf| {
-        path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("agent-"))
+        path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("agent"))
     };
     entries(data).into_iter().filter(is_agent).collect()
 }

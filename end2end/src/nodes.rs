@@ -7,12 +7,12 @@ use tempfile::TempDir;
 use tokio::process::{Child, Command};
 
 use crate::{
-    cluster,
+    cluster, commands,
     containers::{self, CLUSTER_LABEL, Container},
     network::Network,
 };
 
-/// Addresses, folders and container label of a cluster. Dropping it removes the cluster's containers.
+/// Addresses, folders and container label of a cluster. Dropping it removes the cluster's containers and commands.
 #[derive(Debug)]
 pub struct Nodes {
     program: PathBuf,
@@ -102,6 +102,7 @@ impl Nodes {
 
 impl Drop for Nodes {
     fn drop(&mut self) {
+        commands::end_all(self.folder.path());
         containers::remove_labelled(CLUSTER_LABEL, &self.label);
     }
 }

@@ -2,13 +2,14 @@
 //! after its N-th durable write, before reporting the result. No acknowledged change may be lost, and no task may be
 //! started twice.
 //!
-//! Task starts are counted through container labels and through a file in the sandbox. Each task appends its id to that
-//! file when it starts.
+//! The tasks are commands, which start much faster than containers; the master treats both alike. `master_killed.rs`
+//! has the same changes with containers.
 
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use end2end::{
+    commands,
     curl::{self, Reply},
     nodes::Nodes,
     waiting::until,
@@ -16,7 +17,7 @@ use end2end::{
 use serde_json::{Value, json};
 use tokio::process::Child;
 
-use crate::start_counts::{self, app};
+use crate::start_counts::{self, command as app};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Exit code of a master that exits on purpose after its N-th durable write.
@@ -106,17 +107,16 @@ impl Scenario {
         .await
     }
 
-    /// Waits until the app and its containers are gone.
+    /// Waits until the app and its processes are gone.
     async fn gone(&mut self) -> Result<()> {
-        until("the app and its containers are gone", TIMEOUT, async || {
+        until("the app and its processes are gone", TIMEOUT, async || {
             self.restart_if_exited()?;
             let deployments = curl::get(&self.nodes.marathon("/v2/deployments")).await?;
             ensure!(deployments.expect(200)? == json!([]), "{}", deployments.body);
             let app = curl::get(&self.nodes.marathon("/v2/apps//story")).await?;
             ensure!(app.status == 404, "the app returns {}", app.status);
-            let containers = self.nodes.containers().await?;
-            let running = containers.iter().filter(|one| one.state() == "running").count();
-            ensure!(running == 0, "{running} containers are running");
+            let running = commands::running(&self.nodes.work_dir("agent"));
+            ensure!(running.is_empty(), "the processes {running:?} are running");
             Ok(())
         })
         .await
@@ -136,10 +136,13 @@ impl Scenario {
             .await
             .context("scale")?;
         self.settled(3, "one").await?;
+        // A task that is killed at once may not get to record its start.
+        start_counts::marked(&self.nodes, 3).await?;
         self.acknowledged(async |nodes| put(nodes, app(3, "two")).await, 200, 200)
             .await
             .context("upgrade")?;
         self.settled(3, "two").await?;
+        start_counts::marked(&self.nodes, TASKS).await?;
 
         let delete =
             async |nodes: &Nodes| curl::delete(&nodes.marathon("/v2/apps//story?force=true")).await;
@@ -149,11 +152,24 @@ impl Scenario {
 }
 
 #[tokio::test]
-async fn a_master_crash_after_any_durable_write_loses_and_duplicates_nothing() -> Result<()> {
-    for writes in 1..MAX_WRITES {
+async fn a_master_crash_after_write_1_4_7_and_so_on_loses_and_duplicates_nothing() -> Result<()> {
+    crash_after_every_third_write(1).await
+}
+
+#[tokio::test]
+async fn a_master_crash_after_write_2_5_8_and_so_on_loses_and_duplicates_nothing() -> Result<()> {
+    crash_after_every_third_write(2).await
+}
+
+#[tokio::test]
+async fn a_master_crash_after_write_3_6_9_and_so_on_loses_and_duplicates_nothing() -> Result<()> {
+    crash_after_every_third_write(3).await
+}
+
+async fn crash_after_every_third_write(first: u32) -> Result<()> {
+    for writes in (first..MAX_WRITES).step_by(3) {
         let mut scenario = Scenario::start(writes)?;
-        let result = async { scenario.run().await }.await;
-        let outcome = match result {
+        let outcome = match scenario.run().await {
             Ok(()) => start_counts::check(&scenario.nodes, TASKS).await,
             failed => failed,
         };

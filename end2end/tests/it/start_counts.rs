@@ -14,15 +14,22 @@ use serde_json::{Value, json};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// An app `/story` whose tasks record their start.
+/// An app `/story` whose containers record their start.
 pub(crate) fn app(instances: u32, version: &str) -> Value {
+    let mut app = command(instances, version);
+    app["container"] =
+        json!({"type": "DOCKER", "docker": {"image": "busybox", "network": "BRIDGE"}});
+    app
+}
+
+/// Like [`app`], without a container.
+pub(crate) fn command(instances: u32, version: &str) -> Value {
     // The script records its start before it installs the SIGTERM handler.
-    let script = "echo $MESOS_TASK_ID >> $MESOS_SANDBOX/started; trap 'exit 0' TERM; while :; do sleep 0.05; done";
+    let script = "echo $MESOS_TASK_ID >> $MESOS_SANDBOX/started; trap 'exit 0' TERM; while :; do sleep 1 & wait; done";
     json!({
         "id": "/story", "cmd": script, "cpus": 0.01, "mem": 16, "instances": instances,
         "labels": {"version": version},
         "backoffSeconds": 0,
-        "container": {"type": "DOCKER", "docker": {"image": "busybox", "network": "BRIDGE"}},
     })
 }
 
