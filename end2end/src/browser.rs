@@ -30,8 +30,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for hydration before loading the page again. A network change can abort the download of the
 /// WebAssembly file, and the page does not retry it.
 const HYDRATION_TIMEOUT: Duration = Duration::from_secs(20);
-/// Chromium's minimum window width in pixels. Narrower screens have to be emulated.
-const MIN_WINDOW_WIDTH: u32 = 500;
+/// Chromium without its own tabs and toolbars. It needs half the processor time to start and to load a page.
+const HEADLESS_SHELL: &str = "/usr/lib/chromium/chromium-headless-shell";
 
 /// Preferences of the person who uses the browser.
 #[derive(Debug, Clone, Copy)]
@@ -46,6 +46,8 @@ pub struct BrowserProfile {
     pub window: (u32, u32),
     /// Whether to continue past the certificate warning caused by a test cluster's own CA.
     pub accepts_any_certificate: bool,
+    /// Whether a new tab hides the previous one. That takes the whole Chromium instead of its headless shell.
+    pub has_tabs: bool,
 }
 
 impl BrowserProfile {
@@ -56,6 +58,7 @@ impl BrowserProfile {
         has_scripts: true,
         window: (1280, 860),
         accepts_any_certificate: false,
+        has_tabs: false,
     };
     /// Chinese, dark colours.
     pub const CHINESE_DARK: Self = Self { language: "zh-CN", is_dark: true, ..Self::ENGLISH };
@@ -137,11 +140,10 @@ impl Browser {
         // The tests share that build, so they must install a provider too. This call does nothing if a provider is
         // already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
-        let driver = WebDriver::new(
-            format!("http://127.0.0.1:{port}"),
-            capabilities(profile, downloads.path())?,
-        )
-        .await?;
+        let driver =
+            WebDriver::new(format!("http://127.0.0.1:{port}"), capabilities(profile)?).await?;
+        let into_our_folder = json!({"behavior": "allow", "downloadPath": downloads.path()});
+        driver.cdp().send_raw("Browser.setDownloadBehavior", into_our_folder).await?;
         Ok(Self { driver, has_scripts: profile.has_scripts, downloads, _process: process })
     }
 
@@ -218,6 +220,17 @@ impl Browser {
         .await
     }
 
+    /// Waits until the text of a large element, such as a log, contains `wanted`; returns the text. [`Self::text`] runs a
+    /// script over every node, which takes seconds for a thousand lines.
+    pub async fn long_text(&self, css: &str, wanted: &str) -> Result<String> {
+        until(&format!("`{css}` shows `{wanted}`"), TIMEOUT, async || {
+            let text = self.find_now(css).await?.prop("innerText").await?.unwrap_or_default();
+            ensure!(text.contains(wanted), "the text is `{text}`");
+            Ok(text)
+        })
+        .await
+    }
+
     /// Like [`Self::text`], but for a browser without JavaScript, where the text changes only when the page is
     /// reloaded.
     pub async fn text_by_reloading(&self, css: &str, wanted: impl Fn(&str) -> bool) -> Result<()> {
@@ -288,18 +301,11 @@ impl Browser {
 
     /// Clears a field and types into it key by key. Each key goes to the focused element, as it would for a person.
     pub async fn type_into(&self, css: &str, text: &str) -> Result<()> {
-        until(&format!("`{css}` can be cleared"), TIMEOUT, async || {
-            let field = self.find_now(css).await?;
-            field.click().await?;
-            field.send_keys(Key::Control + "a").await?;
-            field.send_keys(Key::Delete).await?;
-            Ok(())
-        })
-        .await?;
+        self.click(css).await?;
         // The typing is not retried, so the test fails if the field loses the focus or drops a keystroke.
-        for key in text.chars() {
-            self.press(key.to_string()).await?;
-        }
+        let select_all =
+            self.driver.action_chain().key_down(Key::Control).send_keys("a").key_up(Key::Control);
+        select_all.send_keys(Key::Delete).send_keys(text).perform().await?;
         let typed = self.value(css).await?;
         ensure!(typed == text, "typed `{text}` into `{css}`, but it contains `{typed}`");
         Ok(())
@@ -342,7 +348,7 @@ impl Browser {
         Ok(self.driver.back().await?)
     }
 
-    /// Opens another tab and switches to it; the previous one is then hidden.
+    /// Opens another tab and switches to it. See [`BrowserProfile::has_tabs`].
     pub async fn open_tab(&self) -> Result<()> {
         let tab = self.driver.new_tab().await?;
         Ok(self.driver.switch_to_window(tab).await?)
@@ -435,50 +441,37 @@ pub fn row(key: &str) -> String {
     format!("[data-testid=\"row\"][data-key=\"{key}\"]")
 }
 
-fn capabilities(
-    profile: BrowserProfile,
-    downloads: &Path,
-) -> Result<thirtyfour::ChromeCapabilities> {
+fn capabilities(profile: BrowserProfile) -> Result<thirtyfour::ChromeCapabilities> {
     let mut chrome = DesiredCapabilities::chrome();
     chrome.accept_insecure_certs(profile.accepts_any_certificate)?;
+    if profile.has_tabs {
+        chrome.add_arg("--headless=new")?;
+    } else {
+        chrome.set_binary(HEADLESS_SHELL)?;
+    }
     let (width, height) = profile.window;
     for argument in [
-        "--headless=new",
         "--no-sandbox",
         "--disable-gpu",
         "--disable-dev-shm-usage",
         "--no-proxy-server",
         "--hide-scrollbars",
+        // Without a graphics card, every frame of an animation costs processor time.
+        "--force-prefers-reduced-motion",
         // Lets tests collect garbage before they measure a page's heap.
         "--js-flags=--expose-gc",
+        &format!("--window-size={width},{height}"),
+        &format!("--lang={}", profile.language),
+        &format!("--accept-lang={}", profile.language),
+        // The value 0 selects the dark colour scheme.
+        &format!(
+            "--blink-settings=preferredColorScheme={},scriptEnabled={}",
+            u8::from(!profile.is_dark),
+            profile.has_scripts
+        ),
     ] {
         chrome.add_arg(argument)?;
     }
-    chrome.add_arg(&format!("--window-size={width},{height}"))?;
-    if width < MIN_WINDOW_WIDTH {
-        // Disable mobile mode: its viewport grows to fit wide content, which would hide overflow bugs from the tests.
-        let metrics = json!({"width": width, "height": height, "pixelRatio": 1, "mobile": false, "touch": false});
-        chrome.add_experimental_option("mobileEmulation", json!({"deviceMetrics": metrics}))?;
-    }
-    chrome.add_arg(&format!("--lang={}", profile.language))?;
-    // The value 0 selects the dark colour scheme.
-    chrome.add_arg(&format!(
-        "--blink-settings=preferredColorScheme={}",
-        u8::from(!profile.is_dark)
-    ))?;
-    chrome.add_experimental_option(
-        "prefs",
-        json!({
-            // Chromium's content settings use 1 for "allow" and 2 for "block".
-            "profile.managed_default_content_settings.javascript": if profile.has_scripts { 1 } else { 2 },
-            "download.default_directory": downloads,
-            "download.prompt_for_download": false,
-            // Chromium asks for confirmation before it downloads over plain HTTP from a host that is addressed by name.
-            // This setting skips the prompt.
-            "profile.default_content_setting_values.mixed_script": 1,
-            "intl.accept_languages": profile.language,
-        }),
-    )?;
     chrome.set_browser_log_level(thirtyfour::LoggingPrefsLogLevel::Severe)?;
     Ok(chrome)
 }

@@ -1,6 +1,6 @@
 //! Creates and changes apps in the browser as the guide does: in the form and in JSON mode.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use end2end::{
@@ -65,11 +65,13 @@ async fn open_the_form(cluster: &Cluster, browser: &Browser) -> Result<()> {
 /// ports.
 async fn every_field_accepts_typing(cluster: &Cluster, browser: &Browser) -> Result<()> {
     open_the_form(cluster, browser).await?;
+    // Most of the form is the same in both modes.
+    let mut seen = BTreeSet::new();
     for network in ["bridge", "host"] {
         browser.choose(&hook("field-dockerNetwork"), network).await?;
         let buttons = hooks(browser, "dialog [id^=add-]").await?;
         ensure!(buttons.len() == 8, "the lists are {buttons:?}");
-        for button in buttons {
+        for button in buttons.into_iter().filter(|button| seen.insert(button.clone())) {
             browser.click(&hook(&button)).await?;
         }
         let fields = hooks(
@@ -78,7 +80,7 @@ async fn every_field_accepts_typing(cluster: &Cluster, browser: &Browser) -> Res
         )
         .await?;
         ensure!(fields.len() > 30, "only {fields:?} were found");
-        for field in fields {
+        for field in fields.into_iter().filter(|field| seen.insert(field.clone())) {
             browser.type_into(&hook(&field), "8080").await?;
         }
     }

@@ -112,7 +112,7 @@ async fn the_sandbox_layout_on_disk_matches_mesos() -> Result<()> {
 const LINES: &str = ".log .lines";
 
 async fn shows(browser: &Browser, wanted: &str) -> Result<String> {
-    browser.text(LINES, |text| text.contains(wanted)).await
+    browser.long_text(LINES, wanted).await
 }
 
 async fn follows(browser: &Browser, wanted: bool) -> Result<()> {

@@ -135,7 +135,7 @@ async fn many_tabs_load_over_plain_http() -> Result<()> {
     cluster.settled("web", 1).await?;
     Browser::run_with_hosts(
         "many-tabs",
-        BrowserProfile::ENGLISH,
+        BrowserProfile { has_tabs: true, ..BrowserProfile::ENGLISH },
         cluster.hosts(),
         async |browser| {
             for number in 1..=8 {

@@ -21,8 +21,9 @@ mod slowest;
 const TIME_LIMIT: Duration = Duration::from_secs(60 * 60);
 
 /// Debian packages that the tests use.
-const PACKAGES: [&str; 14] = [
+const PACKAGES: [&str; 15] = [
     "chromium",
+    "chromium-headless-shell",
     "chromium-driver",
     "fonts-wqy-zenhei",
     "python3-venv",

@@ -62,7 +62,7 @@ impl Log<'_> {
         browser.click(&format!("{cell} a[href*=\"download\"]")).await?;
         browser.download(|content| content.contains(self.wanted)).await?;
         browser.click(&format!("{cell} a:not([href*=\"download\"])")).await?;
-        browser.text(&hook("log-view"), |text| text.contains(self.wanted)).await?;
+        browser.long_text(&hook("log-view"), self.wanted).await?;
         Ok(())
     }
 
@@ -75,7 +75,7 @@ impl Log<'_> {
         browser.click(&format!("{file} a[href*=\"download\"]")).await?;
         browser.download(|content| content.contains(self.wanted)).await?;
         browser.click(&format!("{file} {} a", hook("cell-name"))).await?;
-        browser.text(&hook("log-view"), |text| text.contains(self.wanted)).await?;
+        browser.long_text(&hook("log-view"), self.wanted).await?;
         Ok(())
     }
 }
