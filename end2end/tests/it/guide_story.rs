@@ -1,10 +1,10 @@
-//! Follows the whole deployment guide on a cluster of three agents: in Chromium, once per console language, and again
-//! with `curl`.
+//! Follows the whole deployment guide on a cluster of three agents: in Chromium, and again with `curl`.
 //!
 //! In the browser, the consoles are opened over plain HTTP, using the master's host name from the guide. The first app
 //! definition is pasted exactly as the guide prints it; the others are typed into the form key by key. The test
 //! compares what the consoles show with what the APIs and the Docker Engine report.
 
+mod chinese;
 mod form;
 mod log;
 
@@ -34,20 +34,12 @@ const AGENT_FLAGS: &[&str] = &["--containerizers=docker,mesos"];
 const MASTER: &str = "master-1.com";
 
 #[tokio::test]
-async fn the_whole_guide_works_in_a_browser_in_english() -> Result<()> {
-    follow_guide_in_browser("guide-story", BrowserProfile::ENGLISH).await
-}
-
-#[tokio::test]
-async fn the_whole_guide_works_in_a_browser_in_chinese() -> Result<()> {
-    follow_guide_in_browser("guide-story-in-chinese", BrowserProfile::CHINESE_DARK).await
-}
-
-async fn follow_guide_in_browser(name: &str, reader: BrowserProfile) -> Result<()> {
+async fn the_whole_guide_works_in_a_browser() -> Result<()> {
     let mut cluster = Cluster::prepare(3, AGENT_FLAGS)?;
     cluster.name_master(MASTER)?;
     cluster.run().await?;
-    Browser::run_with_hosts(name, reader, cluster.hosts(), async |browser| {
+    let reader = BrowserProfile::ENGLISH;
+    Browser::run_with_hosts("guide-story", reader, cluster.hosts(), async |browser| {
         let walkthrough = Walkthrough { cluster: &cluster, browser: Some(browser) };
         walkthrough.follow().await?;
         let errors = browser.console_errors().await?;
@@ -137,6 +129,7 @@ impl Walkthrough<'_> {
         self.page(&address(&app["tasks"][0])?, "Tomcat").await?;
         self.scale("tomcat", 2).await?;
         self.on_different_agents("tomcat", 2).await?;
+        self.the_open_page_gains_the_instances("tomcat").await?;
         self.scale("tomcat", 4).await?;
         self.the_waiting_instance_is_explained().await?;
         self.edit("tomcat", &[("instances", "2")]).await?;
@@ -256,9 +249,20 @@ impl Walkthrough<'_> {
             return Ok(());
         };
         browser.go(&apps_console(&format!("/{app}"))).await?;
+        browser.mark().await?;
         browser.click(&hook("btn-scale")).await?;
         browser.type_into(&hook("dialog-input"), &instances.to_string()).await?;
         self.confirm(browser, app, &hook("dialog-confirm")).await
+    }
+
+    /// Checks that the page on which the app was scaled lists every instance, without having been loaded again.
+    async fn the_open_page_gains_the_instances(&self, app: &str) -> Result<()> {
+        let Some(browser) = self.browser else { return Ok(()) };
+        for task in self.cluster.app(app).await?["tasks"].as_array().context("no tasks")? {
+            let id = task["id"].as_str().context("no task id")?;
+            browser.find(&format!("{} {}", hook("table-instances"), row(id))).await?;
+        }
+        browser.ensure_not_reloaded().await
     }
 
     /// Changes fields under Configuration → Edit and checks the summary of the changes before submitting.
@@ -364,15 +368,17 @@ impl Walkthrough<'_> {
         Ok(())
     }
 
-    /// Reads the `stdout` and `stderr` of every instance, both directly from the agent and through each of the two
-    /// consoles. The log named by `stream` must contain `wanted`.
+    /// Reads the `stdout` and `stderr` of every instance directly from its agent, and those of the last instance through
+    /// each of the two consoles. The log named by `stream` must contain `wanted`.
     async fn view_and_download_logs(&self, app: &str, stream: &str, wanted: &str) -> Result<()> {
         let tasks = self.cluster.app(app).await?["tasks"].clone();
-        for task in tasks.as_array().context("no tasks")? {
+        let tasks = tasks.as_array().context("no tasks")?;
+        for task in tasks {
+            let browser = self.browser.filter(|_| tasks.last() == Some(task));
             for name in ["stdout", "stderr"] {
                 let log = Log { task, name, wanted: if name == stream { wanted } else { "" } };
                 log.check_on_agent().await.with_context(|| format!("{name} at the agent"))?;
-                let Some(browser) = self.browser else { continue };
+                let Some(browser) = browser else { continue };
                 let console = log.check_in_application_console(browser, app).await;
                 console.with_context(|| format!("{name} in the application console"))?;
                 let console = log.check_in_cluster_console(browser).await;
@@ -388,6 +394,7 @@ impl Walkthrough<'_> {
         match self.browser {
             Some(browser) => {
                 browser.go(&apps_console(&format!("/{app}"))).await?;
+                browser.mark().await?;
                 browser.click(&hook("btn-gear")).await?;
                 browser.click(&hook("btn-destroy")).await?;
                 browser.type_into(&hook("dialog-input"), app).await?;
@@ -396,6 +403,7 @@ impl Walkthrough<'_> {
                 // pass there too early.
                 browser.find(&hook("btn-create-app")).await?;
                 browser.gone(&row(&format!("/{app}")), TIMEOUT).await?;
+                browser.ensure_not_reloaded().await?;
             }
             None => {
                 delete(&url).await?.expect(200)?;

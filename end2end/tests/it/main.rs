@@ -2,7 +2,6 @@
 
 mod accounts;
 mod agents;
-mod browser_journey;
 mod certificates;
 mod console_frame;
 mod consoles;
