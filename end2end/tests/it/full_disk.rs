@@ -11,7 +11,7 @@ use end2end::{
     small_disk::SmallDisk,
     waiting::until,
 };
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Child;
 
@@ -19,8 +19,6 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// The disk size in MiB: enough for two log segments of 64 MiB each. The master creates the second segment when the
 /// first is half full.
 const DISK_MIB: u32 = 160;
-/// Minimum number of bytes that one app adds to the log.
-const APP_BYTES: usize = 700_000;
 /// Enough apps to fill more than half a log segment. The master needs a new segment once the current one is half full.
 /// On a full disk it cannot create one, so it must reject a write before this many apps have been posted.
 const MAX_APPS: usize = 64;
@@ -29,6 +27,12 @@ const REASON: &str = "the disk is full: the log cannot grow";
 /// Start of the message that the master logs when it cannot admit an agent.
 const AGENT_REFUSED: &str = "asked an agent at ";
 const BANNER: &str = r#"data-testid="disk-strip""#;
+
+/// Variables with which an app adds 700 kB to the log. Labels would also be in the list of apps, which this test loads
+/// again and again.
+fn filling() -> Value {
+    (0..7).map(|number| (format!("FILLING_{number}"), "x".repeat(100_000))).collect()
+}
 
 /// A master on a small disk, and the apps whose creation the master has acknowledged.
 ///
@@ -99,7 +103,7 @@ impl Scenario {
         let app = json!({
             "id": format!("/large-{number}"), "cmd": "true", "instances": 0,
             "container": {"type": "DOCKER", "docker": {"image": "busybox", "network": "HOST"}},
-            "labels": {"FILLING": "x".repeat(APP_BYTES)},
+            "env": filling(),
         });
         let path = self.bodies.path().join(number.to_string());
         fs::write(&path, app.to_string())?;
@@ -123,8 +127,7 @@ impl Scenario {
         };
         for number in &self.acknowledged {
             let found = app(number).await?.expect(200)?;
-            let bytes = found["app"]["labels"]["FILLING"].as_str().map_or(0, str::len);
-            ensure!(bytes == APP_BYTES, "the label of app {number} has {bytes} bytes");
+            ensure!(found["app"]["env"] == filling(), "the variables of app {number} have changed");
         }
         for number in &self.refused {
             let status = app(number).await?.status;

@@ -143,7 +143,7 @@ pub fn pack(
     tree.write("DEBIAN/conffiles", &control::conffiles(&files))?;
     let mut build = Command::new("dpkg-deb");
     if compression == Compression::Fast {
-        build.args(["-Zgzip", "-z1"]);
+        build.arg("-Znone");
     }
     build.args(["--root-owner-group", "--build"]).arg(tree.root()).arg(&package);
     capture(&mut build)?;
