@@ -2,23 +2,26 @@
 //!
 //! It changes no file in the checkout. It installs missing Debian packages and reports that it did so. Docker and
 //! browser tests are never skipped.
+//!
+//! A run on two cores takes as long as the processor time that it needs. So nothing is compiled twice, and whatever
+//! waits runs beside something that computes.
 
-use std::{fs::File, process::Command, thread, time::Duration};
+use std::{env, ffi::OsString, fs::File, path::PathBuf, process::Command};
 
 use crate::{
     Failure, Result, Workspace,
-    command::{line, run as execute, succeeds},
+    command::{run as execute, succeeds},
     engine::{self, Engine},
-    images, kernel, machine, packages, tidy,
-    waiting::Stopwatch,
-    web,
+    images, kernel, machine, packages, python,
+    side_by_side::side_by_side,
+    tidy, web,
     workspace::Profile,
 };
 
+mod run;
 mod slowest;
 
-/// Time limit of the whole run.
-const TIME_LIMIT: Duration = Duration::from_secs(60 * 60);
+use run::Run;
 
 /// Debian packages that the tests use.
 const PACKAGES: [&str; 15] = [
@@ -40,200 +43,151 @@ const PACKAGES: [&str; 15] = [
 ];
 
 /// Cargo arguments that select all packages that are built for the host machine. `frontend` is excluded because it is
-/// built for wasm.
+/// built for wasm. Every command selects all of them, because another selection has other features, and so compiles
+/// the dependencies again.
 const WORKSPACE: [&str; 3] = ["--workspace", "--exclude", "frontend"];
 
-/// Runs all steps in order and stops at the first failure.
+/// Lets rustc's allocator use huge pages, which spares it three of four page faults.
+const HUGE_PAGES: (&str, &str) = ("MALLOC_CONF", "thp:always,metadata_thp:always");
+
+/// The two profiles in `.config/nextest.toml` that share the tests between them.
+const WAITING: &str = "waiting";
+const COMPUTING: &str = "computing";
+
+/// Runs the steps, and stops at the first that fails.
 pub(crate) fn run(workspace: &Workspace) -> Result<()> {
-    // CI compiles everything only once, so incremental compilation would just add overhead.
-    let mut environment = vec![("CARGO_INCREMENTAL", "0".to_owned())];
-    let wrapper = workspace.root().join("server/xtask/unoptimised-tests.sh");
-    environment.push(("RUSTC_WORKSPACE_WRAPPER", wrapper.display().to_string()));
-    let mut gate = Gate { workspace, total: Stopwatch::start(), times: Vec::new(), environment };
-    let outcome = gate.steps();
-    gate.report();
+    let run = Run::start(workspace, environment(workspace)?);
+    let outcome = steps(&run);
+    report(&run);
     outcome
 }
 
-struct Gate<'a> {
-    workspace: &'a Workspace,
-    total: Stopwatch,
-    times: Vec<(&'static str, Duration)>,
-    /// Environment variables for all subsequent commands.
-    environment: Vec<(&'static str, String)>,
+fn environment(workspace: &Workspace) -> Result<Vec<(&'static str, OsString)>> {
+    let this = env::current_exe()
+        .map_err(|error| Failure::new(format!("could not find the path of `xtask`: {error}")))?;
+    Ok(vec![
+        // Everything is compiled only once, so incremental compilation would just add overhead.
+        ("CARGO_INCREMENTAL", "0".into()),
+        // See `crate::compiler`.
+        ("RUSTC_WORKSPACE_WRAPPER", this.into()),
+        // Tests that wait for a value make an error in every attempt, and a backtrace for each is slow.
+        ("RUST_LIB_BACKTRACE", "0".into()),
+        ("EKIDEN_BUNDLE_DIR", web::folder(workspace, Profile::Ci).into()),
+        ("EKIDEN_PROGRAM", workspace.program(Profile::Ci, "ekiden").into()),
+        ("EKIDEN_TEST_KERNEL", kernel::path(workspace).into()),
+    ])
 }
 
-impl Gate<'_> {
-    fn steps(&mut self) -> Result<()> {
-        let _engine = self.step("prerequisites", |gate| {
-            machine::check_compilers()?;
-            packages::ensure(&PACKAGES, "testing")?;
-            gate.ensure_nextest()?;
-            gate.ensure_clients()?;
-            Engine::ensure()
-        })?;
-        if cfg!(target_arch = "x86_64") {
-            let kernel = self.step("a kernel for tests", |gate| kernel::ensure(gate.workspace))?;
-            self.environment.push(("EKIDEN_TEST_KERNEL", kernel.display().to_string()));
-        }
-        self.step("format", |gate| {
-            gate.execute(gate.workspace.cargo().args(["fmt", "--all", "--check"]))
-        })?;
-        self.step("tidy", |gate| tidy::run(gate.workspace))?;
-        self.build()?;
-        self.step("images", |_| {
-            images::run()?;
-            images::make_debian()
-        })?;
-        let program = self.workspace.program(Profile::Ci, "ekiden");
-        self.environment.push(("EKIDEN_PROGRAM", program.display().to_string()));
-        self.step("tests and lints", Self::test_and_lint)
-    }
+fn steps(run: &Run<'_>) -> Result<()> {
+    let workspace = run.workspace;
+    let _engine = run.step("prerequisites", || prerequisites(workspace))?;
+    run.step("format, tidy and ruff", || {
+        run.execute(workspace.cargo().args(["fmt", "--all", "--check"]))?;
+        tidy::run(workspace)?;
+        python::lints(workspace).iter().try_for_each(|lint| run.execute(lint))
+    })?;
+    let ((), wasm) = side_by_side(
+        // With a test among the targets, the libraries get the features that the tests need.
+        || run.step("libraries", || build(run, &["--lib", "--bin", "bundle", "--test", "it"])),
+        || {
+            run.step("images, kernel and clients", || test_materials(workspace))?;
+            run.step("browser code", || {
+                web::compile(workspace, Profile::Ci, &|cargo| {
+                    run.execute(cargo.arg("--quiet").envs([HUGE_PAGES]))
+                })
+            })
+        },
+    )?;
+    run.step("browser bundle", || {
+        let bundler = Command::new(workspace.program(Profile::Ci, "bundle"));
+        run.execute(&web::bundle(workspace, Profile::Ci, bundler, &wasm))
+    })?;
+    let programs = run.step("server and unit tests", || {
+        build(run, &["--bins", "--tests", "--examples"])?;
+        list_test_programs(run)
+    })?;
+    let tests = |profile| {
+        let mut nextest = workspace.cargo();
+        nextest
+            .args(["nextest", "run", "--profile", profile, "--binaries-metadata"])
+            .arg(&programs);
+        nextest
+    };
+    side_by_side(
+        || {
+            let test = || run.execute(&tests(WAITING)).map_err(engine::explain_if_hung);
+            run.step("tests that wait", test)
+        },
+        || run.step("tests that compute", || run.execute_when_idle(&tests(COMPUTING))),
+    )
+    .map(drop)
+}
 
-    /// Runs the tests and lints in parallel. The tests mostly wait for clusters and browsers, leaving CPU time free.
-    fn test_and_lint(&self) -> Result<()> {
-        let mut tests = self.prebuilt_tests()?;
-        thread::scope(|scope| {
-            let lints = scope.spawn(|| self.lint());
-            let tested = self.execute(&mut tests).map_err(engine::explain_if_hung);
-            let linted = lints.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-            match (tested, linted) {
-                (Err(tests), Err(lints)) => Err(Failure::new(format!("{tests}, and {lints}"))),
-                (tested, linted) => tested.and(linted),
-            }
-        })
-    }
+fn prerequisites(workspace: &Workspace) -> Result<Engine> {
+    machine::check_compilers()?;
+    packages::ensure(&PACKAGES, "testing")?;
+    ensure_nextest(workspace)?;
+    python::ensure_ruff(workspace)?;
+    Engine::ensure()
+}
 
-    /// Returns a command that runs the tests that have already been built. The command builds nothing, so it does not
-    /// have to wait while the lints hold the lock on the target folder.
-    fn prebuilt_tests(&self) -> Result<Command> {
-        let path = self.workspace.target().join("test-binaries.json");
-        let file = File::create(&path).map_err(|error| {
-            Failure::new(format!("could not create {}: {error}", path.display()))
-        })?;
-        let mut list = self.workspace.cargo();
-        list.args(["nextest", "list", "--cargo-profile", "ci", "--bins", "--tests"])
-            .args(WORKSPACE);
-        list.args(["--list-type", "binaries-only", "--message-format", "json"]);
-        execute(list.envs(self.environment.iter().cloned()).stdout(file))?;
-        let mut tests = self.workspace.cargo();
-        tests.args(["nextest", "run", "--profile", "ci", "--binaries-metadata"]).arg(path);
-        Ok(tests)
+/// Installs the test runner `cargo-nextest` if it is missing.
+fn ensure_nextest(workspace: &Workspace) -> Result<()> {
+    if succeeds(workspace.cargo().args(["nextest", "--version"])) {
+        return Ok(());
     }
+    println!("testing needs cargo-nextest: installing it with cargo");
+    let mut install = workspace.cargo();
+    // Omit `--locked`, because a registry mirror that is out of date may not have the exact versions in nextest's lock
+    // file. Run outside the checkout, so that the workspace's compiler flags and target do not apply to nextest.
+    install.current_dir(env::temp_dir()).args(["install", "cargo-nextest"]);
+    execute(&mut install)
+}
 
-    fn lint(&self) -> Result<()> {
-        let mut clippy = self.workspace.cargo();
-        clippy.args(["clippy", "--profile", "ci", "--all-targets"]).args(WORKSPACE);
-        clippy.args(["--", "--deny", "warnings"]);
-        let mut docs = self.workspace.cargo();
-        docs.args(["doc", "--no-deps", "--profile", "ci"]).args(WORKSPACE);
-        docs.env("RUSTDOCFLAGS", "--deny warnings");
-        for mut lint in [clippy, web::check(self.workspace, Profile::Ci)?, docs] {
-            // Silence cargo, because its progress lines would bury the output of a failing test.
-            self.execute_under(&["nice", "-n", "19"], lint.env("CARGO_TERM_QUIET", "true"))?;
-        }
-        Ok(())
+/// Downloads and prepares what the tests run besides our own programs.
+fn test_materials(workspace: &Workspace) -> Result<()> {
+    images::run()?;
+    images::make_debian()?;
+    if cfg!(target_arch = "x86_64") {
+        kernel::ensure(workspace)?;
     }
-
-    /// Installs third-party clients from PyPI. Retries twice, so that a temporary PyPI failure does not fail the tests.
-    fn ensure_clients(&self) -> Result<()> {
-        let script = self.workspace.root().join("end2end/clients/pymesos_install.py");
-        let folder = self.workspace.target().join("clients/pymesos");
-        let install = || {
-            let mut command = Command::new("python3");
-            execute(command.arg(&script).arg(&folder))
-        };
-        install().or_else(|_| install()).or_else(|_| install())
+    for client in ["pymesos", "marathon"] {
+        let script = workspace.root().join(format!("end2end/clients/{client}_install.py"));
+        let folder = workspace.target().join("clients").join(client);
+        let install = || execute(Command::new("python3").arg(&script).arg(&folder));
+        // A temporary failure of PyPI should not fail the run.
+        install().or_else(|_| install()).or_else(|_| install())?;
     }
+    Ok(())
+}
 
-    /// Builds the browser bundle and then the server, which embeds it.
-    fn build(&mut self) -> Result<()> {
-        let bundle = self.step("browser bundle", |gate| {
-            web::build(gate.workspace, Profile::Ci, &|command| gate.execute(command))
-        })?;
-        self.environment.push(("EKIDEN_BUNDLE_DIR", bundle.display().to_string()));
-        self.step("build", |gate| {
-            gate.cargo(&["build", "--profile", "ci", "--bins", "--tests", "--timings"])
-        })
+/// Compiles and lints these targets of the workspace.
+fn build(run: &Run<'_>, targets: &[&str]) -> Result<()> {
+    let mut cargo = run.workspace.cargo();
+    cargo.args(["build", "--profile", "ci", "--timings"]).args(WORKSPACE).args(targets);
+    run.execute(cargo.envs([HUGE_PAGES]))
+}
+
+/// Writes the list of the test programs that have been built, and returns its path. With it, nextest does not run cargo
+/// again.
+fn list_test_programs(run: &Run<'_>) -> Result<PathBuf> {
+    let path = run.workspace.target().join("test-binaries.json");
+    let file = File::create(&path).map_err(|error| Failure::file("create", &path, &error))?;
+    let mut list = run.workspace.cargo();
+    list.args(["nextest", "list", "--cargo-profile", "ci", "--bins", "--tests"]).args(WORKSPACE);
+    list.args(["--list-type", "binaries-only", "--message-format", "json"]);
+    run.execute_into(&list, file).map(|()| path)
+}
+
+fn report(run: &Run<'_>) {
+    println!("\n== the steps\n{}", run.minutes());
+    let reports = [WAITING, COMPUTING]
+        .map(|profile| run.workspace.root().join(format!("target/nextest/{profile}/junit.xml")));
+    let slowest = slowest::read(&reports, run.elapsed());
+    if !slowest.is_empty() {
+        println!("\n== the slowest tests, in seconds");
     }
-
-    /// Runs one step, prints its name and records how long it took.
-    fn step<T>(&mut self, name: &'static str, work: impl FnOnce(&Self) -> Result<T>) -> Result<T> {
-        println!("\n== {name}");
-        let watch = Stopwatch::start();
-        let outcome = work(self);
-        self.times.push((name, watch.elapsed()));
-        outcome.map_err(|failure| Failure::new(format!("{name}: {failure}")))
-    }
-
-    /// Runs a cargo command on the workspace.
-    fn cargo(&self, command: &[&str]) -> Result<()> {
-        self.execute(self.workspace.cargo().args(command).args(WORKSPACE))
-    }
-
-    /// Runs `command` with this run's environment variables, and with the remaining time as its time-out.
-    fn execute(&self, command: &mut Command) -> Result<()> {
-        self.execute_under(&[], command)
-    }
-
-    /// Like [`Self::execute`], with a `wrapper` such as `nice` in front of the command.
-    fn execute_under(&self, wrapper: &[&str], command: &Command) -> Result<()> {
-        let remaining = TIME_LIMIT.saturating_sub(self.total.elapsed()).as_secs().max(1);
-        let mut limited = Command::new("timeout");
-        // Run in the foreground, so that Ctrl-C still reaches the command.
-        limited.args(["--foreground", "--kill-after=30s", &format!("{remaining}s")]);
-        limited.args(wrapper).arg(command.get_program()).args(command.get_args());
-        for (name, value) in command.get_envs() {
-            match value {
-                Some(value) => limited.env(name, value),
-                None => limited.env_remove(name),
-            };
-        }
-        limited.envs(self.environment.iter().map(|(name, value)| (name, value)));
-        limited.current_dir(self.workspace.root());
-        let status = limited
-            .status()
-            .map_err(|error| Failure::new(format!("could not start `timeout`: {error}")))?;
-        match status.code() {
-            Some(0) => Ok(()),
-            Some(124 | 137) if self.total.elapsed() >= TIME_LIMIT => Err(Failure::new(format!(
-                "`{}` was stopped: the run has reached its limit of {} minutes",
-                line(command),
-                TIME_LIMIT.as_secs() / 60
-            ))),
-            _ => Err(Failure::new(format!("`{}` failed ({status})", line(command)))),
-        }
-    }
-
-    /// Installs the test runner `cargo-nextest` if it is missing.
-    fn ensure_nextest(&self) -> Result<()> {
-        if succeeds(self.workspace.cargo().args(["nextest", "--version"])) {
-            return Ok(());
-        }
-        println!("testing needs cargo-nextest: installing it with cargo");
-        let mut install = self.workspace.cargo();
-        // Omit `--locked`, because a registry mirror that is out of date may not have the exact versions in nextest's
-        // lock file. Run outside the checkout, so that the workspace's compiler flags and target do not apply to
-        // nextest.
-        install.current_dir(std::env::temp_dir()).args(["install", "cargo-nextest"]);
-        execute(&mut install)
-    }
-
-    fn report(&self) {
-        println!("\n== minutes");
-        for (name, time) in &self.times {
-            println!("{:>7.1}  {name}", time.as_secs_f64() / 60.0);
-        }
-        println!("{:>7.1}  total", self.total.elapsed().as_secs_f64() / 60.0);
-        let slowest = slowest::read(
-            &self.workspace.root().join("target/nextest/ci/junit.xml"),
-            self.total.elapsed(),
-        );
-        if !slowest.is_empty() {
-            println!("\n== the slowest tests, in seconds");
-        }
-        for test in slowest {
-            println!("{:>7.1}  {}", test.seconds, test.name);
-        }
+    for test in slowest {
+        println!("{:>7.1}  {}", test.seconds, test.name);
     }
 }

@@ -16,13 +16,17 @@ use crate::{
 /// Package that depends on the newest kernel.
 const NEWEST: &str = "linux-image-cloud-amd64";
 
-/// Makes sure that the kernel and the emulator that boots it are available; returns the kernel's path.
-pub(crate) fn ensure(workspace: &Workspace) -> Result<PathBuf> {
+/// Where [`ensure`] puts the kernel.
+pub(crate) fn path(workspace: &Workspace) -> PathBuf {
+    workspace.target().join("kernel/vmlinuz")
+}
+
+/// Makes sure that the kernel and the emulator that boots it are available.
+pub(crate) fn ensure(workspace: &Workspace) -> Result<()> {
     packages::ensure(&["qemu-system-x86"], "testing")?;
-    let folder = workspace.target().join("kernel");
-    let file = folder.join("vmlinuz");
+    let (folder, file) = (workspace.target().join("kernel"), path(workspace));
     if file.exists() {
-        return Ok(file);
+        return Ok(());
     }
     println!("testing needs a Linux kernel: unpacking Debian's into {}", folder.display());
     let failed = |error: io::Error| Failure::new(format!("{}: {error}", folder.display()));
@@ -37,8 +41,7 @@ pub(crate) fn ensure(workspace: &Workspace) -> Result<PathBuf> {
     fs::rename(unpacked, &file).map_err(failed)?;
     // The modules take a lot of space, and none of them is used.
     fs::remove_dir_all(folder.join("unpacked")).map_err(failed)?;
-    fs::remove_file(archive).map_err(failed)?;
-    Ok(file)
+    fs::remove_file(archive).map_err(failed)
 }
 
 fn newest() -> Result<String> {

@@ -13,6 +13,7 @@ use std::process::ExitCode;
 
 mod bench;
 mod command;
+mod compiler;
 mod engine;
 mod failure;
 mod fix;
@@ -22,6 +23,8 @@ mod kernel;
 mod machine;
 pub mod package;
 mod packages;
+mod python;
+mod side_by_side;
 mod simulation;
 mod tidy;
 pub mod up;
@@ -69,6 +72,9 @@ pub fn run(arguments: Vec<String>) -> ExitCode {
 }
 
 fn dispatch(arguments: &[String]) -> Result<()> {
+    if compiler::is_called_for(arguments) {
+        return compiler::run(arguments);
+    }
     let Some((command, rest)) = arguments.split_first() else {
         print!("{USAGE}");
         return Ok(());

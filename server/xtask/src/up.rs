@@ -15,7 +15,9 @@ use std::{
 use crate::{
     Failure, Result, Workspace,
     command::{capture, run as execute},
-    machine, packages, web,
+    machine, packages,
+    side_by_side::side_by_side,
+    web,
 };
 
 pub use crate::workspace::Profile;
@@ -180,13 +182,10 @@ fn compile_side_by_side(workspace: &Workspace, profile: Profile) -> Result<()> {
     for package in ["ekiden", "app", "containerizer", "coordination", "marathon-core", "store"] {
         libraries.args(["--package", package]);
     }
-    std::thread::scope(|scope| {
-        // Two progress bars would overwrite each other.
-        let quietly = |cargo: &mut Command| execute(cargo.arg("--quiet"));
-        let browser = scope.spawn(move || web::compile(workspace, profile, &quietly));
-        execute(&mut libraries)?;
-        browser.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)).map(drop)
-    })
+    // Two progress bars would overwrite each other.
+    let quietly = |cargo: &mut Command| execute(cargo.arg("--quiet"));
+    side_by_side(|| execute(&mut libraries), || web::compile(workspace, profile, &quietly))
+        .map(drop)
 }
 
 /// The commit that is checked out; `None` in a copy without history.

@@ -40,38 +40,28 @@ pub(crate) fn folder(workspace: &Workspace, profile: Profile) -> PathBuf {
 /// Builds the bundle and returns the folder to embed. The folder is not touched if nothing has changed.
 pub(crate) fn build(workspace: &Workspace, profile: Profile, run: Runner<'_>) -> Result<PathBuf> {
     let wasm = compile(workspace, profile, run)?;
-    let folder = folder(workspace, profile);
-    let mut bundle = workspace.cargo();
+    let mut cargo = workspace.cargo();
     // Always build the bundler with optimisation. Otherwise it would take minutes to compress the files.
     let bundler = if profile == Profile::Ci { Profile::Ci } else { Profile::Quick };
-    bundle.args(["run", "--package", "bundle", "--profile", bundler.name(), "--"]);
-    bundle.arg("--wasm").arg(wasm).arg("--out").arg(&folder);
-    bundle.arg("--style").arg(workspace.root().join("style/main.css"));
-    bundle.arg("--public").arg(workspace.root().join("app/public"));
-    if profile == Profile::Ci {
-        bundle.arg("--quick");
-    }
-    run(&mut bundle)?;
-    Ok(folder)
+    cargo.args(["run", "--package", "bundle", "--profile", bundler.name(), "--"]);
+    run(&mut bundle(workspace, profile, cargo, &wasm))?;
+    Ok(folder(workspace, profile))
 }
 
-/// Runs clippy on the browser code, which the server's build never compiles.
-pub(crate) fn check(workspace: &Workspace, profile: Profile) -> Result<Command> {
-    let packages = ["--package", "frontend", "--package", "app", "--features", "app/hydrate"];
-    let target = ["--target", TARGET, "--profile", profile.wasm()];
-    Ok(match compiler(workspace)? {
-        Compiler::Rustup => {
-            let mut clippy = workspace.cargo();
-            clippy.arg("clippy").args(packages).args(target).args(["--", "--deny", "warnings"]);
-            clippy
-        }
-        // Debian's Rust has no clippy, so this only checks that the code compiles.
-        Compiler::Debian => {
-            let mut check = debian_cargo(workspace);
-            check.arg("check").args(packages).args(target).arg("-Zbuild-std=std,panic_abort");
-            check
-        }
-    })
+/// Adds the arguments with which `bundler` makes the profile's bundle from the compiled browser code.
+pub(crate) fn bundle(
+    workspace: &Workspace,
+    profile: Profile,
+    mut bundler: Command,
+    wasm: &Path,
+) -> Command {
+    bundler.arg("--wasm").arg(wasm).arg("--out").arg(folder(workspace, profile));
+    bundler.arg("--style").arg(workspace.root().join("style/main.css"));
+    bundler.arg("--public").arg(workspace.root().join("app/public"));
+    if profile == Profile::Ci {
+        bundler.arg("--quick");
+    }
+    bundler
 }
 
 /// Compiles the browser code and returns the path of the wasm file.
@@ -126,6 +116,8 @@ fn debian_cargo(workspace: &Workspace) -> Command {
     cargo
         .current_dir(workspace.root())
         .env("RUSTC", "/usr/bin/rustc")
+        // Debian's Rust has no clippy.
+        .env_remove("RUSTC_WORKSPACE_WRAPPER")
         .env("RUSTC_BOOTSTRAP", "1")
         .env("CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_LINKER", "wasm-ld-19")
         .env("CARGO_TARGET_DIR", debian_target(workspace));

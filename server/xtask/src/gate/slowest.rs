@@ -1,8 +1,8 @@
-//! Reads the ten slowest tests from the report of nextest.
+//! Reads the ten slowest tests from the reports of nextest.
 
 use std::{
     fs,
-    path::Path,
+    path::PathBuf,
     time::{Duration, SystemTime},
 };
 
@@ -16,16 +16,16 @@ pub(crate) struct Test {
     pub(crate) seconds: f64,
 }
 
-/// The slowest tests in the JUnit report at `path`. Empty if the report predates the current run, which started `age`
-/// ago.
-pub(crate) fn read(path: &Path, age: Duration) -> Vec<Test> {
-    let is_current = fs::metadata(path)
-        .and_then(|metadata| metadata.modified())
-        .is_ok_and(|written| SystemTime::elapsed(&written).is_ok_and(|since| since <= age));
-    if !is_current {
-        return Vec::new();
-    }
-    parse(&fs::read_to_string(path).unwrap_or_default())
+/// The slowest tests in these JUnit reports. A report that predates the current run, which started `age` ago, is
+/// skipped.
+pub(crate) fn read(reports: &[PathBuf], age: Duration) -> Vec<Test> {
+    let is_current = |path: &&PathBuf| {
+        fs::metadata(path)
+            .and_then(|metadata| metadata.modified())
+            .is_ok_and(|written| SystemTime::elapsed(&written).is_ok_and(|since| since <= age))
+    };
+    let texts = reports.iter().filter(is_current).flat_map(fs::read_to_string);
+    parse(&texts.collect::<String>())
 }
 
 fn parse(report: &str) -> Vec<Test> {
@@ -67,6 +67,6 @@ mod tests {
 
     #[test]
     fn a_missing_report_yields_no_tests() {
-        assert_eq!(read(Path::new("/nowhere/junit.xml"), Duration::MAX), []);
+        assert_eq!(read(&["/nowhere/junit.xml".into()], Duration::MAX), []);
     }
 }

@@ -1,0 +1,198 @@
+//! Stands in for rustc while `cargo xtask test` compiles our own crates, and lints them on the way.
+//!
+//! `cargo clippy` and `cargo doc` cannot use what `cargo build` has compiled: they check every dependency again, and
+//! then our crates. Clippy's driver is a whole compiler, so here it builds each crate's tests, which contain all of the
+//! crate, and lints in the same pass. Rustdoc gets rustc's arguments, and with them the dependencies that are there
+//! already. Any warning is an error.
+
+use std::{path::Path, process::Command};
+
+use crate::{Failure, Result};
+
+/// Whether cargo has started this program as a wrapper. It then names the compiler first.
+pub(crate) fn is_called_for(arguments: &[String]) -> bool {
+    arguments.first().is_some_and(|first| Path::new(first).ends_with("rustc"))
+}
+
+/// Compiles and lints one target. `arguments` is rustc's command line.
+pub(crate) fn run(arguments: &[String]) -> Result<()> {
+    for mut command in commands(arguments) {
+        let status = command.status().map_err(|error| {
+            Failure::new(format!(
+                "could not start `{}`: {error}; run `rustup component add clippy`",
+                command.get_program().display()
+            ))
+        })?;
+        if !status.success() {
+            // The compiler has said why, and cargo names the target.
+            return Err(Failure::new(format!("{} failed", command.get_program().display())));
+        }
+    }
+    Ok(())
+}
+
+/// What cargo wants compiled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Target {
+    /// Nothing: cargo asks about the compiler.
+    Question,
+    Test,
+    Example,
+    /// Code that is in no test program: a build script, or code for the browser.
+    Untested,
+    Library,
+    Program,
+}
+
+impl Target {
+    fn of(arguments: &[String]) -> Self {
+        let (Some(name), Some(folder)) =
+            (value(arguments, "--crate-name"), value(arguments, "--out-dir"))
+        else {
+            return Self::Question;
+        };
+        let is_for_browsers = value(arguments, "--target").is_some_and(|it| it.starts_with("wasm"));
+        if arguments.iter().any(|argument| argument == "--test") {
+            Self::Test
+        } else if Path::new(folder).ends_with("examples") {
+            Self::Example
+        } else if name.starts_with("build_script_") || is_for_browsers {
+            Self::Untested
+        } else if value(arguments, "--crate-type") == Some("bin") {
+            Self::Program
+        } else {
+            Self::Library
+        }
+    }
+}
+
+fn commands(line: &[String]) -> Vec<Command> {
+    let Some((rustc, arguments)) = line.split_first() else { return Vec::new() };
+    let strict = |program: &[&str], arguments: &[String], more: &[&str]| {
+        let mut compiler = Command::new(program[0]);
+        compiler.args(&program[1..]).args(arguments).arg("--deny=warnings").args(more);
+        compiler
+    };
+    let clippy =
+        |arguments: &[String], more: &[&str]| strict(&["clippy-driver", rustc], arguments, more);
+    match Target::of(arguments) {
+        Target::Question => {
+            let mut rustc = Command::new(rustc);
+            rustc.args(arguments);
+            vec![rustc]
+        }
+        // The cores are optimised for the simulation. Cargo would optimise their own tests too, which takes much longer
+        // than running them, and has no setting to prevent that.
+        Target::Test if value(arguments, "--crate-name") != Some("sim") => {
+            vec![clippy(arguments, &["-Copt-level=0"])]
+        }
+        Target::Test | Target::Untested => vec![clippy(arguments, &[])],
+        // No test runs an example, so it needs no machine code.
+        Target::Example => {
+            vec![clippy(&without(arguments, &["--emit="]), &["--emit=dep-info,metadata"])]
+        }
+        Target::Library => vec![strict(&[rustc], arguments, &[]), rustdoc(arguments, &[])],
+        Target::Program => {
+            let private = ["--document-private-items", "--allow=rustdoc::private-intra-doc-links"];
+            vec![strict(&[rustc], arguments, &[]), rustdoc(arguments, &private)]
+        }
+    }
+}
+
+/// Documents the target into a folder of its own beside cargo's output, for the sake of rustdoc's warnings.
+fn rustdoc(arguments: &[String], more: &[&str]) -> Command {
+    let mut arguments = without(arguments, &["--emit=", "--json="]);
+    let name = value(&arguments, "--crate-name").unwrap_or_default().to_owned();
+    if let Some(at) = arguments.iter().position(|argument| argument == "--out-dir") {
+        arguments[at + 1] += &format!("/../doc/{name}");
+    }
+    let mut rustdoc = Command::new("rustdoc");
+    rustdoc.args(arguments).arg("--deny=warnings").args(more);
+    rustdoc
+}
+
+/// The argument that follows `flag`.
+fn value<'a>(arguments: &'a [String], flag: &str) -> Option<&'a str> {
+    arguments.iter().skip_while(|argument| *argument != flag).nth(1).map(String::as_str)
+}
+
+fn without(arguments: &[String], prefixes: &[&str]) -> Vec<String> {
+    let is_kept = |argument: &&String| !prefixes.iter().any(|prefix| argument.starts_with(prefix));
+    arguments.iter().filter(is_kept).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{env, fs, process};
+
+    use super::*;
+    use crate::command::{capture, line};
+
+    /// Compiles `source` as cargo would ask for it. Returns the files that were made, or what the linters said.
+    fn compile(source: &str, kind: &str, out: &str) -> std::result::Result<Vec<String>, String> {
+        let thread = std::thread::current().id();
+        let root = env::temp_dir().join(format!("ekiden-compiler-{}-{thread:?}", process::id()));
+        fs::create_dir_all(root.join(out)).unwrap();
+        fs::write(root.join("a.rs"), source).unwrap();
+        let line = format!("rustc --crate-name a a.rs {kind} --emit=dep-info,link --out-dir {out}");
+        let line: Vec<String> = line.split(' ').map(str::to_owned).collect();
+        assert!(is_called_for(&line));
+        let mut steps = commands(&line).into_iter();
+        let outcome = steps.try_for_each(|mut step| capture(step.current_dir(&root)).map(drop));
+        let files = fs::read_dir(root.join(out)).unwrap();
+        let mut files: Vec<_> =
+            files.map(|file| file.unwrap().file_name().into_string().unwrap()).collect();
+        files.sort();
+        fs::remove_dir_all(root).unwrap();
+        outcome.map(|()| files).map_err(|failure| failure.to_string())
+    }
+
+    #[test]
+    fn a_library_is_built_and_an_example_is_only_checked() {
+        let library = compile("pub fn a() {}", "--crate-type lib", "deps");
+        assert_eq!(library.unwrap(), ["a.d", "liba.rlib"]);
+        let example = compile("fn main() {}", "--crate-type bin", "examples");
+        assert_eq!(example.unwrap(), ["a.d", "liba.rmeta"]);
+    }
+
+    #[test]
+    fn a_warning_of_clippy_fails_tests_and_examples() {
+        let source = "#![allow(dead_code)] fn main() { return; }";
+        for (kind, out) in [("--test", "deps"), ("--crate-type bin", "examples")] {
+            let said = compile(source, kind, out).unwrap_err();
+            assert!(said.contains("unneeded `return`"), "{kind} in {out}: {said}");
+        }
+    }
+
+    #[test]
+    fn browser_code_and_build_scripts_go_to_clippy_too() {
+        for target in
+            ["--crate-name app --target wasm32-unknown-unknown", "--crate-name build_script_build"]
+        {
+            let line = format!("rustc {target} --out-dir deps");
+            let commands = commands(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
+            assert_eq!(commands[0].get_program(), "clippy-driver", "{target}");
+        }
+    }
+
+    #[test]
+    fn code_that_only_tests_use_fails_the_library() {
+        let said = compile("fn unused() {}", "--crate-type lib", "deps").unwrap_err();
+        assert!(said.contains("never used"), "{said}");
+    }
+
+    #[test]
+    fn a_broken_link_in_a_comment_fails_libraries_and_programs() {
+        for kind in ["--crate-type lib", "--crate-type bin"] {
+            let said = compile("/// See [`gone`].\npub fn main() {}", kind, "deps").unwrap_err();
+            assert!(said.contains("unresolved link to `gone`"), "{kind}: {said}");
+        }
+    }
+
+    #[test]
+    fn questions_about_the_compiler_go_to_the_compiler() {
+        let lines: Vec<_> =
+            commands(&["/bin/rustc".into(), "-vV".into()]).iter().map(line).collect();
+        assert_eq!(lines, ["/bin/rustc -vV"]);
+    }
+}
