@@ -396,6 +396,6 @@ fn exits_in_time(process: &OwnedFd) -> bool {
 pub fn program() -> Result<PathBuf> {
     match env::var_os("EKIDEN_PROGRAM") {
         Some(program) => Ok(PathBuf::from(program)),
-        None => Ok(up::build(&Workspace::locate()?, Profile::Ci)?),
+        None => Ok(up::build(&Workspace::locate()?, Profile::Dev)?),
     }
 }

@@ -31,7 +31,7 @@ pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
         let program = up::build(workspace, up::Profile::Release)?;
         let mut cargo = workspace.cargo();
         cargo.args(["run", "--quiet", "--package", "end2end", "--example", "bench"]);
-        cargo.args(["--profile", up::Profile::Ci.name(), "--"]).args(with_a_cluster);
+        cargo.args(["--profile", up::Profile::Dev.name(), "--"]).args(with_a_cluster);
         cargo.env("EKIDEN_PROGRAM", program);
         cargo.env("EKIDEN_BUNDLE_DIR", web::folder(workspace, up::Profile::Release));
         command::run(&mut cargo)?;

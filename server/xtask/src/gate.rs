@@ -6,7 +6,13 @@
 //! A run on two cores takes as long as the processor time that it needs. So nothing is compiled twice, and whatever
 //! waits runs beside something that computes.
 
-use std::{env, ffi::OsString, fs::File, path::PathBuf, process::Command};
+use std::{
+    env,
+    ffi::OsString,
+    fs::{self, File},
+    path::PathBuf,
+    process::Command,
+};
 
 use crate::{
     Failure, Result, Workspace,
@@ -65,15 +71,18 @@ pub(crate) fn run(workspace: &Workspace) -> Result<()> {
 fn environment(workspace: &Workspace) -> Result<Vec<(&'static str, OsString)>> {
     let this = env::current_exe()
         .map_err(|error| Failure::new(format!("could not find the path of `xtask`: {error}")))?;
+    // The run builds `xtask` too, and so replaces this program's file.
+    let wrapper = workspace.target().join("linting-compiler");
+    fs::copy(&this, &wrapper).map_err(|error| Failure::file("create", &wrapper, &error))?;
     Ok(vec![
         // Everything is compiled only once, so incremental compilation would just add overhead.
         ("CARGO_INCREMENTAL", "0".into()),
         // See `crate::compiler`.
-        ("RUSTC_WORKSPACE_WRAPPER", this.into()),
+        ("RUSTC_WORKSPACE_WRAPPER", wrapper.into()),
         // Tests that wait for a value make an error in every attempt, and a backtrace for each is slow.
         ("RUST_LIB_BACKTRACE", "0".into()),
-        ("EKIDEN_BUNDLE_DIR", web::folder(workspace, Profile::Ci).into()),
-        ("EKIDEN_PROGRAM", workspace.program(Profile::Ci, "ekiden").into()),
+        ("EKIDEN_BUNDLE_DIR", web::folder(workspace, Profile::Dev).into()),
+        ("EKIDEN_PROGRAM", workspace.program(Profile::Dev, "ekiden").into()),
         ("EKIDEN_TEST_KERNEL", kernel::path(workspace).into()),
     ])
 }
@@ -92,15 +101,15 @@ fn steps(run: &Run<'_>) -> Result<()> {
         || {
             run.step("images, kernel and clients", || test_materials(workspace))?;
             run.step("browser code", || {
-                web::compile(workspace, Profile::Ci, &|cargo| {
+                web::compile(workspace, Profile::Dev, &|cargo| {
                     run.execute(cargo.arg("--quiet").envs([HUGE_PAGES]))
                 })
             })
         },
     )?;
     run.step("browser bundle", || {
-        let bundler = Command::new(workspace.program(Profile::Ci, "bundle"));
-        run.execute(&web::bundle(workspace, Profile::Ci, bundler, &wasm))
+        let bundler = Command::new(workspace.program(Profile::Dev, "bundle"));
+        run.execute(&web::bundle(workspace, Profile::Dev, bundler, &wasm))
     })?;
     let programs = run.step("server and unit tests", || {
         build(run, &["--bins", "--tests", "--examples"])?;
@@ -164,7 +173,7 @@ fn test_materials(workspace: &Workspace) -> Result<()> {
 /// Compiles and lints these targets of the workspace.
 fn build(run: &Run<'_>, targets: &[&str]) -> Result<()> {
     let mut cargo = run.workspace.cargo();
-    cargo.args(["build", "--profile", "ci", "--timings"]).args(WORKSPACE).args(targets);
+    cargo.args(["build", "--timings"]).args(WORKSPACE).args(targets);
     run.execute(cargo.envs([HUGE_PAGES]))
 }
 
@@ -174,7 +183,7 @@ fn list_test_programs(run: &Run<'_>) -> Result<PathBuf> {
     let path = run.workspace.target().join("test-binaries.json");
     let file = File::create(&path).map_err(|error| Failure::file("create", &path, &error))?;
     let mut list = run.workspace.cargo();
-    list.args(["nextest", "list", "--cargo-profile", "ci", "--bins", "--tests"]).args(WORKSPACE);
+    list.args(["nextest", "list", "--bins", "--tests"]).args(WORKSPACE);
     list.args(["--list-type", "binaries-only", "--message-format", "json"]);
     run.execute_into(&list, file).map(|()| path)
 }

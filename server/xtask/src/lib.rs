@@ -125,6 +125,6 @@ fn generate_messages(workspace: &Workspace) -> Result<()> {
 /// Runs one of the examples of the `end2end` crate.
 fn end_to_end(workspace: &Workspace, program: &str, args: &[String]) -> Result<()> {
     let mut cargo = workspace.cargo();
-    cargo.args(["run", "--package", "end2end", "--example", program, "--profile", "ci", "--"]);
+    cargo.args(["run", "--package", "end2end", "--example", program, "--"]);
     command::run(cargo.args(args))
 }

@@ -5,7 +5,5 @@ use crate::{Result, Workspace, command};
 /// Passes the arguments on to the program `sim`, which validates them.
 pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
     let mut cargo = workspace.cargo();
-    command::run(
-        cargo.args(["run", "--quiet", "--package", "sim", "--profile", "ci", "--"]).args(arguments),
-    )
+    command::run(cargo.args(["run", "--quiet", "--package", "sim", "--"]).args(arguments))
 }

@@ -152,7 +152,7 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
 pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     // In a terminal, cargo's progress bar appears below each of these step messages.
     println!("step 1 of 3: the libraries and the consoles' scripts (over half of a first build)");
-    if profile != Profile::Ci {
+    if profile != Profile::Dev {
         compile_side_by_side(workspace, profile)?;
     }
     println!("step 2 of 3: the consoles' browser bundle");
@@ -163,7 +163,7 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
         .args(["build", "--package", "ekiden", "--profile", profile.name()])
         .env("EKIDEN_BUNDLE_DIR", bundle);
     // Test builds omit the commit hash, to avoid recompiling after every commit.
-    if profile != Profile::Ci
+    if profile != Profile::Dev
         && let Some(sha) = commit(workspace)
     {
         cargo.env("EKIDEN_GIT_SHA", sha);

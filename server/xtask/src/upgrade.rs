@@ -21,10 +21,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
     } else {
         build(workspace, &resolve(workspace, earlier)?)?
     };
-    let program = up::build(workspace, Profile::Ci)?;
+    let program = up::build(workspace, Profile::Dev)?;
     let mut cargo = workspace.cargo();
     cargo.args(["run", "--package", "end2end", "--example", "bench"]);
-    cargo.args(["--profile", Profile::Ci.name(), "--", "upgrade"]);
+    cargo.args(["--profile", Profile::Dev.name(), "--", "upgrade"]);
     command::run(cargo.env("EKIDEN_PROGRAM", program).env("EKIDEN_EARLIER_PROGRAM", earlier))
 }
 
@@ -52,9 +52,10 @@ fn build(workspace: &Workspace, commit: &str) -> Result<PathBuf> {
     let earlier = workspace.elsewhere(folder.join("source"), folder.join("target"));
     export(workspace, commit, earlier.root())?;
     let mut cargo = earlier.cargo();
-    cargo.args(["build", "--package", "ekiden", "--profile", Profile::Ci.name()]);
+    // In commits up to version 0.1.0, only `ci` has the settings that make a cluster fast enough.
+    cargo.args(["build", "--package", "ekiden", "--profile", "ci"]);
     command::run(cargo.env("CARGO_TARGET_DIR", earlier.target()).env_remove("EKIDEN_BUNDLE_DIR"))?;
-    let built = earlier.program(Profile::Ci, "ekiden");
+    let built = earlier.output("ci").join("ekiden");
     fs::rename(&built, &cached).map_err(|error| Failure::file("move", &built, &error))?;
     Ok(cached)
 }

@@ -33,7 +33,7 @@ pub(crate) type Runner<'a> = &'a dyn Fn(&mut Command) -> Result<()>;
 pub(crate) fn folder(workspace: &Workspace, profile: Profile) -> PathBuf {
     workspace.target().join(match profile {
         Profile::Quick | Profile::Release | Profile::Package => "ekiden-bundle",
-        Profile::Ci => "ekiden-bundle-ci",
+        Profile::Dev => "ekiden-bundle-dev",
     })
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn build(workspace: &Workspace, profile: Profile, run: Runner<'_>) ->
     let wasm = compile(workspace, profile, run)?;
     let mut cargo = workspace.cargo();
     // Always build the bundler with optimisation. Otherwise it would take minutes to compress the files.
-    let bundler = if profile == Profile::Ci { Profile::Ci } else { Profile::Quick };
+    let bundler = if profile == Profile::Dev { Profile::Dev } else { Profile::Quick };
     cargo.args(["run", "--package", "bundle", "--profile", bundler.name(), "--"]);
     run(&mut bundle(workspace, profile, cargo, &wasm))?;
     Ok(folder(workspace, profile))
@@ -58,7 +58,7 @@ pub(crate) fn bundle(
     bundler.arg("--wasm").arg(wasm).arg("--out").arg(folder(workspace, profile));
     bundler.arg("--style").arg(workspace.root().join("style/main.css"));
     bundler.arg("--public").arg(workspace.root().join("app/public"));
-    if profile == Profile::Ci {
+    if profile == Profile::Dev {
         bundler.arg("--quick");
     }
     bundler

@@ -55,11 +55,16 @@ impl Workspace {
     }
 
     /// Path of a program of this workspace, built for this machine with `profile`.
-    ///
-    /// `.cargo/config.toml` sets the build target explicitly, so cargo puts its output in a subfolder named after the
-    /// host's target triple.
     pub fn program(&self, profile: Profile, name: &str) -> PathBuf {
-        self.target.join(&self.host).join(profile.name()).join(name)
+        self.output(if profile == Profile::Dev { "debug" } else { profile.name() }).join(name)
+    }
+
+    /// One of cargo's output folders for this machine.
+    ///
+    /// `.cargo/config.toml` sets the build target explicitly, so they are below a folder named after the host's target
+    /// triple.
+    pub(crate) fn output(&self, folder: &str) -> PathBuf {
+        self.target.join(&self.host).join(folder)
     }
 
     /// Returns a `cargo` command whose working directory is the checkout.
@@ -88,19 +93,18 @@ pub enum Profile {
     Release,
     /// For packages: with link-time optimisation, which takes much longer.
     Package,
-    /// For tests: compiles quickly, and the result is fast enough to run a cluster.
-    Ci,
+    /// For tests and for working on the code: compiles quickly, and the result is fast enough to run a cluster.
+    Dev,
 }
 
 impl Profile {
-    /// The name of the cargo profile for host builds, as defined in the root manifest. Cargo names the output folder
-    /// after it.
+    /// The name of the cargo profile for host builds, as defined in the root manifest.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Quick => "quick",
             Self::Release => "release",
             Self::Package => "dist",
-            Self::Ci => "ci",
+            Self::Dev => "dev",
         }
     }
 
@@ -108,7 +112,7 @@ impl Profile {
     pub(crate) fn wasm(self) -> &'static str {
         match self {
             Self::Quick | Self::Release | Self::Package => "wasm-release",
-            Self::Ci => "wasm-dev",
+            Self::Dev => "wasm-dev",
         }
     }
 }
