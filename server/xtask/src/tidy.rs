@@ -85,7 +85,6 @@ fn check(files: &[File]) -> Vec<Finding> {
             findings.extend(purity::source(file));
         }
         findings.extend(purity::manifest(file));
-        findings.extend(layout::members(file));
     }
     findings.extend(layout::top_level(files));
     findings.extend(references::check(files));

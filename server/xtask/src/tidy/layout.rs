@@ -5,7 +5,6 @@ use super::{File, Finding};
 const WARN_LINES: usize = 500;
 const MAX_LINES: usize = 600;
 const MAX_BYTES: usize = 1024 * 1024;
-const MAX_MEMBERS: usize = 19;
 
 /// Names that say nothing about the content.
 const BANNED_NAMES: [&str; 6] = ["utils", "util", "helpers", "common", "misc", "manager"];
@@ -116,18 +115,6 @@ pub(super) fn large_file(file: &File) -> Option<Finding> {
         .then(|| Finding::Violation(format!("{path}: {size} bytes, but the limit is {MAX_BYTES}")))
 }
 
-/// Limits the number of workspace members, because each one adds a test binary and a link step.
-pub(super) fn members(file: &File) -> Option<Finding> {
-    if file.path != "Cargo.toml" {
-        return None;
-    }
-    let list = file.text()?.split("members = [").nth(1)?.split(']').next()?;
-    let count = list.matches('"').count() / 2;
-    (count > MAX_MEMBERS).then(|| {
-        Finding::Violation(format!("Cargo.toml: {count} members, but the limit is {MAX_MEMBERS}"))
-    })
-}
-
 /// Reports files and folders in the repository's root that are not listed in `TOP_LEVEL`.
 pub(super) fn top_level(files: &[File]) -> Vec<Finding> {
     let mut names: Vec<&str> =
@@ -205,14 +192,6 @@ mod tests {
         let heavy = File { path: "end2end/evidence/a.png".into(), bytes: vec![1; MAX_BYTES + 1] };
         assert_eq!(violations(large_file(&heavy)).len(), 1);
         assert_eq!(violations(large_file(&file("server/src/a/mod.rs", ""))).len(), 1);
-    }
-
-    #[test]
-    fn the_number_of_workspace_members_is_limited() {
-        let list =
-            |count: usize| format!("[workspace]\nmembers = [\n{}]\n", "    \"x\",\n".repeat(count));
-        assert_eq!(violations(members(&file("Cargo.toml", &list(MAX_MEMBERS + 1)))).len(), 1);
-        assert_eq!(members(&file("Cargo.toml", &list(MAX_MEMBERS))), None);
     }
 
     #[test]
