@@ -14,13 +14,13 @@ use anyhow::{Context as _, Result, ensure};
 use end2end::nodes::Nodes;
 use end2end::waiting::until;
 use prost::Message as _;
+use proto::link::{self, AgentFrame, MasterFrame, agent_frame, master_frame};
+use proto::recordio::{self, Decoder};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::Value;
 use tokio::net::TcpSocket;
 use tokio::process::Child;
 use tokio::time::Instant;
-use wire::link::{self, AgentFrame, MasterFrame, agent_frame, master_frame};
-use wire::recordio::{self, Decoder};
 
 use crate::client;
 

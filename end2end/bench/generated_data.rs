@@ -19,9 +19,9 @@ use model::{
     AgentId, Attributes, FrameworkId, Instant, OfferId, RecordWrite, RequestId, Resources, Role,
     TaskId, TaskState, Timestamp,
 };
+use proto::link::AgentDescription;
+use proto::mesos::v1;
 use serde_json::json;
-use wire::link::AgentDescription;
-use wire::mesos::v1;
 
 /// Number of instances of each app.
 pub(crate) const INSTANCES: u32 = 5;

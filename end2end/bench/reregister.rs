@@ -6,9 +6,9 @@ use std::cell::Cell;
 
 use anyhow::{Context as _, Result, ensure};
 use end2end::nodes::Nodes;
+use proto::link::{RunTask, master_frame};
 use serde_json::json;
 use tokio::time::{Instant, timeout};
-use wire::link::{RunTask, master_frame};
 
 use crate::client::{self, Events};
 use crate::fleet::{self, Link, Master, TIMEOUT, messages};

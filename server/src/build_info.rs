@@ -1,8 +1,8 @@
 //! The build's time, user and commit, as shown by `/version`, `/state` and the cluster console.
 
 use model::Timestamp;
+use proto::mesos::v1::VersionInfo;
 use wire::mesos::v0::Version;
-use wire::mesos::v1::VersionInfo;
 
 /// The Mesos version that is reported to clients, which they use in version checks. Ekiden's own version is in the
 /// master's `Server` header.

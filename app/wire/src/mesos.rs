@@ -1,10 +1,6 @@
-//! The data formats of both generations of the Mesos API.
+//! The JSON of the original Mesos endpoints, and the labels that frameworks may set.
 
-#[cfg(feature = "v1")]
-mod task_secrets;
 pub mod v0;
-#[cfg(feature = "v1")]
-pub mod v1;
 
 /// Frameworks that set this label to `true` are informed about the progress of launches: the master sends them
 /// TASK_STAGING updates that have a message but no uuid. This is opt-in because Apache Mesos does not send such

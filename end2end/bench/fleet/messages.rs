@@ -6,11 +6,11 @@ use std::sync::Arc;
 use anyhow::Result;
 use model::{Resources, TaskState};
 use prost::Message as _;
+use proto::link::agent_frame::Body;
+use proto::link::{AgentDescription, AgentFrame, HeldTask, Reregister, UpdateStatus};
+use proto::mesos::v1 as pb;
+use proto::recordio;
 use serde_json::{from_value, json};
-use wire::link::agent_frame::Body;
-use wire::link::{AgentDescription, AgentFrame, HeldTask, Reregister, UpdateStatus};
-use wire::mesos::v1 as pb;
-use wire::recordio;
 
 const UUID: &str = "4b0c8e5e-6c0f-4d55-9c3a-2f0d1f5a7c10";
 /// Placeholder for an agent's five-digit number in the registration template.

@@ -22,8 +22,8 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use model::{AgentId, Epoch, FrameworkId, Instant, TaskId, TaskState, Timestamp};
+use proto::mesos::v1;
 use runtime::{Core, Now, Output};
-use wire::mesos::v1;
 
 use crate::command::{Command, Timer};
 use crate::container::Kind;
@@ -63,7 +63,7 @@ pub struct Agent {
     /// The shutdown reason, if the agent is shutting down. The agent exits once its last container has ended.
     shutdown_reason: Option<String>,
     /// The latest drain settings received from the master.
-    drain: wire::link::UpdateDrain,
+    drain: proto::link::UpdateDrain,
     /// Whether the disk has too little free space for another task.
     is_disk_full: bool,
     /// Number of tasks that ended in each state since the process started.

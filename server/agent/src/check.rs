@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use model::ContainerId;
-use wire::mesos::v1;
+use proto::mesos::v1;
 
 use crate::task::TaskKey;
 

@@ -2,7 +2,7 @@
 //! container engine, and from timers.
 
 use model::{ContainerId, Timestamp};
-use wire::link::MasterFrame;
+use proto::link::MasterFrame;
 
 use crate::check::{CheckKind, Outcome};
 use crate::container::{Exit, FoundContainer, Inspection};

@@ -12,9 +12,9 @@ mod volumes;
 
 use std::collections::BTreeMap;
 
-use wire::mesos::v1::container_info::docker_info::Network as DockerNetwork;
-use wire::mesos::v1::container_info::{DockerInfo, Type as ContainerType, docker_info};
-use wire::mesos::v1::{CommandInfo, ContainerInfo, TaskInfo, value};
+use proto::mesos::v1::container_info::docker_info::{self, Network as DockerNetwork};
+use proto::mesos::v1::container_info::{DockerInfo, Type as ContainerType};
+use proto::mesos::v1::{CommandInfo, ContainerInfo, TaskInfo, value};
 
 use crate::container::{ContainerSpec, Network, Protocol, PublishedPort};
 use crate::engine_options::EngineOptions;

@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use model::{ContainerId, Instant};
-use wire::link::AgentFrame;
+use proto::link::AgentFrame;
 
 use crate::check::Probe;
 use crate::command::{ConnectionId, Timer};

@@ -2,7 +2,7 @@
 //!
 //! Source: apache/mesos: src/launcher/fetcher.cpp, src/slave/containerizer/fetcher.cpp (names, defaults, refusals).
 
-use wire::mesos::v1::CommandInfo;
+use proto::mesos::v1::CommandInfo;
 
 /// A file or archive to fetch; all values have been validated.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,7 +49,7 @@ impl FetchItem {
         command.into_iter().flat_map(|command| &command.uris).map(Self::of).collect()
     }
 
-    fn of(uri: &wire::mesos::v1::command_info::Uri) -> Result<Self, Invalid> {
+    fn of(uri: &proto::mesos::v1::command_info::Uri) -> Result<Self, Invalid> {
         let value = uri.value.trim();
         if value.is_empty() {
             return Err(Invalid::Empty);
@@ -81,7 +81,7 @@ fn stays_inside(path: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use wire::mesos::v1::command_info::Uri;
+    use proto::mesos::v1::command_info::Uri;
 
     use super::*;
 

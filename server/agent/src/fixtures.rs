@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use wire::link::AgentDescription;
-use wire::mesos::v1::container_info::docker_info::{Network, PortMapping};
-use wire::mesos::v1::container_info::{DockerInfo, Type};
-use wire::mesos::v1::{
+use proto::link::AgentDescription;
+use proto::mesos::v1::container_info::docker_info::{Network, PortMapping};
+use proto::mesos::v1::container_info::{DockerInfo, Type};
+use proto::mesos::v1::{
     Address, AgentId, AgentInfo, CommandInfo, ContainerInfo, FrameworkId, FrameworkInfo, Resource,
     TaskId, TaskInfo, framework_info, resource, value,
 };

@@ -11,10 +11,10 @@ mod volumes;
 use std::time::Duration;
 
 use model::{Scalar, TaskState};
-use wire::mesos::v1::container_info::Type as ContainerType;
-use wire::mesos::v1::r_limit_info::{RLimit, r_limit};
-use wire::mesos::v1::task_status::Reason;
-use wire::mesos::v1::{
+use proto::mesos::v1::container_info::Type as ContainerType;
+use proto::mesos::v1::r_limit_info::{RLimit, r_limit};
+use proto::mesos::v1::task_status::Reason;
+use proto::mesos::v1::{
     CommandInfo, ContainerInfo, FrameworkInfo, Resource, TaskInfo, TaskResourceLimitation, value,
 };
 

@@ -6,8 +6,8 @@
 
 use model::{AgentId, ContainerId, Epoch, FrameworkId, TaskId};
 use prost::Message;
+use proto::mesos::v1;
 use serde::{Deserialize, Serialize};
-use wire::mesos::v1;
 
 use crate::task::TaskKey;
 

@@ -6,10 +6,10 @@
 use std::fmt;
 
 use bytes::Bytes;
+use proto::mesos::v1::environment::{Variable, variable};
+use proto::mesos::v1::volume::{Mode, Source, source};
+use proto::mesos::v1::{Secret, TaskInfo};
 use serde_json::Value;
-use wire::mesos::v1::environment::{Variable, variable};
-use wire::mesos::v1::volume::{Mode, Source, source};
-use wire::mesos::v1::{Secret, TaskInfo};
 
 use crate::docker_task::Refusal;
 

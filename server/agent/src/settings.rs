@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use wire::link::AgentDescription;
+use proto::link::AgentDescription;
 
 use crate::container::Kind;
 use crate::network_dns::NetworkDns;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use model::{AgentId, FrameworkId, TaskState};
-use wire::mesos::v1;
+use proto::mesos::v1;
 
 use crate::settings::Settings;
 use crate::task::{Task, TaskKey};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::{AgentId, ContainerId, FrameworkId, TaskId, TaskState};
-use wire::mesos::v1;
+use proto::mesos::v1;
 
 use crate::container::Kind;
 use crate::update_stream::UpdateStream;

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
-use wire::mesos::v1::TaskStatus;
+use proto::mesos::v1::TaskStatus;
 
 /// Delay before an unacknowledged update is resent for the first time.
 const FIRST_RESEND_DELAY: Duration = Duration::from_secs(10);

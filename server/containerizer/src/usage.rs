@@ -18,9 +18,9 @@ use executor::Identity;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use model::Timestamp;
+use proto::mesos::v1::ResourceStatistics;
 use tokio::time::{Instant, timeout_at};
 use tracing::debug;
-use wire::mesos::v1::ResourceStatistics;
 
 use crate::{Docker, Process};
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use model::v1::{attributes_from_v1, resources_from_v1};
 use model::{AgentId, FrameworkId, OfferId, Resources, Role, TaskId, TaskState, Timestamp};
-use wire::mesos::v1;
-use wire::mesos::v1::scheduler::call::{self, Type};
+use proto::mesos::v1;
+use proto::mesos::v1::scheduler::call::{self, Type};
 
 use crate::command::StatusUpdate;
 use crate::effect::{Call, Launch};

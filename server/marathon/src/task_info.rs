@@ -6,7 +6,7 @@ mod health_check;
 use std::collections::BTreeMap;
 
 use model::v1::resources_to_v1;
-use wire::mesos::v1;
+use proto::mesos::v1;
 
 use crate::effect::Launch;
 use crate::environment;

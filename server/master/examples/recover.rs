@@ -16,9 +16,9 @@ use bytes::Bytes;
 use master_core::record::{Admission, AgentRecord, FrameworkRecord};
 use master_core::{Command, Config, Effect, LinkId, Master, Recovery, Snapshot, StreamId, Timer};
 use model::{Epoch, RequestId, Resources, TaskState, Timestamp};
-use wire::link::{self, AgentDescription, AgentFrame, agent_frame};
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::scheduler::{Call, call};
+use proto::link::{self, AgentDescription, AgentFrame, agent_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::{Call, call};
 
 const EVENTS: usize = 1_000;
 const NOW: model::Instant = model::Instant::ZERO;

@@ -17,8 +17,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use imbl::{OrdMap, OrdSet};
 use model::{AgentId, FrameworkId, OfferId, Resources, TaskId, Timestamp};
-use wire::link::AgentDescription;
-use wire::mesos::v1::{Address, AgentInfo, KillPolicy, Url};
+use proto::link::AgentDescription;
+use proto::mesos::v1::{Address, AgentInfo, KillPolicy, Url};
 
 use crate::command::LinkId;
 use crate::record::{Admission, AgentRecord};

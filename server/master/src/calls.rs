@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use model::{FrameworkId, RequestId};
+use proto::mesos::v1::scheduler::{Call, call};
 use tracing::debug;
-use wire::mesos::v1::scheduler::{Call, call};
 
 use crate::command::StreamId;
 use crate::effect::{Refusal, Reply};

@@ -5,8 +5,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use model::{AgentId, FrameworkId, Instant, OfferId, RequestId};
-use wire::link::AgentFrame;
-use wire::mesos::v1::scheduler::{Call, call};
+use proto::link::AgentFrame;
+use proto::mesos::v1::scheduler::{Call, call};
 
 use crate::switches::Switch;
 

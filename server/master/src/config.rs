@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use allocator::Weight;
 use model::{Epoch, Role};
-use wire::mesos::v1::MasterInfo;
+use proto::mesos::v1::MasterInfo;
 
 /// The master's settings, which are fixed for its term as leader.
 #[derive(Debug, Clone)]

@@ -1,7 +1,8 @@
 //! Converts resources to the format that the recipient supports: with or without roles and reservation lists.
 
 use model::{Resources, Role};
-use wire::mesos::v1::{self as pb, resource};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::resource;
 
 /// The resource format that the recipient supports.
 #[derive(Debug, Clone, Copy, Default)]

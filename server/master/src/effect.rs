@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use model::{FrameworkId, Instant, RecordWrite, RequestId};
-use wire::link::MasterFrame;
-use wire::mesos::v1::OperationStatus;
-use wire::mesos::v1::scheduler::Event;
+use proto::link::MasterFrame;
+use proto::mesos::v1::OperationStatus;
+use proto::mesos::v1::scheduler::Event;
 
 use crate::command::{LinkId, StreamId, Timer};
 use crate::subscribers::Change;

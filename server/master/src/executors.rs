@@ -3,9 +3,9 @@
 //! Every task is run by one of the agent's built-in executors. The executor has the same id as the task.
 
 use model::{AgentId, FrameworkId, TaskId};
+use proto::mesos::v1::scheduler::call;
+use proto::mesos::v1::{DurationInfo, KillPolicy};
 use tracing::{debug, info};
-use wire::mesos::v1::scheduler::call;
-use wire::mesos::v1::{DurationInfo, KillPolicy};
 
 use crate::master::Master;
 
@@ -43,9 +43,9 @@ impl Master {
 #[cfg(test)]
 mod tests {
     use model::TaskState;
-    use wire::link::master_frame;
-    use wire::mesos::v1::scheduler::Call;
-    use wire::mesos::v1::{AgentId as PbAgentId, ExecutorId};
+    use proto::link::master_frame;
+    use proto::mesos::v1::scheduler::Call;
+    use proto::mesos::v1::{AgentId as PbAgentId, ExecutorId};
 
     use super::*;
     use crate::fixture::{Cluster, cluster, frames, reply};

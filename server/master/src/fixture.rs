@@ -9,9 +9,10 @@ use model::{
     AgentId, Epoch, FrameworkId, Instant, OfferId, RequestId, Resources, TaskId, TaskState,
 };
 use model::{RecordWrite, Timestamp};
-use wire::link::{self, AgentDescription, AgentFrame, agent_frame, master_frame};
-use wire::mesos::v1::scheduler::{Call, Event, call};
-use wire::mesos::v1::{self as pb, FrameworkInfo, TaskInfo, TaskStatus, framework_info};
+use proto::link::{self, AgentDescription, AgentFrame, agent_frame, master_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::{Call, Event, call};
+use proto::mesos::v1::{FrameworkInfo, TaskInfo, TaskStatus, framework_info};
 
 use crate::{Command, Config, Effect, LinkId, Master, Recovery, Reply, StreamId, Timer};
 

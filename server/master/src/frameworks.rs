@@ -14,7 +14,8 @@ use std::time::Duration;
 
 use imbl::{OrdMap, OrdSet, Vector};
 use model::{FrameworkId, Instant, OfferId, Role, TaskId, Timestamp};
-use wire::mesos::v1::{FrameworkInfo, framework_info::capability};
+use proto::mesos::v1::FrameworkInfo;
+use proto::mesos::v1::framework_info::capability;
 use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use crate::command::StreamId;

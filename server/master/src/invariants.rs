@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use model::{Resources, TaskState};
 use proptest::prelude::*;
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::scheduler::{Call, call};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::{Call, call};
 
 use crate::fixture::{Cluster, cluster, framework_info, resources, task, uuid};
 use crate::switches::tests::{answer, drain, moves_tasks, no_schedule, node, schedule, weights};
@@ -255,7 +255,7 @@ impl Harness {
         );
         let is_sent = crate::fixture::frames(&effects)
             .iter()
-            .any(|frame| matches!(frame, wire::link::master_frame::Body::RunTask(_)));
+            .any(|frame| matches!(frame, proto::link::master_frame::Body::RunTask(_)));
         // The fixture's agents report tasks of the first framework only.
         if is_sent && offer.framework.as_str() == "m-0000" {
             self.held.entry(offer.agent.to_string()).or_default().push((info, TaskState::Running));

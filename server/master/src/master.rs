@@ -6,9 +6,9 @@ use std::sync::Arc;
 use allocator::Allocator;
 use imbl::OrdMap;
 use model::{AgentId, FrameworkId, Instant, OfferId, RequestId, Timestamp};
+use proto::link::{MasterFrame, master_frame};
+use proto::mesos::v1::scheduler::Event;
 use runtime::{Core, Now, Output};
-use wire::link::{MasterFrame, master_frame};
-use wire::mesos::v1::scheduler::Event;
 
 use crate::agents::Agents;
 use crate::command::{Command, LinkId, StreamId, Timer};

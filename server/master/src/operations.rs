@@ -1,8 +1,8 @@
 //! Offer operations other than launches. None of them is implemented yet, so the master never tracks an operation.
 
 use model::AgentId;
-use wire::mesos::v1::scheduler::call;
-use wire::mesos::v1::{OperationState, OperationStatus};
+use proto::mesos::v1::scheduler::call;
+use proto::mesos::v1::{OperationState, OperationStatus};
 
 use crate::master::Master;
 
@@ -43,8 +43,8 @@ impl Master {
 
 #[cfg(test)]
 mod tests {
-    use wire::mesos::v1::scheduler::Call;
-    use wire::mesos::v1::{AgentId as PbAgentId, OperationId};
+    use proto::mesos::v1::scheduler::Call;
+    use proto::mesos::v1::{AgentId as PbAgentId, OperationId};
 
     use super::*;
     use crate::Reply;

@@ -8,9 +8,9 @@ mod switches;
 use bytes::Bytes;
 use model::{AgentId, FrameworkId, RecordWrite, Timestamp};
 use prost::Message as _;
+use proto::link::AgentDescription;
+use proto::mesos::v1::FrameworkInfo;
 use serde::{Deserialize, Serialize};
-use wire::link::AgentDescription;
-use wire::mesos::v1::FrameworkInfo;
 
 use crate::switches::InvalidSwitch;
 

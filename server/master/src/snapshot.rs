@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, Vector};
 use model::{AgentId, FrameworkId, OfferId, Role, TaskId, Timestamp};
-use wire::mesos::v1::{self as pb, FrameworkInfo};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::FrameworkInfo;
 
 use crate::agents::{Agent, UnreachableAgent};
 use crate::config::Config;

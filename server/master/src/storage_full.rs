@@ -12,8 +12,8 @@
 use std::time::Duration;
 
 use model::AgentId;
+use proto::link::{AgentDescription, Refused, agent_frame, master_frame, refused};
 use tracing::warn;
-use wire::link::{AgentDescription, Refused, agent_frame, master_frame, refused};
 
 use crate::agents::{Agents, with_id};
 use crate::command::{LinkId, Timer};
@@ -107,7 +107,7 @@ impl Master {
 #[cfg(test)]
 mod tests {
     use model::TaskState;
-    use wire::link::{self, agent_frame, master_frame};
+    use proto::link::{self, agent_frame, master_frame};
 
     use crate::fixture::{Cluster, cluster, description, frames, persisted, sent_updates, task};
     use crate::{Command, Effect};

@@ -8,10 +8,11 @@ use std::sync::Arc;
 
 use model::{AgentId, FrameworkId, TaskId, TaskState};
 use prost::Message as _;
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::master::response::{get_agents, get_frameworks};
+use proto::mesos::v1::task_status::Reason;
+use proto::mesos::v1::{FrameworkInfo, TaskStatus};
 use tracing::warn;
-use wire::mesos::v1::master::response::{get_agents, get_frameworks};
-use wire::mesos::v1::task_status::Reason;
-use wire::mesos::v1::{self as pb, FrameworkInfo, TaskStatus};
 
 use crate::command::StreamId;
 use crate::effect::Effect;

@@ -16,8 +16,8 @@ use std::sync::Arc;
 use allocator::Weight;
 use imbl::OrdMap;
 use model::{AgentId, RequestId, Role};
-use wire::mesos::v1::maintenance::{Schedule, Window};
-use wire::mesos::v1::{DrainConfig, MachineId, WeightInfo};
+use proto::mesos::v1::maintenance::{Schedule, Window};
+use proto::mesos::v1::{DrainConfig, MachineId, WeightInfo};
 
 use crate::effect::{Refusal, Reply};
 use crate::master::Master;

@@ -10,7 +10,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::{AgentId, FrameworkId, Resources, Role, TaskId, TaskState};
-use wire::mesos::v1::{self as pb, TaskInfo, TaskStatus};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::{TaskInfo, TaskStatus};
 
 /// A task that has been launched.
 #[derive(Debug, Clone, PartialEq)]
@@ -135,8 +136,8 @@ impl Task {
 
 /// Returns a KILL call for tests.
 #[cfg(test)]
-pub(crate) fn kill_call(task: &str, agent: Option<&str>) -> wire::mesos::v1::scheduler::Call {
-    use wire::mesos::v1::scheduler::{Call, call};
+pub(crate) fn kill_call(task: &str, agent: Option<&str>) -> proto::mesos::v1::scheduler::Call {
+    use proto::mesos::v1::scheduler::{Call, call};
     let kill = call::Kill {
         task_id: pb::TaskId { value: task.into() },
         agent_id: agent.map(|agent| pb::AgentId { value: agent.into() }),

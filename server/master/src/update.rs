@@ -1,7 +1,8 @@
 //! Scheduler events, and task status updates that originate in the master.
 
 use model::{AgentId, TaskId, TaskState, Timestamp};
-use wire::mesos::v1::{self as pb, TaskStatus, task_status};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::{TaskStatus, task_status};
 
 /// A task status decided by the master, without an update from the agent.
 #[derive(Debug, Clone)]
@@ -59,8 +60,8 @@ pub(crate) fn time_info(time: Timestamp) -> pb::TimeInfo {
 /// Constructors for scheduler events. Each sets the event type and the matching payload field.
 pub(crate) mod events {
     use model::OfferId;
-    use wire::mesos::v1::scheduler::{Event, event};
-    use wire::mesos::v1::{self as pb};
+    use proto::mesos::v1 as pb;
+    use proto::mesos::v1::scheduler::{Event, event};
 
     fn event_of(r#type: event::Type) -> Event {
         Event { r#type: Some(r#type.into()), ..Event::default() }

@@ -17,7 +17,6 @@ mod role;
 mod scalar;
 mod task_state;
 mod time;
-#[cfg(feature = "v1")]
 pub mod v1;
 
 pub use attributes::{AttributeValue, Attributes, MalformedAttributes};

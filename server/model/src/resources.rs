@@ -18,7 +18,6 @@ use crate::{Ranges, Role, Scalar};
 pub use list::{InvalidReservation, InvalidResource};
 pub use text::MalformedResources;
 
-#[cfg(feature = "v1")]
 pub(crate) use list::{Amount, RawResource, Reservation, total};
 
 /// The amount of one resource.

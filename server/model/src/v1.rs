@@ -4,7 +4,7 @@
 //! Features that the platform does not have yet (dynamic reservations, volumes, revocable and shared resources,
 //! resource providers) are rejected.
 
-use wire::mesos::v1;
+use proto::mesos::v1;
 
 use crate::resources::{Amount, RawResource, Reservation, total};
 use crate::{

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use master_core::{Command, Snapshot, Switch};
 use model::RequestId;
-use wire::mesos::v1::{DrainConfig, DurationInfo};
+use proto::mesos::v1::{DrainConfig, DurationInfo};
 
 use crate::event::ProcessId;
 use crate::random::Random;

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use coordination::Election;
 use master_core::StreamId;
-use wire::link::{AgentFrame, MasterFrame};
-use wire::mesos::v1::scheduler::{Call, Event as SchedulerEvent};
+use proto::link::{AgentFrame, MasterFrame};
+use proto::mesos::v1::scheduler::{Call, Event as SchedulerEvent};
 
 use crate::faults::Fault;
 use crate::machine::jobs::{EngineCall, EngineReply, JobId};

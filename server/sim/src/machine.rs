@@ -17,8 +17,8 @@ use agent_core::{Agent, Command, Effect, Settings};
 use bytes::Bytes;
 use model::v1::resources_to_v1;
 use model::{Instant, Resources};
-use wire::link::{AgentDescription, agent_frame};
-use wire::mesos::v1;
+use proto::link::{AgentDescription, agent_frame};
+use proto::mesos::v1;
 
 use self::engine::Engine;
 use self::jobs::{Job, JobId};

@@ -8,7 +8,7 @@ use std::time::Duration;
 use agent_core::NetworkDns;
 use containerizer::{CredentialFiles, OutputLimit};
 use model::{Attributes, Resources};
-use wire::mesos::v1::DomainInfo;
+use proto::mesos::v1::DomainInfo;
 
 use super::reconfiguration::Policy;
 use crate::auth::{Login, MasterCheck};

@@ -19,6 +19,8 @@ use http_body_util::{BodyExt, Empty};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use prost::Message;
+use proto::link::{AgentFrame, EPOCH, MAX_FRAME, MasterFrame, NONCE, PATH, PROOF, PROTOCOL, split};
+use proto::recordio;
 use rand::RngExt;
 use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
@@ -26,8 +28,6 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
-use wire::link::{AgentFrame, EPOCH, MAX_FRAME, MasterFrame, NONCE, PATH, PROOF, PROTOCOL, split};
-use wire::recordio;
 
 pub(crate) use self::detector::Detector;
 use super::AgentConfig;

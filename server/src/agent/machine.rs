@@ -4,8 +4,8 @@ use std::path::Path;
 
 use model::v1::{attributes_to_v1, resources_to_v1};
 use model::{Ranges, Resources, Scalar};
-use wire::link::AgentDescription;
-use wire::mesos::v1::{self, agent_info};
+use proto::link::AgentDescription;
+use proto::mesos::v1::{self, agent_info};
 
 use super::config::AgentConfig;
 use crate::build_info::MESOS_VERSION;

@@ -4,8 +4,8 @@ use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
+use proto::mesos::v1::{master, scheduler};
 use wire::audit::Outcome;
-use wire::mesos::v1::{master, scheduler};
 
 use super::draft::Shared;
 use super::{Note, note};

@@ -52,7 +52,7 @@ impl Rules {
             return Realm::Public;
         }
         if self.service == Service::Master {
-            if path == wire::link::PATH {
+            if path == proto::link::PATH {
                 return Realm::Agents;
             }
             if is_below_endpoint(path, "api/v1/scheduler") {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use containerizer::OutputLimit;
 use model::{Attributes, Resources};
-use wire::mesos::v1::DomainInfo;
+use proto::mesos::v1::DomainInfo;
 
 use super::declare::flags;
 use super::value::{FromText, List, WithText, json};

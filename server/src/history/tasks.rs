@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use master_core::{Framework, Snapshot, Task};
 use model::{Epoch, FrameworkId, Timestamp};
+use proto::mesos::v1::task_status::Reason;
 use store::{History, PageQuery, Record, TaskFilter, TaskRecord};
 use tokio::sync::watch;
 use tracing::{debug, warn};
 use wire::console::TaskRow;
-use wire::mesos::v1::task_status::Reason;
 
 use crate::clock::Clock;
 use crate::console::cluster::{Published, amount_of, task_row};

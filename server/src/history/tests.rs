@@ -9,15 +9,15 @@ use axum::http::{Request, StatusCode};
 use bytes::Bytes;
 use master_core::{Command, LinkId, Master, StreamId};
 use model::{Epoch, RequestId};
+use proto::link::{AgentFrame, HeldTask, Reregister, UpdateStatus, agent_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::{Call, call};
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
 use wire::console::{ListQuery, TaskScope};
-use wire::link::{AgentFrame, HeldTask, Reregister, UpdateStatus, agent_frame};
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::scheduler::{Call, call};
 
 use super::*;
 use crate::console::cluster::tests::{apply, description, frame, master_of, status};

@@ -17,11 +17,12 @@ use marathon_core::scheduler_api::{
 };
 use marathon_core::{Command, Marathon};
 use model::{FrameworkId, OfferId};
+use proto::mesos::v1;
+use proto::mesos::v1::scheduler::event::Type;
 use tokio::sync::watch;
 use tracing::{debug, info, warn};
 use wire::marathon::{Event, FrameworkMessage};
-use wire::mesos::v1::scheduler::event::Type;
-use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL, v1};
+use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use self::calls::Backlog;
 pub(super) use self::calls::{Calls, Outgoing, calls};

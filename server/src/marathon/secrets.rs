@@ -6,8 +6,8 @@ use bytes::Bytes;
 use marathon_core::Snapshot;
 use marathon_core::secret::SecretPath;
 use model::Timestamp;
+use proto::mesos::v1;
 use serde::{Deserialize, Serialize};
-use wire::mesos::v1;
 
 use crate::certificate::seal::{Purpose, Seal};
 

@@ -19,14 +19,14 @@ use marathon_core::run_spec::RunSpec;
 use marathon_core::{Command, Marathon, Snapshot, Start, records};
 use model::{AppId, Instant};
 use prost::Message as _;
+use proto::mesos::v1::scheduler::call::Type as CallType;
+use proto::mesos::v1::scheduler::{Call, Event};
+use proto::recordio;
 use serde_json::{Value, json};
 use tokio::sync::{Mutex, mpsc};
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use wire::mesos::v1::scheduler::call::Type as CallType;
-use wire::mesos::v1::scheduler::{Call, Event};
-use wire::recordio;
 
 use super::*;
 

@@ -5,7 +5,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use model::{Epoch, MasterId};
-use wire::mesos::v1::{self as pb, MasterInfo, master_info};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::{MasterInfo, master_info};
 
 use crate::auth::Accounts;
 use crate::build_info::{Build, MESOS_VERSION};

@@ -54,7 +54,7 @@ pub(crate) fn router(shared: Arc<Shared>, extra_routes: Router) -> Router {
         .route_layer(from_fn_with_state(Arc::clone(&shared), full_disk::refuse::<Arc<Shared>>))
         .route(VERSION_PATH, get(classic::own_version))
         .route(wire::directory::PATH, get(directory::stream))
-        .route(wire::link::PATH, get(link::open))
+        .route(proto::link::PATH, get(link::open))
         .merge(extra_routes.with_state(()))
         .route_layer(from_fn(access::admit))
         .layer(SetResponseHeaderLayer::if_not_present(header::SERVER, server))

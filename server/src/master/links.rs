@@ -14,13 +14,13 @@ use bytes::BytesMut;
 use coordination::Lease;
 use master_core::{Command, LinkId};
 use prost::Message as _;
+use proto::link::agent_frame::Body;
+use proto::link::{AgentFrame, JoinError, Joiner, MAX_FRAME, MasterFrame};
+use proto::recordio;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 use tracing::{debug, warn};
-use wire::link::agent_frame::Body;
-use wire::link::{AgentFrame, JoinError, Joiner, MAX_FRAME, MasterFrame};
-use wire::recordio;
 
 use super::leading::Leading;
 use super::streams::Sent;

@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use master_core::{Change, StreamId};
+use proto::mesos::v1::scheduler::Event;
 use tokio::sync::mpsc;
-use wire::mesos::v1::scheduler::Event;
 
 /// Maximum total size of the events queued for a slow reader; enough for 50,000 tasks with several updates each.
 const QUEUE_BYTES: usize = 64 << 20;

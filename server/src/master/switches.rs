@@ -5,7 +5,7 @@ mod agent_list;
 
 use axum::http::StatusCode;
 use master_core::{Command, InvalidSwitch, Refusal, Reply, Switch};
-use wire::mesos::v1::MachineId;
+use proto::mesos::v1::MachineId;
 
 pub(crate) use self::agent_list::{AgentList, AgentState, ListedAgent};
 use super::{MasterHandle, Shared};

@@ -9,9 +9,9 @@ use axum::http::{HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::{Bytes, BytesMut};
 use prost::Message;
+use proto::recordio;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use wire::recordio;
 
 use crate::web;
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use http::Method;
+use proto::mesos::v1::MachineId;
 use serde_json::{Value, json};
-use wire::mesos::v1::MachineId;
 
 use super::table;
 use crate::cli::Client;

@@ -9,8 +9,8 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use http::Method;
 use model::Timestamp;
-use wire::mesos::v1::maintenance::{ClusterStatus, Schedule, Window};
-use wire::mesos::v1::{DurationInfo, MachineId, TimeInfo, Unavailability};
+use proto::mesos::v1::maintenance::{ClusterStatus, Schedule, Window};
+use proto::mesos::v1::{DurationInfo, MachineId, TimeInfo, Unavailability};
 
 use super::agents::{self, is_named};
 use super::table;

@@ -224,7 +224,7 @@ pub(crate) fn is_same_origin(headers: &HeaderMap) -> bool {
 /// Web pages cannot forge it, because browsers can upgrade a connection only to WebSocket.
 fn is_agent_link(headers: &HeaderMap) -> bool {
     text(headers, &header::UPGRADE)
-        .is_some_and(|protocol| protocol.eq_ignore_ascii_case(wire::link::PROTOCOL))
+        .is_some_and(|protocol| protocol.eq_ignore_ascii_case(proto::link::PROTOCOL))
 }
 
 /// Whether the client identifies itself as a browser.

@@ -187,7 +187,7 @@ async fn respond(
 /// The role that a client's certificate must have to access `path` when mutual TLS is enabled. Only the endpoints for
 /// agents and frameworks require a role. An alias of an endpoint requires the same role as the endpoint itself.
 fn role_for(path: &str) -> Option<Role> {
-    if path == wire::link::PATH {
+    if path == proto::link::PATH {
         return Some(Role::Agent);
     }
     let path = percent_encoding::percent_decode_str(path).decode_utf8_lossy();

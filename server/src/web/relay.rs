@@ -81,7 +81,7 @@ mod tests {
         assert!(!accept(&key(2), &mut request));
         assert!(accept(&key(1), &mut request));
         assert_eq!(request.extensions().get::<ConnectInfo<SocketAddr>>().unwrap().0, client);
-        *request.uri_mut() = Uri::from_static(wire::link::PATH);
+        *request.uri_mut() = Uri::from_static(proto::link::PATH);
         assert!(!accept(&key(1), &mut request));
     }
 }

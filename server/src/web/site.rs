@@ -35,7 +35,7 @@ const MESOS_STREAM: HeaderName = HeaderName::from_static("mesos-stream-id");
 /// agents and frameworks.
 const ALWAYS_PROMPT: [&str; 10] = [
     wire::members::LEADER_PATH,
-    wire::link::PATH,
+    proto::link::PATH,
     "/ping",
     "/health",
     "/master/health",

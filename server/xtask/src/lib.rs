@@ -55,7 +55,7 @@ usage: cargo xtask <command>
   bundle                                   build the files that browsers load and print their folder; `cargo install` runs this
   sim [consensus] [--seeds A..B|--seed N]  simulate a cluster under faults for many seeds, or replay one with its last events
   images                                   build stand-ins for docker.io/nginx, docker.io/tomcat and busybox, for machines that cannot reach a registry
-  proto                                    regenerate the Rust messages from the `.proto` files in app/wire/proto
+  proto                                    regenerate the Rust messages from the `.proto` files in app/proto/proto
   tidy                                     check sizes, module headers, names and the dependency rule
   fix                                      format, and apply clippy's automatic fixes
 ";

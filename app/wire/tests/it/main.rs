@@ -1,21 +1,9 @@
-//! Tests the data formats with examples and with arbitrary messages.
+//! Tests the data formats with examples.
 //!
 //! The examples in `golden/` describe a fictitious cluster: a master `master1`, an agent `node1`, a framework
 //! `marathon` that uses HTTP, a running task `web` and a completed task `batch`. JSON documents are compared as parsed
 //! values, because the order of members does not matter.
 
-#[cfg(feature = "v1")]
-mod arbitrary;
-#[cfg(feature = "v1")]
-mod executor;
-#[cfg(feature = "v1")]
-mod json_rules;
-#[cfg(feature = "v1")]
-mod link;
-#[cfg(feature = "v1")]
-mod roundtrip;
-#[cfg(feature = "v1")]
-mod scheduler;
 mod v0;
 
 use serde::Serialize;
@@ -29,17 +17,4 @@ fn assert_round_trip<T: DeserializeOwned + Serialize>(document: &str) -> T {
     let written = serde_json::to_value(&read).expect("the value must be serialisable");
     assert_eq!(written, expected);
     read
-}
-
-/// Splits a golden stream into its records.
-#[cfg(feature = "v1")]
-fn records(stream: &[u8]) -> Vec<String> {
-    let mut decoder = wire::recordio::Decoder::new(10_000);
-    decoder.feed(stream);
-    let mut records = Vec::new();
-    while let Some(record) = decoder.next_frame().expect("the stream must be valid RecordIO") {
-        records.push(String::from_utf8(record.to_vec()).expect("the record must be UTF-8"));
-    }
-    assert!(decoder.is_between_frames());
-    records
 }

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use model::{ContainerId, Instant, TaskState};
-use wire::mesos::v1;
-use wire::mesos::v1::task_status::Reason;
+use proto::mesos::v1;
+use proto::mesos::v1::task_status::Reason;
 
 use crate::Agent;
 use crate::check::{CheckKind, HealthCount, Outcome, Plan, Probe, Verdict};

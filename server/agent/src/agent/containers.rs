@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::{ContainerId, Instant, TaskState};
-use wire::mesos::v1::{self, task_status::Reason};
+use proto::mesos::v1;
+use proto::mesos::v1::task_status::Reason;
 
 use super::launch::{refused, watched};
 use crate::Agent;

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use model::Instant;
-use wire::link::UpdateDrain;
+use proto::link::UpdateDrain;
 
 use crate::Agent;
 use crate::effect::Effect;

@@ -5,10 +5,10 @@
 use std::time::Duration;
 
 use model::{ContainerId, FrameworkId, Instant, TaskId, TaskState, Timestamp};
-use wire::link::KillTask;
-use wire::mesos::v1;
-use wire::mesos::v1::framework_info::capability::Type as Capability;
-use wire::mesos::v1::task_status::Reason;
+use proto::link::KillTask;
+use proto::mesos::v1;
+use proto::mesos::v1::framework_info::capability::Type as Capability;
+use proto::mesos::v1::task_status::Reason;
 
 use crate::Agent;
 use crate::command::Timer;

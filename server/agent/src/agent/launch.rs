@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::{AgentId, ContainerId, FrameworkId, Instant, TaskId, TaskState};
-use wire::link::RunTask;
-use wire::mesos::v1::TaskInfo;
-use wire::mesos::v1::task_status::Reason;
+use proto::link::RunTask;
+use proto::mesos::v1::TaskInfo;
+use proto::mesos::v1::task_status::Reason;
 
 use crate::Agent;
 use crate::check;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::{AgentId, Epoch, Instant};
-use wire::link::{
+use proto::link::{
     AgentDescription, AgentFrame, HeldTask, MasterFrame, Pong, Refused, Register, Reregister,
     Terms, agent_frame, master_frame, refused,
 };
-use wire::mesos::v1;
+use proto::mesos::v1;
 
 use crate::Agent;
 use crate::command::{ConnectionId, Timer};
@@ -299,7 +299,7 @@ impl Agent {
         let timeout =
             Duration::from_millis(terms.ping_timeout_ms).saturating_mul(terms.max_pings.max(1));
         self.link = Link::Admitted { connection, epoch, number, timeout, last_frame_at: now };
-        self.drain = wire::link::UpdateDrain::default(); // The master resends any active drain.
+        self.drain = proto::link::UpdateDrain::default(); // The master resends any active drain.
         if let Some(id) = &self.id {
             tracing::info!(agent.id = %id, "agent `{id}` registered with the leading master (leadership epoch {})", epoch.0);
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use imbl::OrdMap;
 use model::{AgentId, ContainerId, Epoch, FrameworkId, Instant, TaskId, Timestamp};
-use wire::mesos::v1;
+use proto::mesos::v1;
 
 use super::{Agent, Link};
 use crate::container::Kind;
@@ -54,7 +54,7 @@ impl Agent {
             checks: Default::default(),
             removals: BTreeSet::new(),
             shutdown_reason: None,
-            drain: wire::link::UpdateDrain::default(),
+            drain: proto::link::UpdateDrain::default(),
             is_disk_full: false,
             ended: BTreeMap::new(),
             launch_failures: 0,

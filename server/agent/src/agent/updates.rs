@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::{FrameworkId, Instant};
-use wire::link::{AcknowledgeUpdate, UpdateStatus, agent_frame};
-use wire::mesos::v1;
+use proto::link::{AcknowledgeUpdate, UpdateStatus, agent_frame};
+use proto::mesos::v1;
 
 use crate::Agent;
 use crate::command::Timer;

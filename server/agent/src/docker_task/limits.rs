@@ -6,7 +6,7 @@
 //! Source: apache/mesos: src/docker/docker.cpp (`Docker::RunOptions::create`).
 
 use model::Scalar;
-use wire::mesos::v1::TaskInfo;
+use proto::mesos::v1::TaskInfo;
 
 /// Minimum memory of a container, in MiB.
 const MIN_MEMORY_MIB: i64 = 32;

@@ -10,7 +10,7 @@ mod mount;
 mod option_lists;
 mod ports;
 
-use wire::mesos::v1::{Parameter, TaskInfo};
+use proto::mesos::v1::{Parameter, TaskInfo};
 
 pub use self::option_lists::SUPPORTED;
 use self::option_lists::{IGNORED, PARTLY_SUPPORTED, REFUSED};

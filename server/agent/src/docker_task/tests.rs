@@ -1,7 +1,8 @@
 //! Which tasks become containers, and which are rejected.
 
-use wire::mesos::v1::volume::Mode;
-use wire::mesos::v1::{Environment, Parameter, Volume, environment::Variable};
+use proto::mesos::v1::environment::Variable;
+use proto::mesos::v1::volume::Mode;
+use proto::mesos::v1::{Environment, Parameter, Volume};
 
 use super::*;
 use crate::fixtures::{nginx_task, ports, scalar_resource};
@@ -202,7 +203,7 @@ fn volume_paths_are_absolute_or_relative_to_the_sandbox() {
 
 #[test]
 fn volume_sources_other_than_docker_volume_are_skipped() {
-    use wire::mesos::v1::volume::{Source, source};
+    use proto::mesos::v1::volume::{Source, source};
     let volume = |kind: source::Type, docker_volume| Volume {
         source: Some(Box::new(Source {
             r#type: Some(kind as i32),

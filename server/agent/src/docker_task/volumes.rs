@@ -2,9 +2,9 @@
 //!
 //! Source: apache/mesos: src/docker/docker.cpp (`Docker::RunOptions::create`).
 
-use wire::mesos::v1::container_info::DockerInfo;
-use wire::mesos::v1::volume::{Mode, source};
-use wire::mesos::v1::{ContainerInfo, Volume};
+use proto::mesos::v1::container_info::DockerInfo;
+use proto::mesos::v1::volume::{Mode, source};
+use proto::mesos::v1::{ContainerInfo, Volume};
 
 use super::{LaunchContext, Refusal, unsupported};
 use crate::container::VolumeMount;
@@ -76,7 +76,7 @@ fn host_path(
 /// Returns the name and driver of a Docker volume. Returns `None` for any other type of source; such sources are
 /// skipped, as in Mesos.
 fn named(
-    source: &wire::mesos::v1::volume::Source,
+    source: &proto::mesos::v1::volume::Source,
 ) -> Result<Option<(String, Option<String>)>, Refusal> {
     if source.r#type != Some(source::Type::DockerVolume as i32) {
         return Ok(None);

@@ -1,5 +1,6 @@
-use wire::mesos::v1::{DurationInfo, Image};
-use wire::mesos::v1::{Environment, KillPolicy, RLimitInfo, container_info, environment};
+use proto::mesos::v1::{
+    DurationInfo, Environment, Image, KillPolicy, RLimitInfo, container_info, environment,
+};
 
 use super::*;
 use crate::fixtures::{marathon, nginx_task, scalar_resource, settings, shell_task};

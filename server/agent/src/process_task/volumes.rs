@@ -4,8 +4,8 @@
 
 use std::path::{Component, Path};
 
-use wire::mesos::v1::volume::Mode;
-use wire::mesos::v1::{ContainerInfo, Volume};
+use proto::mesos::v1::volume::Mode;
+use proto::mesos::v1::{ContainerInfo, Volume};
 
 use super::unsupported;
 use crate::container::VolumeMount;

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use wire::mesos::v1::ResourceStatistics;
+use proto::mesos::v1::ResourceStatistics;
 
 use super::{TICKS_PER_SECOND, field};
 use crate::process::collect_processes;

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use agent_core::container::Kind;
-use wire::mesos::v1::ResourceStatistics;
+use proto::mesos::v1::ResourceStatistics;
 
 use super::{TICKS_PER_SECOND, field};
 

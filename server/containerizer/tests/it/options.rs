@@ -7,8 +7,8 @@ use std::time::Duration;
 use agent_core::container::ContainerSpec;
 use agent_core::docker_task::{self, LaunchContext};
 use containerizer::Containerizer;
+use proto::mesos::v1::TaskInfo;
 use serde_json::{Value, json};
-use wire::mesos::v1::TaskInfo;
 
 use crate::engine::{Fixture, LABEL, docker};
 use crate::mock_engine::{MockEngine, TIMEOUT, json as json_answer};

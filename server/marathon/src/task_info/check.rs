@@ -1,7 +1,7 @@
 //! Converts an app's `check` field to the Mesos `CheckInfo`.
 
-use wire::mesos::v1;
-use wire::mesos::v1::check_info::{Command, Http, Tcp, Type};
+use proto::mesos::v1;
+use proto::mesos::v1::check_info::{Command, Http, Tcp, Type};
 
 use crate::endpoint;
 use crate::instance::Task;

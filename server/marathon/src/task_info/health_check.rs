@@ -1,7 +1,7 @@
 //! The health check that Mesos runs for us.
 
-use wire::mesos::v1;
-use wire::mesos::v1::health_check::{HttpCheckInfo, TcpCheckInfo, Type};
+use proto::mesos::v1;
+use proto::mesos::v1::health_check::{HttpCheckInfo, TcpCheckInfo, Type};
 
 use crate::endpoint;
 use crate::instance::Task;

@@ -1,9 +1,9 @@
 //! Agents that an operator has marked gone. They are shut down, and cannot re-register while their records are kept.
 
 use model::{AgentId, TaskState};
+use proto::link::{Shutdown, master_frame};
+use proto::mesos::v1::task_status::Reason;
 use tracing::info;
-use wire::link::{Shutdown, master_frame};
-use wire::mesos::v1::task_status::Reason;
 
 use crate::effect::Effect;
 use crate::master::Master;

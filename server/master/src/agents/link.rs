@@ -1,8 +1,8 @@
 //! Connections to agents: frames, pings and disconnection.
 
 use model::AgentId;
+use proto::link::{AgentFrame, MasterFrame, Ping, Refused, agent_frame, master_frame, refused};
 use tracing::{info, warn};
-use wire::link::{AgentFrame, MasterFrame, Ping, Refused, agent_frame, master_frame, refused};
 
 use crate::agents::Liveness;
 use crate::command::{LinkId, Timer};

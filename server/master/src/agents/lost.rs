@@ -4,8 +4,10 @@
 use std::time::Duration;
 
 use model::{AgentId, TaskState};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::event;
+use proto::mesos::v1::task_status::Reason;
 use tracing::{info, warn};
-use wire::mesos::v1::{self as pb, scheduler::event, task_status::Reason};
 
 use crate::agents::Agents;
 use crate::command::{LinkId, Timer};

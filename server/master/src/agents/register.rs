@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::validation::MAX_BYTES;
+use model::v1::resources_from_v1;
 use model::{AgentId, FrameworkId, Resources, TaskId, TaskState};
 use prost::Message as _;
-use tracing::{info, warn};
-use wire::link::{
+use proto::link::{
     AgentDescription, Register, Registered, Reregister, Reregistered, Terms, master_frame, refused,
 };
-use wire::mesos::v1 as pb;
+use proto::mesos::v1 as pb;
+use tracing::{info, warn};
 
 use crate::agents::{Agent, Agents};
 use crate::command::LinkId;
@@ -18,7 +18,7 @@ use crate::effect::Effect;
 use crate::master::Master;
 use crate::record::{Admission, AgentRecord};
 use crate::switches::Machine;
-use model::v1::resources_from_v1;
+use crate::validation::MAX_BYTES;
 
 impl Master {
     /// Admits a new agent, or an agent that missed the reply to its first registration.
@@ -94,7 +94,7 @@ impl Master {
         id: AgentId,
         description: AgentDescription,
         total: Resources,
-        held: Option<&[wire::link::HeldTask]>,
+        held: Option<&[proto::link::HeldTask]>,
     ) {
         let description = with_id(description, &id);
         self.counters.slave_reregistrations += 1;
@@ -252,7 +252,7 @@ impl Master {
         &mut self,
         id: &AgentId,
         link: LinkId,
-        held: &[wire::link::HeldTask],
+        held: &[proto::link::HeldTask],
         was_unreachable: bool,
     ) {
         let reported: BTreeSet<(FrameworkId, TaskId)> = held

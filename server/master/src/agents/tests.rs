@@ -1,6 +1,6 @@
 use model::TaskState;
-use wire::link::{self, agent_frame, master_frame, refused};
-use wire::mesos::v1::resource::ReservationInfo;
+use proto::link::{self, agent_frame, master_frame, refused};
+use proto::mesos::v1::resource::ReservationInfo;
 
 use crate::fixture::{
     Cluster, cluster, description, events, frames, offers, persisted_at, reply, sent_updates, task,
@@ -384,7 +384,7 @@ fn an_invalid_reregistration_leaves_the_known_agent_unchanged() {
     reserved.info.resources[0].reservation = Some(ReservationInfo::default());
     for (id, agent) in [("m-S0", nameless), ("m-S0", reserved), ("../x", description(5051, TOTAL))]
     {
-        let agent_id = wire::mesos::v1::AgentId { value: id.into() };
+        let agent_id = proto::mesos::v1::AgentId { value: id.into() };
         let reregister = link::Reregister { agent_id, agent, ..link::Reregister::default() };
         let link = cluster.open_link();
         let effects = cluster.first_frame(link, agent_frame::Body::Reregister(reregister));

@@ -7,10 +7,10 @@ use std::time::Duration;
 use allocator::Share;
 use imbl::OrdMap;
 use model::{FrameworkId, Instant, TaskState};
-use wire::mesos::v1::offer::operation;
-use wire::mesos::v1::scheduler::{Call, Event, call, event};
-use wire::mesos::v1::task_status::{Reason, Source};
-use wire::mesos::v1::{OfferId, TaskStatus};
+use proto::mesos::v1::offer::operation;
+use proto::mesos::v1::scheduler::{Call, Event, call, event};
+use proto::mesos::v1::task_status::{Reason, Source};
+use proto::mesos::v1::{OfferId, TaskStatus};
 
 use crate::command::StreamId;
 use crate::master::Master;

@@ -8,11 +8,11 @@
 use std::collections::BTreeMap;
 
 use model::Role;
+use proto::mesos::v1::scheduler::attribute_constraint::predicate::Predicate;
+use proto::mesos::v1::scheduler::attribute_constraint::selector::{PseudoattributeType, Selector};
+use proto::mesos::v1::scheduler::offer_constraints::RoleConstraints;
+use proto::mesos::v1::{AgentInfo, Attribute, scheduler as pb};
 use regex::{Regex, RegexBuilder};
-use wire::mesos::v1::scheduler::attribute_constraint::predicate::Predicate;
-use wire::mesos::v1::scheduler::attribute_constraint::selector::{PseudoattributeType, Selector};
-use wire::mesos::v1::scheduler::{self as pb, offer_constraints::RoleConstraints};
-use wire::mesos::v1::{AgentInfo, Attribute};
 
 /// Maximum size of a compiled regular expression in bytes.
 const MAX_REGEX_BYTES: usize = 1 << 18;

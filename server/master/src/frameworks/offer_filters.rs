@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use allocator::MinimumAllocatable;
 use model::{Resources, Role, Scalar};
-use wire::mesos::v1::FrameworkInfo;
-use wire::mesos::v1::offer_filters::ResourceQuantities;
+use proto::mesos::v1::FrameworkInfo;
+use proto::mesos::v1::offer_filters::ResourceQuantities;
 
 /// Returns the framework's own minimum allocatable resources for each role. For this framework, they override
 /// `--min_allocatable_resources`.

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::{FrameworkId, Role};
+use proto::link::{UpdateFramework, master_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::FrameworkInfo;
+use proto::mesos::v1::scheduler::{self, call, event};
 use tracing::{info, warn};
-use wire::link::{UpdateFramework, master_frame};
-use wire::mesos::v1::scheduler::{self, call, event};
-use wire::mesos::v1::{self as pb, FrameworkInfo};
 
 use crate::command::{StreamId, Timer};
 use crate::effect::{Effect, Refusal, Reply};

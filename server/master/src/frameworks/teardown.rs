@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::{FrameworkId, Instant, RequestId, TaskState};
+use proto::link::{ShutdownFramework, master_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::FrameworkInfo;
+use proto::mesos::v1::task_status::Reason;
 use tracing::info;
-use wire::link::{ShutdownFramework, master_frame};
-use wire::mesos::v1::{self as pb, FrameworkInfo, task_status::Reason};
 
 use crate::command::LinkId;
 use crate::effect::{Effect, Refusal, Reply};

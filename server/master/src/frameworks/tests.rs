@@ -1,7 +1,7 @@
 use model::TaskState;
-use wire::link::master_frame;
-use wire::mesos::v1::scheduler::{Call, call};
-use wire::mesos::v1::{self as pb};
+use proto::link::master_frame;
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::{Call, call};
 
 use crate::effect::Refusal;
 use crate::fixture::{

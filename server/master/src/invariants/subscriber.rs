@@ -1,8 +1,8 @@
 //! Checks that the event stream is complete: applying every event to the initial state from SUBSCRIBED must yield the
 //! same state as GET_STATE.
 
-use wire::mesos::v1::master::Event;
-use wire::mesos::v1::master::response::{GetState, get_agents, get_frameworks};
+use proto::mesos::v1::master::Event;
+use proto::mesos::v1::master::response::{GetState, get_agents, get_frameworks};
 
 use super::*;
 use crate::view::v1;

@@ -8,12 +8,13 @@ use std::sync::Arc;
 
 use allocator::Share;
 use model::{AgentId, FrameworkId, OfferId, Resources, Role, TaskState};
+use proto::link::{RunTask, master_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::offer::operation;
+use proto::mesos::v1::scheduler::call;
+use proto::mesos::v1::task_status::Reason;
+use proto::mesos::v1::{OperationState, TaskInfo};
 use tracing::{info, warn};
-use wire::link::{RunTask, master_frame};
-use wire::mesos::v1::scheduler::call;
-use wire::mesos::v1::{
-    self as pb, OperationState, TaskInfo, offer::operation, task_status::Reason,
-};
 
 use crate::master::Master;
 use crate::offers::decline::refusal_of;

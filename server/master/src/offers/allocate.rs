@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use allocator::{Grant, Share};
 use model::{AgentId, FrameworkId, OfferId};
-use wire::mesos::v1 as pb;
+use proto::mesos::v1 as pb;
 
 use crate::agents::Agent;
 use crate::command::Timer;

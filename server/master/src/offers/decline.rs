@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use allocator::refusal;
 use model::{FrameworkId, OfferId, Role};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::call;
 use tracing::debug;
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::scheduler::call;
 
 use crate::master::Master;
 

@@ -1,7 +1,7 @@
 use model::TaskState;
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::framework_info::{Capability, capability};
-use wire::mesos::v1::scheduler::{Call, call};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::framework_info::{Capability, capability};
+use proto::mesos::v1::scheduler::{Call, call};
 
 use crate::fixture::{
     Cluster, cluster, events, framework_info, offered, offers, resources, sent_updates, task,

@@ -9,9 +9,9 @@ use allocator::Weight;
 use imbl::OrdMap;
 use model::{AgentId, RecordWrite, Role, Timestamp};
 use prost::Message as _;
+use proto::mesos::v1::DurationInfo;
+use proto::mesos::v1::maintenance::Schedule;
 use serde::{Deserialize, Serialize};
-use wire::mesos::v1::DurationInfo;
-use wire::mesos::v1::maintenance::Schedule;
 
 use super::{UnreadableRecord, encode};
 use crate::switches::{Drain, Machine, Maintenance};

@@ -1,6 +1,6 @@
 use model::TaskState;
-use wire::link::master_frame;
-use wire::mesos::v1 as pb;
+use proto::link::master_frame;
+use proto::mesos::v1 as pb;
 
 use crate::fixture::{
     Cluster, cluster, events, frames, framework_info, offered, offers, resources, sent_updates,
@@ -146,7 +146,7 @@ fn an_agent_marked_gone_is_refused_by_the_next_leader() {
     let master_frame::Body::Refused(refused) = frames(&effects)[0] else {
         panic!("expected Refused")
     };
-    assert_eq!(refused.reason(), wire::link::refused::Reason::AgentGone);
+    assert_eq!(refused.reason(), proto::link::refused::Reason::AgentGone);
     assert!(cluster.master.agents.registered.is_empty());
 }
 

@@ -1,6 +1,6 @@
 //! What subscribers are sent, and when their subscriptions end.
 
-use wire::link::{UpdateStatus, agent_frame};
+use proto::link::{UpdateStatus, agent_frame};
 
 use super::*;
 use crate::fixture::{Cluster, cluster, config, task, uuid};

@@ -7,9 +7,11 @@
 use std::time::Duration;
 
 use model::{AgentId, TaskState, Timestamp};
+use proto::link::{UpdateDrain, UpdateStatus, master_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::task_status::Reason;
+use proto::mesos::v1::{DrainState, KillPolicy, agent_info};
 use tracing::info;
-use wire::link::{UpdateDrain, UpdateStatus, master_frame};
-use wire::mesos::v1::{self as pb, DrainState, KillPolicy, agent_info, task_status::Reason};
 
 use crate::agents::Agent;
 use crate::command::{LinkId, Timer};

@@ -16,7 +16,8 @@ use std::time::Duration;
 
 use imbl::OrdMap;
 use model::{AgentId, FrameworkId, Instant, OfferId, Timestamp};
-use wire::mesos::v1::{self as pb, Unavailability};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::Unavailability;
 
 use crate::command::Timer;
 use crate::master::Master;

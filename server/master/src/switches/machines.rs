@@ -7,9 +7,9 @@ use std::fmt;
 use std::net::IpAddr;
 
 use prost::Message as _;
-use wire::link::AgentDescription;
-use wire::mesos::v1::maintenance::Schedule;
-use wire::mesos::v1::{MachineId, Unavailability};
+use proto::link::AgentDescription;
+use proto::mesos::v1::maintenance::Schedule;
+use proto::mesos::v1::{MachineId, Unavailability};
 
 use crate::switches::refusal::{InvalidSwitch, check_size};
 

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use model::AgentId;
-use wire::mesos::v1::allocator::{InverseOfferStatus, inverse_offer_status::Status};
-use wire::mesos::v1::maintenance::{
-    ClusterStatus, Schedule, Window, cluster_status::DrainingMachine,
-};
-use wire::mesos::v1::{self as pb, MachineId};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::MachineId;
+use proto::mesos::v1::allocator::InverseOfferStatus;
+use proto::mesos::v1::allocator::inverse_offer_status::Status;
+use proto::mesos::v1::maintenance::cluster_status::DrainingMachine;
+use proto::mesos::v1::maintenance::{ClusterStatus, Schedule, Window};
 
 use crate::effect::Effect;
 use crate::master::Master;

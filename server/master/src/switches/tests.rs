@@ -7,11 +7,11 @@ mod maintenance;
 use std::sync::Arc;
 
 use model::{RequestId, TaskState};
-use wire::link::master_frame::Body;
+use proto::link::master_frame::Body;
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::maintenance::{Schedule, Window};
+use proto::mesos::v1::scheduler::{Call, call};
 use wire::mesos::MOVES_TASKS_LABEL;
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::maintenance::{Schedule, Window};
-use wire::mesos::v1::scheduler::{Call, call};
 
 use crate::fixture::{
     Cluster, cluster, events, frames, framework_info, offers, persisted_at, reply, sent_updates,

@@ -4,7 +4,7 @@
 use allocator::Weight;
 use imbl::OrdMap;
 use model::Role;
-use wire::mesos::v1::WeightInfo;
+use proto::mesos::v1::WeightInfo;
 
 use crate::effect::Effect;
 use crate::master::Master;

@@ -1,10 +1,10 @@
 //! ACKNOWLEDGE: the framework has processed an update.
 
 use model::{AgentId, FrameworkId, TaskId, TaskState};
+use proto::link::{AcknowledgeUpdate, master_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::call;
 use tracing::debug;
-use wire::link::{AcknowledgeUpdate, master_frame};
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::scheduler::call;
 
 use crate::master::Master;
 

@@ -1,10 +1,11 @@
 //! KILL: a framework ends one of its tasks.
 
 use model::{AgentId, FrameworkId, TaskId};
+use proto::link::{KillTask, master_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::KillPolicy;
+use proto::mesos::v1::scheduler::call::{self, reconcile};
 use tracing::{info, warn};
-use wire::link::{KillTask, master_frame};
-use wire::mesos::v1::scheduler::call::{self, reconcile};
-use wire::mesos::v1::{self as pb, KillPolicy};
 
 use crate::agents::WaitingKill;
 use crate::command::LinkId;

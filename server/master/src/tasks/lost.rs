@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use model::{FrameworkId, TaskId, TaskState};
+use proto::mesos::v1::task_status::Reason;
 use tracing::info;
-use wire::mesos::v1::task_status::Reason;
 
 use crate::master::Master;
 use crate::update::MasterStatus;

@@ -1,8 +1,9 @@
 //! RECONCILE: reports the known states of tasks again.
 
 use model::{AgentId, FrameworkId, TaskId, TaskState, Timestamp};
-use wire::mesos::v1::scheduler::call::{self, reconcile};
-use wire::mesos::v1::{self as pb, TaskStatus, task_status};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::call::{self, reconcile};
+use proto::mesos::v1::{TaskStatus, task_status};
 
 use crate::master::Master;
 use crate::tasks::Task;

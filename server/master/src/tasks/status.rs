@@ -3,17 +3,18 @@
 use std::sync::Arc;
 
 use allocator::Share;
+use model::v1::resources_from_v1;
 use model::{AgentId, FrameworkId, TaskId, TaskState};
+use proto::link::{AcknowledgeUpdate, UpdateStatus, master_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::task_status::Reason;
 use tracing::{info, warn};
-use wire::link::{AcknowledgeUpdate, UpdateStatus, master_frame};
-use wire::mesos::v1::{self as pb, task_status::Reason};
 
 use crate::command::LinkId;
 use crate::frameworks::Framework;
 use crate::master::Master;
 use crate::tasks::Task;
 use crate::update::{MasterStatus, events};
-use model::v1::resources_from_v1;
 
 impl Master {
     /// Forwards an update to the framework and records it.

@@ -1,6 +1,6 @@
 //! Checks the structure of a scheduler call: its type must be known and the matching payload field must be set.
 
-use wire::mesos::v1::scheduler::{Call, call};
+use proto::mesos::v1::scheduler::{Call, call};
 
 /// Why a call is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -47,8 +47,8 @@ pub fn call(call: &Call) -> Result<(), InvalidCall> {
 }
 
 fn check_ids(
-    id: Option<&wire::mesos::v1::FrameworkId>,
-    info: &wire::mesos::v1::FrameworkInfo,
+    id: Option<&proto::mesos::v1::FrameworkId>,
+    info: &proto::mesos::v1::FrameworkInfo,
     field: &'static str,
 ) -> Result<(), InvalidCall> {
     let inner = info.id.as_ref().filter(|id| !id.value.is_empty());
@@ -96,7 +96,7 @@ fn check_uuid(uuid: &[u8]) -> Result<(), InvalidCall> {
 
 #[cfg(test)]
 mod tests {
-    use wire::mesos::v1::{FrameworkId, FrameworkInfo};
+    use proto::mesos::v1::{FrameworkId, FrameworkInfo};
 
     use super::*;
 

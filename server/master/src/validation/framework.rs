@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use model::{InvalidRole, Role};
 use prost::Message as _;
-use wire::mesos::v1::FrameworkInfo;
+use proto::mesos::v1::FrameworkInfo;
 
 use crate::config::Config;
 use crate::frameworks::{Capabilities, minimums_of};
@@ -116,7 +116,7 @@ fn roles(info: &FrameworkInfo) -> Result<BTreeSet<&str>, InvalidFramework> {
 #[cfg(test)]
 mod tests {
     use model::Epoch;
-    use wire::mesos::v1::{FrameworkId, MasterInfo, framework_info};
+    use proto::mesos::v1::{FrameworkId, MasterInfo, framework_info};
 
     use super::*;
 

@@ -2,7 +2,8 @@
 
 use model::v1::resources_from_v1;
 use model::{AgentId, InvalidId, InvalidResource, Resources, TaskId};
-use wire::mesos::v1::{self as pb, TaskInfo, health_check};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::{TaskInfo, health_check};
 
 use crate::frameworks::Framework;
 

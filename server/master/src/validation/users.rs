@@ -1,6 +1,6 @@
 //! Determines the users that a task runs as, for ACL checks.
 
-use wire::mesos::v1::{FrameworkInfo, TaskInfo};
+use proto::mesos::v1::{FrameworkInfo, TaskInfo};
 
 /// Returns the user set on the task, falling back to the framework's user.
 pub fn user_of<'a>(task_user: Option<&'a str>, framework: &'a FrameworkInfo) -> &'a str {
@@ -27,8 +27,8 @@ fn name(user: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use wire::mesos::v1::container_info::DockerInfo;
-    use wire::mesos::v1::{ContainerInfo, Parameter};
+    use proto::mesos::v1::container_info::DockerInfo;
+    use proto::mesos::v1::{ContainerInfo, Parameter};
 
     use super::*;
 

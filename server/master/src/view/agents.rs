@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use model::{AttributeValue, Resources};
+use proto::link::AgentDescription;
+use proto::mesos::v1::agent_info::capability;
 use serde_json::{Value, json};
-use wire::link::AgentDescription;
 use wire::mesos::v0;
-use wire::mesos::v1::agent_info::capability;
 
 use crate::agents::Agent;
 use crate::record::AgentRecord;
@@ -114,6 +114,6 @@ fn full(resources: &Resources) -> Vec<Value> {
     values(&v1::list(resources, None))
 }
 
-fn values(list: &[wire::mesos::v1::Resource]) -> Vec<Value> {
+fn values(list: &[proto::mesos::v1::Resource]) -> Vec<Value> {
     list.iter().filter_map(|resource| serde_json::to_value(resource).ok()).collect()
 }

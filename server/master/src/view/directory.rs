@@ -7,8 +7,8 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 use model::{TaskId, TaskState};
+use proto::mesos::v1 as pb;
 use wire::directory::{self, Entry, Key, Port, Update};
-use wire::mesos::v1::{self as pb};
 
 use crate::{Framework, Snapshot, Task};
 

@@ -1,7 +1,7 @@
 //! Frameworks, and the `/frameworks` endpoint.
 
+use proto::mesos::v1::framework_info::capability;
 use wire::mesos::v0;
-use wire::mesos::v1::framework_info::capability;
 
 use crate::frameworks::Framework;
 use crate::offers::Offer;

@@ -1,8 +1,8 @@
 //! `/registrar(1)/registry`: the stored records, in the format of the Mesos registry.
 
 use model::{AgentId, Timestamp};
+use proto::link::AgentDescription;
 use serde_json::{Value, json};
-use wire::link::AgentDescription;
 
 use crate::snapshot::Snapshot;
 

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::{TaskState, Timestamp};
+use proto::mesos::v1::MasterInfo;
+use proto::mesos::v1::master_info::capability;
 use wire::mesos::v0;
-use wire::mesos::v1::{MasterInfo, master_info::capability};
 
 use crate::frameworks::Framework;
 use crate::snapshot::Snapshot;

@@ -3,10 +3,10 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use proto::mesos::v1 as pb;
 use serde::Serialize;
 use serde_json::Value;
 use wire::mesos::v0;
-use wire::mesos::v1::{self as pb};
 
 use crate::snapshot::Snapshot;
 use crate::tasks::Task;

@@ -3,11 +3,12 @@
 
 use bytes::Bytes;
 use model::{Instant, TaskState};
+use proto::link::{self, AgentDescription, agent_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::{Call, call};
+use proto::mesos::v1::{TaskInfo, agent_info, framework_info, master_info};
 use serde_json::{Value, json};
-use wire::link::{self, AgentDescription, agent_frame};
 use wire::mesos::v0::Version;
-use wire::mesos::v1::scheduler::{Call, call};
-use wire::mesos::v1::{self as pb, TaskInfo, agent_info, framework_info, master_info};
 
 use super::*;
 use crate::fixture::{Cluster, cluster, config, resources, task, uuid};

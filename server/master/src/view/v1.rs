@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use model::{Resources, Role};
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::master::response::{
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::master::response::{
     GetAgents, GetExecutors, GetFrameworks, GetState, GetTasks, get_agents, get_frameworks,
 };
 

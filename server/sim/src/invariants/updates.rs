@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use agent_core::{Command, TaskKey};
 use model::{TaskId, TaskState};
-use wire::link::{UpdateStatus, master_frame};
+use proto::link::{UpdateStatus, master_frame};
 
 use crate::world::{Violation, World};
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use agent_core::{Command, ConnectionId};
-use wire::link::{AgentFrame, agent_frame};
+use proto::link::{AgentFrame, agent_frame};
 
 use crate::bug::Bug;
 use crate::event::{AgentEvent, Event, Message, ProcessId, Side};
@@ -168,7 +168,7 @@ fn summarize(frame: &AgentFrame) -> String {
     match &frame.body {
         Some(agent_frame::Body::Register(_)) => "a registration".to_owned(),
         Some(agent_frame::Body::Reregister(reported)) => {
-            let held = |held: &wire::link::HeldTask| {
+            let held = |held: &proto::link::HeldTask| {
                 format!("{} in state {}", held.task.task_id.value, held.task.state)
             };
             let tasks: Vec<_> = reported.tasks.iter().map(held).collect();

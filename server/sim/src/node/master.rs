@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use coordination::{Election, Fence, Loaded};
 use master_core::{Command, Config, Effect, LinkId, Master, Reply, Snapshot, StreamId, record};
 use model::{MasterId, RequestId};
+use proto::link::MasterFrame;
+use proto::link::master_frame::Body;
+use proto::mesos::v1::MasterInfo;
+use proto::mesos::v1::scheduler::Call;
 use runtime::Released;
-use wire::link::MasterFrame;
-use wire::link::master_frame::Body;
-use wire::mesos::v1::MasterInfo;
-use wire::mesos::v1::scheduler::Call;
 
 use crate::driver::Driver;
 use crate::event::{Caller, Event, Message, NodeEvent, ProcessId, Side};

@@ -14,11 +14,11 @@ use marathon_core::scheduler_api::{
 };
 use master_core::StreamId;
 use model::{FrameworkId, OfferId};
-use wire::mesos::v1;
-use wire::mesos::v1::framework_info::Capability;
-use wire::mesos::v1::framework_info::capability::Type as Kind;
-use wire::mesos::v1::scheduler::call::Subscribe;
-use wire::mesos::v1::scheduler::event::Type;
+use proto::mesos::v1;
+use proto::mesos::v1::framework_info::Capability;
+use proto::mesos::v1::framework_info::capability::Type as Kind;
+use proto::mesos::v1::scheduler::call::Subscribe;
+use proto::mesos::v1::scheduler::event::Type;
 
 use crate::event::{Caller, Event, Message, NodeEvent, ProcessId, Side};
 use crate::network;

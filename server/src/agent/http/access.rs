@@ -8,9 +8,9 @@ use std::sync::Arc;
 use agent_core::{Snapshot, Task, TaskKey};
 use axum::extract::Request;
 use master_core::validation::user_of;
-use wire::mesos::v1::ContainerId;
-use wire::mesos::v1::agent::Call;
-use wire::mesos::v1::agent::call::Type;
+use proto::mesos::v1::ContainerId;
+use proto::mesos::v1::agent::Call;
+use proto::mesos::v1::agent::call::Type;
 
 use super::{Endpoint, Query, files};
 use crate::auth::Caller;

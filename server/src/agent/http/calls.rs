@@ -11,8 +11,8 @@ use agent_core::Snapshot;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
-use wire::mesos::v1::agent::call::Type;
-use wire::mesos::v1::agent::{self, Call, response};
+use proto::mesos::v1::agent::call::Type;
+use proto::mesos::v1::agent::{self, Call, response};
 
 use super::{Api, access, files, metrics, usage};
 use crate::auth::Caller;

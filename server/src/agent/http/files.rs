@@ -16,11 +16,11 @@ use std::path::{Path, PathBuf};
 use agent_core::Snapshot;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
+use proto::mesos::v1::agent::response::ListFiles;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt, SeekFrom};
 use wire::console::ListQuery;
 use wire::mesos::v0::FileChunk;
-use wire::mesos::v1::agent::response::ListFiles;
 
 use self::listing::PageRequest;
 use self::sandbox_file::SandboxFile;

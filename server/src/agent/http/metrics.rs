@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use agent_core::{Phase, Snapshot};
 use model::{Resources, TaskState};
-use wire::mesos::v1::ResourceStatistics;
+use proto::mesos::v1::ResourceStatistics;
 
 use super::state::{live_tasks, resources_of, sum};
 use super::usage::{self, Sample};

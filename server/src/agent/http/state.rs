@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use agent_core::{Phase, Snapshot, Task};
 use model::v1::{resources_from_v1, resources_to_v1};
 use model::{FrameworkId, Quantity, Resources, Scalar};
+use proto::mesos::v1;
 use serde_json::Value;
 use wire::mesos::v0::{
-    AgentExecutor, AgentFramework, AgentState, ContainerId, ContainerStatus, IpAddress, Label,
-    NetworkInfo, OtherQuantity, QueuedTask, ResourceSummary, TaskStatus,
+    self, AgentExecutor, AgentFramework, AgentState, ContainerId, ContainerStatus, IpAddress,
+    Label, NetworkInfo, OtherQuantity, QueuedTask, ResourceSummary, TaskStatus,
 };
-use wire::mesos::{v0, v1};
 
 use super::Api;
 use crate::auth::Caller;

@@ -12,10 +12,10 @@ use agent_core::{Phase, Snapshot, Task};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use containerizer::{Meter, Usage};
+use proto::mesos::v1;
+use proto::mesos::v1::agent::response::{GetContainers, get_containers};
 use tokio::time::Instant;
 use wire::mesos::v0::ExecutorUsage;
-use wire::mesos::v1;
-use wire::mesos::v1::agent::response::{GetContainers, get_containers};
 
 use super::state::{executor_name, live_tasks, resources_of};
 use super::{Api, Query, json};

@@ -8,12 +8,12 @@ use axum::http::Request;
 use axum::response::Response;
 use http_body_util::BodyExt as _;
 use prost::Message as _;
+use proto::mesos::v1::TaskState;
+use proto::mesos::v1::agent::{self, Call, ProcessIo, call};
+use proto::recordio;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tower::ServiceExt as _;
-use wire::mesos::v1::TaskState;
-use wire::mesos::v1::agent::{self, Call, ProcessIo, call};
-use wire::recordio;
 
 use super::master::{Connection, Master, docker_task};
 use super::{Engine, Running, config};

@@ -1,8 +1,7 @@
 //! Tests checks on command tasks: they run alongside the command, are reported as in Mesos, and can kill the task.
 
-use wire::mesos::v1;
-use wire::mesos::v1::TaskState;
-use wire::mesos::v1::task_status::Reason;
+use proto::mesos::v1::task_status::Reason;
+use proto::mesos::v1::{self, TaskState};
 
 use super::commands::{World, shell_task};
 

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use proto::mesos::v1::task_status::{Reason, Source};
+use proto::mesos::v1::{self, TaskState};
 use tempfile::TempDir;
-use wire::mesos::v1;
-use wire::mesos::v1::TaskState;
-use wire::mesos::v1::task_status::{Reason, Source};
 
 use super::master::{Connection, Master};
 use super::{Engine, Running, config};

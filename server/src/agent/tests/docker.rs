@@ -4,9 +4,9 @@ use std::io::{Read, Write};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use proto::mesos::v1::TaskState;
+use proto::mesos::v1::task_status::Reason;
 use tempfile::TempDir;
-use wire::mesos::v1::TaskState;
-use wire::mesos::v1::task_status::Reason;
 
 use super::master::{Master, docker_task};
 use super::{Engine, Running, config};

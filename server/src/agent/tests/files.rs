@@ -2,8 +2,8 @@
 
 use axum::http::{Request, StatusCode, header};
 use http_body_util::BodyExt;
+use proto::mesos::v1::TaskState;
 use tempfile::TempDir;
-use wire::mesos::v1::TaskState;
 
 use super::master::{Master, docker_task};
 use super::{Engine, Running, config};

@@ -4,10 +4,10 @@ use std::fs::{self, File, FileTimes};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
+use proto::link::{Ping, UpdateFramework, master_frame};
+use proto::mesos::v1::task_status::Reason;
+use proto::mesos::v1::{self, TaskState};
 use tempfile::TempDir;
-use wire::link::{Ping, UpdateFramework, master_frame};
-use wire::mesos::v1::task_status::Reason;
-use wire::mesos::v1::{self, TaskState};
 
 use super::master::{Connection, Master, docker_task, framework_id};
 use super::small_disk::SmallDisk;
@@ -160,7 +160,7 @@ async fn the_agent_pauses_while_it_cannot_write_its_journal() {
 
     disk.free();
     let answer = connection.next().await;
-    assert!(matches!(answer, wire::link::agent_frame::Body::Pong(_)), "{answer:?}");
+    assert!(matches!(answer, proto::link::agent_frame::Body::Pong(_)), "{answer:?}");
     agent.stop().await;
     drop(connection);
     let agent = Running::start(config_on(&disk, &master)).await;

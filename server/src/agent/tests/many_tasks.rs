@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use proto::link::agent_frame;
+use proto::mesos::v1::{self, TaskState};
 use tempfile::TempDir;
-use wire::link::agent_frame;
-use wire::mesos::v1::{self, TaskState};
 
 use super::master::{Connection, Master, docker_task};
 use super::{Engine, Running, config};

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use prost::Message;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
-use wire::link::{
+use proto::link::{
     AcknowledgeUpdate, AgentFrame, Joiner, KillTask, MAX_FRAME, MasterFrame, Ping, Pong, Register,
     Registered, Reregister, Reregistered, RunTask, Terms, UpdateStatus, agent_frame, master_frame,
 };
-use wire::mesos::v1;
-use wire::recordio;
+use proto::mesos::v1;
+use proto::recordio;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
 
 /// How long a test waits for the agent before it fails.
 const TIMEOUT: Duration = Duration::from_secs(60);

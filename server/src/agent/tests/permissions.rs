@@ -1,10 +1,10 @@
 //! Roles and ACLs on the agent's port.
 
 use http_body_util::BodyExt as _;
+use proto::mesos::v1::TaskState;
 use serde_json::json;
 use tempfile::TempDir;
 use tower::ServiceExt as _;
-use wire::mesos::v1::TaskState;
 
 use super::master::{Master, docker_task};
 use super::{Engine, Running, config};

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use proto::link::{Refused, agent_frame, master_frame, refused};
+use proto::mesos::v1::TaskState;
 use tempfile::TempDir;
 use tokio::time::Instant;
-use wire::link::{Refused, agent_frame, master_frame, refused};
-use wire::mesos::v1::TaskState;
 
 use super::master::{Master, docker_task, run_task};
 use super::{Engine, Policy, Running, config};

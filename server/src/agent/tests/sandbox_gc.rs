@@ -5,8 +5,8 @@ use std::fs::{self, File, FileTimes};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use proto::mesos::v1::TaskState;
 use tempfile::TempDir;
-use wire::mesos::v1::TaskState;
 
 use super::master::{Connection, Master, docker_task};
 use super::small_disk::SmallDisk;

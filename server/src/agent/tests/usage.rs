@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use proto::mesos::v1::TaskState;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use wire::mesos::v1::TaskState;
 
 use super::commands::{World, shell_task};
 use super::docker::Image;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use master_core::{Agent, Framework, Snapshot, Task, UnreachableAgent};
 use model::{AgentId, Resources, Scalar, TaskState, Timestamp};
+use proto::mesos::v1::{AgentInfo, Attribute};
 use wire::console::{
     AgentCounts, AgentDetail, AgentRow, AgentState, Amount, ClusterResources, FrameworkRow,
     Overview, TaskCounts, TaskRow, TaskScope,
 };
-use wire::mesos::v1::{AgentInfo, Attribute};
 
 use super::{ProcessFacts, switches};
 

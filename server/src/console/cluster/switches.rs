@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use master_core::{Agent, Machine, Snapshot};
 use model::{AgentId, FrameworkId};
+use proto::link::AgentDescription;
+use proto::mesos::v1::Unavailability;
 use serde_json::Value;
 use wire::console::{
     AgentState, AgentSwitches, Amount, FrameworkAnswer, MachineName, MachineRow, MaintenancePlan,
     Period, RoleList, RoleRow, RunningDrain,
 };
-use wire::link::AgentDescription;
-use wire::mesos::v1::Unavailability;
 
 use super::rows::{max_share, ms, sum};
 

@@ -11,10 +11,12 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::{Extension, Json};
 use master_core::Switch;
 use model::{AgentId, Timestamp};
+use proto::mesos::v1::maintenance::Window;
+use proto::mesos::v1::{
+    DrainConfig, DurationInfo, MachineId, TimeInfo, Unavailability, WeightInfo,
+};
 use serde_json::json;
 use wire::console::{MachineName, escape};
-use wire::mesos::v1::maintenance::Window;
-use wire::mesos::v1::{DrainConfig, DurationInfo, MachineId, TimeInfo, Unavailability, WeightInfo};
 
 use super::{Fields, refuse};
 use crate::auth::Caller;

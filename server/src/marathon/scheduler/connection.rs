@@ -10,8 +10,8 @@ use hyper::body::Incoming;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use prost::Message as _;
-use wire::mesos::v1::scheduler::{Call, Event};
-use wire::recordio;
+use proto::mesos::v1::scheduler::{Call, Event};
+use proto::recordio;
 
 use crate::auth::Login;
 use crate::tls::{self, Connector, Role};

@@ -8,8 +8,8 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use master_core::Snapshot;
 use model::FrameworkId;
-use wire::mesos::v1::master::Call;
-use wire::mesos::v1::master::call::Type;
+use proto::mesos::v1::master::Call;
+use proto::mesos::v1::master::call::Type;
 
 use super::paths::{self, Classic, Control, Endpoint, Files};
 use super::{MESOS_PATHS, VERSION_PATH};
@@ -25,7 +25,7 @@ pub(super) async fn admit(route: MatchedPath, request: Request, next: Next) -> R
         Ok(()) => next.run(request).await,
         // The Mesos API and the agent link endpoint return errors as plain text. All other routes return errors as
         // JSON.
-        Err(forbidden) if matches!(route.as_str(), MESOS_PATHS | wire::link::PATH) => {
+        Err(forbidden) if matches!(route.as_str(), MESOS_PATHS | proto::link::PATH) => {
             Rejection::from(forbidden).into_response()
         }
         Err(forbidden) => Failure::from(forbidden).into_response(),
@@ -41,7 +41,7 @@ fn check_route(caller: &Caller, route: &str, request: &Request) -> Result<(), Fo
         wire::members::PATH if request.method().is_safe() => Ok(()),
         // The handlers filter these responses by the caller's permissions.
         wire::directory::PATH | "/ekiden/v1/history/tasks" => Ok(()),
-        wire::link::PATH => caller.check(Action::RegisterAgent, None),
+        proto::link::PATH => caller.check(Action::RegisterAgent, None),
         _ => caller.check(Action::Administer, None),
     }
 }

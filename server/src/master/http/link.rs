@@ -28,10 +28,10 @@ const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request) -> Response {
     shared.settled().await;
     let Some(leading) = shared.leading() else {
-        return responses::not_leading(&shared, wire::link::PATH);
+        return responses::not_leading(&shared, proto::link::PATH);
     };
     if !asks_for_link(request.headers()) {
-        let message = format!("Expecting 'Upgrade: {}'", wire::link::PROTOCOL);
+        let message = format!("Expecting 'Upgrade: {}'", proto::link::PROTOCOL);
         let mut response = responses::text(StatusCode::UPGRADE_REQUIRED, message);
         add_upgrade_headers(response.headers_mut());
         return response;
@@ -48,7 +48,7 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
     add_upgrade_headers(response.headers_mut());
-    response.headers_mut().insert(wire::link::EPOCH, leading.snapshot().config.epoch.0.into());
+    response.headers_mut().insert(proto::link::EPOCH, leading.snapshot().config.epoch.0.into());
     if let Some(challenge) = &challenge {
         challenge.add_headers(response.headers_mut());
     }
@@ -85,8 +85,8 @@ impl Challenge {
     fn add_headers(&self, headers: &mut HeaderMap) {
         let proof = self.secret.prove(Side::Master, self.nonces);
         for (name, value) in [
-            (wire::link::NONCE, self.nonces.master.to_string()),
-            (wire::link::PROOF, proof.to_string()),
+            (proto::link::NONCE, self.nonces.master.to_string()),
+            (proto::link::PROOF, proof.to_string()),
         ] {
             let value =
                 HeaderValue::from_str(&value).expect("hexadecimal digits are valid in a header");
@@ -107,7 +107,7 @@ fn challenge(
     peer: Option<SocketAddr>,
     headers: &HeaderMap,
 ) -> Result<Option<Challenge>, &'static str> {
-    let Some(nonce) = headers.get(wire::link::NONCE) else {
+    let Some(nonce) = headers.get(proto::link::NONCE) else {
         return if peer.is_some_and(|peer| peer.ip().is_loopback()) {
             Ok(None)
         } else {
@@ -129,14 +129,14 @@ fn challenge(
 }
 
 fn asks_for_link(headers: &HeaderMap) -> bool {
-    headers
-        .get(header::UPGRADE)
-        .is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(wire::link::PROTOCOL.as_bytes()))
+    headers.get(header::UPGRADE).is_some_and(|value| {
+        value.as_bytes().eq_ignore_ascii_case(proto::link::PROTOCOL.as_bytes())
+    })
 }
 
 fn add_upgrade_headers(headers: &mut HeaderMap) {
     headers.insert(header::CONNECTION, HeaderValue::from_static("upgrade"));
-    headers.insert(header::UPGRADE, HeaderValue::from_static(wire::link::PROTOCOL));
+    headers.insert(header::UPGRADE, HeaderValue::from_static(proto::link::PROTOCOL));
 }
 
 #[cfg(test)]
@@ -159,7 +159,7 @@ mod tests {
     ) -> Result<Option<Challenge>, &'static str> {
         let mut headers = HeaderMap::new();
         if let Some(nonce) = nonce {
-            headers.insert(wire::link::NONCE, nonce.parse().unwrap());
+            headers.insert(proto::link::NONCE, nonce.parse().unwrap());
         }
         challenge(secret, peer.parse().ok(), &headers)
     }

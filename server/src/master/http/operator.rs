@@ -13,8 +13,8 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use master_core::{Command, Reply};
 use model::RequestId;
-use wire::mesos::v1::master::call::Type;
-use wire::mesos::v1::master::{Call, response};
+use proto::mesos::v1::master::call::Type;
+use proto::mesos::v1::master::{Call, response};
 
 use super::{access, responses, scheduler, switches};
 use crate::agent::files;

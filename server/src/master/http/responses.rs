@@ -54,7 +54,7 @@ pub(super) enum Leader {
 pub(super) fn leader(shared: &Shared) -> Leader {
     let content = shared.leader.borrow().clone();
     let info = content
-        .and_then(|content| serde_json::from_slice::<wire::mesos::v1::MasterInfo>(&content).ok());
+        .and_then(|content| serde_json::from_slice::<proto::mesos::v1::MasterInfo>(&content).ok());
     match info {
         None => Leader::None,
         Some(info) if info.pid() == shared.config.pid() && shared.is_suspended() => Leader::None,

@@ -15,7 +15,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use bytes::{Bytes, BytesMut};
 use master_core::{Command, Refusal, Reply, StreamId, validation};
-use wire::mesos::v1::scheduler::{self, Call, Event, call, event};
+use proto::mesos::v1::scheduler::{self, Call, Event, call, event};
 
 use super::super::Shared;
 use super::super::leading::Leading;

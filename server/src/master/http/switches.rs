@@ -8,10 +8,10 @@ use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use master_core::{Snapshot, Switch};
+use proto::mesos::v1::maintenance::Schedule;
+use proto::mesos::v1::master::call::ReactivateAgent;
 use serde::de::{Error as _, IgnoredAny};
 use serde_json::from_slice;
-use wire::mesos::v1::maintenance::Schedule;
-use wire::mesos::v1::master::call::ReactivateAgent;
 
 use super::paths::Control;
 use super::responses::{self, Query};

@@ -9,16 +9,16 @@ use http_body_util::BodyExt as _;
 use master_core::{Recovery, Snapshot};
 use model::{Epoch, MasterId, RecordWrite, TaskState};
 use prost::Message as _;
+use proto::link::{self, AgentFrame, MasterFrame, agent_frame, master_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::{Call, Event, call};
+use proto::recordio::Decoder;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
-use wire::link::{self, AgentFrame, MasterFrame, agent_frame, master_frame};
-use wire::mesos::v1::scheduler::{Call, Event, call};
-use wire::mesos::v1::{self as pb};
-use wire::recordio::Decoder;
 
 use super::*;
 use crate::build_info::Build;
@@ -289,7 +289,7 @@ struct Agent {
 impl Agent {
     async fn send(&mut self, body: agent_frame::Body) {
         let frame = AgentFrame { epoch: self.epoch, link: self.link, body: Some(body) };
-        let record = wire::recordio::encode(&frame.encode_to_vec());
+        let record = proto::recordio::encode(&frame.encode_to_vec());
         self.connection.write_all(&record).await.unwrap();
     }
 
@@ -404,7 +404,7 @@ async fn a_stream_begins_with_subscribed_and_a_heartbeat() {
     let subscribed = events.next().await.subscribed.unwrap();
     assert_eq!(subscribed.framework_id.value, "m-0000");
     assert_eq!(subscribed.master_info.unwrap().pid(), "master@10.0.0.11:5050");
-    assert_eq!(events.next().await.r#type(), wire::mesos::v1::scheduler::event::Type::Heartbeat);
+    assert_eq!(events.next().await.r#type(), proto::mesos::v1::scheduler::event::Type::Heartbeat);
     let revive = json!({"type": "REVIVE", "framework_id": {"value": "m-0000"}});
     assert_eq!(cluster.post(Some(&stream), &revive).await, (202, String::new()));
     assert_eq!(cluster.post(None, &revive).await.0, 400);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use master_core::validation::user_of;
 use master_core::{Change, InitialState, Snapshot};
-use wire::mesos::v1::{FrameworkInfo, Task};
+use proto::mesos::v1::{FrameworkInfo, Task};
 
 use crate::auth::Caller;
 use crate::auth::policy::Action;

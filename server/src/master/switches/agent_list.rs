@@ -3,9 +3,9 @@
 
 use master_core::{Machine, Snapshot};
 use model::AgentId;
+use proto::link::AgentDescription;
+use proto::mesos::v1::MachineId;
 use serde::{Deserialize, Serialize};
-use wire::link::AgentDescription;
-use wire::mesos::v1::MachineId;
 
 /// All agents known to the leader.
 #[derive(Debug, Serialize, Deserialize)]

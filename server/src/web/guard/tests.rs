@@ -58,7 +58,7 @@ fn foreign_pages_may_read_but_not_change() {
 #[test]
 fn an_agent_link_may_use_any_host_name() {
     let host = ("host", "master1.dc.example.com:5050");
-    let link = |protocol| check("GET", wire::link::PATH, &[host, ("upgrade", protocol)]);
+    let link = |protocol| check("GET", proto::link::PATH, &[host, ("upgrade", protocol)]);
     assert_eq!(link("ekiden-agent-link/1"), Ok(()));
     assert!(link("WebSocket").is_err(), "browsers open these");
     assert!(link("h2c").is_err(), "Java's HTTP client always sends this");

@@ -1,7 +1,7 @@
 //! The serde attributes that make the prost messages use the Mesos JSON format.
 //!
 //! Each field gets a shape (`Required`, `Optional`, `Repeated`, `Mapped`) combined with a codec (`Text`, `Number`,
-//! `Flag`, `Base64`, `Name`, `Object`), both from `wire::json`. In addition, each package's enums are registered under
+//! `Flag`, `Base64`, `Name`, `Object`), both from `proto::json`. In addition, each package's enums are registered under
 //! their proto names. If an optional field has a default in the schema, it gets a serialiser that emits the default
 //! when the field is unset.
 

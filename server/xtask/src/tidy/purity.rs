@@ -14,13 +14,14 @@ const PURE: [&str; 7] = [
     "server/zookeeper",
 ];
 
-/// What a pure crate may depend on: other pure crates, `wire`, and crates that only compute.
-const ALLOWED: [&str; 26] = [
+/// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
+const ALLOWED: [&str; 27] = [
     "agent-core",
     "allocator",
     "master-core",
     "marathon-core",
     "model",
+    "proto",
     "runtime",
     "wire",
     "zookeeper-core",

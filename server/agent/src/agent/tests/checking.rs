@@ -1,9 +1,9 @@
 //! Checks, from the first probe to the end of the task.
 
 use model::TaskState;
-use wire::link::{Ping, RunTask, master_frame};
-use wire::mesos::v1;
-use wire::mesos::v1::task_status::Reason;
+use proto::link::{Ping, RunTask, master_frame};
+use proto::mesos::v1;
+use proto::mesos::v1::task_status::Reason;
 
 use super::harness::{Harness, key, launch, state_of, update, updates};
 use crate::check::{CheckKind, Outcome, Probe, ProbeAction};

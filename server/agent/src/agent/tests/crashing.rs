@@ -10,11 +10,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use model::{ContainerId, Instant, TaskState, Timestamp};
-use wire::link::{
+use proto::link::{
     AcknowledgeUpdate, AgentFrame, KillTask, MasterFrame, Registered, Reregistered, RunTask,
     UpdateStatus, agent_frame, master_frame,
 };
-use wire::mesos::v1;
+use proto::mesos::v1;
 
 use super::harness::{EPOCH, framework, inspection, terms};
 use crate::container::{Exit, FoundContainer, FoundState, Kind, ProcessExit};

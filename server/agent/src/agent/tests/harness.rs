@@ -1,11 +1,11 @@
 //! An agent with a scripted master and a journal in memory.
 
 use model::{ContainerId, Instant, TaskState, Timestamp};
-use wire::link::{
+use proto::link::{
     AcknowledgeUpdate, AgentFrame, KillTask, MasterFrame, Registered, Reregister, Reregistered,
     RunTask, Terms, UpdateStatus, agent_frame, master_frame,
 };
-use wire::mesos::v1;
+use proto::mesos::v1;
 
 use crate::container::{Exit, Inspection};
 use crate::fixtures::{marathon, nginx_task, settings};

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use wire::mesos::v1;
-use wire::mesos::v1::task_status::{Reason, Source};
+use model::TaskState;
+use proto::mesos::v1;
+use proto::mesos::v1::task_status::{Reason, Source};
 
 use super::harness::*;
 use crate::container::Exit;
 use crate::fixtures::{marathon, nginx_task};
 use crate::{Command, Effect, Entry, LaunchFailure, Record};
-use model::TaskState;
 
 #[test]
 fn a_task_is_journalled_before_its_container_is_launched() {
@@ -275,8 +275,8 @@ fn a_container_keeps_its_address_in_every_later_update() {
 fn a_framework_shutdown_kills_its_tasks_without_status_updates() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
-    let shutdown = wire::link::ShutdownFramework { framework_id: framework() };
-    let effects = harness.answer(wire::link::master_frame::Body::ShutdownFramework(shutdown));
+    let shutdown = proto::link::ShutdownFramework { framework_id: framework() };
+    let effects = harness.answer(proto::link::master_frame::Body::ShutdownFramework(shutdown));
     assert!(updates(&effects).is_empty());
     assert!(
         effects
@@ -294,8 +294,8 @@ fn a_framework_that_returns_after_a_shutdown_gets_updates_again() {
     for restarts in [false, true] {
         let mut harness = Harness::admitted();
         let container = harness.running("nginx.1");
-        let shutdown = wire::link::ShutdownFramework { framework_id: framework() };
-        harness.answer(wire::link::master_frame::Body::ShutdownFramework(shutdown));
+        let shutdown = proto::link::ShutdownFramework { framework_id: framework() };
+        harness.answer(proto::link::master_frame::Body::ShutdownFramework(shutdown));
         harness.ended("nginx.1", &container, 0);
         if restarts {
             harness.restart();
@@ -317,8 +317,8 @@ fn a_framework_that_returns_after_a_shutdown_gets_updates_again() {
 fn tasks_of_a_shut_down_framework_are_not_reported_after_a_restart() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
-    let shutdown = wire::link::ShutdownFramework { framework_id: framework() };
-    harness.answer(wire::link::master_frame::Body::ShutdownFramework(shutdown));
+    let shutdown = proto::link::ShutdownFramework { framework_id: framework() };
+    harness.answer(proto::link::master_frame::Body::ShutdownFramework(shutdown));
     harness.ended("nginx.1", &container, 0);
     harness.restart();
     harness.apply(Command::ContainersFound(Vec::new()));
@@ -331,8 +331,8 @@ fn tasks_of_a_shut_down_framework_are_not_reported_after_a_restart() {
 fn an_agent_that_is_shutting_down_waits_for_its_containers() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
-    let request = wire::link::Shutdown { message: Some("drained".to_owned()) };
-    let effects = harness.answer(wire::link::master_frame::Body::Shutdown(request));
+    let request = proto::link::Shutdown { message: Some("drained".to_owned()) };
+    let effects = harness.answer(proto::link::master_frame::Body::Shutdown(request));
     assert!(!effects.iter().any(|e| matches!(e, Effect::Exit(_))));
     let effects = harness.ended("nginx.1", &container, 0);
     assert!(effects.contains(&Effect::Exit("drained".to_owned())));
@@ -447,10 +447,10 @@ fn launch_and_shut_down(harness: &mut Harness, framework: &str) {
     let framework = v1::FrameworkInfo { id: Some(id.clone()), ..marathon() };
     let mut task = nginx_task("refused", 31_000);
     task.container = None;
-    let request = wire::link::RunTask { framework, task, launch_id: "l".to_owned() };
-    harness.answer(wire::link::master_frame::Body::RunTask(Box::new(request)));
-    let shutdown = wire::link::ShutdownFramework { framework_id: id };
-    harness.answer(wire::link::master_frame::Body::ShutdownFramework(shutdown));
+    let request = proto::link::RunTask { framework, task, launch_id: "l".to_owned() };
+    harness.answer(proto::link::master_frame::Body::RunTask(Box::new(request)));
+    let shutdown = proto::link::ShutdownFramework { framework_id: id };
+    harness.answer(proto::link::master_frame::Body::ShutdownFramework(shutdown));
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! Tests registration, pings, master epochs, and the resending of unacknowledged updates.
 
 use model::TaskState;
-use wire::link::{Ping, Refused, Registered, agent_frame, master_frame, refused};
-use wire::mesos::v1;
+use proto::link::{Ping, Refused, Registered, agent_frame, master_frame, refused};
+use proto::mesos::v1;
 
 use super::harness::*;
 use crate::{Command, ConnectionId, Effect, Entry, Record};
@@ -65,7 +65,7 @@ fn a_master_with_an_older_epoch_is_rejected() {
     let mut harness = Harness::admitted();
     harness.close();
     harness.open();
-    let answer = master_frame::Body::Reregistered(wire::link::Reregistered {
+    let answer = master_frame::Body::Reregistered(proto::link::Reregistered {
         agent_id: v1::AgentId { value: "S5".to_owned() },
         terms: terms(),
         master: None,
@@ -100,7 +100,7 @@ fn the_highest_epoch_survives_registering_as_a_new_agent() {
 fn frames_from_an_older_connection_are_ignored() {
     let mut harness = Harness::admitted();
     harness.reconnect();
-    let frame = wire::link::MasterFrame {
+    let frame = proto::link::MasterFrame {
         epoch: EPOCH,
         link: 1,
         body: Some(master_frame::Body::Ping(Ping { sequence: 1 })),

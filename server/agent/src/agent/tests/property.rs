@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use model::TaskState;
 use proptest::prelude::*;
-use wire::link::{Ping, UpdateStatus, master_frame};
+use proto::link::{Ping, UpdateStatus, master_frame};
 
 use super::harness::*;
 use crate::container::{FoundContainer, FoundState};

@@ -1,7 +1,7 @@
 //! Restarting from the journal: nothing is lost, and nothing is started twice.
 
 use model::TaskState;
-use wire::link::agent_frame;
+use proto::link::agent_frame;
 
 use super::harness::*;
 use crate::container::{FoundContainer, FoundState};
@@ -250,7 +250,7 @@ fn the_boot_id_from_before_the_first_registration_is_remembered() {
 }
 
 /// Extracts the `Reregister` message from the effects.
-fn reregistration(effects: &[Effect]) -> Option<wire::link::Reregister> {
+fn reregistration(effects: &[Effect]) -> Option<proto::link::Reregister> {
     frames(effects).into_iter().find_map(|body| match body {
         agent_frame::Body::Reregister(reregistration) => Some(reregistration),
         _ => None,

@@ -1,9 +1,9 @@
 //! Tests that secrets are passed to the container and do not leak anywhere else.
 
 use model::TaskState;
+use proto::mesos::v1::environment::Variable;
+use proto::mesos::v1::{Environment, Secret, TaskInfo};
 use serde_json::json;
-use wire::mesos::v1::environment::Variable;
-use wire::mesos::v1::{Environment, Secret, TaskInfo};
 
 use super::commands::process;
 use super::harness::*;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use model::{ContainerId, TaskState, Timestamp};
-use wire::link::master_frame;
-use wire::mesos::v1;
-use wire::mesos::v1::task_status::{Reason, Source};
+use proto::link::master_frame;
+use proto::mesos::v1;
+use proto::mesos::v1::task_status::{Reason, Source};
 
 use super::commands::{launched, process};
 use super::harness::*;
@@ -49,7 +49,7 @@ fn graces(effects: &[Effect]) -> Vec<u64> {
 }
 
 fn tear_down(harness: &mut Harness) -> Vec<Effect> {
-    let request = wire::link::ShutdownFramework { framework_id: framework() };
+    let request = proto::link::ShutdownFramework { framework_id: framework() };
     harness.answer(master_frame::Body::ShutdownFramework(request))
 }
 
@@ -68,7 +68,7 @@ fn kills_and_shutdowns_use_the_kill_policy_or_their_default_grace() {
         };
         assert_eq!(graces(&started().kill("t", None)), [killed], "{policy:?}");
         assert_eq!(graces(&tear_down(&mut started())), [shut_down], "{policy:?}");
-        let shutdown = master_frame::Body::Shutdown(wire::link::Shutdown { message: None });
+        let shutdown = master_frame::Body::Shutdown(proto::link::Shutdown { message: None });
         assert_eq!(graces(&started().answer(shutdown)), [shut_down], "{policy:?}");
     }
 }
@@ -117,7 +117,7 @@ fn with_time_limit(task: v1::TaskInfo, limit: i64) -> v1::TaskInfo {
 fn pass(harness: &mut Harness, seconds: u64) -> Vec<Effect> {
     let mut effects = Vec::new();
     for _ in 0..seconds {
-        harness.answer(master_frame::Body::Ping(wire::link::Ping::default()));
+        harness.answer(master_frame::Body::Ping(proto::link::Ping::default()));
         effects.extend(harness.pass(1));
     }
     effects
@@ -259,12 +259,12 @@ fn a_drain_limits_the_grace_period_of_new_and_running_kills() {
     let drain = |seconds: i64| {
         let max_grace_period = Some(v1::DurationInfo { nanoseconds: seconds * 1_000_000_000 });
         let config = Some(v1::DrainConfig { max_grace_period, mark_gone: None });
-        master_frame::Body::UpdateDrain(wire::link::UpdateDrain { config, started_at: None })
+        master_frame::Body::UpdateDrain(proto::link::UpdateDrain { config, started_at: None })
     };
     let mut harness = Harness::admitted();
     harness.running("nginx.1");
     assert!(graces(&harness.answer(drain(2))).is_empty());
-    let shutdown = master_frame::Body::Shutdown(wire::link::Shutdown::default());
+    let shutdown = master_frame::Body::Shutdown(proto::link::Shutdown::default());
     assert_eq!(graces(&harness.answer(shutdown)), [2]);
     assert_eq!(graces(&harness.answer(drain(1))), [1]);
 }

@@ -1,8 +1,8 @@
 use model::TaskState;
-use wire::link::master_frame;
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::scheduler::{Call, call};
-use wire::mesos::v1::task_status::Reason;
+use proto::link::master_frame;
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::{Call, call};
+use proto::mesos::v1::task_status::Reason;
 
 use crate::fixture::{
     cluster, events, frames, offered, offers, reply, resources, sent_updates, task, updates,
@@ -11,7 +11,7 @@ use crate::{Command, Effect, Reply};
 
 const TOTAL: &str = "cpus:4;mem:1000;ports:[31000-31009]";
 
-fn run_tasks(effects: &[Effect]) -> Vec<&wire::link::RunTask> {
+fn run_tasks(effects: &[Effect]) -> Vec<&proto::link::RunTask> {
     frames(effects)
         .into_iter()
         .filter_map(|frame| match frame {

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use wire::link::{Register, agent_frame};
-use wire::mesos::v1::{agent_info, task_status::Reason};
+use proto::link::{Register, agent_frame};
+use proto::mesos::v1::agent_info;
+use proto::mesos::v1::task_status::Reason;
 
 use super::*;
 use crate::fixture::{description, updates, uuid};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use wire::mesos::v1::allocator::inverse_offer_status::Status;
+use proto::mesos::v1::allocator::inverse_offer_status::Status;
 
 use super::*;
 

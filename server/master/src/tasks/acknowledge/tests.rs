@@ -1,7 +1,7 @@
 use model::TaskState;
-use wire::link::master_frame;
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::scheduler::{Call, call};
+use proto::link::master_frame;
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::{Call, call};
 
 use crate::fixture::{Cluster, cluster, frames, task, uuid};
 
@@ -87,15 +87,15 @@ fn the_number_of_completed_tasks_is_capped() {
 fn acknowledging_an_earlier_update_does_not_complete_a_terminal_task() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     let link = cluster.get_agent("m-S0").link.unwrap();
-    let mut update = wire::link::UpdateStatus {
+    let mut update = proto::link::UpdateStatus {
         framework_id: pb::FrameworkId { value: "m-0000".into() },
         latest_state: TaskState::Finished.number(),
-        ..wire::link::UpdateStatus::default()
+        ..proto::link::UpdateStatus::default()
     };
     update.status.task_id.value = "t".into();
     update.status.state = TaskState::Running.number();
     update.status.uuid = Some(uuid(1));
-    cluster.frame(link, wire::link::agent_frame::Body::UpdateStatus(update));
+    cluster.frame(link, proto::link::agent_frame::Body::UpdateStatus(update));
     acknowledge(&mut cluster, "m-S0", "t", 1);
     assert_eq!(
         cluster.get_task("t").state,

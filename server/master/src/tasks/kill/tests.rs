@@ -1,5 +1,5 @@
 use model::TaskState;
-use wire::link::master_frame;
+use proto::link::master_frame;
 
 use crate::fixture::{cluster, frames, sent_updates, task};
 use crate::tasks::kill_call;
@@ -38,7 +38,7 @@ fn a_kill_waits_for_the_agent_to_reregister_after_a_leader_change() {
         let cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
         let mut cluster = cluster.fail_over();
         let mut info = crate::fixture::framework_info("F");
-        info.id = Some(wire::mesos::v1::FrameworkId { value: "m-0000".into() });
+        info.id = Some(proto::mesos::v1::FrameworkId { value: "m-0000".into() });
         cluster.subscribe(info);
         let effects = cluster.call(kill_call("t", named));
         assert!(sent_updates(&effects).is_empty());

@@ -1,9 +1,9 @@
 use model::TaskState;
-use wire::link::{UpdateStatus, agent_frame};
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::scheduler::Call;
-use wire::mesos::v1::scheduler::call::{self, reconcile};
-use wire::mesos::v1::task_status::{Reason, Source};
+use proto::link::{UpdateStatus, agent_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::Call;
+use proto::mesos::v1::scheduler::call::{self, reconcile};
+use proto::mesos::v1::task_status::{Reason, Source};
 
 use crate::fixture::{Cluster, cluster, framework_info, sent_updates, task, updates};
 

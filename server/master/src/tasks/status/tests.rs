@@ -1,5 +1,5 @@
 use model::TaskState;
-use wire::link::master_frame;
+use proto::link::master_frame;
 
 use crate::fixture::{
     cluster, frames, framework_info, offers, resources, sent_updates, task, updates, uuid,
@@ -39,7 +39,7 @@ fn launch_progress_is_sent_only_to_frameworks_that_opt_in() {
         "without the label no progress is sent"
     );
     let mut info = framework_info("F");
-    info.id = Some(wire::mesos::v1::FrameworkId { value: "m-0000".into() });
+    info.id = Some(proto::mesos::v1::FrameworkId { value: "m-0000".into() });
     let label =
         serde_json::json!({"labels": [{"key": wire::mesos::PROGRESS_LABEL, "value": "true"}]});
     info.labels = Some(serde_json::from_value(label).unwrap());
@@ -105,7 +105,7 @@ fn a_task_whose_id_was_reused_elsewhere_is_killed_on_the_returning_agent() {
     // not know the unreachable task and therefore accepts the id.
     let mut cluster = cluster.fail_over();
     let mut info = framework_info("F");
-    info.id = Some(wire::mesos::v1::FrameworkId { value: "m-0000".into() });
+    info.id = Some(proto::mesos::v1::FrameworkId { value: "m-0000".into() });
     cluster.subscribe(info);
     cluster.reregister("m-S1", TOTAL, &[(task("t@m-S1", "cpus:1"), TaskState::Running)]);
     let effects = cluster.reregister("m-S0", TOTAL, &[(task("t", "cpus:1"), TaskState::Running)]);
@@ -145,15 +145,15 @@ fn an_update_for_a_removed_framework_shuts_it_down_on_the_agent() {
 fn a_terminal_latest_state_frees_resources_before_the_final_update() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
     let link = cluster.get_agent("m-S0").link.unwrap();
-    let mut update = wire::link::UpdateStatus {
-        framework_id: wire::mesos::v1::FrameworkId { value: "m-0000".into() },
+    let mut update = proto::link::UpdateStatus {
+        framework_id: proto::mesos::v1::FrameworkId { value: "m-0000".into() },
         latest_state: TaskState::Finished.number(),
-        ..wire::link::UpdateStatus::default()
+        ..proto::link::UpdateStatus::default()
     };
     update.status.task_id.value = "t".into();
     update.status.state = TaskState::Running.number();
     update.status.uuid = Some(uuid(2));
-    let effects = cluster.frame(link, wire::link::agent_frame::Body::UpdateStatus(update));
+    let effects = cluster.frame(link, proto::link::agent_frame::Body::UpdateStatus(update));
     assert_eq!(
         updates(&effects)[0].state,
         TaskState::Running.number(),

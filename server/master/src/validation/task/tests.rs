@@ -1,5 +1,6 @@
 use model::{Resources, Timestamp};
-use wire::mesos::v1::{self as pb, health_check};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::health_check;
 
 use super::*;
 use crate::Connection;

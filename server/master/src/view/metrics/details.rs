@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use model::TaskState;
-use wire::mesos::v1::offer::operation;
-use wire::mesos::v1::scheduler::{call, event};
+use proto::mesos::v1::offer::operation;
+use proto::mesos::v1::scheduler::{call, event};
 
 use super::float;
 use crate::counters::Counted;

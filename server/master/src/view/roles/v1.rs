@@ -1,8 +1,8 @@
 //! The roles in the format of the operator API.
 
 use model::Role;
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::master::response::GetRoles;
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::master::response::GetRoles;
 
 use crate::snapshot::Snapshot;
 

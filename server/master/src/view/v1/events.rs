@@ -1,8 +1,8 @@
 //! The events of the operator API.
 
-use wire::mesos::v1::TaskStatus;
-use wire::mesos::v1::master::Event;
-use wire::mesos::v1::master::event::{
+use proto::mesos::v1::TaskStatus;
+use proto::mesos::v1::master::Event;
+use proto::mesos::v1::master::event::{
     AgentAdded, AgentRemoved, FrameworkAdded, FrameworkRemoved, FrameworkUpdated, Subscribed,
     TaskAdded, TaskUpdated, Type,
 };
@@ -44,7 +44,7 @@ pub fn event(change: &Change) -> Event {
             Event { agent_added, ..event_of(Type::AgentAdded) }
         }
         Change::AgentRemoved(id) => {
-            let agent_id = wire::mesos::v1::AgentId { value: id.to_string() };
+            let agent_id = proto::mesos::v1::AgentId { value: id.to_string() };
             Event { agent_removed: Some(AgentRemoved { agent_id }), ..event_of(Type::AgentRemoved) }
         }
         Change::FrameworkAdded(framework) => {

@@ -12,12 +12,12 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use axum::response::Response;
 use bytes::{Bytes, BytesMut};
 use futures_util::stream;
+use proto::mesos::v1::DurationInfo;
+use proto::mesos::v1::agent::ProcessIo;
+use proto::mesos::v1::agent::process_io::{self, Control, Data, control, data};
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
 use tokio::time::{Instant, sleep};
-use wire::mesos::v1::DurationInfo;
-use wire::mesos::v1::agent::ProcessIo;
-use wire::mesos::v1::agent::process_io::{self, Control, Data, control, data};
 
 use super::waiting::Watch;
 use crate::agent::http::{Api, files};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use agent_core::{Phase, Snapshot};
 use model::AgentId;
 use model::v1::resources_to_v1;
-use wire::mesos::v1;
-use wire::mesos::v1::agent::response::{
+use proto::mesos::v1;
+use proto::mesos::v1::agent::response::{
     GetAgent, GetExecutors, GetFlags, GetFrameworks, GetMetrics, GetState, GetTasks, GetVersion,
     get_executors, get_frameworks,
 };

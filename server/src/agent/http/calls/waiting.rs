@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use agent_core::{Phase, Snapshot, Task};
 use axum::http::StatusCode;
+use proto::mesos::v1;
+use proto::mesos::v1::agent::response::WaitContainer;
 use tokio::sync::{OwnedSemaphorePermit, watch};
-use wire::mesos::v1;
-use wire::mesos::v1::agent::response::WaitContainer;
 
 use crate::agent::http::{Api, MAX_FOLLOWING};
 use crate::operator::transport::Rejection;

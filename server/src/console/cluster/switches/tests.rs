@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use master_core::{Command, Master, Switch};
 use model::RequestId;
-use wire::mesos::v1::{self as pb, maintenance::Window};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::maintenance::Window;
 
 use crate::console::cluster::tests::{apply, console, master};
 use crate::console::tests::{TestResponse, assert_has, config, get};

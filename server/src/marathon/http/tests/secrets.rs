@@ -3,8 +3,8 @@
 use axum::Router;
 use axum::body::Body;
 use axum::http::Request;
+use proto::mesos::v1::{self, Secret};
 use serde_json::{Value, json};
-use wire::mesos::v1::{self, Secret};
 use wire::secrets::{MAX_BYTES, PATH};
 
 use super::{Cluster, TestResponse, accepted, get, raw, send};

@@ -3,9 +3,9 @@
 use axum::http::StatusCode;
 use master_core::Switch;
 use model::AgentId;
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::master::call::Type;
-use wire::mesos::v1::master::{Call, Duration};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::master::call::Type;
+use proto::mesos::v1::master::{Call, Duration};
 
 use super::required;
 use crate::operator::transport::Rejection;

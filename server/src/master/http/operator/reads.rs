@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use master_core::Snapshot;
 use master_core::view::v1 as view;
-use wire::mesos::v1 as pb;
-use wire::mesos::v1::master::call::Type;
-use wire::mesos::v1::master::{Response, response};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::master::call::Type;
+use proto::mesos::v1::master::{Response, response};
 
 use crate::auth::Caller;
 use crate::master::Shared;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::response::{IntoResponse as _, Response};
 use bytes::BytesMut;
 use master_core::{Change, Command, view};
-use wire::mesos::v1::master::{Event, event};
+use proto::mesos::v1::master::{Event, event};
 
 use crate::auth::Caller;
 use crate::master::http::responses;

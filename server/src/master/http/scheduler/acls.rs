@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use master_core::{Snapshot, roles_of, validation};
 use model::FrameworkId;
-use wire::mesos::v1::FrameworkInfo;
-use wire::mesos::v1::scheduler::Call;
+use proto::mesos::v1::FrameworkInfo;
+use proto::mesos::v1::scheduler::Call;
 
 use crate::auth::policy::Action;
 use crate::auth::{Caller, Identity};

@@ -2,7 +2,7 @@
 
 use master_core::Snapshot;
 use model::FrameworkId;
-use wire::mesos::v1::scheduler::Call;
+use proto::mesos::v1::scheduler::Call;
 
 /// Checks that the call's framework belongs to the principal `name`, and fills in the principal if the call omits it.
 ///

@@ -40,7 +40,7 @@ async fn with_tasks(cluster: &Cluster) -> (Agent, String, Events) {
 
     let mut agent = cluster.connect();
     for part in link::split(frame) {
-        let record = wire::recordio::encode(&part.encode_to_vec());
+        let record = proto::recordio::encode(&part.encode_to_vec());
         agent.connection.write_all(&record).await.unwrap();
     }
     let answer = agent.next().await.body;
@@ -98,7 +98,7 @@ async fn an_incomplete_re_registration_closes_the_link_without_a_reply() {
     parts.push(AgentFrame { epoch: 0, link: 0, body: Some(pong) });
     let mut agent = cluster.connect();
     for part in parts {
-        let record = wire::recordio::encode(&part.encode_to_vec());
+        let record = proto::recordio::encode(&part.encode_to_vec());
         agent.connection.write_all(&record).await.unwrap();
     }
     let mut answer = Vec::new();

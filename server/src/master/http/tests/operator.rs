@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use wire::mesos::v1::master as api;
+use proto::mesos::v1::master as api;
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! Roles and ACLs on the master's port.
 
-use wire::mesos::v1::master as api;
+use proto::mesos::v1::master as api;
 
 use super::*;
 use crate::auth::policy::Action;

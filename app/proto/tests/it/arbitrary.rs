@@ -6,8 +6,8 @@ use bytes::Bytes;
 use proptest::collection::{btree_map, vec};
 use proptest::option::of;
 use proptest::prelude::*;
-use wire::mesos::v1::scheduler::{Call, Event, call, event};
-use wire::mesos::v1::*;
+use proto::mesos::v1::scheduler::{Call, Event, call, event};
+use proto::mesos::v1::*;
 
 fn text() -> impl Strategy<Value = String> {
     prop_oneof!["[a-z0-9._-]{0,12}", "\\PC{0,6}"]

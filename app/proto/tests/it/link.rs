@@ -2,12 +2,12 @@
 
 use proptest::prelude::*;
 use prost::Message;
-use wire::link::{
+use proto::link::{
     AgentFrame, HeldTask, JoinError, Joiner, MAX_FRAME, MasterFrame, Pong, Reregister, RunTask,
     agent_frame, master_frame, split,
 };
-use wire::mesos::v1::{AgentId, FrameworkInfo, Task, TaskId, TaskInfo};
-use wire::recordio::{self, Decoder};
+use proto::mesos::v1::{AgentId, FrameworkInfo, Task, TaskId, TaskInfo};
+use proto::recordio::{self, Decoder};
 
 #[test]
 fn a_frame_round_trips_through_recordio() {

@@ -1,13 +1,13 @@
 //! The rules of Mesos' JSON converter, with one test for each.
 
-use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
-use wire::mesos::v1::scheduler::{AttributeConstraint, Call, attribute_constraint, call};
-use wire::mesos::v1::{
+use proto::mesos::v1::scheduler::{AttributeConstraint, Call, attribute_constraint, call};
+use proto::mesos::v1::{
     CommandInfo, ContainerInfo, Environment, Filters, FrameworkInfo, HealthCheck, Labels,
     MasterInfo, Resource, TaskInfo, TaskStatus, container_info, framework_info, network_info,
     value,
 };
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 
 fn read<T: DeserializeOwned>(document: Value) -> T {
     serde_json::from_value(document).expect("the document must be accepted")

@@ -1,6 +1,6 @@
 //! The executor API.
 
-use wire::mesos::v1::executor::{Call, Event};
+use proto::mesos::v1::executor::{Call, Event};
 
 use crate::{assert_round_trip, records};
 

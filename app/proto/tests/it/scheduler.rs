@@ -1,7 +1,7 @@
 //! The scheduler API, from SUBSCRIBE to the last acknowledgement.
 
-use wire::mesos::v1::scheduler::{Call, Event, call, event};
-use wire::mesos::v1::{MasterInfo, TaskState, task_status};
+use proto::mesos::v1::scheduler::{Call, Event, call, event};
+use proto::mesos::v1::{MasterInfo, TaskState, task_status};
 
 use crate::{assert_round_trip, records};
 
@@ -43,7 +43,7 @@ fn serialised_events_match_the_golden_stream_byte_for_byte() {
     let mut stream = bytes::BytesMut::new();
     for record in records(STREAM) {
         let event: Event = serde_json::from_str(&record).unwrap();
-        wire::recordio::encode_into(&serde_json::to_vec(&event).unwrap(), &mut stream);
+        proto::recordio::encode_into(&serde_json::to_vec(&event).unwrap(), &mut stream);
     }
     assert_eq!(stream, STREAM);
 }

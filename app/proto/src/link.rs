@@ -3,7 +3,7 @@
 //! The agent sends `GET /ekiden/v1/agent-link` with `Upgrade: ekiden-agent-link/1`. After that, both sides exchange
 //! protobuf messages in RecordIO frames: the agent sends [`AgentFrame`] and the master sends [`MasterFrame`]. Messages
 //! arrive in order, and none is carried over to a later connection. The protocol is described in
-//! `app/wire/proto/ekiden/link/v1/link.proto`.
+//! `app/proto/proto/ekiden/link/v1/link.proto`.
 
 mod messages;
 mod parts;

@@ -1,0 +1,13 @@
+//! The protobuf messages that masters, agents and frameworks exchange, with their JSON encoding.
+//!
+//! * [`mesos::v1`]: the messages of the v1 APIs.
+//! * [`link`]: the messages between master and agent.
+//! * [`recordio`]: the framing of the v1 event streams and of the agent link.
+//!
+//! The messages are generated from the folder `proto`. The browser does without this crate.
+#![forbid(unsafe_code)]
+
+mod json;
+pub mod link;
+pub mod mesos;
+pub mod recordio;
