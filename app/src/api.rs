@@ -15,8 +15,8 @@ mod etag_cache;
 #[cfg(feature = "hydrate")]
 mod fetch;
 
+use console_data::FindResults;
 use futures_util::future::BoxFuture;
-use wire::console::FindResults;
 
 use crate::backend::ConsoleError;
 
@@ -26,7 +26,7 @@ pub type Pending<T> = BoxFuture<'static, Result<T, ConsoleError>>;
 /// Searches for apps and agents whose names contain `text`.
 pub fn find(text: &str) -> Pending<FindResults> {
     #[cfg(feature = "hydrate")]
-    return fetch::json(format!("/ui/api/v1/find?q={}", wire::console::escape(text)));
+    return fetch::json(format!("/ui/api/v1/find?q={}", console_data::escape(text)));
     #[cfg(not(feature = "hydrate"))]
     {
         // Never called on the server: only typing in the browser triggers a search.

@@ -3,14 +3,14 @@
 
 use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
-use serde::{Deserialize, Serialize};
-use wire::console::{
+use console_data::{
     AgentDetail, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery,
     DeploymentList, DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, Frameworks,
     Home, ListQuery, MaintenancePlan, Overview, Page, PartQuery, Review, RoleList, SandboxPath,
     SearchQuery, TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
 };
+use futures_util::future::BoxFuture;
+use serde::{Deserialize, Serialize};
 use wire::marathon::ErrorBody;
 
 /// The reason why a page's data could not be loaded.

@@ -11,8 +11,8 @@ mod stream;
 
 use std::time::Duration;
 
+use console_data::Topic;
 use leptos::prelude::*;
-use wire::console::Topic;
 
 pub use rows::Rows;
 pub use stream::{Stream, StreamState};

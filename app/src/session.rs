@@ -17,8 +17,8 @@ pub(crate) fn has_ended() -> bool {
 
 #[cfg(feature = "hydrate")]
 mod browser {
+    use console_data::escape;
     use leptos::prelude::*;
-    use wire::console::escape;
 
     use super::SIGN_IN_PAGE;
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use wire::console::escape;
+use console_data::escape;
 use wire::strategy::{CanaryStep, MAX_SECONDS, MAX_STEPS, Strategy, Upgrade, default_timeout};
 
 /// Maximum number of characters per field to include in a URL. Any reasonable value is shorter.
@@ -231,7 +231,7 @@ fn move_point(number: f64, places: i8) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use wire::console::query_pairs;
+    use console_data::query_pairs;
 
     use super::*;
 

@@ -4,7 +4,7 @@ mod actions;
 pub mod batch;
 mod review;
 
-use wire::console::{
+use console_data::{
     AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
     DeploymentsQuery,
 };

@@ -1,10 +1,10 @@
 //! Requests made by the cluster console.
 
-use leptos::ev::SubmitEvent;
-use wire::console::{
+use console_data::{
     AgentDetail, AgentRow, Frameworks, Home, ListQuery, MaintenancePlan, Overview, Page, RoleList,
     ZnodeLookup, ZnodeQuery,
 };
+use leptos::ev::SubmitEvent;
 
 use super::Pending;
 #[cfg(not(feature = "hydrate"))]
@@ -87,7 +87,7 @@ mod side {
 
 #[cfg(feature = "hydrate")]
 mod side {
-    use wire::console::escape;
+    use console_data::escape;
 
     use super::{
         AgentDetail, AgentRow, Frameworks, Home, HomeQuery, ListQuery, MaintenancePlan, Overview,

@@ -1,9 +1,7 @@
 //! Requests for sandbox files. Both consoles use them.
 
+use console_data::{FileEntry, FilePart, Folder, Found, ListQuery, PartQuery, SearchQuery, escape};
 use serde::{Deserialize, Serialize};
-use wire::console::{
-    FileEntry, FilePart, Folder, Found, ListQuery, PartQuery, SearchQuery, escape,
-};
 
 use super::Pending;
 use crate::backend::ConsoleError;

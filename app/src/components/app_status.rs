@@ -1,6 +1,6 @@
 //! Shows an app's status as an icon and a label.
 
-use wire::console::AppStatus;
+use console_data::AppStatus;
 
 use crate::components::Tone;
 use crate::i18n::AppWords;

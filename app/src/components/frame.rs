@@ -1,9 +1,8 @@
 //! The frame around every page: navigation within and between the consoles, notices, and breadcrumbs.
 
+use console_data::Topic;
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-
-use wire::console::Topic;
 
 use crate::api;
 use crate::boot::{Boot, ConsoleKind};

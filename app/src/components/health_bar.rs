@@ -1,7 +1,7 @@
 //! A bar that shows how many instances are healthy, unhealthy and so on.
 
+use console_data::Tally;
 use leptos::prelude::*;
-use wire::console::Tally;
 
 use crate::i18n::AppWords;
 

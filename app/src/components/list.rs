@@ -2,10 +2,10 @@
 //!
 //! Everything is a link or a form, so it works without JavaScript. The state of a list is in the page's URL.
 
+use console_data::{Direction, ListQuery, PageNumbers, StateCount, query_pairs};
 use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
-use wire::console::{Direction, ListQuery, PageNumbers, StateCount, query_pairs};
 
 use crate::boot::Boot;
 use crate::components::Icon;

@@ -1,9 +1,9 @@
 //! The search dialog, which finds apps, agents and console pages by name. Ctrl+K opens it on every page.
 
+use console_data::{FindResults, escape};
 use leptos::html;
 use leptos::prelude::*;
 use wire::accounts::Role;
-use wire::console::{FindResults, escape};
 
 use crate::api;
 use crate::boot::{Boot, ConsoleKind, Lang};
@@ -219,7 +219,7 @@ fn go_to_first(_place: NodeRef<html::Dialog>) {}
 
 #[cfg(test)]
 mod tests {
-    use wire::console::AgentMatch;
+    use console_data::AgentMatch;
 
     use super::*;
 

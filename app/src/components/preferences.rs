@@ -1,9 +1,9 @@
 //! Theme and language toggles. They are links, so they work without JavaScript. If JavaScript is available, the theme
 //! changes immediately.
 
+use console_data::escape;
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::escape;
 
 use crate::boot::{Boot, Theme};
 use crate::components::Icon;

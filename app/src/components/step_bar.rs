@@ -1,7 +1,7 @@
 //! Shows a deployment as a progress bar with one segment per step.
 
+use console_data::{ActionRow, DeploymentRow};
 use leptos::prelude::*;
-use wire::console::{ActionRow, DeploymentRow};
 
 use crate::boot::Boot;
 use crate::i18n::apps::phrases;

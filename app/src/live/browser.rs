@@ -8,13 +8,13 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
+use console_data::{RESYNC, Topic};
 use js_sys::{Function, Promise, Reflect};
 use leptos::prelude::*;
 use leptos::wasm_bindgen::JsCast;
 use leptos::wasm_bindgen::closure::Closure;
 use wasm_bindgen::JsValue;
 use web_sys::{BroadcastChannel, Event, EventSource, MessageEvent};
-use wire::console::{RESYNC, Topic};
 
 use super::stream::{Stream, StreamState, reconnect_delay};
 

@@ -1,7 +1,7 @@
 //! The state of the event stream `/ui/api/v1/events` in the browser.
 
+use console_data::Topic;
 use leptos::prelude::*;
-use wire::console::Topic;
 
 /// The connection state of the event stream.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

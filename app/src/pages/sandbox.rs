@@ -12,9 +12,9 @@ mod search;
 mod view;
 mod viewer;
 
+use console_data::{ListQuery, escape, query_pairs};
 use leptos::prelude::*;
 use leptos_router::hooks::{use_location, use_params_map};
-use wire::console::{ListQuery, escape, query_pairs};
 
 use self::files::Files;
 use self::viewer::Viewer;

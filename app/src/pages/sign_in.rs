@@ -1,10 +1,10 @@
 //! The sign-in page of both consoles. It is public, so it contains no cluster data. It is rendered only on the server.
 
+use console_data::query_pairs;
 use leptos::prelude::*;
 use leptos_meta::{Title, provide_meta_context};
 use leptos_router::components::Router;
 use leptos_router::hooks::use_location;
-use wire::console::query_pairs;
 
 use crate::boot::Boot;
 use crate::components::{Icon, LangToggle, Mark, ThemeToggle};

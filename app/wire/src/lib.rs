@@ -3,7 +3,6 @@
 //! * [`mesos::v0`]: the JSON of the original endpoints of master and agent.
 //! * [`marathon`]: the JSON of Marathon's API.
 //! * [`changes`], [`progress`], [`strategy`]: the JSON of our additions to that API.
-//! * [`console`]: the JSON of the consoles' own API.
 //! * [`directory`]: the JSON that the master streams to name servers.
 //! * [`history`]: the JSON of the history API on both ports.
 //! * [`accounts`]: the roles of users.
@@ -20,7 +19,6 @@ pub mod accounts;
 pub mod audit;
 pub mod certificates;
 pub mod changes;
-pub mod console;
 pub mod directory;
 pub mod history;
 pub mod json_text;

@@ -4,8 +4,8 @@
 use std::io::{IsTerminal as _, stdin};
 
 use anyhow::{Result, ensure};
+use console_data::escape;
 use http::Method;
-use wire::console::escape;
 
 use super::Redacted;
 use super::users::{NewPassword, NewRole, NewToken, NewUser, PATH, User, Users};

@@ -8,13 +8,13 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
+use console_data::escape;
 use coordination::Election;
 use http::header::{COOKIE, ORIGIN, SET_COOKIE};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue};
 use serde_json::{Value, json};
 use wire::audit::Outcome;
-use wire::console::escape;
 
 use super::credentials::Presented;
 use super::gate::{Denied, client};

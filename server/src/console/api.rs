@@ -10,11 +10,11 @@ use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
-use serde::Serialize;
-use wire::console::{
+use console_data::{
     AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ListQuery, PartQuery, SearchQuery,
     TaskScope, ZnodeQuery, query_pairs,
 };
+use serde::Serialize;
 
 use super::etag;
 use super::files::{Download, DownloadRequest, MAX_READ};

@@ -27,16 +27,16 @@ use std::sync::Arc;
 use app::backend::{BackendFuture, LogLocation};
 use app::{AppsBackend, ConsoleError, FilesBackend};
 use axum::response::Response;
+use console_data::{
+    AppDetail, AppList, AppPart, AppQuery, AppRow, AppsQuery, ChangeList, ChangesQuery,
+    DeploymentList, DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, ListQuery,
+    MAX_RESULTS, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail, TroubleKind,
+};
 use coordination::NoSpace;
 use marathon_core::access::Scope;
 use marathon_core::{Settings, Snapshot};
 use model::{AppId, Instant, TaskId};
 use store::{History, PageQuery, TaskFilter, TaskRecord};
-use wire::console::{
-    AppDetail, AppList, AppPart, AppQuery, AppRow, AppsQuery, ChangeList, ChangesQuery,
-    DeploymentList, DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, ListQuery,
-    MAX_RESULTS, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail, TroubleKind,
-};
 use wire::marathon::ErrorBody;
 
 use super::files::{Download, DownloadRequest};

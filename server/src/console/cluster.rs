@@ -14,14 +14,14 @@ use std::sync::Arc;
 
 use app::backend::BackendFuture;
 use app::{ClusterBackend, ConsoleError, FilesBackend};
-use master_core::Snapshot;
-use model::AgentId;
-use tokio::sync::watch;
-use wire::console::{
+use console_data::{
     AgentDetail, AgentRow, FileEntry, FilePart, FindResults, Folder, Found, Frameworks, Home,
     ListQuery, MaintenancePlan, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery,
     TaskRow, TaskScope, Topic, ZnodeLookup, ZnodeQuery,
 };
+use master_core::Snapshot;
+use model::AgentId;
+use tokio::sync::watch;
 
 pub(crate) use self::rows::{amount_of, task_row};
 use super::ForCaller;

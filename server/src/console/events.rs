@@ -11,10 +11,10 @@ use axum::Router;
 use axum::http::HeaderMap;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::routing::get;
+use console_data::{Change, HEARTBEAT, RESYNC, Topic};
 use futures_util::stream::{self, Stream};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-use wire::console::{Change, HEARTBEAT, RESYNC, Topic};
 
 use crate::clock::Clock;
 

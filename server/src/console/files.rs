@@ -21,15 +21,15 @@ use axum::http::header::{
 use axum::http::{HeaderMap, HeaderValue, Request, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use console_data::{
+    FileEntry, FilePart, Folder, Found, ListQuery, Page, PartQuery, SearchQuery, escape,
+    query_pairs,
+};
 use http_body_util::{BodyExt, Empty, Limited};
 use hyper::body::Incoming;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use serde::de::DeserializeOwned;
-use wire::console::{
-    FileEntry, FilePart, Folder, Found, ListQuery, Page, PartQuery, SearchQuery, escape,
-    query_pairs,
-};
 
 use crate::auth::Login;
 use crate::tls::{Connector, Role, with_causes};

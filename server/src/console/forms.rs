@@ -21,11 +21,11 @@ use axum::http::header::{ACCEPT, CONTENT_TYPE, HOST, HeaderMap, HeaderName, ORIG
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
+use console_data::{Side, query_pairs};
 use http_body_util::{BodyExt, Limited};
 use model::{AppId, Timestamp};
 use subtle::ConstantTimeEq;
 use tower::ServiceExt as _;
-use wire::console::{Side, query_pairs};
 
 use super::{Site, api, pages, request};
 use crate::audit::{self, Note};

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use wire::console::{
+use console_data::{
     AgentRow, Amount, Direction, FrameworkRow, ListQuery, Page, StateCount, TaskRow,
 };
 

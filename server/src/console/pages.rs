@@ -7,9 +7,9 @@ use axum::extract::{Extension, Path, Request, State};
 use axum::http::header::CONTENT_SECURITY_POLICY;
 use axum::http::{HeaderValue, Method};
 use axum::response::{IntoResponse, Redirect, Response};
+use console_data::{DeploymentsQuery, escape, query_pairs};
 use leptos::nonce::Nonce;
 use leptos::prelude::*;
-use wire::console::{DeploymentsQuery, escape, query_pairs};
 
 use super::{Backend, Site, api, forms, request, security};
 

@@ -6,7 +6,7 @@ use axum::extract::{RawQuery, Request};
 use axum::http::header::{ACCEPT_LANGUAGE, COOKIE, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
-use wire::console::query_pairs;
+use console_data::query_pairs;
 
 use super::Site;
 use crate::auth::Caller;

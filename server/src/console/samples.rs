@@ -5,7 +5,7 @@ use std::sync::Arc;
 use app::backend::BackendFuture;
 use app::{ClusterBackend, ConsoleError, FilesBackend};
 use axum::response::IntoResponse;
-use wire::console::{
+use console_data::{
     AgentCounts, AgentDetail, AgentMatch, AgentRow, AgentState, Amount, ClusterResources,
     FileEntry, FilePart, FindResults, Folder, Found, FrameworkRow, Frameworks, Home, ListQuery,
     MaintenancePlan, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery, TaskCounts,

@@ -227,7 +227,7 @@ async fn a_preference_is_kept_in_a_cookie() {
 #[tokio::test]
 async fn the_api_gives_the_same_data_as_json() {
     let home = get(cluster(), "/ui/api/v1/home?q=nginx", &[]).await;
-    let home: wire::console::Home = serde_json::from_str(&home.body).unwrap();
+    let home: console_data::Home = serde_json::from_str(&home.body).unwrap();
     assert_eq!((home.active.matching, home.active.total), (3, 6));
     let invalid = get(cluster(), "/ui/api/v1/tasks?scope=all", &[]).await;
     assert_eq!(invalid.status, StatusCode::BAD_REQUEST);

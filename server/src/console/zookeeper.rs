@@ -10,12 +10,12 @@ pub(super) mod tests;
 use std::time::Duration;
 
 use app::ConsoleError;
-use coordination::Cluster;
-use model::Timestamp;
-use wire::console::{
+use console_data::{
     AclRow, Direction, Page, Topic, ZnodeContent, ZnodeDetail, ZnodeKind, ZnodeLookup, ZnodeOwner,
     ZnodeQuery, ZnodeRow, ZnodeStat,
 };
+use coordination::Cluster;
+use model::Timestamp;
 use zookeeper_core::{Lifetime, SessionId, StateMachine, Tree, Znode, parent, validate};
 
 use super::ChangeFeed;

@@ -11,6 +11,7 @@ use axum::extract::{RawQuery, State};
 use axum::http::{Extensions, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use console_data::query_pairs;
 use marathon_core::access::Scope;
 use model::Timestamp;
 use serde_json::json;
@@ -19,7 +20,6 @@ use store::{
     TaskRecord, VersionFilter, VersionRecord,
 };
 use tracing::warn;
-use wire::console::query_pairs;
 use wire::history::{AppVersion, EndedTask, HistoryPage, PastDeployment};
 
 use crate::auth::Caller;

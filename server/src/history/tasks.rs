@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use console_data::TaskRow;
 use master_core::{Framework, Snapshot, Task};
 use model::{Epoch, FrameworkId, Timestamp};
 use proto::mesos::v1::task_status::Reason;
 use store::{History, PageQuery, Record, TaskFilter, TaskRecord};
 use tokio::sync::watch;
 use tracing::{debug, warn};
-use wire::console::TaskRow;
 
 use crate::clock::Clock;
 use crate::console::cluster::{Published, amount_of, task_row};

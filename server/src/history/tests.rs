@@ -7,6 +7,7 @@ use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, StatusCode};
 use bytes::Bytes;
+use console_data::{ListQuery, TaskScope};
 use master_core::{Command, LinkId, Master, StreamId};
 use model::{Epoch, RequestId};
 use proto::link::{AgentFrame, HeldTask, Reregister, UpdateStatus, agent_frame};
@@ -17,7 +18,6 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
-use wire::console::{ListQuery, TaskScope};
 
 use super::*;
 use crate::console::cluster::tests::{apply, description, frame, master_of, status};

@@ -4,7 +4,7 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use wire::console::{Addresses, PortAddresses};
+use console_data::{Addresses, PortAddresses};
 use wire::routes::{App, Target};
 
 use super::labels::Options;

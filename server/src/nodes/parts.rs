@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::{Extension, Router};
+use console_data::Topic;
 use coordination::{Election, Node};
 use store::History;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
-use wire::console::Topic;
 
 use super::address::Address;
 use super::{Process, warn_when_open};

@@ -1,6 +1,6 @@
 //! Changes to apps and deployments. Each is one request to Marathon's public API, and can be shown as a `curl` command.
 
-use wire::console::{Side, escape};
+use console_data::{Side, escape};
 use wire::marathon::{ErrorBody, ErrorDetails, Violation};
 use wire::strategy::Strategy;
 

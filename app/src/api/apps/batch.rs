@@ -7,7 +7,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wire::console::{AppsQuery, MAX_PAGE_SIZE, query_pairs};
+use console_data::{AppsQuery, MAX_PAGE_SIZE, query_pairs};
 
 use super::{Change, Outcome, Refusal};
 use crate::boot::Lang;

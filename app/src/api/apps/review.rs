@@ -1,6 +1,6 @@
 //! Previews an app update before it is sent.
 
-use wire::console::{Review, escape};
+use console_data::{Review, escape};
 
 use super::Refusal;
 use crate::definition::Update;

@@ -1,6 +1,6 @@
 //! Strings about deployments: what they changed, how they ended, and what a rollback does.
 
-use wire::console::{AppChange, ChangeKind, FieldChange};
+use console_data::{AppChange, ChangeKind, FieldChange};
 
 use crate::boot::Lang;
 use crate::i18n::words;

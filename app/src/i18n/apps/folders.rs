@@ -1,6 +1,6 @@
 //! Strings for groups and for actions on several apps.
 
-use wire::console::GroupRow;
+use console_data::GroupRow;
 
 use super::phrases::counted;
 use crate::boot::Lang;

@@ -1,6 +1,6 @@
 //! Strings for the instance list, the task page, the kill dialog and failure reasons.
 
-use wire::console::{Trouble, TroubleKind};
+use console_data::{Trouble, TroubleKind};
 
 use crate::boot::Lang;
 use crate::i18n::words;

@@ -1,6 +1,6 @@
 //! Application console strings that contain numbers or names.
 
-use wire::console::{ActionRow, CheckRow};
+use console_data::{ActionRow, CheckRow};
 
 use super::timeline::TimelineWords;
 use crate::api::apps::Control;

@@ -1,6 +1,6 @@
 //! UI text for change records, timelines and rollbacks, and for explaining what a deployment is waiting for.
 
-use wire::console::{
+use console_data::{
     ChangeKind, ChangedGroup, Effect, InstanceCounts, Operation, Side, StagePhase, StageSplit,
     WaitCause,
 };

@@ -1,6 +1,6 @@
 //! Strings for drains, maintenance and roles.
 
-use wire::console::{Period, RunningDrain};
+use console_data::{Period, RunningDrain};
 
 use crate::boot::Lang;
 use crate::format;

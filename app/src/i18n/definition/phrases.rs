@@ -1,6 +1,6 @@
 //! Parameterised messages about app definitions, such as validation errors.
 
-use wire::console::Effect;
+use console_data::Effect;
 use wire::json_text::MistakeKind;
 
 use crate::boot::Lang;

@@ -4,14 +4,11 @@ mod action;
 mod batch;
 mod preview;
 
+use console_data::RollbackPreview;
 use leptos::html;
 use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
-use wire::console::RollbackPreview;
-
-use action::{Action, last_part};
-use preview::{Preview, allows};
 
 use super::modal::Modal;
 use super::urls;
@@ -23,6 +20,8 @@ use crate::format;
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases::{self, Done};
 use crate::viewer;
+use action::{Action, last_part};
+use preview::{Preview, allows};
 
 pub(super) use action::{Facts, done};
 pub(super) use batch::BatchDialogs;

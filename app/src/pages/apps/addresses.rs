@@ -1,7 +1,7 @@
 //! Lists the addresses at which an app can be reached, and what each address requires in order to work.
 
+use console_data::{Addresses, AppDetail, PortAddresses};
 use leptos::prelude::*;
-use wire::console::{Addresses, AppDetail, PortAddresses};
 
 use crate::boot::{Boot, Lang};
 use crate::components::{CopyButton, Icon};

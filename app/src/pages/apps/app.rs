@@ -1,8 +1,8 @@
 //! The page of an app, `/ui/apps/<id>`, including its tabs. Also contains the pages of the app's tasks.
 
+use console_data::{AppDetail, AppPart, AppQuery, AppStatus, Tally, Topic};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::{AppDetail, AppPart, AppQuery, AppStatus, Tally, Topic};
 
 use super::actions::{ActionDialogs, Facts, act};
 use super::addresses::AddressPanel;

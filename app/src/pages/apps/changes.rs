@@ -3,9 +3,9 @@
 
 mod detail;
 
+use console_data::{ChangeList, ChangesQuery, Side, TimelineEntry, Topic, query_pairs, unescape};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::{ChangeList, ChangesQuery, Side, TimelineEntry, Topic, query_pairs, unescape};
 
 use super::timeline::Entries;
 use super::urls;

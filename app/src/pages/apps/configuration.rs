@@ -1,7 +1,7 @@
 //! The "Configuration" tab of an app: its definition and earlier versions.
 
+use console_data::{AppDetail, VersionRow};
 use leptos::prelude::*;
-use wire::console::{AppDetail, VersionRow};
 use wire::marathon::App;
 
 use super::modal::Modal;

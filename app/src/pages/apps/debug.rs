@@ -1,7 +1,7 @@
 //! The "Debug" tab of an app: why its instances are waiting, when it last changed, and its last task failure.
 
+use console_data::AppDetail;
 use leptos::prelude::*;
-use wire::console::AppDetail;
 use wire::marathon::QueueItem;
 
 use super::modal::Modal;

@@ -5,14 +5,9 @@ mod controls;
 mod ended;
 mod running;
 
+use console_data::{DeploymentList, DeploymentRow, DeploymentsQuery, Topic, query_pairs, unescape};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::{
-    DeploymentList, DeploymentRow, DeploymentsQuery, Topic, query_pairs, unescape,
-};
-
-use ended::{EndedPage, EndedTable};
-use running::Running;
 
 use super::actions::{ActionDialogs, Facts};
 use super::urls;
@@ -22,6 +17,8 @@ use crate::components::{Crumb, Crumbs, PageTitle};
 use crate::i18n::DeploymentWords;
 use crate::i18n::apps::deployments;
 use crate::live::{Live, live_page};
+use ended::{EndedPage, EndedTable};
+use running::Running;
 
 pub(super) use controls::Waits;
 

@@ -10,8 +10,8 @@ mod outcome;
 mod rejection;
 mod summary_panel;
 
+use console_data::Review;
 use leptos::prelude::*;
-use wire::console::Review;
 use wire::marathon::App;
 
 use super::actions::announce;

@@ -4,11 +4,11 @@ mod task;
 
 use std::collections::BTreeSet;
 
+use console_data::{AppDetail, InstanceRow, escape};
 use leptos::ev::MouseEvent;
 use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
-use wire::console::{AppDetail, InstanceRow, escape};
 
 use super::modal::Modal;
 use super::urls;

@@ -7,16 +7,9 @@ mod labels;
 mod selection;
 mod table;
 
+use console_data::{AppList, AppRow, AppsQuery, Topic};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::{AppList, AppRow, AppsQuery, Topic};
-
-use empty::Empty;
-use filters::{Facets, StatusChips};
-use folder::FolderButtons;
-use labels::LabelChips;
-use selection::Selection;
-use table::Table;
 
 use super::actions::{ActionDialogs, BatchDialogs, Facts};
 use super::modal::Modal;
@@ -29,6 +22,12 @@ use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
 use crate::live::{Live, live_page};
 use crate::viewer::{self, ForDeployers};
+use empty::Empty;
+use filters::{Facets, StatusChips};
+use folder::FolderButtons;
+use labels::LabelChips;
+use selection::Selection;
+use table::Table;
 
 const TOPICS: &[Topic] = &[Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Leader];
 

@@ -1,10 +1,10 @@
 //! The URL specifies which dialog is open: `?modal=scale&app=/nginx`. As a result, dialogs can be opened by links,
 //! survive a reload, and work without JavaScript.
 
+use console_data::{escape, query_pairs};
 use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
-use wire::console::{escape, query_pairs};
 
 /// URL parameters that belong to dialogs.
 const KEYS: [&str; 8] =

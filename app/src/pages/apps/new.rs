@@ -1,7 +1,7 @@
 //! Dialogs that create an app, edit one, or restore an earlier version.
 
+use console_data::AppDetail;
 use leptos::prelude::*;
-use wire::console::AppDetail;
 
 use super::editor::{Editor, Running, Subject};
 use super::modal::Modal;
@@ -93,7 +93,7 @@ pub(super) fn text(definition: &wire::marathon::App) -> String {
 
 #[cfg(test)]
 mod tests {
-    use wire::console::VersionRow;
+    use console_data::VersionRow;
     use wire::marathon::App;
 
     use super::*;

@@ -1,7 +1,7 @@
 //! Compares two definitions and shows what a change does to the instances.
 
+use console_data::{Effect, Review, RunningTask};
 use leptos::prelude::*;
-use wire::console::{Effect, Review, RunningTask};
 use wire::marathon::App;
 
 use super::new::text;

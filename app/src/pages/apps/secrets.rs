@@ -2,9 +2,9 @@
 
 mod dialog;
 
+use console_data::{ListQuery, Page, Topic};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::{ListQuery, Page, Topic};
 use wire::secrets::{List, Summary};
 
 use self::dialog::SecretDialogs;

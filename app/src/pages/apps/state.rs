@@ -1,8 +1,8 @@
 //! Renders an app's status and its current problem, if any. Both look the same in the app list and on the app's page.
 
+use console_data::{AppRow, AppStatus, Trouble};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::{AppRow, AppStatus, Trouble};
 
 use super::urls::{self, Tab};
 use crate::boot::{Boot, Now};

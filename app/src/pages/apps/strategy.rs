@@ -6,9 +6,9 @@
 mod draft;
 mod fields;
 
+use console_data::AppDetail;
 use leptos::ev::SubmitEvent;
 use leptos::prelude::*;
-use wire::console::AppDetail;
 
 use self::draft::Draft;
 use self::fields::{Kinds, Number, Rebalance, Steps};

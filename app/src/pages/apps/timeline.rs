@@ -1,7 +1,7 @@
 //! The "Timeline" tab of an app. The list component is also used for a group's changes.
 
+use console_data::{AppDetail, ChangeRow, ChangeState, FailureRow, TimelineEntry};
 use leptos::prelude::*;
-use wire::console::{AppDetail, ChangeRow, ChangeState, FailureRow, TimelineEntry};
 
 use super::urls;
 use crate::boot::{Boot, Lang};

@@ -1,6 +1,6 @@
 //! URLs of the application console.
 
-use wire::console::{AppPart, AppQuery, ListQuery, escape, unescape};
+use console_data::{AppPart, AppQuery, ListQuery, escape, unescape};
 
 /// A tab of an app's page.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -1,8 +1,8 @@
 //! The page of an agent, `/ui/agents/:id`.
 
+use console_data::{AgentDetail, Amount, FrameworkRow, TaskScope, Topic};
 use leptos::prelude::*;
 use leptos_router::hooks::use_params_map;
-use wire::console::{AgentDetail, Amount, FrameworkRow, TaskScope, Topic};
 
 use super::agent_actions;
 use super::agents::state_of;

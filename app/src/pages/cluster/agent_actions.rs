@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use console_data::{AgentDetail, AgentRow, AgentState, app_of_task, escape};
 use leptos::prelude::*;
-use wire::console::{AgentDetail, AgentRow, AgentState, app_of_task, escape};
 
 use super::dialog::{Action, dialogs, input};
 use super::links;

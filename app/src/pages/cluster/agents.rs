@@ -1,7 +1,7 @@
 //! The list of agents, `/ui/agents`.
 
+use console_data::{AgentRow, AgentState, Page, Topic};
 use leptos::prelude::*;
-use wire::console::{AgentRow, AgentState, Page, Topic};
 
 use super::{agent_actions, links};
 use crate::api;

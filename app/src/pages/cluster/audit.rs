@@ -1,9 +1,9 @@
 //! The audit trail, `/ui/audit`. The page takes the same query parameters as the audit API.
 
+use console_data::{escape, query_pairs};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 use wire::audit::{Entry, Outcome, PAGE_PATH};
-use wire::console::{escape, query_pairs};
 use wire::history::HistoryPage;
 
 use crate::api;

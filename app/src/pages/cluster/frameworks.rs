@@ -1,7 +1,7 @@
 //! The lists of frameworks, `/ui/frameworks`.
 
+use console_data::{FrameworkRow, Frameworks, Page, Topic};
 use leptos::prelude::*;
-use wire::console::{FrameworkRow, Frameworks, Page, Topic};
 
 use crate::api;
 use crate::components::{CopyButton, Crumb, Crumbs, Find, ListLinks, PageTitle, TimeAgo};

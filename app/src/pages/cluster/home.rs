@@ -1,8 +1,8 @@
 //! The cluster console's home page: a summary next to the task tables.
 
+use console_data::{Amount, Home, Overview, TaskCounts, TaskScope, Topic};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::{Amount, Home, Overview, TaskCounts, TaskScope, Topic};
 
 use super::tasks::TaskTable;
 use crate::api;

@@ -1,6 +1,6 @@
 //! URLs of the cluster console's pages.
 
-use wire::console::{TaskRow, escape};
+use console_data::{TaskRow, escape};
 
 /// Path of the ZooKeeper page.
 pub(super) const ZOOKEEPER: &str = "/ui/zookeeper";

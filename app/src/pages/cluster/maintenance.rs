@@ -3,8 +3,8 @@
 mod calendar;
 mod forms;
 
+use console_data::{FrameworkAnswer, MachineRow, MaintenancePlan, Topic};
 use leptos::prelude::*;
-use wire::console::{FrameworkAnswer, MachineRow, MaintenancePlan, Topic};
 
 use super::dialog::Action;
 use super::links;

@@ -1,7 +1,7 @@
 //! Roles with their weights and allocations, `/ui/roles`.
 
+use console_data::{Amount, RoleList, RoleRow, Topic};
 use leptos::prelude::*;
-use wire::console::{Amount, RoleList, RoleRow, Topic};
 
 use super::dialog::{Action, dialogs, input};
 use super::settings::settings;

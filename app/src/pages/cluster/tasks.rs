@@ -1,7 +1,7 @@
 //! Tables of tasks for the home page and for an agent's page.
 
+use console_data::{Page, PageNumbers, StateCount, TaskRow, TaskScope};
 use leptos::prelude::*;
-use wire::console::{Page, PageNumbers, StateCount, TaskRow, TaskScope};
 
 use super::links;
 use crate::components::{

@@ -7,9 +7,9 @@ mod children;
 mod data;
 mod facts;
 
+use console_data::{Topic, ZnodeContent, ZnodeKind, ZnodeLookup, ZnodeQuery};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::{Topic, ZnodeContent, ZnodeKind, ZnodeLookup, ZnodeQuery};
 
 use self::children::ChildTable;
 use self::data::DataPanel;

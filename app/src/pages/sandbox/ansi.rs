@@ -2,7 +2,7 @@
 //! are kept.
 //!
 //! Styles reset at the start of every line, even if the program did not reset them. Rendering and search both use
-//! `wire::console::escapes` to recognise sequences.
+//! `console_data::escapes` to recognise sequences.
 
 #[cfg(test)]
 mod contrast_tests;
@@ -10,8 +10,8 @@ mod style;
 
 use std::ops::Range;
 
-use wire::console::SUBSTITUTE;
-use wire::console::escapes::{Escapes, Role};
+use console_data::SUBSTITUTE;
+use console_data::escapes::{Escapes, Role};
 
 pub(super) use self::style::Style;
 
@@ -90,7 +90,7 @@ fn push_span(spans: &mut Vec<Span>, range: Range<usize>, style: Style) {
     }
 }
 
-/// Non-overlapping matches of `needle` in `text`, ignoring ASCII case as `wire::console::search` does.
+/// Non-overlapping matches of `needle` in `text`, ignoring ASCII case as `console_data::search` does.
 pub(super) fn hits(text: &str, needle: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     if needle.is_empty() {

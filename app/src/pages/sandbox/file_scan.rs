@@ -3,7 +3,7 @@
 //! The search runs from the user's position to one end of the file, then wraps around and continues to where it began.
 //! Each response either advances the search or ends it, so the search terminates even if the file changes.
 
-use wire::console::Found;
+use console_data::Found;
 
 /// What to do after a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

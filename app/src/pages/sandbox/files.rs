@@ -1,7 +1,7 @@
 //! The list of files in a folder.
 
+use console_data::{FileEntry, ListQuery, Page};
 use leptos::prelude::*;
-use wire::console::{FileEntry, ListQuery, Page};
 
 use super::{file_address, folder_address};
 use crate::api::files::{SandboxQuery, address, is_folder, name};

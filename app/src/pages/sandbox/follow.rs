@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
+use console_data::{FilePart, Found, PartQuery, SearchQuery};
 use leptos::html::Div;
 use leptos::prelude::*;
-use wire::console::{FilePart, Found, PartQuery, SearchQuery};
 
 use super::log::{Log, MAX_BYTES};
 use super::view;

@@ -3,7 +3,7 @@
 //! Memory use is bounded whatever the file contains: there are limits on the number of lines, their total size, and the
 //! length of each line.
 
-use wire::console::{FilePart, SUBSTITUTE};
+use console_data::{FilePart, SUBSTITUTE};
 
 use super::ansi::{Span, open_escape, read};
 

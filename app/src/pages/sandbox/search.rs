@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use console_data::SearchQuery;
 use leptos::prelude::*;
-use wire::console::SearchQuery;
 
 use super::ansi::hits;
 use super::file_scan::{FileScan, Step};
@@ -428,7 +428,7 @@ mod tests {
     #[test]
     fn the_remote_search_starts_at_the_edge_of_the_loaded_lines() {
         let part =
-            wire::console::FilePart { offset: 100, data: "\nwhole\nopen".to_owned(), size: 900 };
+            console_data::FilePart { offset: 100, data: "\nwhole\nopen".to_owned(), size: 900 };
         let log = Log::of(&part);
         for (bound, is_backward, expected) in [
             // The incomplete last line is searched again, because a match may extend beyond the loaded part.

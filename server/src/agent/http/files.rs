@@ -16,10 +16,10 @@ use std::path::{Path, PathBuf};
 use agent_core::Snapshot;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
+use console_data::ListQuery;
 use proto::mesos::v1::agent::response::ListFiles;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt, SeekFrom};
-use wire::console::ListQuery;
 use wire::mesos::v0::FileChunk;
 
 use self::listing::PageRequest;

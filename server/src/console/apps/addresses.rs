@@ -1,9 +1,9 @@
 //! The addresses at which `ekiden lb` and `ekiden dns` expose an application.
 
+use console_data::Addresses;
 use marathon_core::document::Collection;
 use marathon_core::{Snapshot, render};
 use model::AppId;
-use wire::console::Addresses;
 
 /// The addresses at which the application can be reached; `None` if it does not exist. `framework` is Marathon's
 /// `--framework_name`.

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use console_data::Topic;
 use marathon_core::{Marathon, Snapshot};
 use tokio::sync::watch;
-use wire::console::Topic;
 
 use crate::console::ChangeFeed;
 use crate::driver::Handle;

@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use console_data::{
+    ActionRow, AppChange, AppStatus, DeploymentList, DeploymentRow, DeploymentsQuery,
+    EndedDeployment,
+};
 use marathon_core::access::Scope;
 use marathon_core::deployment::{Action, ActionKind, Deployment, Intent};
 use marathon_core::instance::{Goal, Instance};
@@ -11,10 +15,6 @@ use model::{AppId, Instant, Timestamp};
 use serde_json::Value;
 use store::{
     DeploymentFilter, DeploymentRecord, History, Outcome, PageQuery, ReadError, VersionFilter,
-};
-use wire::console::{
-    ActionRow, AppChange, AppStatus, DeploymentList, DeploymentRow, DeploymentsQuery,
-    EndedDeployment,
 };
 use wire::marathon::DeploymentStep;
 

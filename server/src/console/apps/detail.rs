@@ -1,8 +1,8 @@
 //! Details of one application, limited to the requested part of its page.
 
+use console_data::{AppDetail, AppPart, AppQuery, ListQuery, Page, VersionRow};
 use marathon_core::{Snapshot, render};
 use model::{AppId, Instant};
-use wire::console::{AppDetail, AppPart, AppQuery, ListQuery, Page, VersionRow};
 
 use super::deployments::deployment_row;
 use super::instances;

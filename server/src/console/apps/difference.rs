@@ -1,9 +1,9 @@
 //! Prepares the differences between two definitions of an application for display, shortening long values.
 
+use console_data::{AppChange, ChangeKind, FieldChange};
 pub(super) use marathon_core::difference::json;
 use marathon_core::difference::{between, without_secrets};
 use serde_json::Value;
-use wire::console::{AppChange, ChangeKind, FieldChange};
 
 /// Longest value shown, in characters; longer ones are cut.
 const MAX_VALUE_LENGTH: usize = 120;

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use console_data::{CheckRow, InstanceRow, ListQuery, Page, TaskDetail};
 use marathon_core::health::CheckResult;
 use marathon_core::identity::instance_of;
 use marathon_core::instance::Instance;
@@ -9,7 +10,6 @@ use marathon_core::snapshot::{App, TaskFailure};
 use marathon_core::{Snapshot, render};
 use model::TaskId;
 use store::TaskRecord;
-use wire::console::{CheckRow, InstanceRow, ListQuery, Page, TaskDetail};
 
 use super::rows::{count, millis};
 use super::trouble::{failing_check, from_failure};

@@ -9,12 +9,12 @@ mod labels;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
+use console_data::{
+    AppHealth, AppList, AppStatus, AppTotals, AppsQuery, GroupRow, Page, StateCount, Tally,
+};
 use marathon_core::Snapshot;
 use marathon_core::snapshot::App;
 use model::{Instant, PathId};
-use wire::console::{
-    AppHealth, AppList, AppStatus, AppTotals, AppsQuery, GroupRow, Page, StateCount, Tally,
-};
 
 use super::rows::{app_row, command, count, label, status, tally};
 

@@ -8,10 +8,10 @@ use axum::Router;
 use axum::extract::{Extension, Path};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::get;
+use console_data::escape;
 use marathon_core::Snapshot;
 use marathon_core::snapshot::TaskFailure;
 use model::TaskId;
-use wire::console::escape;
 
 use crate::console::api::refusal;
 

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use app::ConsoleError;
 use app::backend::LogLocation;
+use console_data::PartQuery;
+use console_data::escapes::{Escapes, Role};
 use futures_util::future::join_all;
-use wire::console::PartQuery;
-use wire::console::escapes::{Escapes, Role};
 
 use super::MasterFiles;
 

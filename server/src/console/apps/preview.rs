@@ -1,8 +1,8 @@
 //! Converts the result of a rollback dry run into the preview that the rollback dialog shows.
 
+use console_data::{InstanceCounts, RollbackPreview};
 use marathon_core::edit::{AppPreview, Preview};
 use marathon_core::effect::Refusal;
-use wire::console::{InstanceCounts, RollbackPreview};
 
 use super::difference::{change, json};
 use super::records::changed_group;

@@ -1,16 +1,16 @@
 //! Marathon's change records as rows and diffs.
 
 use app::ConsoleError;
+use console_data::{
+    ChangeKind, ChangeList, ChangeRow, ChangeState, ChangedGroup, ChangesQuery, DefinitionPair,
+    Operation, Side,
+};
 use marathon_core::Snapshot;
 use marathon_core::change::{Change, Kind, Moment, Outcome, Transition};
 use marathon_core::command::GroupChange;
 use marathon_core::tree::Group;
 use model::{AppId, PathId, Timestamp};
 use serde_json::Value;
-use wire::console::{
-    ChangeKind, ChangeList, ChangeRow, ChangeState, ChangedGroup, ChangesQuery, DefinitionPair,
-    Operation, Side,
-};
 
 use super::rows::{count, millis};
 use super::{difference, preview};

@@ -2,10 +2,10 @@
 
 use std::iter;
 
+use console_data::{Review, RunningTask};
 use marathon_core::run_spec::{Refusal, RunSpec, name_networks, read};
 use marathon_core::{Settings, Snapshot, render};
 use model::{AppId, TaskState};
-use wire::console::{Review, RunningTask};
 use wire::marathon::{ErrorBody, PostedApp};
 
 /// Returns the definitions before and after `update`, or the status and body of Marathon's error.
@@ -66,13 +66,13 @@ mod tests {
 
     use axum::body::Body;
     use axum::http::{Request, StatusCode};
+    use console_data::{AppDetail, Effect};
     use http_body_util::BodyExt as _;
     use marathon_core::Command;
     use marathon_core::command::{AppChange, ChangeApps};
     use model::RequestId;
     use serde_json::{Value, json};
     use tower::ServiceExt as _;
-    use wire::console::{AppDetail, Effect};
 
     use super::super::Marathon as _;
     use super::super::tests::{Core, waiting_and_running};

@@ -2,11 +2,11 @@
 
 use std::borrow::Cow;
 
+use console_data::{AppRow, AppStatus, Endpoint, Tally};
 use marathon_core::instance::Condition;
 use marathon_core::run_spec::{Command, RunSpec};
 use marathon_core::snapshot::{App, Snapshot};
 use model::{AppId, Instant, Timestamp};
-use wire::console::{AppRow, AppStatus, Endpoint, Tally};
 
 use super::trouble::trouble;
 

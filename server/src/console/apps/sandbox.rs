@@ -5,7 +5,7 @@ use std::sync::Arc;
 use app::ConsoleError;
 use app::backend::BackendFuture;
 use axum::response::Response;
-use wire::console::{
+use console_data::{
     AgentMatch, FileEntry, FilePart, FindResults, Folder, Found, ListQuery, PartQuery, SandboxPath,
     SearchQuery, escape,
 };

@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex};
 
 use axum::Router;
 use axum::http::StatusCode;
+use console_data::{AppDetail, AppList, AppStatus, DeploymentList};
 use marathon_core::command::{AppChange, ChangeApps, StatusUpdate};
 use marathon_core::effect::{Call, Effect};
 use marathon_core::health::CheckResult;
@@ -23,7 +24,6 @@ use model::{
     AgentId, AppId, FrameworkId, Instant, OfferId, RequestId, Resources, Role, TaskId, TaskState,
     Timestamp,
 };
-use wire::console::{AppDetail, AppList, AppStatus, DeploymentList};
 
 use super::{AppsConsole, Marathon, MasterFiles};
 use crate::console::tests::{assert_has, config, get};

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use console_data::{FailureRow, Timeline, TimelineEntry};
 use marathon_core::Snapshot;
 use marathon_core::identity::{app_of, instance_of};
 use model::{AppId, TaskId, TaskState};
 use store::{History, ReadError, TaskRecord};
-use wire::console::{FailureRow, Timeline, TimelineEntry};
 
 use super::records;
 use super::rows::millis;

@@ -3,13 +3,13 @@
 //! A failure is shown while the failed instance is down, and for a few minutes after the instance is running again.
 //! Without those extra minutes, the explanation would disappear between two crashes.
 
+use console_data::{Trouble, TroubleKind};
 use marathon_core::Snapshot;
 use marathon_core::health::Health;
 use marathon_core::identity::instance_of;
 use marathon_core::instance::Instance;
 use marathon_core::snapshot::{App, TaskFailure};
 use model::Instant;
-use wire::console::{Trouble, TroubleKind};
 
 use super::rows::millis;
 

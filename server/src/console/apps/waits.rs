@@ -1,10 +1,10 @@
 //! Works out what the current step of a deployment is waiting for: either a stage of an upgrade, or the load balancers.
 
+use console_data::{StagePhase, StageSplit, Wait, WaitCause};
 use marathon_core::Snapshot;
 use marathon_core::deployment::Deployment;
 use marathon_core::strategy::{Phase, Split, StagedUpgrade};
 use model::Instant;
-use wire::console::{StagePhase, StageSplit, Wait, WaitCause};
 
 use super::rows::count;
 

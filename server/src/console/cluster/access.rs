@@ -55,8 +55,8 @@ pub(super) fn refusal(forbidden: Forbidden) -> ConsoleError {
 #[cfg(test)]
 mod tests {
     use app::ClusterBackend as _;
+    use console_data::{ListQuery, TaskScope, ZnodeQuery};
     use tokio::sync::watch;
-    use wire::console::{ListQuery, TaskScope, ZnodeQuery};
 
     use super::*;
     use crate::auth::Role;

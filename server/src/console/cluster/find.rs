@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use console_data::{AgentMatch, FindResults, MAX_RESULTS, app_of_task};
 use master_core::Snapshot;
-use wire::console::{AgentMatch, FindResults, MAX_RESULTS, app_of_task};
 
 /// Applications and agents whose names contain `text`. The master knows Marathon's applications only through their
 /// running tasks.

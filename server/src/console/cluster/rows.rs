@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use master_core::{Agent, Framework, Snapshot, Task, UnreachableAgent};
-use model::{AgentId, Resources, Scalar, TaskState, Timestamp};
-use proto::mesos::v1::{AgentInfo, Attribute};
-use wire::console::{
+use console_data::{
     AgentCounts, AgentDetail, AgentRow, AgentState, Amount, ClusterResources, FrameworkRow,
     Overview, TaskCounts, TaskRow, TaskScope,
 };
+use master_core::{Agent, Framework, Snapshot, Task, UnreachableAgent};
+use model::{AgentId, Resources, Scalar, TaskState, Timestamp};
+use proto::mesos::v1::{AgentInfo, Attribute};
 
 use super::{ProcessFacts, switches};
 

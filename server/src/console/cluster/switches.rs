@@ -6,15 +6,15 @@ mod tests;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use console_data::{
+    AgentState, AgentSwitches, Amount, FrameworkAnswer, MachineName, MachineRow, MaintenancePlan,
+    Period, RoleList, RoleRow, RunningDrain,
+};
 use master_core::{Agent, Machine, Snapshot};
 use model::{AgentId, FrameworkId};
 use proto::link::AgentDescription;
 use proto::mesos::v1::Unavailability;
 use serde_json::Value;
-use wire::console::{
-    AgentState, AgentSwitches, Amount, FrameworkAnswer, MachineName, MachineRow, MaintenancePlan,
-    Period, RoleList, RoleRow, RunningDrain,
-};
 
 use super::rows::{max_share, ms, sum};
 

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use console_data::{AgentMatch, AgentState};
 use master_core::{Command, Config, LinkId, Master, StreamId};
 use model::{Epoch, Instant, Resources, Timestamp};
 use proto::link::{self, AgentDescription, AgentFrame, agent_frame};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::scheduler::call;
-use wire::console::{AgentMatch, AgentState};
 
 use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use wire::console::{Direction, FileEntry, Folder, ListQuery, MAX_PAGE_SIZE, STREAMS};
+use console_data::{Direction, FileEntry, Folder, ListQuery, MAX_PAGE_SIZE, STREAMS};
 
 use crate::console::lists::{Listed, page_of};
 

@@ -5,7 +5,7 @@ use app::boot::{Lang, Refused};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use wire::console::AppsQuery;
+use console_data::AppsQuery;
 
 use super::{Fields, submit};
 

@@ -9,6 +9,7 @@ use axum::http::header::ACCEPT;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::{Extension, Json};
+use console_data::{MachineName, escape};
 use master_core::Switch;
 use model::{AgentId, Timestamp};
 use proto::mesos::v1::maintenance::Window;
@@ -16,7 +17,6 @@ use proto::mesos::v1::{
     DrainConfig, DurationInfo, MachineId, TimeInfo, Unavailability, WeightInfo,
 };
 use serde_json::json;
-use wire::console::{MachineName, escape};
 
 use super::{Fields, refuse};
 use crate::auth::Caller;

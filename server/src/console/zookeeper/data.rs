@@ -1,6 +1,6 @@
 //! Formats the data of a znode as text or as a hex dump.
 
-use wire::console::{DataFormat, ZnodeData};
+use console_data::{DataFormat, ZnodeData};
 
 /// Maximum number of bytes shown. Kept small, because an open page may reload the data every second.
 const MAX_SHOWN: usize = 32 * 1024;

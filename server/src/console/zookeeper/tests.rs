@@ -2,8 +2,8 @@
 
 use axum::http::StatusCode;
 use bytes::Bytes;
+use console_data::escape;
 use serde_json::json;
-use wire::console::escape;
 use zookeeper_core::{Command, CreateMode, Entry, NodeId, Operation, Outcome, Write, name};
 
 use super::*;

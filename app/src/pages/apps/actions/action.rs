@@ -1,6 +1,6 @@
 //! The logic of the action dialogs, separate from rendering.
 
-use wire::console::{Side, query_pairs};
+use console_data::{Side, query_pairs};
 
 use crate::api::apps::Change;
 use crate::boot::Lang;

@@ -2,13 +2,11 @@
 
 mod parts;
 
+use console_data::{AppsQuery, GroupRow};
 use leptos::ev::SubmitEvent;
 use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
-use wire::console::{AppsQuery, GroupRow};
-
-use parts::{Buttons, Commands, Failures, Input, Subjects, title_and_question};
 
 use super::super::modal::Modal;
 use super::action::done;
@@ -17,6 +15,7 @@ use crate::api::apps::batch::{Batch, Operation, Report};
 use crate::api::apps::{Change, send};
 use crate::boot::{Boot, Lang};
 use crate::components::{Dialog, FormFields, Toasts, focus_on};
+use parts::{Buttons, Commands, Failures, Input, Subjects, title_and_question};
 
 /// Renders the dialog that the URL names, if any.
 #[component]

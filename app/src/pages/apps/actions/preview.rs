@@ -1,7 +1,7 @@
 //! The rollback dialog's preview of which instances would restart. It updates live while the dialog is open.
 
+use console_data::RollbackPreview;
 use leptos::prelude::*;
-use wire::console::RollbackPreview;
 
 use super::super::timeline::{deployment_link, named_line};
 use crate::boot::Boot;

@@ -1,7 +1,7 @@
 //! The detail page of a change: its outcome, its diffs, and buttons that restore the state before or after it.
 
+use console_data::{AppChange, ChangeList, ChangeRow, ChangesQuery, DefinitionPair, Side, escape};
 use leptos::prelude::*;
-use wire::console::{AppChange, ChangeList, ChangeRow, ChangesQuery, DefinitionPair, Side, escape};
 
 use super::super::actions::{ActionDialogs, Facts};
 use super::super::timeline::{named_line, summary};

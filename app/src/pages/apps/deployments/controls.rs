@@ -1,7 +1,7 @@
 //! Shows what a running deployment is waiting for, and the buttons that pause, resume and promote it.
 
+use console_data::{DeploymentRow, Wait};
 use leptos::prelude::*;
-use wire::console::{DeploymentRow, Wait};
 
 use super::super::actions::act;
 use crate::api::apps::{Change, Control};

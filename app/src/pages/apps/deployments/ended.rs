@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use console_data::{AppChange, DeploymentList, EndedDeployment};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::{AppChange, DeploymentList, EndedDeployment};
 
 use super::super::timeline::{named_line, state_label};
 use super::super::urls;
@@ -59,7 +59,7 @@ pub(super) fn EndedTable(live: Live<DeploymentList>) -> impl IntoView {
     };
     let older = move || {
         next.get().map(|next| {
-            let href = format!("{PATH}?before={}", wire::console::escape(&next));
+            let href = format!("{PATH}?before={}", console_data::escape(&next));
             view! { <a href=href data-testid="older">{words.older}</a> }
         })
     };

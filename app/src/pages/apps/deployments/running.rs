@@ -1,7 +1,7 @@
 //! Deployments in progress: their steps, their progress, and what is blocking them.
 
+use console_data::{ActionRow, ChangeKind, DeploymentRow};
 use leptos::prelude::*;
-use wire::console::{ActionRow, ChangeKind, DeploymentRow};
 
 use super::super::modal::Modal;
 use super::super::urls;

@@ -1,8 +1,8 @@
 //! Submits the dialog. Validates the definition first, then shows a review (only for an existing app), and finally
 //! sends the request.
 
+use console_data::Review;
 use leptos::prelude::*;
-use wire::console::Review;
 
 use super::draft::Draft;
 use super::rejection::Refused;

@@ -1,7 +1,7 @@
 //! The detail page of a running or ended task, `/ui/apps/<id>/-/tasks/<task>`.
 
+use console_data::{AppDetail, AppPart, TaskDetail, Trouble};
 use leptos::prelude::*;
-use wire::console::{AppDetail, AppPart, TaskDetail, Trouble};
 use wire::marathon::HealthCheckResult;
 
 use super::super::actions::ActionDialogs;

@@ -1,7 +1,7 @@
 //! The app list's filters, shown in a sidebar or, on narrow screens, above the list.
 
+use console_data::{AppHealth, AppList, AppStatus, AppsQuery, StateCount};
 use leptos::prelude::*;
-use wire::console::{AppHealth, AppList, AppStatus, AppsQuery, StateCount};
 
 use super::labels::LabelFacets;
 use super::{current_query, list_url};

@@ -1,7 +1,7 @@
 //! Action buttons and menus for groups, and the notice shown when the app list is empty.
 
+use console_data::GroupRow;
 use leptos::prelude::*;
-use wire::console::GroupRow;
 
 use super::super::modal::Modal;
 use super::super::urls;

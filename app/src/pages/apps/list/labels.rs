@@ -1,8 +1,8 @@
 //! The label filter, shown in the sidebar or, on narrow screens, above the list. Each label is a link that toggles
 //! filtering by that label.
 
+use console_data::{AppsQuery, LabelCount};
 use leptos::prelude::*;
-use wire::console::{AppsQuery, LabelCount};
 
 use super::{current_query, list_url};
 use crate::format;

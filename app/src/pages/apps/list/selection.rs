@@ -4,11 +4,11 @@
 
 use std::collections::BTreeSet;
 
+use console_data::{AppRow, escape, query_pairs};
 use leptos::ev::MouseEvent;
 use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::use_navigate;
-use wire::console::{AppRow, escape, query_pairs};
 
 use super::super::modal::Modal;
 use super::current_query;

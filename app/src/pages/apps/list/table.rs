@@ -1,7 +1,7 @@
 //! The table of groups and apps.
 
+use console_data::{AppList, AppRow, GroupRow, Tally};
 use leptos::prelude::*;
-use wire::console::{AppList, AppRow, GroupRow, Tally};
 
 use super::super::modal::Modal;
 use super::super::state::{AppState, Cause};

@@ -2,9 +2,9 @@
 //!
 //! Invariant: when the stored strategy changes, the form is updated only if it has no unsaved input.
 
+use console_data::query_pairs;
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-use wire::console::query_pairs;
 use wire::strategy::Strategy;
 
 use crate::api::apps::{Change, send};

@@ -1,7 +1,7 @@
 //! One month of maintenance windows, in UTC. Days are counted from the Unix epoch, and weeks start on Monday.
 
+use console_data::{MachineRow, Period, escape};
 use leptos::prelude::*;
-use wire::console::{MachineRow, Period, escape};
 
 use crate::boot::{Boot, Now};
 use crate::format;

@@ -1,8 +1,8 @@
 //! The fields of the maintenance dialogs. Users select machines from a list, because a mistyped name would match no
 //! agent.
 
+use console_data::{MachineName, MaintenancePlan};
 use leptos::prelude::*;
-use wire::console::{MachineName, MaintenancePlan};
 
 use crate::boot::{Boot, Now};
 use crate::format;

@@ -1,7 +1,7 @@
 //! The table of a znode's children.
 
+use console_data::{Page, ZnodeRow};
 use leptos::prelude::*;
-use wire::console::{Page, ZnodeRow};
 
 use super::{kind_text, name_of};
 use crate::components::{Find, Icon, ListLinks, Pager, SortHead, TimeAgo};

@@ -1,7 +1,7 @@
 //! Shows a znode's data, with a switch between text and hex display.
 
+use console_data::{DataFormat, ZnodeData, ZnodeQuery};
 use leptos::prelude::*;
-use wire::console::{DataFormat, ZnodeData, ZnodeQuery};
 
 use crate::boot::Boot;
 use crate::components::Icon;

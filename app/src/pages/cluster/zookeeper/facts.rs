@@ -1,7 +1,7 @@
 //! The sidebar of the ZooKeeper page: a node's owner, stat and ACL, and the size of the tree.
 
+use console_data::{AclRow, ZnodeLookup, ZnodeOwner, ZnodeStat};
 use leptos::prelude::*;
-use wire::console::{AclRow, ZnodeLookup, ZnodeOwner, ZnodeStat};
 
 use super::seconds;
 use crate::components::TimeAgo;

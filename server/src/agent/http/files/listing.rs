@@ -6,9 +6,9 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt};
 use std::path::Path;
 
+use console_data::{Direction, ListQuery, Page};
 use proto::mesos::v1::{FileInfo, TimeInfo};
 use rustix::fs::{Dir, FileType, Mode, OFlags, openat};
-use wire::console::{Direction, ListQuery, Page};
 use wire::mesos::v0::FileEntry;
 
 use super::sandbox_file::SandboxFile;

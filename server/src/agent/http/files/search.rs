@@ -1,7 +1,7 @@
 //! `/files/search`: finds the next or the previous match in a file. Not in Mesos.
 //!
 //! `text` is the text to search for, `offset` is where to start, and `back=true` searches backwards. See
-//! `wire::console::search` for the matching rules. Each request searches only for a short time and returns the offset
+//! `console_data::search` for the matching rules. Each request searches only for a short time and returns the offset
 //! to resume from, so the caller can show progress or cancel.
 
 use std::fs::File;
@@ -10,9 +10,9 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use console_data::Found;
+use console_data::search::{Needle, Search};
 use tokio::time::{Instant, timeout};
-use wire::console::Found;
-use wire::console::search::{Needle, Search};
 
 use super::{Refusal, number, open, path_in, refused};
 use crate::agent::http::{Api, Query};

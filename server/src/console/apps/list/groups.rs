@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use console_data::{AppStatus, GroupRow, Tally};
 use marathon_core::tree::Tree;
 use model::PathId;
-use wire::console::{AppStatus, GroupRow, Tally};
 
 use super::{Entry, below, sum};
 

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use wire::console::LabelCount;
+use console_data::LabelCount;
 
 /// Maximum number of labels that the label filter offers as options. Labels that are already selected do not count
 /// towards this limit.

@@ -1,9 +1,9 @@
 //! Change records, timelines, previews of rollbacks, and the stages of upgrades.
 
+use console_data::{ChangeList, InstanceCounts, TimelineEntry, Topic};
 use marathon_core::command::{BalancerReport, Caller, Control};
 use marathon_core::strategy::Strategy;
 use store::{Record, TaskRecord};
-use wire::console::{ChangeList, InstanceCounts, TimelineEntry, Topic};
 
 use super::super::changes::differences;
 use super::ended::{NOW_MS, history, router_for};

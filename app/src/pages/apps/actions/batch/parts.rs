@@ -1,7 +1,7 @@
 //! Components of the dialogs that act on a group or on the selected apps.
 
+use console_data::GroupRow;
 use leptos::prelude::*;
-use wire::console::GroupRow;
 
 use super::State;
 use crate::api::apps::batch::{Operation, Report};

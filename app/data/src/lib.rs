@@ -3,6 +3,7 @@
 //! These types are tailored to the console's pages, but scripts may use them too: they are documented, and the URL is
 //! versioned. Times are in milliseconds since the Unix epoch, memory and disk are in MiB, and lists are returned one
 //! page at a time.
+#![forbid(unsafe_code)]
 
 pub mod addresses;
 pub mod app;
@@ -19,7 +20,6 @@ pub mod search;
 pub mod timeline;
 pub mod zookeeper;
 
-pub use crate::mesos::v0::FileEntry;
 pub use addresses::*;
 pub use app::*;
 pub use apps::*;
@@ -31,4 +31,5 @@ pub use find::*;
 pub use list::*;
 pub use review::*;
 pub use timeline::*;
+pub use wire::mesos::v0::FileEntry;
 pub use zookeeper::*;

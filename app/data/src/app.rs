@@ -2,14 +2,14 @@
 //! data that it shows.
 
 use serde::{Deserialize, Serialize};
+use wire::marathon::{App, HealthCheckResult, QueueItem, TaskFailure};
+use wire::strategy::Strategy;
 
 use super::addresses::Addresses;
 use super::apps::{AppRow, Trouble};
 use super::deployments::DeploymentRow;
 use super::list::{ListQuery, PageNumbers, escape, query_pairs};
 use super::timeline::Timeline;
-use crate::marathon::{App, HealthCheckResult, QueueItem, TaskFailure};
-use crate::strategy::Strategy;
 
 /// A part of an app's page.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

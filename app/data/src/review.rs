@@ -1,8 +1,7 @@
 //! Previews what an update would do to an app.
 
 use serde::{Deserialize, Serialize};
-
-use crate::marathon::App;
+use wire::marathon::App;
 
 /// `POST /ui/api/v1/app/review?id=`: a dry run of the update in the request body. Returns the app's definition before
 /// and after that update.

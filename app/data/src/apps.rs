@@ -442,7 +442,7 @@ pub struct AppList {
     pub disk_full: bool,
     /// The cluster's masters; empty if there is only one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub masters: Vec<crate::members::Member>,
+    pub masters: Vec<wire::members::Member>,
     /// The error that is preventing writes to the replicated log, if any. A full disk is reported in `disk_full`
     /// instead. Changes are rejected while the error lasts.
     #[serde(default)]
