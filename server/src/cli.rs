@@ -15,8 +15,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 
+use crate::address::MasterAddress;
 use crate::auth::Login;
-use crate::flags::MasterAddress;
 use crate::tls;
 use crate::web::client;
 

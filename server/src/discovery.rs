@@ -18,7 +18,7 @@ use self::connection::Connection;
 pub(crate) use self::connection::Role;
 pub(crate) use self::latch::Latch;
 pub(crate) use self::roster::{Applicant, Roster};
-use crate::flags::ZkUrl;
+use crate::address::ZkUrl;
 
 /// Pause between a failed session and the next.
 const RETRY: Duration = Duration::from_secs(1);

@@ -5,7 +5,6 @@
 //! `--help`, validation, `/flags` and the manual page `server/docs/flags.md`. Values are read before any port is bound,
 //! and nothing reads the environment afterwards.
 
-mod address;
 mod agent;
 mod auth;
 mod bytes;
@@ -15,7 +14,6 @@ mod command_line;
 mod container_dns;
 mod declare;
 mod dns;
-mod duration;
 mod file;
 mod flag;
 mod help;
@@ -41,7 +39,6 @@ mod value;
 mod zk_cli;
 mod zookeeper;
 
-pub(crate) use address::{MasterAddress, PEER_PORT, Server, ZkUrl, split_credentials};
 pub(crate) use agent::AgentFlags;
 pub(crate) use bytes::FlagBytes;
 pub(crate) use ca::{CaFlags, ClientTls};
@@ -49,13 +46,11 @@ pub(crate) use cluster::{ClusterCommand, MemberCommand};
 pub(crate) use container_dns::FlagContainerDns;
 pub(crate) use declare::FlagSet;
 pub(crate) use dns::{DnsFlags, dns};
-pub(crate) use duration::FlagDuration;
 pub(crate) use flag::{Flag, Group, Program, State};
 pub(crate) use image_gc::FlagImageGc;
 pub(crate) use isolation::Isolation;
 pub(crate) use layers::{Layers, Reader, Sources};
 pub(crate) use lb::{LB, LbFlags, lb};
-pub(crate) use level::{MarathonLevel, MesosLevel};
 pub(crate) use local::{LocalCommand, LocalFlags};
 pub(crate) use marathon::{MarathonFlags, ProcessFlags};
 pub(crate) use master::MasterFlags;
@@ -73,6 +68,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
 use tracing::{info, warn};
+
+use crate::address::MasterAddress;
 
 /// Mesos, ZooKeeper and Marathon in one program.
 #[derive(Debug, Parser)]

@@ -23,6 +23,7 @@ mod servers;
 mod tests;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use tokio::sync::{Notify, watch};
@@ -30,38 +31,53 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::info;
 
+use crate::web::AllowedHost;
+
 pub(crate) use self::addresses::addresses;
 use self::admin::{Admin, Status};
 use self::balancer::{Balancer, Channels};
 use self::certificates::Certificates;
+pub(crate) use self::certificates::Config as CertificateConfig;
 use self::client::Client;
 use self::control::Control;
 use self::feed::Feed;
 use self::haproxy::Haproxy;
-use self::plan::Settings;
+pub(crate) use self::plan::Settings;
 use crate::auth::Login;
-use crate::flags::LbFlags;
 use crate::shutdown;
 use crate::web::{Access, Site, listen};
 
+/// How the load balancer is set up.
+#[derive(Debug)]
+pub(crate) struct Config {
+    /// URLs of Marathon.
+    pub(crate) marathon: Vec<String>,
+    pub(crate) credentials_file: Option<PathBuf>,
+    /// An absolute path.
+    pub(crate) work_dir: PathBuf,
+    /// The HAProxy program.
+    pub(crate) haproxy: PathBuf,
+    pub(crate) settings: Settings,
+    pub(crate) certificates: CertificateConfig,
+    /// Further names under which the admin port is reached.
+    pub(crate) allowed_hosts: Vec<AllowedHost>,
+    /// Whether to stop when standard input closes.
+    pub(crate) follow_stdin: bool,
+}
+
 /// Runs the load balancer until the process is told to stop.
-pub(crate) async fn run(flags: LbFlags) -> anyhow::Result<()> {
+pub(crate) async fn run(config: Config) -> anyhow::Result<()> {
     let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
-    let folder = std::path::absolute(&flags.work_dir)?;
+    let folder = config.work_dir;
     let control = Control::open(&folder)?;
-    let login = Login::following(flags.credentials_file.as_deref());
-    let client = Client::new(&flags.marathon.0)?.with_login(login);
-    let config = certificates::Config {
-        files: flags.ssl_certs.0.clone(),
-        acme_directory: flags.acme_directory.clone(),
-        acme_email: flags.acme_email.clone(),
-        acme_ca_file: flags.acme_ca_file.clone(),
-        cluster_secret_file: flags.cluster_secret_file.clone(),
-        folder: folder.join("certificates"),
-    };
-    let certificates = Box::pin(Certificates::start(config, client.clone(), stop.clone())).await?;
-    let mut settings = settings(&flags);
-    if flags.acme_directory.is_some() {
+    let login = Login::following(config.credentials_file.as_deref());
+    let client = Client::new(&config.marathon)?.with_login(login);
+    let uses_acme = config.certificates.acme_directory.is_some();
+    let certificates =
+        Box::pin(Certificates::start(config.certificates, client.clone(), stop.clone())).await?;
+    let mut settings =
+        Settings { ips: plan::without_overlap(&config.settings.ips), ..config.settings };
+    if uses_acme {
         // Serve ACME challenges on their own listener, so that requests forwarded from the public port cannot reach the
         // admin paths.
         let listener = listen::bind((Ipv4Addr::LOCALHOST, 0).into()).await?;
@@ -90,17 +106,17 @@ pub(crate) async fn run(flags: LbFlags) -> anyhow::Result<()> {
             listen::bind(SocketAddr::new(ip, port)).await?;
         }
         let listener = listen::bind(SocketAddr::new(ip, settings.admin_port)).await?;
-        let access = Access::new(ip, flags.allowed_hosts.0.clone(), Vec::new());
+        let access = Access::new(ip, config.allowed_hosts.clone(), Vec::new());
         let site = Site::new(admin.clone().router(), access);
         tracker.spawn(listen::serve(listener, site, tracker.clone(), stop.clone()));
     }
 
     let (routes, drained) = Feed::new(client, &folder, status.clone()).start(&tracker, &stop);
-    let haproxy = Haproxy::new(std::path::absolute(&flags.haproxy)?, folder, control);
+    let haproxy = Haproxy::new(std::path::absolute(&config.haproxy)?, folder, control);
     let mut balancer = Balancer::new(settings, haproxy, certificates);
     let outcome = tokio::select! {
         outcome = Box::pin(balancer.run(Channels { routes, drained, status, reload })) => outcome,
-        cause = shutdown::requested(flags.follow_stdin) => {
+        cause = shutdown::requested(config.follow_stdin) => {
             cause.map(|cause| info!("the load balancer is stopping because of {cause}")).map_err(Into::into)
         }
     };
@@ -109,17 +125,4 @@ pub(crate) async fn run(flags: LbFlags) -> anyhow::Result<()> {
     balancer.stop().await;
     shutdown::drain(&stop, &tracker).await;
     outcome
-}
-
-fn settings(flags: &LbFlags) -> Settings {
-    Settings {
-        groups: flags.group.0.clone(),
-        ips: plan::without_overlap(&flags.ip.0),
-        http_port: flags.http_port,
-        https_port: flags.https_port,
-        admin_port: flags.admin_port,
-        app_id_port: flags.app_id_port,
-        allows_raw_labels: flags.allow_raw_labels,
-        challenges: None,
-    }
 }

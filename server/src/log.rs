@@ -4,6 +4,7 @@
 //! points to the newest file. There is one file per level, which holds the messages of that level and above.
 
 mod levels;
+mod severity;
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IsTerminal as _};
@@ -17,9 +18,9 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, fmt};
 
 pub(crate) use levels::Levels;
+pub(crate) use severity::{MarathonLevel, MesosLevel};
 
 use crate::clock::Clock;
-use crate::flags::{AgentFlags, MarathonNode, MasterNode, MesosLevel};
 
 static LEVELS: OnceLock<Arc<Levels>> = OnceLock::new();
 
@@ -32,49 +33,18 @@ pub(crate) fn levels() -> Option<Arc<Levels>> {
 #[derive(Debug, Clone)]
 pub(crate) struct LogConfig {
     /// Prefix of the file names.
-    program: &'static str,
-    folder: Option<PathBuf>,
-    is_quiet: bool,
-    level: LevelFilter,
+    pub(crate) program: &'static str,
+    pub(crate) folder: Option<PathBuf>,
+    pub(crate) is_quiet: bool,
+    pub(crate) level: LevelFilter,
     /// Log level for Marathon's messages, if it is set separately.
-    marathon: Option<LevelFilter>,
+    pub(crate) marathon: Option<LevelFilter>,
 }
 
 impl Default for LogConfig {
     fn default() -> Self {
         let level = LevelFilter::INFO;
         Self { program: "ekiden", folder: None, is_quiet: false, level, marathon: None }
-    }
-}
-
-impl From<&MasterNode> for LogConfig {
-    fn from(node: &MasterNode) -> Self {
-        Self {
-            program: "mesos-master",
-            folder: node.mesos.log_dir.clone(),
-            is_quiet: node.mesos.quiet,
-            level: node.mesos.logging_level.0,
-            marathon: node.marathon.logging_level.map(|level| level.0),
-        }
-    }
-}
-
-impl From<&AgentFlags> for LogConfig {
-    fn from(flags: &AgentFlags) -> Self {
-        Self {
-            program: "mesos-slave",
-            folder: flags.log_dir.clone(),
-            is_quiet: flags.quiet,
-            level: flags.logging_level.0,
-            marathon: None,
-        }
-    }
-}
-
-impl From<&MarathonNode> for LogConfig {
-    fn from(node: &MarathonNode) -> Self {
-        let level = node.marathon.logging_level.map_or(LevelFilter::INFO, |level| level.0);
-        Self { level, ..Self::default() }
     }
 }
 

@@ -4,6 +4,7 @@
 //! services of a master node or an agent, and `local.rs` runs a whole cluster.
 #![forbid(unsafe_code)]
 
+mod address;
 mod agent;
 mod audit;
 mod auth;
@@ -17,6 +18,7 @@ mod discovery;
 mod dns;
 mod driver;
 mod durable;
+mod duration;
 mod file_lock;
 mod flags;
 mod history;
@@ -33,6 +35,7 @@ mod operator;
 mod probe;
 mod readiness;
 mod secret_cli;
+mod settings_file;
 mod shutdown;
 mod switch_cli;
 mod tls;
@@ -205,7 +208,7 @@ fn run(task: Task) -> ExitCode {
             }
             Task::Lb(read) => {
                 read.log();
-                Box::pin(lb::run(*read.flags)).await
+                Box::pin(lb::run(read.flags.config()?)).await
             }
             Task::Local(flags) => local::run(flags).await,
         }

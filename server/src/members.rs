@@ -14,8 +14,8 @@ use tracing::info;
 use wire::members::{BACKUP_PATH, Member, Members, NewMember, PATH, Replacement, Role, Status};
 
 pub(crate) use self::backups::Backups;
+use crate::address::{PEER_PORT, Server};
 use crate::auth::policy::Forbidden;
-use crate::flags::{PEER_PORT, Server};
 
 /// The error response for a request that was not carried out.
 #[derive(Debug)]

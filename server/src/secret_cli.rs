@@ -8,9 +8,9 @@ use anyhow::{Context as _, Result, ensure};
 use http::Method;
 use wire::secrets::{List, MAX_BYTES, PATH, Summary};
 
+use crate::address::authority;
 use crate::cli::Client;
 use crate::flags::{SecretCommand, SecretFlags};
-use crate::web::authority;
 
 /// Runs the command and returns what to print.
 pub(crate) async fn run(SecretFlags { command, target, http_port }: SecretFlags) -> Result<String> {

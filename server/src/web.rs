@@ -26,9 +26,3 @@ pub(crate) use jsonp::json;
 pub(crate) use names::AllowedHost;
 pub(crate) use origin::AllowedOrigin;
 pub(crate) use site::{Site, accepts};
-
-/// `HOST:PORT`, with brackets around an IPv6 address.
-pub(crate) fn authority(host: &str, port: impl std::fmt::Display) -> String {
-    let host = host.trim_matches(['[', ']']);
-    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
-}

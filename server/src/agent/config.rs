@@ -11,9 +11,9 @@ use model::{Attributes, Resources};
 use proto::mesos::v1::DomainInfo;
 
 use super::reconfiguration::Policy;
+use crate::address::ZkUrl;
 use crate::auth::{Login, MasterCheck};
 use crate::cluster_secret::ClusterSecret;
-use crate::flags::ZkUrl;
 
 /// Configuration of an agent.
 #[derive(Debug, Clone)]

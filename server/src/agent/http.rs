@@ -34,7 +34,7 @@ use super::config::{AgentConfig, Retention};
 use crate::auth::Caller;
 use crate::build_info::Build;
 use crate::clock::Clock;
-use crate::flags::FlagDuration;
+use crate::duration::FlagDuration;
 use crate::operator::transport::Rejection;
 use crate::operator::{help, logging, system};
 use crate::web::json;

@@ -141,7 +141,7 @@ impl ClusterConsole {
         Ok(format!(
             "{}://{}/files",
             crate::tls::scheme(),
-            crate::web::authority(known.ip(), known.port())
+            crate::address::authority(known.ip(), known.port())
         ))
     }
 }

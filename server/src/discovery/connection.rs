@@ -8,7 +8,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use zookeeper_client::{Acl, Acls, Client, CreateMode, CreateOptions, Error, Permission};
 
 use super::ZooKeeper;
-use crate::flags::ZkUrl;
+use crate::address::ZkUrl;
 
 /// ZooKeeper session timeout; matches the default of both Mesos and Marathon.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);

@@ -3,6 +3,7 @@
 //! Source: mesosphere/mesos-dns: docs/docs/http.md, resolver/resolver.go, models/models.go.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::extract::{Path, Request, State};
@@ -17,12 +18,20 @@ use wire::directory::Entry;
 use super::answer::kind;
 use super::names::{Data, NAME_SERVER, Records};
 use super::{Server, Settings};
-use crate::flags::DnsFlags;
+use crate::address::MasterAddress;
 
 /// Maximum age of the DNS records, as long as a master is reachable.
 const REFRESH_SECONDS: u32 = 1;
 
-pub(crate) fn router(server: Arc<Server>, flags: &DnsFlags) -> Router {
+/// Where the server finds the masters and listens, as `/v1/config` shows it.
+#[derive(Debug)]
+pub(crate) struct Addresses {
+    pub(crate) masters: MasterAddress,
+    pub(crate) dns: SocketAddr,
+    pub(crate) http_port: u16,
+}
+
+pub(crate) fn router(server: Arc<Server>, addresses: &Addresses) -> Router {
     let version =
         json!({ "Service": "Mesos-DNS", "Version": env!("CARGO_PKG_VERSION"), "URL": "" });
     Router::new()
@@ -32,7 +41,7 @@ pub(crate) fn router(server: Arc<Server>, flags: &DnsFlags) -> Router {
         .route("/v1/axfr", get(whole_zone))
         .route_layer(from_fn_with_state(Arc::clone(&server), require_loaded_zone))
         .route("/v1/version", get(Json(version)))
-        .route("/v1/config", get(Json(config(flags))))
+        .route("/v1/config", get(Json(config(&server.settings, addresses))))
         .fallback(unknown)
         .with_state(server)
 }
@@ -54,27 +63,27 @@ async fn require_loaded_zone(
     (StatusCode::SERVICE_UNAVAILABLE, Json(json!({ "message": message }))).into_response()
 }
 
-fn config(flags: &DnsFlags) -> Value {
+fn config(settings: &Settings, addresses: &Addresses) -> Value {
     let (mut general, mut by_domain) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
-    for resolver in &flags.resolvers.0 {
+    for resolver in &settings.resolvers {
         match &resolver.domain {
             Some(domain) => by_domain.entry(domain.to_string()).or_default().push(resolver.address),
             None => general.push(resolver.address),
         }
     }
     json!({
-        "Masters": flags.master.addresses(),
-        "Zk": flags.master.url().map(ToString::to_string).unwrap_or_default(),
+        "Masters": addresses.masters.addresses(),
+        "Zk": addresses.masters.url().map(ToString::to_string).unwrap_or_default(),
         "RefreshSeconds": REFRESH_SECONDS,
-        "TTL": flags.ttl,
-        "Domain": flags.domain.to_string(),
+        "TTL": settings.ttl,
+        "Domain": settings.domain.to_string(),
         "Resolvers": general,
         "ZoneResolvers": by_domain,
-        "ExternalOn": !flags.resolvers.0.is_empty(),
-        "Timeout": flags.timeout.0.as_secs(),
-        "Listener": flags.ip,
-        "Port": flags.port,
-        "HttpPort": flags.http_port,
+        "ExternalOn": !settings.resolvers.is_empty(),
+        "Timeout": settings.timeout.as_secs(),
+        "Listener": addresses.dns.ip(),
+        "Port": addresses.dns.port(),
+        "HttpPort": addresses.http_port,
         "DnsOn": true,
         "HttpOn": true,
     })

@@ -13,11 +13,12 @@ use proto::mesos::v1::DomainInfo;
 
 use super::declare::flags;
 use super::value::{FromText, List, WithText, json};
-use super::{
-    FlagBytes, FlagContainerDns, FlagDuration, FlagImageGc, Isolation, MasterAddress, MesosLevel,
-};
+use super::{FlagBytes, FlagContainerDns, FlagImageGc, Isolation};
+use crate::address::MasterAddress;
 use crate::agent::{Engine, Policy};
 use crate::auth::{Acls, Credential, Credentials};
+use crate::duration::FlagDuration;
+use crate::log::MesosLevel;
 use crate::web::{AllowedHost, AllowedOrigin};
 
 pub(super) use unsupported::UNSUPPORTED;

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use super::value::{FlagValue, FromText, WithText, json};
-use super::{AgentFlags, MarathonFlags, MasterFlags, file};
+use super::{AgentFlags, MarathonFlags, MasterFlags};
 use crate::auth::{Acls, Credential, Credentials, Login, Redacted, Rules, Service};
+use crate::settings_file;
 
 impl FlagValue for Credentials {
     fn parse(text: &str) -> Result<Self, String> {
@@ -104,7 +105,7 @@ impl MarathonFlags {
         let secret = (&self.mesos_authentication_secret, &self.mesos_authentication_secret_file);
         match (&self.mesos_authentication_principal, secret) {
             (Some(name), (Some(secret), None)) => Ok(Some(Login::password(name, &secret.0))),
-            (Some(name), (None, Some(path))) => Ok(Some(Login::password(name, &file::text(path)?))),
+            (Some(name), (None, Some(path))) => Ok(Some(Login::password(name, &settings_file::text(path)?))),
             _ => Err("`--mesos_authentication` needs `--mesos_authentication_principal`, and either `--mesos_authentication_secret` or `--mesos_authentication_secret_file`".to_owned()),
         }
     }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
 
-use super::FlagDuration;
+use crate::duration::FlagDuration;
 use crate::tls::authority::Holder;
 use crate::tls::{self, Role, Settings};
 

@@ -4,8 +4,10 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 
-use super::value::{FlagValue as _, whole_number};
-use super::{ClientTls, MasterAddress, file};
+use super::ClientTls;
+use super::value::whole_number;
+use crate::address::MasterAddress;
+use crate::settings_file;
 
 /// Commands that manage the cluster of masters.
 #[derive(Debug, Subcommand)]
@@ -99,8 +101,8 @@ impl Target {
         if let Some(masters) = self.master {
             return Ok(masters);
         }
-        let text = file::text(Path::new("/etc/mesos/zk")).unwrap_or_default();
-        MasterAddress::parse(file::settings(&text).next().unwrap_or("127.0.0.1"))
+        let text = settings_file::text(Path::new("/etc/mesos/zk")).unwrap_or_default();
+        MasterAddress::parse(settings_file::settings(&text).next().unwrap_or("127.0.0.1"))
             .map_err(|problem| anyhow::anyhow!("/etc/mesos/zk: {problem}"))
     }
 }

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use super::declare::flags;
 use super::value::{FlagValue, List};
-use super::{
-    FlagDuration, FlagSet as _, Group, MasterAddress, Program, Read, Sources, Stop, TlsFlags, tls,
-};
+use super::{FlagSet as _, Group, Program, Read, Sources, Stop, TlsFlags, tls};
+use crate::address::MasterAddress;
 use crate::dns::{Domain, Resolver};
+use crate::duration::FlagDuration;
 use crate::web::AllowedHost;
 
 /// `ekiden dns`.

@@ -6,6 +6,7 @@
 use std::path::Path;
 
 use super::flag::Flag;
+use crate::settings_file::{settings, text};
 
 /// Reads the value of `flag` from a file.
 pub(super) fn value(path: &Path, flag: &Flag) -> Result<String, String> {
@@ -17,26 +18,6 @@ pub(super) fn value(path: &Path, flag: &Flag) -> Result<String, String> {
         settings(&text).collect()
     };
     Ok(lines.join("\n"))
-}
-
-/// The text of a file, with any byte-order mark and surrounding whitespace removed.
-pub(super) fn text(path: &Path) -> Result<String, String> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| format!("could not read `{}`: {error}", path.display()))?;
-    Ok(text.trim_start_matches('\u{feff}').trim().to_owned())
-}
-
-/// The lines of `text`, without comments and blank lines. A comment starts with a `#` at the beginning of a line or
-/// after whitespace.
-pub(super) fn settings(text: &str) -> impl Iterator<Item = &str> {
-    let comment_start = |line: &str| {
-        let follows_whitespace =
-            |at: &usize| line[..*at].chars().next_back().is_none_or(char::is_whitespace);
-        let comment = line.match_indices('#').map(|(at, _)| at).find(follows_whitespace);
-        comment.unwrap_or(line.len())
-    };
-    let lines = text.lines().map(move |line| line[..comment_start(line)].trim());
-    lines.filter(|line| !line.is_empty())
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Flags of `ekiden lb`.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
@@ -8,6 +9,7 @@ use super::declare::flags;
 use super::value::{FlagValue, List};
 use super::{FlagSet, Group, Program, Read, Sources, Stop, TlsFlags, tls};
 use crate::lb::client::Client;
+use crate::lb::{CertificateConfig, Config, Settings};
 use crate::web::AllowedHost;
 
 /// `ekiden lb`.
@@ -91,6 +93,37 @@ impl<T: FlagValue> FlagValue for CommaSeparated<T> {
 }
 
 impl LbFlags {
+    /// The balancer's configuration.
+    pub(crate) fn config(self) -> io::Result<Config> {
+        let work_dir = std::path::absolute(&self.work_dir)?;
+        Ok(Config {
+            marathon: self.marathon.0,
+            credentials_file: self.credentials_file,
+            haproxy: self.haproxy,
+            settings: Settings {
+                groups: self.group.0,
+                ips: self.ip.0,
+                http_port: self.http_port,
+                https_port: self.https_port,
+                admin_port: self.admin_port,
+                app_id_port: self.app_id_port,
+                allows_raw_labels: self.allow_raw_labels,
+                challenges: None,
+            },
+            certificates: CertificateConfig {
+                files: self.ssl_certs.0,
+                acme_directory: self.acme_directory,
+                acme_email: self.acme_email,
+                acme_ca_file: self.acme_ca_file,
+                cluster_secret_file: self.cluster_secret_file,
+                folder: work_dir.join("certificates"),
+            },
+            work_dir,
+            allowed_hosts: self.allowed_hosts.0,
+            follow_stdin: self.follow_stdin,
+        })
+    }
+
     fn problems(&self) -> Vec<String> {
         let mut problems = Vec::new();
         if let Err(error) = Client::new(&self.marathon.0) {

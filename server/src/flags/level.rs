@@ -1,22 +1,9 @@
 //! The values of the `--logging_level` flag. Mesos and Marathon both have this flag, but use different names for the
 //! levels.
 
-use tracing_subscriber::filter::LevelFilter;
-
 use super::value::FlagValue;
-
-/// Lowest severity that is logged: `INFO`, `WARNING` or `ERROR`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct MesosLevel(pub(crate) LevelFilter);
-
-impl MesosLevel {
-    /// Each level name with its log filter, lowest severity first.
-    pub(crate) const ALL: [(&str, LevelFilter); 3] = [
-        ("INFO", LevelFilter::INFO),
-        ("WARNING", LevelFilter::WARN),
-        ("ERROR", LevelFilter::ERROR),
-    ];
-}
+use super::{AgentFlags, MarathonNode, MasterNode};
+use crate::log::{LogConfig, MarathonLevel, MesosLevel};
 
 impl FlagValue for MesosLevel {
     fn parse(text: &str) -> Result<Self, String> {
@@ -33,24 +20,6 @@ impl FlagValue for MesosLevel {
     }
 }
 
-/// The lowest severity at which Marathon's messages are logged. The levels have the same names as in Marathon.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct MarathonLevel(pub(crate) LevelFilter);
-
-impl MarathonLevel {
-    /// Each level name with its log filter.
-    pub(crate) const ALL: [(&str, LevelFilter); 8] = [
-        ("off", LevelFilter::OFF),
-        ("error", LevelFilter::ERROR),
-        ("warn", LevelFilter::WARN),
-        ("info", LevelFilter::INFO),
-        ("debug", LevelFilter::DEBUG),
-        ("trace", LevelFilter::TRACE),
-        ("all", LevelFilter::TRACE),
-        ("fatal", LevelFilter::ERROR),
-    ];
-}
-
 impl FlagValue for MarathonLevel {
     fn parse(text: &str) -> Result<Self, String> {
         let mut known = Self::ALL.iter();
@@ -62,5 +31,37 @@ impl FlagValue for MarathonLevel {
 
     fn shown(&self) -> String {
         self.0.to_string()
+    }
+}
+
+impl From<&MasterNode> for LogConfig {
+    fn from(node: &MasterNode) -> Self {
+        Self {
+            program: "mesos-master",
+            folder: node.mesos.log_dir.clone(),
+            is_quiet: node.mesos.quiet,
+            level: node.mesos.logging_level.0,
+            marathon: node.marathon.logging_level.map(|level| level.0),
+        }
+    }
+}
+
+impl From<&AgentFlags> for LogConfig {
+    fn from(flags: &AgentFlags) -> Self {
+        Self {
+            program: "mesos-slave",
+            folder: flags.log_dir.clone(),
+            is_quiet: flags.quiet,
+            level: flags.logging_level.0,
+            marathon: None,
+        }
+    }
+}
+
+impl From<&MarathonNode> for LogConfig {
+    fn from(node: &MarathonNode) -> Self {
+        let level = node.marathon.logging_level.map(|level| level.0);
+        let default = Self::default();
+        Self { level: level.unwrap_or(default.level), ..default }
     }
 }

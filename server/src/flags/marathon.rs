@@ -12,8 +12,9 @@ use marathon_core::{OLD_APP_FORM, Settings};
 
 use super::declare::flags;
 use super::value::{FlagValue, List};
-use super::{MarathonLevel, MasterAddress, ZkUrl};
+use crate::address::{MasterAddress, ZkUrl};
 use crate::auth::{Credential, Redacted};
+use crate::log::MarathonLevel;
 use crate::marathon::{CallbackUrl, MarathonConfig, WebhookConfig};
 use crate::web::AllowedOrigin;
 

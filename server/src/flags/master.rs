@@ -12,12 +12,15 @@ use allocator::{MinimumAllocatable, Weight};
 use model::Role;
 
 use self::allocation::Rate;
+use super::FlagBytes;
 use super::declare::flags;
 use super::services::Services;
 use super::value::{List, WithText};
-use super::{FlagBytes, FlagDuration, MesosLevel, ZkUrl};
+use crate::address::ZkUrl;
 use crate::auth::{Acls, Credentials};
+use crate::duration::FlagDuration;
 use crate::history::Bounds;
+use crate::log::MesosLevel;
 use crate::web::AllowedHost;
 
 pub(super) use unsupported::UNSUPPORTED;

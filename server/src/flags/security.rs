@@ -3,7 +3,8 @@
 //! Error messages never include a setting's value, because it may be a password.
 
 use super::layers::{TASK_PREFIX, switch_value};
-use super::{AGENT, Group, Layers, MARATHON, MASTER, Program, file, zookeeper};
+use super::{AGENT, Group, Layers, MARATHON, MASTER, Program, zookeeper};
+use crate::settings_file;
 
 /// An environment variable counts as a security setting if a word in its name starts with one of these prefixes.
 const TOPICS: [&str; 8] =
@@ -39,7 +40,7 @@ pub(super) fn problems(layers: &Layers, variables: &[(String, String)]) -> Vec<S
     }
     if program.name == MASTER.name {
         for path in JAVA_FILES.map(|name| layers.root.join("etc/zookeeper/conf").join(name)) {
-            let text = file::text(&path).unwrap_or_default();
+            let text = settings_file::text(&path).unwrap_or_default();
             problems.extend(java_properties(&text, &path.display().to_string()));
         }
     }
@@ -57,8 +58,10 @@ fn unloaded_variables(layers: &Layers, variables: &[(String, String)]) -> Vec<St
             continue;
         }
         let path = layers.root.join("etc").join(file);
-        let text = file::text(&path).unwrap_or_default();
-        for (before, value) in file::settings(&text).filter_map(|line| line.split_once('=')) {
+        let text = settings_file::text(&path).unwrap_or_default();
+        for (before, value) in
+            settings_file::settings(&text).filter_map(|line| line.split_once('='))
+        {
             let name = before.split_whitespace().next_back().unwrap_or_default();
             let is_on = !matches!(value.trim_matches(['"', '\'']), "" | "0" | "false");
             if is_on && is_about_security(name) && variables.iter().all(|(set, _)| set != name) {
@@ -126,7 +129,7 @@ fn contradictions(program: &Program, variables: &[(String, String)]) -> Vec<Stri
 
 /// The problems with the `-Dname=value` options in `text`.
 fn java_properties(text: &str, source: &str) -> Vec<String> {
-    let words = file::settings(text).flat_map(|line| line.split([' ', '\t', '"', '\'']));
+    let words = settings_file::settings(text).flat_map(|line| line.split([' ', '\t', '"', '\'']));
     words
         .filter_map(|word| word.split_once("-D")?.1.split_once('='))
         .filter_map(|(name, value)| {

@@ -2,8 +2,8 @@
 
 use clap::{Args, Subcommand};
 
-use super::FlagDuration;
 use super::cluster::Target;
+use crate::duration::FlagDuration;
 
 // This enum and the `Args` structs below have no doc comments, because clap would show such comments as the help text
 // of the parent command.

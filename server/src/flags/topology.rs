@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use super::MasterFlags;
 use super::zookeeper::ZooKeeperFiles;
-use super::{MasterFlags, Server};
+use crate::address::Server;
 
 /// The configured masters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -8,7 +8,8 @@ use std::str::FromStr;
 
 use model::{Attributes, Resources};
 
-use super::file;
+use crate::address::{MasterAddress, ZkUrl};
+use crate::settings_file;
 
 /// Type of a flag's value.
 pub(crate) trait FlagValue: Sized {
@@ -154,10 +155,30 @@ macro_rules! via_from_str_and_display {
 
 via_from_str_and_display!(
     super::FlagBytes,
-    super::FlagDuration,
+    crate::duration::FlagDuration,
     super::FlagContainerDns,
     super::FlagImageGc
 );
+
+impl FlagValue for ZkUrl {
+    fn parse(text: &str) -> Result<Self, String> {
+        Self::parse(text)
+    }
+
+    fn shown(&self) -> String {
+        self.to_string()
+    }
+}
+
+impl FlagValue for MasterAddress {
+    fn parse(text: &str) -> Result<Self, String> {
+        Self::parse(text)
+    }
+
+    fn shown(&self) -> String {
+        self.to_string()
+    }
+}
 
 /// Values separated by commas.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -232,7 +253,7 @@ impl FromText for allocator::MinimumAllocatable {
 ///
 /// Source: apache/mesos: src/common/parse.hpp (structured values also accept a plain path).
 pub(super) fn json(text: &str) -> Result<String, String> {
-    if text.starts_with('/') { file::text(Path::new(text)) } else { Ok(text.to_owned()) }
+    if text.starts_with('/') { settings_file::text(Path::new(text)) } else { Ok(text.to_owned()) }
 }
 
 #[cfg(test)]

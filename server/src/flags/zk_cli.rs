@@ -9,7 +9,9 @@ use anyhow::{Context as _, Result, ensure};
 use clap::{Args, Subcommand};
 
 use super::value::whole_number;
-use super::{FlagDuration, Server, file, split_credentials};
+use crate::address::{Server, split_credentials};
+use crate::duration::FlagDuration;
+use crate::settings_file;
 
 const CLIENT_PORT: u16 = 2181;
 const ZK_FILE: &str = "/etc/mesos/zk";
@@ -146,9 +148,9 @@ impl ZkFlags {
             ensemble
         } else {
             let path = Path::new(ZK_FILE);
-            let text = if path.exists() { file::text(path) } else { Ok(String::new()) };
+            let text = if path.exists() { settings_file::text(path) } else { Ok(String::new()) };
             let text = text.map_err(anyhow::Error::msg)?;
-            let url = file::settings(&text).next().unwrap_or("127.0.0.1");
+            let url = settings_file::settings(&text).next().unwrap_or("127.0.0.1");
             ZkEnsemble { digests: Vec::new(), ..ZkEnsemble::parse(url).context(ZK_FILE)?.0 }
         };
         ensemble.digests.extend(self.digest()?);

@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use self::options::ClientOptions;
-use super::{Server, file};
+use crate::address::Server;
+use crate::settings_file;
 
 /// The cluster configuration read from `zoo.cfg` and `myid`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -33,7 +34,7 @@ pub(super) fn read(
     let (path, mut files) = (root.join("etc/zookeeper/conf/zoo.cfg"), ZooKeeperFiles::default());
     let Some(text) = text_of(&path, problems) else { return files };
     let (mut folder, mut ignored) = (None, Vec::new());
-    for (name, value) in file::settings(&text).filter_map(setting) {
+    for (name, value) in settings_file::settings(&text).filter_map(setting) {
         if let Some(reason) = refusal(name, value) {
             // Keep the value out of the message, because it may be a password.
             problems.push(format!("`{name}` in {} cannot be honoured: {reason}", path.display()));
@@ -154,7 +155,7 @@ fn own_number(
     problems: &mut Vec<String>,
 ) -> Option<u8> {
     let text = text_of(myid, problems)?;
-    let text = file::settings(&text).next().unwrap_or_default();
+    let text = settings_file::settings(&text).next().unwrap_or_default();
     problems.push(match text.parse::<u8>() {
         Ok(number) if servers.contains_key(&number) => return Some(number),
         Ok(number @ 1..) => format!(
@@ -172,7 +173,7 @@ fn text_of(path: &Path, problems: &mut Vec<String>) -> Option<String> {
     if matches!(path.try_exists(), Ok(false)) {
         return None;
     }
-    file::text(path).map_err(|problem| problems.push(problem)).ok()
+    settings_file::text(path).map_err(|problem| problems.push(problem)).ok()
 }
 
 #[cfg(test)]
@@ -181,7 +182,7 @@ mod tests {
 
     #[test]
     fn comments_are_not_part_of_values() {
-        let read = |text: &'static str| file::settings(text).find_map(setting);
+        let read = |text: &'static str| settings_file::settings(text).find_map(setting);
         // Unlike Ekiden, Apache ZooKeeper treats a trailing comment as part of the value.
         let line = "clientPort=2181                       #客户端连接端口";
         assert_eq!(read(line), Some(("clientPort", "2181")));

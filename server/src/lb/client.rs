@@ -11,8 +11,8 @@ use http::{HeaderMap, Method, Request, StatusCode};
 use http_body_util::BodyExt as _;
 use tokio::time::timeout;
 
+use crate::address::Server;
 use crate::auth::Login;
-use crate::flags::Server;
 use crate::tls::{self, Role, Stream};
 use crate::web;
 

@@ -13,16 +13,16 @@ use super::labels::{self, Options};
 
 /// The settings that come from flags.
 #[derive(Debug, Clone)]
-pub(super) struct Settings {
-    pub(super) groups: Vec<String>,
-    pub(super) ips: Vec<IpAddr>,
-    pub(super) http_port: u16,
-    pub(super) https_port: u16,
-    pub(super) admin_port: u16,
-    pub(super) app_id_port: u16,
-    pub(super) allows_raw_labels: bool,
+pub(crate) struct Settings {
+    pub(crate) groups: Vec<String>,
+    pub(crate) ips: Vec<IpAddr>,
+    pub(crate) http_port: u16,
+    pub(crate) https_port: u16,
+    pub(crate) admin_port: u16,
+    pub(crate) app_id_port: u16,
+    pub(crate) allows_raw_labels: bool,
     /// The server that answers ACME challenges.
-    pub(super) challenges: Option<SocketAddr>,
+    pub(crate) challenges: Option<SocketAddr>,
 }
 
 impl Settings {

@@ -12,7 +12,8 @@ use tokio::process::{ChildStdin, Command};
 use tokio::sync::{mpsc, watch};
 
 use super::data::DataFolder;
-use crate::flags::{LocalFlags, PEER_PORT};
+use crate::address::PEER_PORT;
+use crate::flags::LocalFlags;
 
 /// How long a node may take to exit after SIGTERM before it gets SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(15);

@@ -10,9 +10,10 @@ use tokio::net::TcpStream;
 use wire::members::Member;
 
 use super::node::{DNS_API_PORT, Kind, Plan};
+use crate::address::MasterAddress;
 use crate::auth::Login;
 use crate::cli::Client;
-use crate::flags::{LocalFlags, MasterAddress, MemberCommand};
+use crate::flags::{LocalFlags, MemberCommand};
 use crate::members::commands;
 use crate::tls::{self, Role};
 use crate::web::{client, listen};

@@ -10,9 +10,9 @@ use tokio::time::{sleep, timeout};
 use tokio_util::task::TaskTracker;
 use tracing::warn;
 
+use crate::address::MasterAddress;
 use crate::auth::Login;
 use crate::discovery::ZooKeeper;
-use crate::flags::MasterAddress;
 use crate::tls;
 use crate::web::client;
 

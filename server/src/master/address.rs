@@ -22,7 +22,7 @@ pub(crate) fn address(content: &[u8]) -> Option<String> {
     let info: MasterInfo = serde_json::from_slice(content).ok()?;
     match info.address {
         Some(Address { ip, hostname, port }) => {
-            Some(crate::web::authority(&ip.or(hostname).or(info.hostname)?, port))
+            Some(crate::address::authority(&ip.or(hostname).or(info.hostname)?, port))
         }
         None => Some(format!("{}:{}", info.hostname?, info.port?)),
     }

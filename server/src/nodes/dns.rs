@@ -45,7 +45,8 @@ pub(crate) async fn dns(flags: DnsFlags) -> anyhow::Result<()> {
     process.spawn(follow::run(Arc::clone(&server), detector, login));
     process.spawn(sockets::serve_udp(Arc::clone(&server), udp));
     process.spawn(sockets::serve_tcp(Arc::clone(&server), tcp));
-    let router = http::router(server, &flags);
+    let (dns, http_port) = (SocketAddr::new(flags.ip, flags.port), flags.http_port);
+    let router = http::router(server, &http::Addresses { masters: flags.master, dns, http_port });
     let access = Access::new(flags.ip, flags.allowed_hosts.0, Vec::new());
     process.serve(vec![(api, Site::new(router, access))]).await
 }

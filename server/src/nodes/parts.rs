@@ -14,6 +14,7 @@ use tokio::sync::watch;
 
 use super::address::Address;
 use super::{Process, warn_when_open};
+use crate::address::{ZkUrl, authority};
 use crate::audit::Trail;
 use crate::auth::{self, Accounts, Exposure, Gate, Login, Rules, Source};
 use crate::build_info::{Build, MESOS_VERSION};
@@ -23,13 +24,13 @@ use crate::console::apps::{AppsConsole, MasterFiles};
 use crate::console::cluster::{ClusterConsole, HistoryView, ProcessFacts};
 use crate::console::{self, ChangeFeed, Changes, ConsoleConfig};
 use crate::discovery::ZooKeeper;
-use crate::flags::{self, MasterFlags, ZkUrl};
+use crate::flags::{self, MasterFlags};
 use crate::history::{self, Bounds};
 use crate::leader::{self, Forwarder};
 use crate::marathon::{self, MarathonConfig};
 use crate::master::{self, MasterConfig};
 use crate::members::{self, Backups};
-use crate::web::{Access, Site, authority};
+use crate::web::{Access, Site};
 
 /// How long to wait for a page's data before sending the page anyway.
 const PAGE_DEADLINE: Duration = Duration::from_millis(300);

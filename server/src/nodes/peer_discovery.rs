@@ -12,9 +12,10 @@ use tracing::warn;
 
 use super::address::{Address, ThisMachine};
 use super::position::{NOT_LISTED, is_elsewhere, is_own};
+use crate::address::Server;
 use crate::discovery::{Applicant, Roster, ZooKeeper};
 use crate::durable;
-use crate::flags::{MasterNode, Server};
+use crate::flags::MasterNode;
 
 /// File in the work directory that caches the list of masters.
 const FILE: &str = "masters.json";

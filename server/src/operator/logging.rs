@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 
-use crate::flags::FlagDuration;
+use crate::duration::FlagDuration;
 use crate::log;
 use crate::web::query::Query;
 

@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 
 use super::table;
 use crate::cli::Client;
-use crate::flags::{AgentsCommand, FlagDuration};
+use crate::duration::FlagDuration;
+use crate::flags::AgentsCommand;
 use crate::master::switches::{AgentList, AgentState, ListedAgent};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -16,7 +16,8 @@ use super::agents::{self, is_named};
 use super::table;
 use crate::cli::Client;
 use crate::clock::Clock;
-use crate::flags::{FlagDuration, MaintenanceCommand};
+use crate::duration::FlagDuration;
+use crate::flags::MaintenanceCommand;
 use crate::master::switches::ListedAgent;
 
 const NANOS_PER_MILLI: i64 = 1_000_000;

@@ -8,7 +8,9 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use zookeeper_client::{Client, Error, SessionState, StateWatcher};
 
-use crate::flags::{FlagDuration, Server, ZkEnsemble};
+use crate::address::Server;
+use crate::duration::FlagDuration;
+use crate::flags::ZkEnsemble;
 
 /// The session time-out. It also determines how soon the client library drops an unresponsive connection: after two
 /// fifths of this time.

@@ -22,8 +22,8 @@ use tokio_util::task::TaskTracker;
 use wire::members::{LEADER_PATH, LEADER_WAIT, Leader};
 
 use super::CONNECT_TIMEOUT;
+use crate::address::ZkUrl;
 use crate::discovery::ZooKeeper;
-use crate::flags::ZkUrl;
 use crate::tls;
 use crate::web::client;
 

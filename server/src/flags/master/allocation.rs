@@ -7,7 +7,7 @@ use std::time::Duration;
 use allocator::Weight;
 use model::Role;
 
-use crate::flags::FlagDuration;
+use crate::duration::FlagDuration;
 use crate::flags::value::FromText;
 
 /// A rate such as `1/10mins`, kept as the time between two events.

@@ -12,7 +12,7 @@ use wire::marathon::{Info, LeaderResponse};
 use super::error::ApiError;
 use super::versions::max_listed_versions;
 use super::{Api, negotiate};
-use crate::flags::split_credentials;
+use crate::address::split_credentials;
 use crate::marathon::MarathonConfig;
 
 /// Version of Marathon that this API is compatible with; clients check it.

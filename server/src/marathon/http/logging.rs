@@ -12,7 +12,7 @@ use tracing::info;
 
 use super::error::ApiError;
 use super::{Api, body};
-use crate::flags::MarathonLevel;
+use crate::log::MarathonLevel;
 
 /// The longest time for which a temporary log level can be set, as in the original Marathon.
 const MAX_SECONDS: i64 = i32::MAX as i64;

@@ -11,7 +11,7 @@ use super::super::Shared;
 use super::responses::{self, Query};
 use super::visible;
 use crate::auth::Caller;
-use crate::flags::FlagDuration;
+use crate::duration::FlagDuration;
 use crate::operator::system;
 
 /// Answers `/metrics/snapshot`.

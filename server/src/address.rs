@@ -3,8 +3,6 @@
 use std::fmt;
 use std::net::Ipv6Addr;
 
-use super::value::FlagValue;
-
 /// Port of a Mesos master, unless another one is given.
 const MASTER_PORT: u16 = 5050;
 const ZOOKEEPER_PORT: u16 = 2181;
@@ -52,7 +50,7 @@ impl Server {
 
 impl fmt::Display for Server {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&crate::web::authority(&self.host, self.port))
+        f.write_str(&authority(&self.host, self.port))
     }
 }
 
@@ -78,6 +76,20 @@ impl fmt::Debug for Credentials {
 }
 
 impl ZkUrl {
+    /// Parses a URL; the error says what was expected.
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+        let invalid = || "expected a URL such as `zk://10.0.0.1:2181/mesos`".to_owned();
+        let rest = text.strip_prefix("zk://").ok_or_else(invalid)?;
+        let (credentials, rest) = split_credentials(rest);
+        let (text, path) = rest.split_once('/').unwrap_or((rest, ""));
+        Ok(Self {
+            text: text.to_owned(),
+            servers: Server::list(text, ZOOKEEPER_PORT)?,
+            path: format!("/{path}"),
+            credentials: credentials.map(|text| Credentials(text.to_owned())),
+        })
+    }
+
     /// The path in ZooKeeper's canonical form: no trailing slash, except for the root.
     pub(crate) fn path(&self) -> &str {
         match self.path.trim_end_matches('/') {
@@ -103,25 +115,6 @@ impl ZkUrl {
     /// The same servers with another path.
     pub(crate) fn with_path(&self, path: &str) -> Self {
         Self { path: path.to_owned(), ..self.clone() }
-    }
-}
-
-impl FlagValue for ZkUrl {
-    fn parse(text: &str) -> Result<Self, String> {
-        let invalid = || "expected a URL such as `zk://10.0.0.1:2181/mesos`".to_owned();
-        let rest = text.strip_prefix("zk://").ok_or_else(invalid)?;
-        let (credentials, rest) = split_credentials(rest);
-        let (text, path) = rest.split_once('/').unwrap_or((rest, ""));
-        Ok(Self {
-            text: text.to_owned(),
-            servers: Server::list(text, ZOOKEEPER_PORT)?,
-            path: format!("/{path}"),
-            credentials: credentials.map(|text| Credentials(text.to_owned())),
-        })
-    }
-
-    fn shown(&self) -> String {
-        self.to_string()
     }
 }
 
@@ -151,6 +144,20 @@ pub(crate) struct MasterAddress {
 }
 
 impl MasterAddress {
+    /// Parses the value; the error says what was expected.
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+        if text.starts_with("zk://") {
+            let url = ZkUrl::parse(text)?;
+            // The masters have a built-in ZooKeeper, so assume that the hosts in the URL are the masters. If the URL
+            // turns out to name an external ZooKeeper, the masters are looked up in that ZooKeeper later.
+            let servers = url.on_port(MASTER_PORT).collect();
+            return Ok(Self { text: url.to_string(), servers, url: Some(Box::new(url)) });
+        }
+        let servers = Server::list(text, MASTER_PORT)
+            .map_err(|_| "expected `HOST:PORT` or `zk://HOST:PORT/mesos`")?;
+        Ok(Self { text: text.to_owned(), servers, url: None })
+    }
+
     /// The masters on these hosts, with the standard port.
     pub(crate) fn of(hosts: impl Iterator<Item = impl ToString>) -> Self {
         let servers: Vec<_> =
@@ -182,22 +189,15 @@ impl MasterAddress {
     }
 }
 
-impl FlagValue for MasterAddress {
-    fn parse(text: &str) -> Result<Self, String> {
-        if text.starts_with("zk://") {
-            let url = ZkUrl::parse(text)?;
-            // The masters have a built-in ZooKeeper, so assume that the hosts in the URL are the masters. If the URL
-            // turns out to name an external ZooKeeper, the masters are looked up in that ZooKeeper later.
-            let servers = url.on_port(MASTER_PORT).collect();
-            return Ok(Self { text: url.shown(), servers, url: Some(Box::new(url)) });
-        }
-        let servers = Server::list(text, MASTER_PORT)
-            .map_err(|_| "expected `HOST:PORT` or `zk://HOST:PORT/mesos`")?;
-        Ok(Self { text: text.to_owned(), servers, url: None })
-    }
+/// `HOST:PORT`, with brackets around an IPv6 address.
+pub(crate) fn authority(host: &str, port: impl fmt::Display) -> String {
+    let host = host.trim_matches(['[', ']']);
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
 
-    fn shown(&self) -> String {
-        self.text.clone()
+impl fmt::Display for MasterAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
     }
 }
 
@@ -232,9 +232,9 @@ mod tests {
     #[test]
     fn credentials_of_a_url_are_not_shown() {
         let url = ZkUrl::parse("zk://user:secret@master-1:2181/mesos").unwrap();
-        assert_eq!(url.shown(), "zk://master-1:2181/mesos");
+        assert_eq!(url.to_string(), "zk://master-1:2181/mesos");
         assert_eq!(url.credentials(), Some("user:secret"));
         assert!(!format!("{url:?}").contains("secret"));
-        assert_eq!(url.with_path("/marathon").shown(), "zk://master-1:2181/marathon");
+        assert_eq!(url.with_path("/marathon").to_string(), "zk://master-1:2181/marathon");
     }
 }
