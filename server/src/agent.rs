@@ -37,7 +37,6 @@ use tracing::{error, info, warn};
 
 pub(crate) use self::config::{AgentConfig, Commands, Engine, FetchConfig, ImageGc, Retention};
 pub(crate) use self::http::files;
-pub(crate) use self::link::Detector;
 pub(crate) use self::reconfiguration::{Policy, UnknownPolicy};
 pub(crate) use self::work_dir::admitted_ip;
 

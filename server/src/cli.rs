@@ -17,8 +17,7 @@ use tokio::time::timeout;
 
 use crate::address::MasterAddress;
 use crate::auth::Login;
-use crate::tls;
-use crate::web::client;
+use crate::{client, tls};
 
 /// How long to wait for one server before asking the next.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);

@@ -6,6 +6,7 @@
 mod connection;
 mod latch;
 mod leaders;
+mod master_info;
 mod roster;
 
 use std::time::Duration;
@@ -17,6 +18,7 @@ use zookeeper_client::Error;
 use self::connection::Connection;
 pub(crate) use self::connection::Role;
 pub(crate) use self::latch::Latch;
+pub(crate) use self::master_info::master_address;
 pub(crate) use self::roster::{Applicant, Roster};
 use crate::address::ZkUrl;
 

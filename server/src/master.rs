@@ -5,7 +5,6 @@
 //! `master_core::Master` is recovered from the stored records. It is dropped when the term ends, and the process
 //! campaigns again.
 
-mod address;
 mod config;
 mod effects;
 mod election;
@@ -30,7 +29,6 @@ use tokio_util::task::TaskTracker;
 
 use crate::clock::Clock;
 
-pub(crate) use self::address::address;
 pub(crate) use self::config::MasterConfig;
 pub(crate) use self::http::visible;
 use self::leading::Leading;

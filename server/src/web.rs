@@ -5,7 +5,6 @@
 
 mod body;
 mod bulk;
-pub(crate) mod client;
 pub(crate) mod fragments;
 pub(crate) mod full_disk;
 mod guard;

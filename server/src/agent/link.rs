@@ -6,8 +6,6 @@
 //! Failed attempts are retried after a jittered delay that doubles from 100 ms up to 2 s. When a newer leader is
 //! reported, the current link, connection attempt or back-off is abandoned immediately.
 
-mod detector;
-
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,10 +27,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
 
-pub(crate) use self::detector::Detector;
 use super::AgentConfig;
 use crate::auth::{Login, MasterCheck, Notice, WANTS_NOTICES};
 use crate::cluster_secret::{ClusterSecret, Nonce, Nonces, Proof, Side};
+use crate::detector::{CONNECT_TIMEOUT, Detector};
 use crate::tls;
 
 /// Capacity of the link task's command queue and of the outgoing frame queue. If either overflows, the connection is
@@ -47,9 +45,6 @@ const MAX_ENCODED_BYTES: usize = 1 << 20;
 
 /// How long the master may stop reading from the link before the connection is dropped.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Time limit for the master to accept a connection and upgrade it.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 const FIRST_RETRY: Duration = Duration::from_millis(100);
 const MAX_RETRY: Duration = Duration::from_secs(2);

@@ -25,9 +25,7 @@ use super::gate::{self, Admitted, Denied};
 use super::throttle::Throttle;
 use super::{Accounts, Credentials, Identity, Redacted, Role};
 use crate::clock::Clock;
-use crate::durable;
-use crate::tls;
-use crate::web::client;
+use crate::{client, durable, tls};
 
 /// Header that an agent sends to indicate that it supports [`Notice`] messages.
 pub(crate) const WANTS_NOTICES: &str = "ekiden-account-notices";

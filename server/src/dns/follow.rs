@@ -23,11 +23,10 @@ use wire::members::{self, Member, Members, Role};
 use super::Server;
 use super::names::{Data, Records};
 use super::zone::Zone;
-use crate::agent::Detector;
 use crate::auth::Login;
 use crate::clock::Clock;
-use crate::tls;
-use crate::web::client;
+use crate::detector::Detector;
+use crate::{client, tls};
 
 const RETRY: Duration = Duration::from_millis(250);
 /// Time limit for connecting, fetching the list of masters, or resolving a host.

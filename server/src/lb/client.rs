@@ -14,7 +14,6 @@ use tokio::time::timeout;
 use crate::address::Server;
 use crate::auth::Login;
 use crate::tls::{self, Role, Stream};
-use crate::web;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout for response headers. It is longer than a long poll, but short enough that this balancer can try another
@@ -109,6 +108,6 @@ async fn connect(master: &str) -> Result<Stream> {
 
 async fn exchange(stream: Stream, request: Request<Bytes>) -> Result<(StatusCode, Bytes)> {
     let (head, body) =
-        timeout(HEAD_TIMEOUT, web::client::send(stream, request)).await??.into_parts();
+        timeout(HEAD_TIMEOUT, crate::client::send(stream, request)).await??.into_parts();
     Ok((head.status, timeout(BODY_TIMEOUT, body.collect()).await??.to_bytes()))
 }

@@ -22,10 +22,11 @@ use model::Epoch;
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
+use crate::client;
 use crate::cluster_secret::ClusterSecret;
 use crate::tls::{self, Role};
 use crate::web::relay::{self, Relayed};
-use crate::web::{self, client};
+use crate::web::{self};
 
 /// How long a request waits for a reachable leader.
 const LEADER_WAIT: Duration = Duration::from_secs(5);
@@ -82,7 +83,7 @@ impl Forwarder {
     fn remote(&self) -> Option<Remote> {
         let leader = self.session.election(self.election).borrow().clone()?;
         let address = match self.election {
-            Election::Mesos => crate::master::address(&leader.content)?,
+            Election::Mesos => crate::discovery::master_address(&leader.content)?,
             Election::Marathon => String::from_utf8_lossy(&leader.content).into_owned(),
         };
         (self.has_peers() && leader.session != Some(self.session.id()))

@@ -13,10 +13,11 @@ use super::node::{DNS_API_PORT, Kind, Plan};
 use crate::address::MasterAddress;
 use crate::auth::Login;
 use crate::cli::Client;
+use crate::client;
 use crate::flags::{LocalFlags, MemberCommand};
 use crate::members::commands;
 use crate::tls::{self, Role};
-use crate::web::{client, listen};
+use crate::web::listen;
 
 const POLL: Duration = Duration::from_millis(50);
 

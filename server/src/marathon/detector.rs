@@ -13,8 +13,7 @@ use tracing::warn;
 use crate::address::MasterAddress;
 use crate::auth::Login;
 use crate::discovery::ZooKeeper;
-use crate::tls;
-use crate::web::client;
+use crate::{client, tls};
 
 /// A cheap request for finding the leader: the leader answers the request, and the other masters redirect it.
 /// `/redirect` is unsuitable, because even the leader answers it with a redirect. Following the leader's redirect would

@@ -32,7 +32,8 @@ use super::event_stream::Events;
 use super::metrics::Metrics;
 use super::secrets;
 use crate::clock::Clock;
-use crate::{driver, master};
+use crate::discovery::master_address;
+use crate::driver;
 
 /// Pause after a failed subscription, doubling up to [`MAX_PAUSE`].
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
@@ -99,7 +100,7 @@ impl Scheduler {
     async fn leading_master(&mut self) -> Option<String> {
         loop {
             let content = self.master.borrow_and_update().clone();
-            if let Some(address) = content.as_deref().and_then(master::address) {
+            if let Some(address) = content.as_deref().and_then(master_address) {
                 return Some(address);
             }
             self.master.changed().await.ok()?;
@@ -153,7 +154,7 @@ impl Scheduler {
 /// Resolves when `address` is no longer the leading master.
 async fn changed(master: &mut watch::Receiver<Option<Bytes>>, address: &str) {
     let is_other = |content: &Option<Bytes>| {
-        content.as_deref().and_then(master::address).as_deref() != Some(address)
+        content.as_deref().and_then(master_address).as_deref() != Some(address)
     };
     if master.wait_for(is_other).await.is_err() {
         std::future::pending::<()>().await;

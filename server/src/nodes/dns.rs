@@ -9,8 +9,8 @@ use tracing::{info, warn};
 
 use super::Process;
 use super::address::{Address, AddressFlags, ThisMachine};
-use crate::agent::Detector;
 use crate::auth::Login;
+use crate::detector::Detector;
 use crate::dns::{Server, Settings, follow, http, sockets};
 use crate::flags::DnsFlags;
 use crate::web::{Access, Site, listen};

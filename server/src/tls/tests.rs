@@ -17,9 +17,10 @@ use tokio_util::task::TaskTracker;
 
 use super::authority::{Authority, Holder, YEAR};
 use super::*;
+use crate::client;
 use crate::clock::Clock;
 use crate::flags::{Cli, Command};
-use crate::web::{Access, Site, client, forwarded, listen};
+use crate::web::{Access, Site, forwarded, listen};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// A moment in 2020.

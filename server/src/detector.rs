@@ -21,12 +21,12 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use wire::members::{LEADER_PATH, LEADER_WAIT, Leader};
 
-use super::CONNECT_TIMEOUT;
 use crate::address::ZkUrl;
 use crate::discovery::ZooKeeper;
-use crate::tls;
-use crate::web::client;
+use crate::{client, tls};
 
+/// Time limit for the master to accept a connection and upgrade it.
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause before retrying a master that did not answer.
 const RETRY: Duration = Duration::from_millis(500);
 /// How often the agent retries its configured masters after falling back to ZooKeeper. The agent uses ZooKeeper to find
@@ -142,7 +142,10 @@ async fn fall_back(
             let (publish, announced) = watch::channel(Vec::new());
             let publish = |masters: Vec<Bytes>| {
                 publish.send_replace(
-                    masters.iter().filter_map(|info| crate::master::address(info)).collect(),
+                    masters
+                        .iter()
+                        .filter_map(|info| crate::discovery::master_address(info))
+                        .collect(),
                 );
             };
             let answered = async {

@@ -18,7 +18,7 @@ struct Address {
 }
 
 /// `host:port` of the master; `None` if the content is not a `MasterInfo`.
-pub(crate) fn address(content: &[u8]) -> Option<String> {
+pub(crate) fn master_address(content: &[u8]) -> Option<String> {
     let info: MasterInfo = serde_json::from_slice(content).ok()?;
     match info.address {
         Some(Address { ip, hostname, port }) => {
@@ -36,8 +36,8 @@ mod tests {
     fn the_address_field_takes_precedence_over_the_legacy_fields() {
         let info = br#"{"address":{"hostname":"m1","ip":"10.0.0.1","port":5050},"hostname":"m1",
             "id":"x","ip":16777226,"pid":"master@10.0.0.1:5050","port":5050,"version":"1.11.0"}"#;
-        assert_eq!(address(info).as_deref(), Some("10.0.0.1:5050"));
-        assert_eq!(address(br#"{"hostname":"m1","port":5051}"#).as_deref(), Some("m1:5051"));
-        assert_eq!(address(b"junk"), None);
+        assert_eq!(master_address(info).as_deref(), Some("10.0.0.1:5050"));
+        assert_eq!(master_address(br#"{"hostname":"m1","port":5051}"#).as_deref(), Some("m1:5051"));
+        assert_eq!(master_address(b"junk"), None);
     }
 }
