@@ -36,7 +36,6 @@ use tokio_util::task::TaskTracker;
 use tracing::{error, info, warn};
 
 pub(crate) use self::config::{AgentConfig, Commands, Engine, FetchConfig, ImageGc, Retention};
-pub(crate) use self::http::files;
 pub(crate) use self::reconfiguration::{Policy, UnknownPolicy};
 pub(crate) use self::work_dir::admitted_ip;
 

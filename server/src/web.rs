@@ -5,6 +5,7 @@
 
 mod body;
 mod bulk;
+pub(crate) mod files;
 pub(crate) mod fragments;
 pub(crate) mod full_disk;
 mod guard;

@@ -7,8 +7,8 @@
 mod access;
 mod calls;
 mod endpoint;
-pub(crate) mod files;
 mod metrics;
+mod served;
 mod state;
 mod usage;
 
@@ -37,14 +37,8 @@ use crate::clock::Clock;
 use crate::duration::FlagDuration;
 use crate::operator::transport::Rejection;
 use crate::operator::{help, logging, system};
-use crate::web::json;
 use crate::web::query::Query;
-
-/// Maximum number of requests that may wait for a file to grow; further requests are answered immediately.
-const MAX_WAITING: usize = 256;
-
-/// Maximum number of file searches that may run at once. Further searches wait for their turn.
-const MAX_SEARCHING: usize = 2;
+use crate::web::{files, json};
 
 /// Maximum number of clients that may wait for a container or follow its output; further clients are refused.
 const MAX_FOLLOWING: usize = 256;
@@ -70,10 +64,7 @@ struct Shared {
     flags: BTreeMap<String, String>,
     started: Timestamp,
     clock: Clock,
-    /// Limits how many readers may wait for a file to grow.
-    waiting: Semaphore,
-    /// Limits concurrent file searches.
-    searching: Arc<Semaphore>,
+    file_limits: files::Limits,
     /// Limits how many clients can follow containers at the same time.
     following: Arc<Semaphore>,
     /// Measures the containers' resource usage, and stays locked during each measurement. Measuring is done in the
@@ -102,8 +93,7 @@ impl Api {
             flags: config.flags.iter().cloned().collect(),
             started,
             clock,
-            waiting: Semaphore::new(MAX_WAITING),
-            searching: Arc::new(Semaphore::new(MAX_SEARCHING)),
+            file_limits: files::Limits::default(),
             following: Arc::new(Semaphore::new(MAX_FOLLOWING)),
             sampler: Mutex::new(Sampler { meter: instruments.meter, latest: None }),
             activity: instruments.activity,
@@ -172,7 +162,7 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
         }
         Endpoint::Logging => logging::toggle(&query),
         Endpoint::System => json(&query, &system::stats()),
-        Endpoint::ServedFiles => json(&query, &files::served(&api, &snapshot)),
+        Endpoint::ServedFiles => json(&query, &served::paths(&api, &snapshot)),
         Endpoint::Browse => files::browse(&api, &query).await,
         Endpoint::List => {
             files::list(&api, &query, request.uri().query().unwrap_or_default()).await

@@ -12,9 +12,11 @@ use proto::mesos::v1::ContainerId;
 use proto::mesos::v1::agent::Call;
 use proto::mesos::v1::agent::call::Type;
 
-use super::{Endpoint, Query, files};
+use super::Endpoint;
 use crate::auth::Caller;
 use crate::auth::policy::{Action, Forbidden};
+use crate::web::files;
+use crate::web::query::Query;
 
 /// Permissions needed to see a task in the agent's state, which nests tasks under their executor and framework.
 const STATE: &[Action] = &[Action::ViewFramework, Action::ViewExecutor, Action::ViewTask];

@@ -17,8 +17,10 @@ use proto::mesos::v1::agent::response::{GetContainers, get_containers};
 use tokio::time::Instant;
 use wire::mesos::v0::ExecutorUsage;
 
+use super::Api;
 use super::state::{executor_name, live_tasks, resources_of};
-use super::{Api, Query, json};
+use crate::web::json;
+use crate::web::query::Query;
 
 /// How long a sample is reused.
 const MAX_SAMPLE_AGE: Duration = Duration::from_millis(500);

@@ -7,8 +7,8 @@ use axum::response::{IntoResponse as _, Response};
 
 use super::paths::Files;
 use super::responses::{Query, json};
-use crate::agent::files::{self, Source};
 use crate::master::MasterConfig;
+use crate::web::files::{self, Source};
 
 const LOG: &str = "/master/log";
 

@@ -17,12 +17,12 @@ use proto::mesos::v1::master::call::Type;
 use proto::mesos::v1::master::{Call, response};
 
 use super::{access, responses, scheduler, switches};
-use crate::agent::files;
 use crate::auth::Caller;
 use crate::master::Shared;
 use crate::master::leading::Leading;
 use crate::operator::logging;
 use crate::operator::transport::{self, Media, Rejection};
+use crate::web::files;
 
 /// Answers one call.
 pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {

@@ -20,8 +20,9 @@ use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
 use tokio::time::{Instant, sleep};
 
 use super::waiting::Watch;
-use crate::agent::http::{Api, files};
+use crate::agent::http::Api;
 use crate::operator::transport::{Media, Rejection};
+use crate::web::files;
 
 const RECORDIO: &str = "application/recordio";
 const HEARTBEAT_SECONDS: u32 = 30;

@@ -5,33 +5,35 @@
 
 mod download;
 mod listing;
-pub(super) mod names;
+pub(crate) mod names;
 mod sandbox_file;
 mod search;
 
-use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use agent_core::Snapshot;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use console_data::ListQuery;
 use proto::mesos::v1::agent::response::ListFiles;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncSeekExt, SeekFrom};
+use tokio::sync::Semaphore;
 use wire::mesos::v0::FileChunk;
 
 use self::listing::PageRequest;
 use self::sandbox_file::SandboxFile;
-use super::{Api, Query, json};
+use super::json;
 use crate::operator::transport::Rejection;
-
-/// The path under which the agent's log is served.
-const LOG: &str = "/slave/log";
+use crate::web::query::Query;
 
 /// Maximum number of bytes that one `/files/read` returns: sixteen 4 KiB pages.
-pub(super) const MAX_READ: u64 = 16 * 4_096;
+pub(crate) const MAX_READ: u64 = 16 * 4_096;
+/// Maximum number of requests that may wait for a file to grow; further requests are answered immediately.
+const MAX_WAITING: usize = 256;
+/// Maximum number of file searches that may run at once. Further searches wait for their turn.
+const MAX_SEARCHING: usize = 2;
 
 /// Tells the file endpoints which files to serve. The endpoints are not only for the agent: the master uses them to
 /// serve its log.
@@ -46,13 +48,28 @@ pub(crate) trait Source: Sync {
     }
 }
 
-impl Source for Api {
-    fn file(&self, path: &str) -> Option<String> {
-        log_file(self).filter(|_| path == LOG)
-    }
+/// A source whose files can also be followed and searched.
+pub(crate) trait Sandboxes: Source {
+    /// The limits that all requests share.
+    fn limits(&self) -> &Limits;
 
-    fn sandboxes(&self) -> Option<(PathBuf, Option<String>)> {
-        Some((self.shared.work_dir.clone(), self.snapshot().id.as_ref().map(ToString::to_string)))
+    /// Whether the process is about to stop, so that nobody should wait for a file any longer.
+    fn is_stopping(&self) -> bool;
+}
+
+/// Limits how many requests wait for a file to grow, and how many search one.
+#[derive(Debug)]
+pub(crate) struct Limits {
+    waiting: Semaphore,
+    searching: Arc<Semaphore>,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Self {
+            waiting: Semaphore::new(MAX_WAITING),
+            searching: Arc::new(Semaphore::new(MAX_SEARCHING)),
+        }
     }
 }
 
@@ -109,7 +126,7 @@ pub(crate) async fn browse(api: &impl Source, query: &Query) -> Response {
 
 /// Lists a folder of any size, page by page. Mesos does not have this endpoint. The parameters and the response format
 /// are the same as for the console's lists. `offset` and `limit` override `page` and `size`.
-pub(super) async fn list(api: &Api, query: &Query, text: &str) -> Response {
+pub(crate) async fn list(api: &impl Sandboxes, query: &Query, text: &str) -> Response {
     let page = async {
         let count = |name: &str| match number(query, name)? {
             Some(value) => {
@@ -142,14 +159,14 @@ pub(crate) async fn read(api: &impl Source, query: &Query) -> Response {
     }
 }
 
-pub(super) async fn search(api: &Api, query: &Query) -> Response {
+pub(crate) async fn search(api: &impl Sandboxes, query: &Query) -> Response {
     match search::next_match(api, query).await {
         Ok(found) => json(query, &found),
         Err(refusal) => refusal.into_response(),
     }
 }
 
-pub(super) async fn download(api: &Api, query: &Query, headers: &HeaderMap) -> Response {
+pub(crate) async fn download(api: &impl Sandboxes, query: &Query, headers: &HeaderMap) -> Response {
     match download::respond(api, query, headers).await {
         Ok(response) => response,
         Err(refusal) => refusal.into_response(),
@@ -171,20 +188,6 @@ pub(crate) async fn list_v1(api: &impl Source, path: &str) -> Result<ListFiles, 
     let file_infos =
         blocking(api, path, |path, sandbox_file| listing::infos(path, &sandbox_file)).await?;
     Ok(ListFiles { file_infos })
-}
-
-/// `/files/debug`: for the log and for each known sandbox, maps the served path to the path on disk.
-pub(super) fn served(api: &Api, snapshot: &Snapshot) -> BTreeMap<String, String> {
-    let sandboxes = snapshot.tasks.iter().flat_map(|(key, task)| {
-        let short = format!("/frameworks/{}/executors/{}/runs/latest", key.framework, key.task);
-        let latest = Path::new(&task.sandbox).with_file_name("latest").display().to_string();
-        [short, latest, task.sandbox.clone()].map(|name| (name, task.sandbox.clone()))
-    });
-    sandboxes.chain(log_file(api).map(|file| (LOG.to_owned(), file))).collect()
-}
-
-fn log_file(api: &Api) -> Option<String> {
-    Some(format!("{}/mesos-slave.INFO", api.shared.flags.get("log_dir")?))
 }
 
 /// Resolves the requested path to a file, and runs `work` on that file. Both steps run on a thread where blocking is
@@ -247,14 +250,17 @@ pub(crate) async fn part(
 }
 
 /// A file and its size; `None` if it does not exist.
-pub(super) async fn open_if_present(api: &Api, path: &str) -> Result<Option<(File, u64)>, Refusal> {
+pub(crate) async fn open_if_present(
+    api: &impl Sandboxes,
+    path: &str,
+) -> Result<Option<(File, u64)>, Refusal> {
     match open(api, path, "Cannot read a directory.").await {
         Err(Refusal::NotFound(_)) => Ok(None),
         opened => opened.map(Some),
     }
 }
 
-pub(super) fn path_in(query: &Query) -> &str {
+pub(crate) fn path_in(query: &Query) -> &str {
     query.get("path").unwrap_or_default()
 }
 

@@ -13,8 +13,8 @@ use tokio::io::{AsyncReadExt, AsyncSeekExt, SeekFrom};
 use tokio::time::{Instant, sleep};
 use tokio_util::io::ReaderStream;
 
-use super::{Refusal, number, open, path_in, refused};
-use crate::agent::http::{Api, Query};
+use super::{Refusal, Sandboxes, number, open, path_in, refused};
+use crate::web::query::Query;
 
 /// Upper limit of the `wait` query parameter.
 const MAX_WAIT: Duration = Duration::from_secs(5);
@@ -24,7 +24,7 @@ const POLL: Duration = Duration::from_millis(20);
 const REOPEN_EVERY: u32 = 10;
 
 pub(super) async fn respond(
-    api: &Api,
+    api: &impl Sandboxes,
     query: &Query,
     headers: &HeaderMap,
 ) -> Result<Response, Refusal> {
@@ -68,7 +68,7 @@ pub(super) async fn send(
 /// Opens the file and returns it along with its size. If the request has a `wait` parameter, first waits for the file
 /// to grow.
 async fn open_and_wait(
-    api: &Api,
+    api: &impl Sandboxes,
     query: &Query,
     headers: &HeaderMap,
 ) -> Result<(File, u64), Refusal> {
@@ -80,14 +80,12 @@ async fn open_and_wait(
     // truncated or rotated, and the reader must learn that immediately.
     let is_at_end = wait > 0 && range_start(headers) == Some(size);
     // If too many readers are waiting already, answer at once.
-    let Some(_permit) = is_at_end.then(|| api.shared.waiting.try_acquire().ok()).flatten() else {
+    let Some(_permit) = is_at_end.then(|| api.limits().waiting.try_acquire().ok()).flatten() else {
         return Ok((file, size));
     };
     let initial_size = size;
     let mut polls: u32 = 0;
-    // The snapshot channel closes when the driver ends, which means that the agent is about to stop.
-    let is_stopping = || api.snapshot.has_changed().is_err();
-    while size == initial_size && Instant::now() < deadline && !is_stopping() {
+    while size == initial_size && Instant::now() < deadline && !api.is_stopping() {
         sleep(POLL).await;
         polls += 1;
         if polls.is_multiple_of(REOPEN_EVERY) {

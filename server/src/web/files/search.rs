@@ -14,8 +14,8 @@ use console_data::Found;
 use console_data::search::{Needle, Search};
 use tokio::time::{Instant, timeout};
 
-use super::{Refusal, number, open, path_in, refused};
-use crate::agent::http::{Api, Query};
+use super::{Refusal, Sandboxes, number, open, path_in, refused};
+use crate::web::query::Query;
 
 /// Maximum number of bytes that one request searches.
 const MAX_BYTES: u64 = 32 << 20;
@@ -25,9 +25,9 @@ const TIME_LIMIT: Duration = Duration::from_millis(300);
 const PERMIT_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Searches a part of the file.
-pub(super) async fn next_match(api: &Api, query: &Query) -> Result<Found, Refusal> {
+pub(super) async fn next_match(api: &impl Sandboxes, query: &Query) -> Result<Found, Refusal> {
     let search = parse_search(query)?;
-    let permit = timeout(PERMIT_TIMEOUT, Arc::clone(&api.shared.searching).acquire_owned()).await;
+    let permit = timeout(PERMIT_TIMEOUT, Arc::clone(&api.limits().searching).acquire_owned()).await;
     let Ok(Ok(permit)) = permit else {
         return Err(Refusal::Busy("Too many files are being searched; try again.".to_owned()));
     };

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 const MARK: char = char::REPLACEMENT_CHARACTER;
 
 /// A file name or a path as text.
-pub(in crate::agent::http) fn shown(name: &[u8]) -> String {
+pub(crate) fn shown(name: &[u8]) -> String {
     let mut text = String::with_capacity(name.len());
     for chunk in name.utf8_chunks() {
         text.push_str(chunk.valid());

@@ -1,0 +1,47 @@
+//! The files that an agent serves: its sandboxes and its log.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use agent_core::Snapshot;
+
+use super::Api;
+use crate::web::files::{Limits, Sandboxes, Source};
+
+/// The path under which the agent's log is served.
+const LOG: &str = "/slave/log";
+
+impl Source for Api {
+    fn file(&self, path: &str) -> Option<String> {
+        log_file(self).filter(|_| path == LOG)
+    }
+
+    fn sandboxes(&self) -> Option<(PathBuf, Option<String>)> {
+        Some((self.shared.work_dir.clone(), self.snapshot().id.as_ref().map(ToString::to_string)))
+    }
+}
+
+impl Sandboxes for Api {
+    fn limits(&self) -> &Limits {
+        &self.shared.file_limits
+    }
+
+    fn is_stopping(&self) -> bool {
+        // The snapshot channel closes when the driver ends.
+        self.snapshot.has_changed().is_err()
+    }
+}
+
+/// `/files/debug`: for the log and for each known sandbox, maps the served path to the path on disk.
+pub(super) fn paths(api: &Api, snapshot: &Snapshot) -> BTreeMap<String, String> {
+    let sandboxes = snapshot.tasks.iter().flat_map(|(key, task)| {
+        let short = format!("/frameworks/{}/executors/{}/runs/latest", key.framework, key.task);
+        let latest = Path::new(&task.sandbox).with_file_name("latest").display().to_string();
+        [short, latest, task.sandbox.clone()].map(|name| (name, task.sandbox.clone()))
+    });
+    sandboxes.chain(log_file(api).map(|file| (LOG.to_owned(), file))).collect()
+}
+
+fn log_file(api: &Api) -> Option<String> {
+    Some(format!("{}/mesos-slave.INFO", api.shared.flags.get("log_dir")?))
+}
