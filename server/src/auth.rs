@@ -35,8 +35,8 @@ pub(crate) use self::policy::{Acls, Caller, Identity, Role};
 pub(crate) use self::realms::{Rules, Service, is_below_endpoint};
 pub(crate) use self::sessions::routes as session_routes;
 pub(crate) use self::users::routes as user_routes;
-use crate::members::Failure;
+use crate::web::ApiError;
 
-fn failure(status: StatusCode, message: impl Into<String>) -> Failure {
-    Failure { status, message: message.into() }
+fn failure(status: StatusCode, message: impl Into<String>) -> ApiError {
+    ApiError { status, message: message.into() }
 }

@@ -5,7 +5,6 @@ pub(crate) mod commands;
 
 use axum::extract::rejection::{JsonRejection, PathRejection};
 use axum::extract::{Path, State};
-use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post};
 use axum::{Json, Router};
 use coordination::{Cluster, ClusterError, Election, MemberChange, NodeId};
@@ -15,52 +14,7 @@ use wire::members::{BACKUP_PATH, Member, Members, NewMember, PATH, Replacement, 
 
 pub(crate) use self::backups::Backups;
 use crate::address::{PEER_PORT, Server};
-use crate::auth::policy::Forbidden;
-
-/// The error response for a request that was not carried out.
-#[derive(Debug)]
-pub(crate) struct Failure {
-    pub(crate) status: StatusCode,
-    pub(crate) message: String,
-}
-
-impl IntoResponse for Failure {
-    fn into_response(self) -> Response {
-        (self.status, Json(serde_json::json!({ "message": self.message }))).into_response()
-    }
-}
-
-impl From<ClusterError> for Failure {
-    fn from(error: ClusterError) -> Self {
-        match error {
-            ClusterError::Refused(message) => Self { status: StatusCode::CONFLICT, message },
-            ClusterError::Unavailable(message) => {
-                Self { status: StatusCode::SERVICE_UNAVAILABLE, message }
-            }
-        }
-    }
-}
-
-impl From<Forbidden> for Failure {
-    fn from(forbidden: Forbidden) -> Self {
-        Self { status: StatusCode::FORBIDDEN, message: forbidden.to_string() }
-    }
-}
-
-impl From<JsonRejection> for Failure {
-    fn from(rejection: JsonRejection) -> Self {
-        Self { status: rejection.status(), message: rejection.body_text() }
-    }
-}
-
-impl From<PathRejection> for Failure {
-    fn from(rejection: PathRejection) -> Self {
-        Self {
-            status: rejection.status(),
-            message: "the path must name a master by its number".to_owned(),
-        }
-    }
-}
+use crate::web::ApiError;
 
 /// Lists all masters; empty while this master has no contact with the raft leader.
 pub(crate) fn describe(cluster: &Cluster) -> Vec<Member> {
@@ -101,7 +55,7 @@ pub(crate) fn routes(cluster: Cluster) -> Router {
         .with_state(cluster)
 }
 
-async fn list(State(cluster): State<Cluster>) -> Result<Json<Members>, Failure> {
+async fn list(State(cluster): State<Cluster>) -> Result<Json<Members>, ApiError> {
     let members = with_leaders(cluster.current_members().await, &cluster);
     if members.is_empty() {
         let message = "this master has no contact with a leader; more than half of the masters must run and reach each other";
@@ -113,7 +67,7 @@ async fn list(State(cluster): State<Cluster>) -> Result<Json<Members>, Failure> 
 async fn add(
     State(cluster): State<Cluster>,
     body: Result<Json<NewMember>, JsonRejection>,
-) -> Result<StatusCode, Failure> {
+) -> Result<StatusCode, ApiError> {
     let NewMember { id, address } = body?.0;
     crate::audit::note(crate::audit::Note::new("ADD_MASTER").with_subject(id));
     change(&cluster, MemberChange::Add(NodeId(id), peer_address(&address)?)).await
@@ -123,19 +77,19 @@ async fn replace(
     State(cluster): State<Cluster>,
     id: Result<Path<u64>, PathRejection>,
     body: Result<Json<Replacement>, JsonRejection>,
-) -> Result<StatusCode, Failure> {
+) -> Result<StatusCode, ApiError> {
     let address = body?.address.as_deref().map(peer_address).transpose()?;
-    change(&cluster, MemberChange::Replace(NodeId(id?.0), address)).await
+    change(&cluster, MemberChange::Replace(node(id)?, address)).await
 }
 
 async fn remove(
     State(cluster): State<Cluster>,
     id: Result<Path<u64>, PathRejection>,
-) -> Result<StatusCode, Failure> {
-    change(&cluster, MemberChange::Remove(NodeId(id?.0))).await
+) -> Result<StatusCode, ApiError> {
+    change(&cluster, MemberChange::Remove(node(id)?)).await
 }
 
-async fn change(cluster: &Cluster, change: MemberChange) -> Result<StatusCode, Failure> {
+async fn change(cluster: &Cluster, change: MemberChange) -> Result<StatusCode, ApiError> {
     cluster.change(change.clone()).await?;
     match change {
         MemberChange::Add(node, address) => info!("added master {node} at {address}"),
@@ -147,9 +101,14 @@ async fn change(cluster: &Cluster, change: MemberChange) -> Result<StatusCode, F
     Ok(StatusCode::ACCEPTED)
 }
 
-fn peer_address(text: &str) -> Result<String, Failure> {
+fn node(id: Result<Path<u64>, PathRejection>) -> Result<NodeId, ApiError> {
+    let message = "the path must name a master by its number".to_owned();
+    id.map(|id| NodeId(id.0)).map_err(|rejection| ApiError { status: rejection.status(), message })
+}
+
+fn peer_address(text: &str) -> Result<String, ApiError> {
     let server = Server::parse(text, PEER_PORT);
     server
         .map(|server| server.to_string())
-        .map_err(|message| Failure { status: StatusCode::UNPROCESSABLE_ENTITY, message })
+        .map_err(|message| ApiError { status: StatusCode::UNPROCESSABLE_ENTITY, message })
 }

@@ -5,6 +5,7 @@
 
 mod body;
 mod bulk;
+mod error;
 pub(crate) mod files;
 pub(crate) mod fragments;
 pub(crate) mod full_disk;
@@ -21,6 +22,7 @@ mod tests;
 mod workers;
 
 pub(crate) use body::{BodyError, read};
+pub(crate) use error::ApiError;
 pub(crate) use guard::{Access, forwarded, is_same_origin};
 pub(crate) use jsonp::json;
 pub(crate) use names::AllowedHost;

@@ -20,10 +20,11 @@ use super::gate::Denied;
 use super::passwords::Passwords;
 use super::records::{Basis, Checked, PREFIX, Records, Writes};
 use super::throttle::Throttle;
-use super::{Credential, Credentials, Failure, Identity, Redacted, failure};
+use super::{Credential, Credentials, Identity, Redacted, failure};
 use crate::clock::Clock;
 use crate::cluster_secret::ClusterSecret;
 use crate::durable;
+use crate::web::ApiError;
 
 /// The name of the file that holds a full-access token. The file is in a master's work directory.
 pub(crate) const OPERATOR_TOKEN_FILE: &str = "operator_token";
@@ -184,7 +185,7 @@ impl Accounts {
         &self,
         election: Election,
         plan: impl FnOnce(&Records) -> Writes,
-    ) -> Result<Stored, Failure> {
+    ) -> Result<Stored, ApiError> {
         let unavailable = |message: &str| failure(StatusCode::SERVICE_UNAVAILABLE, message);
         let writing = timeout(STORE_TIMEOUT, Arc::clone(&self.0.writing).lock_owned()).await;
         let writing =

@@ -24,11 +24,10 @@ use super::accounts::REVISION;
 use super::credentials::Presented;
 use super::realms::Realm;
 use super::records::{Basis, Records};
-use super::{
-    Accounts, Caller, Failure, Identity, MasterCheck, Rules, Service, failure, sessions, throttle,
-};
+use super::{Accounts, Caller, Identity, MasterCheck, Rules, Service, failure, sessions, throttle};
 use crate::audit::{self, Note};
 use crate::clock::Clock;
+use crate::web::ApiError;
 
 /// How long the response to an account change may be delayed while this master's replica catches up.
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
@@ -62,7 +61,7 @@ pub(crate) enum Denied {
     Unavailable,
 }
 
-impl From<Denied> for Failure {
+impl From<Denied> for ApiError {
     fn from(denied: Denied) -> Self {
         let status = match denied {
             Denied::Missing | Denied::Wrong => StatusCode::UNAUTHORIZED,
@@ -136,7 +135,7 @@ impl Gate {
 
     fn refuse(&self, denied: Denied, realm: Realm, head: &Parts) -> Response {
         audit::note(Note::default().ended(Outcome::Refused));
-        let mut response = Failure::from(denied).into_response();
+        let mut response = ApiError::from(denied).into_response();
         if denied == Denied::Throttled {
             response.headers_mut().insert(RETRY_AFTER, throttle::WINDOW.as_secs().into());
         }
@@ -211,7 +210,7 @@ pub(crate) async fn identify(
     if realm == Realm::Administration
         && let Err(forbidden) = caller.check_administrator(gate.has_accounts())
     {
-        return Failure::from(forbidden).into_response();
+        return ApiError::from(forbidden).into_response();
     }
     let protection = sessions::Protection::of(&head);
     head.extensions.insert(caller);

@@ -12,7 +12,8 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::gate::Denied;
-use super::{Credential, Failure, Redacted, failure};
+use super::{Credential, Redacted, failure};
+use crate::web::ApiError;
 
 /// Maximum number of concurrent hash computations. Each uses 19 MiB of memory.
 const THREADS: usize = 2;
@@ -34,7 +35,7 @@ impl Passwords {
     }
 
     /// Hashes a new password.
-    pub(super) async fn hash(&self, password: Redacted) -> Result<Redacted, Failure> {
+    pub(super) async fn hash(&self, password: Redacted) -> Result<Redacted, ApiError> {
         if !(8..=256).contains(&password.0.chars().count()) {
             return Err(failure(
                 StatusCode::UNPROCESSABLE_ENTITY,

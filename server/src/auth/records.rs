@@ -10,7 +10,8 @@ use model::RecordWrite;
 use serde::{Deserialize, Serialize};
 use tracing::error;
 
-use super::{Failure, Identity, Redacted, Role, failure};
+use super::{Identity, Redacted, Role, failure};
+use crate::web::ApiError;
 
 pub(super) const PREFIX: &str = "/accounts";
 pub(super) const SESSION_SECONDS: i64 = 12 * 60 * 60;
@@ -18,7 +19,7 @@ const MAX_USERS: usize = 1_000;
 /// Maximum number of tokens per user. The same limit applies separately to sessions.
 const MAX_PER_USER: usize = 32;
 
-pub(super) type Writes = Result<Vec<RecordWrite>, Failure>;
+pub(super) type Writes = Result<Vec<RecordWrite>, ApiError>;
 
 /// A stored record. Never change an existing variant, or records that are already stored become unreadable.
 #[derive(Serialize, Deserialize)]
@@ -238,7 +239,7 @@ impl Records {
             .then(|| RecordWrite::delete(format!("{PREFIX}/sessions/{digest}")))
     }
 
-    pub(super) fn account(&self, name: &str) -> Result<Account, Failure> {
+    pub(super) fn account(&self, name: &str) -> Result<Account, ApiError> {
         let unknown = || failure(StatusCode::NOT_FOUND, format!("there is no user `{name}`"));
         self.users.get(name).cloned().ok_or_else(unknown)
     }
@@ -252,7 +253,7 @@ fn conflict(message: impl Into<String>) -> Writes {
     Err(failure(StatusCode::CONFLICT, message))
 }
 
-fn check_name(name: &str) -> Result<(), Failure> {
+fn check_name(name: &str) -> Result<(), ApiError> {
     if name.len() <= 64
         && name.starts_with(|first: char| first.is_ascii_alphanumeric())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._@-".contains(&byte))

@@ -20,13 +20,13 @@ use super::credentials::Presented;
 use super::gate::{Denied, client};
 use super::realms::Realm;
 use super::records::{Basis, SESSION_SECONDS};
-use super::{Accounts, Caller, Credential, Credentials, Failure, Identity, Redacted, failure};
+use super::{Accounts, Caller, Credential, Credentials, Identity, Redacted, failure};
 use crate::audit::{self, Note};
 use crate::clock::Clock;
 use crate::web::listen::Encrypted;
 use crate::web::query::Query;
 use crate::web::relay::Relayed;
-use crate::web::{self, is_same_origin};
+use crate::web::{self, ApiError, is_same_origin};
 
 pub(super) const PAGE: &str = app::session::SIGN_IN_PAGE;
 pub(super) const SIGN_IN: &str = "/ui/do/sign-in";
@@ -62,7 +62,7 @@ async fn whoami(Extension(caller): Extension<Caller>) -> Json<Value> {
 async fn sign_in(
     State((accounts, election)): Server,
     request: Request,
-) -> Result<Response, Failure> {
+) -> Result<Response, ApiError> {
     let (head, body) = request.into_parts();
     let body = web::read(body, MAX_FORM)
         .await
@@ -102,7 +102,7 @@ async fn sign_in(
         .into_response())
 }
 
-async fn sign_out(State((accounts, election)): Server, head: Parts) -> Result<Response, Failure> {
+async fn sign_out(State((accounts, election)): Server, head: Parts) -> Result<Response, ApiError> {
     let digest = sent_cookie(&head.headers).unwrap_or_default().digest();
     let owner = accounts.identity(&Basis::Session(digest.clone()));
     match &owner {

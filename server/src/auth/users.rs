@@ -19,10 +19,9 @@ use super::gate::{Denied, client};
 use super::policy::Action;
 use super::records::{Account, Basis, Checked, Records, Writes};
 use super::sessions::Server;
-use super::{
-    Accounts, Caller, Credential, Credentials, Failure, Identity, Redacted, Role, failure,
-};
+use super::{Accounts, Caller, Credential, Credentials, Identity, Redacted, Role, failure};
 use crate::audit::{self, Note};
+use crate::web::ApiError;
 use crate::web::query::Query;
 
 pub(super) const PATH: &str = "/ekiden/v1/users";
@@ -83,7 +82,7 @@ pub(super) struct NewToken {
     pub(super) token: Redacted,
 }
 
-type Done = Result<(StatusCode, Stored), Failure>;
+type Done = Result<(StatusCode, Stored), ApiError>;
 
 /// Requests to these routes must be forwarded to the leader of `election`.
 pub(crate) fn routes(accounts: Accounts, election: Election) -> Router {
@@ -121,7 +120,7 @@ fn is_user(caller: &Caller, name: &str) -> bool {
 async fn show(
     State((accounts, _)): Server,
     Path(name): Path<String>,
-) -> Result<Json<User>, Failure> {
+) -> Result<Json<User>, ApiError> {
     Ok(Json(User::of(&name, &accounts.records().account(&name)?)))
 }
 
@@ -153,7 +152,7 @@ async fn change(
     election: Election,
     caller: &Caller,
     plan: impl FnOnce(&Records) -> Writes,
-) -> Result<Stored, Failure> {
+) -> Result<Stored, ApiError> {
     let checked = |records: &Records| -> Writes {
         caller.check_administrator(records.has_accounts())?;
         let has_access = match &caller.identity {
@@ -234,7 +233,7 @@ async fn check_old(
     accounts: &Accounts,
     given: Credential,
     head: &Parts,
-) -> Result<Checked, Failure> {
+) -> Result<Checked, ApiError> {
     match accounts.check(&Presented::Password(given), &Credentials::default(), client(head)).await {
         Ok((_, Basis::Password(checked))) => Ok(checked),
         Ok(_) | Err(Denied::Wrong) => {
@@ -263,7 +262,7 @@ async fn add_token(
     State((accounts, election)): Server,
     Extension(caller): Extension<Caller>,
     Path((name, label)): Path<(String, String)>,
-) -> Result<Response, Failure> {
+) -> Result<Response, ApiError> {
     audit::note(Note::new("ADD_TOKEN").with_subject(&name));
     // The prefix lets secret scanners recognise a leaked token.
     let token = Redacted(format!("ekiden_{}", Redacted::random().0));

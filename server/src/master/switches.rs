@@ -13,7 +13,7 @@ use crate::audit::Note;
 use crate::auth::Caller;
 use crate::auth::policy::{Action, Forbidden};
 use crate::driver::Busy;
-use crate::members::Failure;
+use crate::web::ApiError;
 
 impl MasterHandle {
     /// Applies an operator action on behalf of `caller`, and returns once the change has been stored.
@@ -21,7 +21,7 @@ impl MasterHandle {
     /// # Errors
     /// 403 if the caller lacks permission, 400 or 404 if the action is invalid, and 503 if the disk is full or this
     /// process is not the leader.
-    pub(crate) async fn operate(&self, caller: &Caller, switch: Switch) -> Result<(), Failure> {
+    pub(crate) async fn operate(&self, caller: &Caller, switch: Switch) -> Result<(), ApiError> {
         let shared = self.shared.upgrade().ok_or_else(not_leading)?;
         shared.settled().await;
         shared.operate(caller, switch).await
@@ -30,7 +30,7 @@ impl MasterHandle {
 
 impl Shared {
     /// See [`MasterHandle::operate`].
-    pub(super) async fn operate(&self, caller: &Caller, switch: Switch) -> Result<(), Failure> {
+    pub(super) async fn operate(&self, caller: &Caller, switch: Switch) -> Result<(), ApiError> {
         check(caller, &switch).map_err(|reason| failure(StatusCode::FORBIDDEN, reason))?;
         let leading = self.leading().ok_or_else(not_leading)?;
         if let Some(reason) = self.storage.no_space() {
@@ -106,14 +106,14 @@ fn check(caller: &Caller, switch: &Switch) -> Result<(), Forbidden> {
     actions.iter().try_for_each(|action| caller.check(*action, None))
 }
 
-fn failure(status: StatusCode, reason: impl ToString) -> Failure {
-    Failure { status, message: reason.to_string() }
+fn failure(status: StatusCode, reason: impl ToString) -> ApiError {
+    ApiError { status, message: reason.to_string() }
 }
 
-fn unavailable(reason: impl ToString) -> Failure {
+fn unavailable(reason: impl ToString) -> ApiError {
     failure(StatusCode::SERVICE_UNAVAILABLE, reason)
 }
 
-fn not_leading() -> Failure {
+fn not_leading() -> ApiError {
     unavailable("This master is not the leader")
 }

@@ -8,8 +8,8 @@ use coordination::Cluster;
 use http::StatusCode;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::Failure;
 use crate::durable;
+use crate::web::ApiError;
 
 /// Limits how many backups are held in memory at once, because each is as large as the whole cluster state.
 static IN_MEMORY: Semaphore = Semaphore::const_new(4);
@@ -25,8 +25,8 @@ impl AsRef<[u8]> for Backup {
     }
 }
 
-pub(super) async fn download(State(cluster): State<Cluster>) -> Result<Bytes, Failure> {
-    let _permit = IN_MEMORY.try_acquire().map_err(|_| Failure {
+pub(super) async fn download(State(cluster): State<Cluster>) -> Result<Bytes, ApiError> {
+    let _permit = IN_MEMORY.try_acquire().map_err(|_| ApiError {
         status: StatusCode::SERVICE_UNAVAILABLE,
         message: "this master is busy with other backups; try again later, or use another master"
             .to_owned(),
@@ -49,12 +49,12 @@ impl Backups {
     }
 
     /// Writes a backup to a `file://` URL.
-    pub(crate) async fn write(&self, url: &str) -> Result<(), Failure> {
+    pub(crate) async fn write(&self, url: &str) -> Result<(), ApiError> {
         let folder = self.folder.clone();
         let path = url.strip_prefix("file://").map(PathBuf::from);
         let path = path
             .filter(|path| path.parent() == Some(&folder) && path.file_name().is_some())
-            .ok_or_else(|| Failure {
+            .ok_or_else(|| ApiError {
                 status: StatusCode::UNPROCESSABLE_ENTITY,
                 message: format!(
                     "`backup` must be file://{}/NAME; to write elsewhere, run `ekiden backup FILE`",
@@ -68,7 +68,7 @@ impl Backups {
         };
         let written =
             tokio::task::spawn_blocking(write).await.map_err(std::io::Error::from).flatten();
-        written.map(drop).map_err(|error| Failure {
+        written.map(drop).map_err(|error| ApiError {
             status: StatusCode::INTERNAL_SERVER_ERROR,
             message: format!("cannot write the backup: {error}"),
         })

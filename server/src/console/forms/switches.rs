@@ -23,7 +23,7 @@ use crate::auth::Caller;
 use crate::console::Site;
 use crate::master::MasterHandle;
 use crate::master::switches::note;
-use crate::members::Failure;
+use crate::web::ApiError;
 
 /// Handles a form whose origin has already been checked. If JavaScript submitted the form, the response is JSON instead
 /// of a page.
@@ -38,16 +38,16 @@ pub(super) async fn post(
     let caller = head.extensions.get::<Caller>().cloned().unwrap_or_default();
     let (note, outcome) = match switch(action, fields, boot.now_ms) {
         Ok(switch) => (Some(Extension(note(&switch))), master.operate(&caller, switch).await),
-        Err(message) => (None, Err(Failure { status: StatusCode::UNPROCESSABLE_ENTITY, message })),
+        Err(message) => (None, Err(ApiError { status: StatusCode::UNPROCESSABLE_ENTITY, message })),
     };
     let is_script = head.headers.get(ACCEPT).is_some_and(|accept| accept == "application/json");
     let response = match outcome {
         Ok(()) if is_script => Json(json!({})).into_response(),
         Ok(()) => Redirect::to(&redirect_target(action, fields)).into_response(),
-        Err(Failure { status, message }) if is_script => {
+        Err(ApiError { status, message }) if is_script => {
             (status, Json(json!({ "message": message }))).into_response()
         }
-        Err(Failure { status, message }) => {
+        Err(ApiError { status, message }) => {
             refuse(site, boot, head, status, Refused { message, again: None }).await
         }
     };

@@ -17,7 +17,7 @@ use wire::history::HistoryPage;
 use super::{Refusal, ms, number, parse};
 use crate::auth::Caller;
 use crate::auth::policy::Action;
-use crate::members::Failure;
+use crate::web::ApiError;
 
 /// The routes that read this master's copy of the trail.
 pub(crate) fn routes(history: History) -> Router {
@@ -39,13 +39,13 @@ struct Reader {
 }
 
 impl Reader {
-    async fn read(&self, query: Option<String>) -> Result<HistoryPage<Entry>, Failure> {
-        self.caller.check(Action::Administer, None).map_err(|error| Failure {
+    async fn read(&self, query: Option<String>) -> Result<HistoryPage<Entry>, ApiError> {
+        self.caller.check(Action::Administer, None).map_err(|error| ApiError {
             status: StatusCode::FORBIDDEN,
             message: error.to_string(),
         })?;
         let Page { rows, next } =
-            select(&self.history, query.as_deref()).await.map_err(|error| Failure {
+            select(&self.history, query.as_deref()).await.map_err(|error| ApiError {
                 message: error.to_string(),
                 status: error.into_response().status(),
             })?;
@@ -64,7 +64,7 @@ async fn for_scripts(
     State(history): State<History>,
     Extension(caller): Extension<Caller>,
     RawQuery(query): RawQuery,
-) -> Result<Json<HistoryPage<Entry>>, Failure> {
+) -> Result<Json<HistoryPage<Entry>>, ApiError> {
     Reader { history, caller }.read(query).await.map(Json)
 }
 
@@ -77,7 +77,7 @@ async fn for_console(
     page.map_err(|failure| (failure.status, Json(console_error(failure)))).into_response()
 }
 
-fn console_error(Failure { status, message }: Failure) -> ConsoleError {
+fn console_error(ApiError { status, message }: ApiError) -> ConsoleError {
     if status.is_server_error() {
         ConsoleError::Unavailable { reason: message }
     } else {

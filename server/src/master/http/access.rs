@@ -15,8 +15,8 @@ use super::paths::{self, Classic, Control, Endpoint, Files};
 use super::{MESOS_PATHS, VERSION_PATH};
 use crate::auth::policy::{Action, Forbidden};
 use crate::auth::{CHECK_PATH, Caller};
-use crate::members::Failure;
 use crate::operator::transport::Rejection;
+use crate::web::ApiError;
 
 /// Answers 403 unless the caller may use the route.
 pub(super) async fn admit(route: MatchedPath, request: Request, next: Next) -> Response {
@@ -28,7 +28,7 @@ pub(super) async fn admit(route: MatchedPath, request: Request, next: Next) -> R
         Err(forbidden) if matches!(route.as_str(), MESOS_PATHS | proto::link::PATH) => {
             Rejection::from(forbidden).into_response()
         }
-        Err(forbidden) => Failure::from(forbidden).into_response(),
+        Err(forbidden) => ApiError::from(forbidden).into_response(),
     }
 }
 
