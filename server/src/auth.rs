@@ -6,7 +6,6 @@
 
 mod accounts;
 mod agents;
-pub(crate) mod commands;
 mod credentials;
 mod exposure;
 mod gate;
@@ -19,7 +18,7 @@ mod sessions;
 #[cfg(test)]
 mod tests;
 mod throttle;
-mod users;
+pub(crate) mod users;
 
 use http::StatusCode;
 

@@ -8,8 +8,6 @@
 mod agent;
 mod auth;
 mod bytes;
-mod ca;
-mod cluster;
 mod command_line;
 mod container_dns;
 mod declare;
@@ -28,21 +26,15 @@ mod master;
 mod packaged;
 mod reasons;
 mod reference;
-mod secret;
 mod security;
 mod services;
-mod switches;
 mod tls;
 mod topology;
-mod user;
 mod value;
-mod zk_cli;
 mod zookeeper;
 
 pub(crate) use agent::AgentFlags;
 pub(crate) use bytes::FlagBytes;
-pub(crate) use ca::{CaFlags, ClientTls};
-pub(crate) use cluster::{ClusterCommand, MemberCommand};
 pub(crate) use container_dns::FlagContainerDns;
 pub(crate) use declare::FlagSet;
 pub(crate) use dns::{DnsFlags, dns};
@@ -55,12 +47,8 @@ pub(crate) use local::{LocalCommand, LocalFlags};
 pub(crate) use marathon::{MarathonFlags, ProcessFlags};
 pub(crate) use master::MasterFlags;
 pub(crate) use reference::{completions, write_manual_pages};
-pub(crate) use secret::{SecretCommand, SecretFlags};
-pub(crate) use switches::{AgentsCommand, MaintenanceCommand, RolesCommand, SwitchCommand};
 pub(crate) use tls::TlsFlags;
 pub(crate) use topology::Topology;
-pub(crate) use user::UserCommand;
-pub(crate) use zk_cli::{ZkCommand, ZkCreate, ZkEnsemble, ZkFlags};
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -70,6 +58,7 @@ use clap::{Args, Parser, Subcommand};
 use tracing::{info, warn};
 
 use crate::address::MasterAddress;
+use crate::cli::flags::{CaFlags, ClusterCommand, ZkFlags};
 
 /// Mesos, ZooKeeper and Marathon in one program.
 #[derive(Debug, Parser)]

@@ -36,13 +36,10 @@ mod nodes;
 mod operator;
 mod probe;
 mod readiness;
-mod secret_cli;
 mod settings_file;
 mod shutdown;
-mod switch_cli;
 mod tls;
 mod web;
-mod zk_cli;
 mod zookeeper;
 
 use std::ffi::OsString;
@@ -79,8 +76,7 @@ fn main() -> ExitCode {
         Ok(args) => args,
         Err(stop) => return finish(stop),
     };
-    let cli = Cli::parse_from(args);
-    let task = match cli.command {
+    let task = match Cli::parse_from(args).command {
         Command::Master(args) => flags::master(&Sources::of_process(args.words)).map(Task::Master),
         Command::Agent(args) => flags::agent(&Sources::of_process(args.words)).map(Task::Agent),
         Command::Dns(args) => flags::dns(&Sources::of_process(args.words)).map(Task::Dns),
@@ -90,11 +86,11 @@ fn main() -> ExitCode {
         Command::Lb(args) => flags::lb(&Sources::of_process(args.words)).map(Task::Lb),
         Command::Local(flags) => Ok(Task::Local(flags)),
         Command::Cluster(command) => return manage(command),
-        Command::Ca(flags) => Err(match tls::authority::run(flags, clock::Clock.wall()) {
+        Command::Ca(flags) => Err(match cli::ca::run(flags, clock::Clock.wall()) {
             Ok(text) => Stop::Answer(text),
             Err(error) => Stop::Problems(vec![format!("{error:#}")]),
         }),
-        Command::Zk(flags) => return zk_cli::main(flags),
+        Command::Zk(flags) => return cli::zk::main(flags),
         Command::Completions { shell } => Err(Stop::Answer(flags::completions(shell))),
         Command::ManualPages { folder } => Err(match flags::write_manual_pages(&folder) {
             Ok(()) => Stop::Answer(String::new()),
@@ -145,8 +141,8 @@ fn finish(stop: Stop) -> ExitCode {
 
 /// Runs a command that manages the cluster, and prints its result.
 #[tokio::main(flavor = "current_thread")]
-async fn manage(command: flags::ClusterCommand) -> ExitCode {
-    match Box::pin(members::commands::run(command)).await {
+async fn manage(command: cli::flags::ClusterCommand) -> ExitCode {
+    match Box::pin(cli::manage(command)).await {
         Ok(text) => finish(Stop::Answer(text)),
         Err(error) => {
             let _ = writeln!(std::io::stderr(), "error: {error:#}");

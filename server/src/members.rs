@@ -1,7 +1,6 @@
-//! Operator interface to the cluster of masters: `/ekiden/v1/members`, backups, and the related commands.
+//! Operator interface to the cluster of masters: `/ekiden/v1/members` and backups.
 
 mod backups;
-pub(crate) mod commands;
 
 use axum::extract::rejection::{JsonRejection, PathRejection};
 use axum::extract::{Path, State};

@@ -23,7 +23,9 @@ pub(crate) use self::connector::Connector;
 pub(crate) use self::endpoint::{Caller, Endpoint};
 pub(crate) use self::explain::with_causes;
 pub(crate) use self::role::Role;
-pub(crate) use self::settings::{ClientCheck, Identity, ServerCheck, Settings, provider};
+pub(crate) use self::settings::{
+    AUTHORITY_FILE, ClientCheck, Identity, ServerCheck, Settings, provider,
+};
 pub(crate) use self::stream::Stream;
 pub(crate) use self::verifier::Verifier;
 

@@ -31,7 +31,7 @@ impl Redacted {
     }
 
     /// Compares in constant time.
-    pub(super) fn is(&self, other: &Self) -> bool {
+    pub(crate) fn is(&self, other: &Self) -> bool {
         self.digest().as_bytes().ct_eq(other.digest().as_bytes()).into()
     }
 }

@@ -24,21 +24,21 @@ use crate::audit::{self, Note};
 use crate::web::ApiError;
 use crate::web::query::Query;
 
-pub(super) const PATH: &str = "/ekiden/v1/users";
+pub(crate) const PATH: &str = "/ekiden/v1/users";
 const MAX_GROUPS: usize = 100;
 
 #[derive(Serialize, Deserialize)]
-pub(super) struct Users {
-    pub(super) users: Vec<User>,
+pub(crate) struct Users {
+    pub(crate) users: Vec<User>,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) struct User {
-    pub(super) name: String,
+pub(crate) struct User {
+    pub(crate) name: String,
     #[serde(flatten)]
-    pub(super) role: Role,
+    pub(crate) role: Role,
     /// The labels of the user's tokens.
-    pub(super) tokens: Vec<String>,
+    pub(crate) tokens: Vec<String>,
 }
 
 impl User {
@@ -53,33 +53,33 @@ impl User {
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct NewUser {
-    pub(super) name: String,
-    pub(super) password: Redacted,
-    pub(super) role: String,
+pub(crate) struct NewUser {
+    pub(crate) name: String,
+    pub(crate) password: Redacted,
+    pub(crate) role: String,
     #[serde(default)]
-    pub(super) groups: Vec<String>,
+    pub(crate) groups: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct NewPassword {
-    pub(super) password: Redacted,
+pub(crate) struct NewPassword {
+    pub(crate) password: Redacted,
     /// Required when users change their own password.
-    pub(super) old_password: Option<Redacted>,
+    pub(crate) old_password: Option<Redacted>,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct NewRole {
-    pub(super) role: String,
+pub(crate) struct NewRole {
+    pub(crate) role: String,
     #[serde(default)]
-    pub(super) groups: Vec<String>,
+    pub(crate) groups: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) struct NewToken {
-    pub(super) token: Redacted,
+pub(crate) struct NewToken {
+    pub(crate) token: Redacted,
 }
 
 type Done = Result<(StatusCode, Stored), ApiError>;

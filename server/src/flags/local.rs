@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use clap::{Args, Subcommand};
 
-use super::value::whole_number;
+use crate::cli::flags::whole_number;
 
 /// Flags of the whole cluster on one machine.
 #[derive(Debug, Clone, Args)]

@@ -2,7 +2,6 @@
 
 use std::fmt;
 use std::net::IpAddr;
-use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
@@ -126,17 +125,6 @@ macro_rules! numbers {
 }
 
 numbers!(u8, u16, u32, u64, usize);
-
-/// Parses a whole number in a subcommand's arguments. This is used instead of clap's own parsers, whose error messages
-/// do not say what was expected.
-pub(super) fn whole_number<T>(text: &str, range: RangeInclusive<T>) -> Result<T, String>
-where
-    T: FromStr + PartialOrd + fmt::Display,
-{
-    let number = text.parse::<T>().ok().filter(|number| range.contains(number));
-    number
-        .ok_or_else(|| format!("expected a whole number from {} to {}", range.start(), range.end()))
-}
 
 /// Types that are parsed with `FromStr` and printed with `Display`.
 macro_rules! via_from_str_and_display {

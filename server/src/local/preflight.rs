@@ -12,10 +12,10 @@ use wire::members::Member;
 use super::node::{DNS_API_PORT, Kind, Plan};
 use crate::address::MasterAddress;
 use crate::auth::Login;
-use crate::cli::Client;
+use crate::cli::flags::MemberCommand;
+use crate::cli::{Client, members};
 use crate::client;
-use crate::flags::{LocalFlags, MemberCommand};
-use crate::members::commands;
+use crate::flags::LocalFlags;
 use crate::tls::{self, Role};
 use crate::web::listen;
 
@@ -44,11 +44,11 @@ pub(super) async fn ready(flags: LocalFlags, existing: Vec<u8>, login: Login) {
 
 async fn is_ready(flags: &LocalFlags, existing: &[u8], login: &Login) -> Option<bool> {
     let masters = Client::masters_with(&MasterAddress::of(flags.master_hosts()), login.clone());
-    let members = commands::list(&masters).await.ok()?;
+    let members = members::list(&masters).await.ok()?;
     let is_new =
         |id: u8| !existing.contains(&id) && members.iter().all(|member| member.id != u64::from(id));
     if let Some((id, host)) = (1..).zip(flags.master_hosts()).find(|(id, _)| is_new(*id)) {
-        commands::member(&masters, MemberCommand::Add { id, address: host.to_string() })
+        members::member(&masters, MemberCommand::Add { id, address: host.to_string() })
             .await
             .ok()?;
         return Some(false);

@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use master_core::{Command, InvalidSwitch, Refusal, Reply, Switch};
 use proto::mesos::v1::MachineId;
 
-pub(crate) use self::agent_list::{AgentList, AgentState, ListedAgent};
+pub(crate) use self::agent_list::agent_list;
 use super::{MasterHandle, Shared};
 use crate::audit::Note;
 use crate::auth::Caller;

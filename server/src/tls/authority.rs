@@ -1,7 +1,6 @@
-//! `ekiden ca`: the cluster's own certificate authority. It is stored in a directory with one subfolder per certificate
+//! The cluster's own certificate authority. It is stored in a directory with one subfolder per certificate
 //! holder (a machine or a client).
 
-use std::fmt::Write as _;
 use std::fs::{self, DirBuilder};
 use std::net::IpAddr;
 use std::os::unix::fs::DirBuilderExt as _;
@@ -20,46 +19,23 @@ use serde::{Deserialize, Serialize};
 use super::settings::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE};
 use super::{Role, files};
 use crate::durable::{self, PRIVATE, SHARED};
-use crate::flags::CaFlags;
 
-const AUTHORITY_KEY_FILE: &str = "ca-key.pem";
+pub(crate) const AUTHORITY_KEY_FILE: &str = "ca-key.pem";
 /// File that describes the certificate's holder, so that the certificate can be renewed.
 const HOLDER_FILE: &str = "holder.json";
 pub(crate) const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 /// Certificates are backdated by this much, so that machines whose clocks are behind accept them.
 const CLOCK_SKEW: Duration = Duration::from_secs(60 * 60);
 
-/// Runs the command, and returns what to print.
-pub(crate) fn run(flags: CaFlags, now: Timestamp) -> Result<String> {
-    let (dir, lifetime) = (&flags.dir, flags.valid_for.0);
-    ensure!(
-        (Duration::from_secs(1)..=10 * YEAR).contains(&lifetime),
-        "--valid_for must be between 1secs and 3650days"
-    );
-    let mut holders = [flags.master, flags.agent, flags.client].concat();
-    if flags.renew {
-        for folder in files::entries(dir) {
-            let path = folder.join(HOLDER_FILE);
-            if path.exists() && holders.iter().all(|holder| holder.folder(dir) != folder) {
-                let holder = serde_json::from_str(&read(&path)?);
-                holders.push(holder.with_context(|| format!("{} is damaged", path.display()))?);
-            }
-        }
-    }
-    ensure!(!holders.is_empty(), "there is nothing to renew in {}; check --dir", dir.display());
-    let mut text = String::new();
-    if !dir.join(AUTHORITY_FILE).exists() {
-        let key = dir.join(AUTHORITY_KEY_FILE);
-        writeln!(text, "created a new authority; keep {} secret", key.display())?;
-    }
-    let authority = Authority::open(dir, now)?;
-    for holder in &holders {
-        let folder = authority.issue(holder, now, lifetime)?;
-        writeln!(text, "issued {}, valid for {}", folder.display(), flags.valid_for)?;
-    }
-    writeln!(text, "Copy each folder to its machine, and pass its path there with --ssl_dir.")?;
-    writeln!(text, "Browsers and curl need to trust {}.", dir.join(AUTHORITY_FILE).display())?;
-    Ok(text)
+/// The holders that have a certificate in `dir`, except those in `known`.
+pub(crate) fn other_holders(dir: &Path, known: &[Holder]) -> Result<Vec<Holder>> {
+    let is_other = |folder: &PathBuf| known.iter().all(|holder| holder.folder(dir) != *folder);
+    let paths = files::entries(dir).into_iter().filter(is_other).map(|it| it.join(HOLDER_FILE));
+    let holder = |path: PathBuf| {
+        serde_json::from_str(&read(&path)?)
+            .with_context(|| format!("{} is damaged", path.display()))
+    };
+    paths.filter(|path| path.exists()).map(holder).collect()
 }
 
 /// A machine or client that gets a certificate.

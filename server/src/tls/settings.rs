@@ -11,7 +11,7 @@ use rustls::crypto::ring::{self, cipher_suite, kx_group};
 
 use super::Role;
 
-pub(super) const AUTHORITY_FILE: &str = "ca.pem";
+pub(crate) const AUTHORITY_FILE: &str = "ca.pem";
 pub(super) const CERTIFICATE_FILE: &str = "cert.pem";
 pub(super) const KEY_FILE: &str = "key.pem";
 /// Paths of the system CA certificates on Debian and Red Hat.

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use axum::Router;
 use bytes::Bytes;
-use clap::Parser as _;
 use coordination::{Handler, Network as _, Tcp};
 use http::Request;
 use http_body_util::BodyExt as _;
@@ -19,7 +18,6 @@ use super::authority::{Authority, Holder, YEAR};
 use super::*;
 use crate::client;
 use crate::clock::Clock;
-use crate::flags::{Cli, Command};
 use crate::web::{Access, Site, forwarded, listen};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -181,9 +179,7 @@ async fn a_renewal_takes_effect_and_a_broken_file_does_not() {
     let server = ca.expired(Role::Master).unwrap();
     let master = serve(Some(Arc::clone(&server))).await;
     assert_contains(&server.refresh(Clock.wall()).unwrap(), "renew it");
-    let cli = Cli::parse_from(["ekiden", "ca", "--renew", "--dir", ca.0.path().to_str().unwrap()]);
-    let Command::Ca(flags) = cli.command else { panic!("expected the `ca` subcommand") };
-    assert_contains(&authority::run(flags, Clock.wall()).unwrap(), "master-127.0.0.1");
+    ca.issue(Role::Master, "127.0.0.1", Clock.wall());
     assert_eq!(server.refresh(Clock.wall()), None);
     std::fs::write(ca.0.path().join("master-127.0.0.1/cert.pem"), "broken").unwrap();
     assert_contains(&server.refresh(Clock.wall()).unwrap(), "keeping the previous");

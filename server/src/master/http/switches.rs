@@ -17,7 +17,7 @@ use super::paths::Control;
 use super::responses::{self, Query};
 use crate::auth::Caller;
 use crate::master::Shared;
-use crate::master::switches::{AgentList, note};
+use crate::master::switches::{agent_list, note};
 use crate::web::full_disk;
 
 /// Maximum body size in bytes; enough for the largest maintenance schedule that can be stored.
@@ -87,7 +87,7 @@ fn reader(endpoint: Control) -> Option<Read> {
             |state, query| responses::json(query, state.switches.maintenance.schedule())
         }
         Control::Status => |state, query| responses::json(query, &state.maintenance_status()),
-        Control::Agents => |state, query| responses::json(query, &AgentList::of(state)),
+        Control::Agents => |state, query| responses::json(query, &agent_list(state)),
         _ => return None,
     };
     Some(read)

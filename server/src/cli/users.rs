@@ -7,10 +7,10 @@ use anyhow::{Result, ensure};
 use console_data::escape;
 use http::Method;
 
-use super::Redacted;
-use super::users::{NewPassword, NewRole, NewToken, NewUser, PATH, User, Users};
+use crate::auth::Redacted;
+use crate::auth::users::{NewPassword, NewRole, NewToken, NewUser, PATH, User, Users};
 use crate::cli::Client;
-use crate::flags::UserCommand;
+use crate::cli::flags::UserCommand;
 
 /// Runs a command, and returns what to print.
 pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String> {

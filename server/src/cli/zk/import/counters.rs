@@ -7,9 +7,9 @@
 use anyhow::Result;
 use zookeeper_client::{Acls, Client, CreateMode, Error, Stat};
 
-use crate::zk_cli::failure::failure;
-use crate::zk_cli::reads::child;
-use crate::zk_cli::stdio;
+use crate::cli::zk::failure::failure;
+use crate::cli::zk::reads::child;
+use crate::cli::zk::stdio;
 
 /// Maximum number of sequence counters to raise concurrently.
 pub(super) const IN_FLIGHT: usize = 8;

@@ -8,7 +8,7 @@ use zookeeper_client::{Acl, Acls, Client, CreateMode, Error};
 use super::failure::failure;
 use super::reads::Descendants;
 use super::{IN_FLIGHT, stdio};
-use crate::flags::ZkCreate;
+use crate::cli::flags::ZkCreate;
 
 pub(super) async fn set(
     client: &Client,

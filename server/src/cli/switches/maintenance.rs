@@ -9,16 +9,16 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use http::Method;
 use model::Timestamp;
+use proto::agent_list::ListedAgent;
 use proto::mesos::v1::maintenance::{ClusterStatus, Schedule, Window};
 use proto::mesos::v1::{DurationInfo, MachineId, TimeInfo, Unavailability};
 
 use super::agents::{self, is_named};
 use super::table;
 use crate::cli::Client;
+use crate::cli::flags::MaintenanceCommand;
 use crate::clock::Clock;
 use crate::duration::FlagDuration;
-use crate::flags::MaintenanceCommand;
-use crate::master::switches::ListedAgent;
 
 const NANOS_PER_MILLI: i64 = 1_000_000;
 const OUT_OF_RANGE: &str = "the window must lie between the years 1678 and 2262";

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::table;
 use crate::cli::Client;
-use crate::flags::RolesCommand;
+use crate::cli::flags::RolesCommand;
 
 pub(super) async fn run(client: &Client, command: RolesCommand) -> Result<String> {
     match command {

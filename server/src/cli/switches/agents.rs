@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use http::Method;
+use proto::agent_list::{AgentList, AgentState, ListedAgent};
 use proto::mesos::v1::MachineId;
 use serde_json::{Value, json};
 
 use super::table;
 use crate::cli::Client;
+use crate::cli::flags::AgentsCommand;
 use crate::duration::FlagDuration;
-use crate::flags::AgentsCommand;
-use crate::master::switches::{AgentList, AgentState, ListedAgent};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How many consecutive polls may fail; enough for `--wait` to survive a master restart.

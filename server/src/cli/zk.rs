@@ -17,7 +17,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result, bail};
 
 use self::sessions::Sessions;
-use crate::flags::{ZkCommand, ZkFlags};
+use crate::cli::flags::{ZkCommand, ZkFlags};
 
 /// How many nodes a command works on at once.
 const IN_FLIGHT: usize = 128;

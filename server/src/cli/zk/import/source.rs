@@ -8,9 +8,9 @@ use zookeeper_client::{Acl, Client, Error};
 use zookeeper_core::{belongs_to_platform, parent};
 
 use super::counters;
-use crate::zk_cli::failure::failure;
-use crate::zk_cli::reads::child;
-use crate::zk_cli::{IN_FLIGHT, acl, stdio};
+use crate::cli::zk::failure::failure;
+use crate::cli::zk::reads::child;
+use crate::cli::zk::{IN_FLIGHT, acl, stdio};
 
 const HINT: &str = "give the credentials of a user with read and admin permission, or of the superuser, as in `zk://USER:PASSWORD@HOST/PATH`";
 

@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use marathon_core::secret::SecretPath;
 
 use super::cluster::Target;
-use super::value::whole_number;
+use crate::cli::flags::whole_number;
 
 // Not a doc comment, because clap would show it as the command's help.
 #[derive(Debug, Args)]

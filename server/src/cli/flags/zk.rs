@@ -8,8 +8,8 @@ use std::path::Path;
 use anyhow::{Context as _, Result, ensure};
 use clap::{Args, Subcommand};
 
-use super::value::whole_number;
 use crate::address::{Server, split_credentials};
+use crate::cli::flags::whole_number;
 use crate::duration::FlagDuration;
 use crate::settings_file;
 

@@ -7,7 +7,7 @@ mod roles;
 use anyhow::Result;
 
 use crate::cli::Client;
-use crate::flags::SwitchCommand;
+use crate::cli::flags::SwitchCommand;
 
 pub(crate) async fn run(command: SwitchCommand) -> Result<String> {
     match command {

@@ -10,7 +10,7 @@ use wire::secrets::{List, MAX_BYTES, PATH, Summary};
 
 use crate::address::authority;
 use crate::cli::Client;
-use crate::flags::{SecretCommand, SecretFlags};
+use crate::cli::flags::{SecretCommand, SecretFlags};
 
 /// Runs the command and returns what to print.
 pub(crate) async fn run(SecretFlags { command, target, http_port }: SecretFlags) -> Result<String> {

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 
 use super::ClientTls;
-use super::value::whole_number;
 use crate::address::MasterAddress;
+use crate::cli::flags::whole_number;
 use crate::settings_file;
 
 /// Commands that manage the cluster of masters.

@@ -8,11 +8,11 @@ use anyhow::{Result, bail, ensure};
 use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Error, Permission};
 
 use super::source::Node;
-use crate::zk_cli::acl;
-use crate::zk_cli::failure::failure;
+use crate::cli::zk::acl;
+use crate::cli::zk::failure::failure;
 
 /// The server that receives the nodes.
-pub(in crate::zk_cli) struct Destination {
+pub(in crate::cli::zk) struct Destination {
     pub(super) client: Client,
     importer: AuthId,
 }
@@ -37,7 +37,7 @@ pub(super) enum State {
 }
 
 impl Destination {
-    pub(in crate::zk_cli) fn new(client: Client, has_credentials: bool) -> Self {
+    pub(in crate::cli::zk) fn new(client: Client, has_credentials: bool) -> Self {
         Self { client, importer: if has_credentials { AuthId::authed() } else { AuthId::anyone() } }
     }
 

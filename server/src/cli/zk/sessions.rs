@@ -9,8 +9,8 @@ use tokio::time::timeout;
 use zookeeper_client::{Client, Error, SessionState, StateWatcher};
 
 use crate::address::Server;
+use crate::cli::flags::ZkEnsemble;
 use crate::duration::FlagDuration;
-use crate::flags::ZkEnsemble;
 
 /// The session time-out. It also determines how soon the client library drops an unresponsive connection: after two
 /// fifths of this time.

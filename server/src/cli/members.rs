@@ -8,20 +8,20 @@ use http::Method;
 use wire::members::{BACKUP_PATH, Member, Members, NewMember, PATH, Replacement, Role};
 
 use crate::cli::Client;
+use crate::cli::flags::{ClusterCommand, MemberCommand};
 use crate::clock::Clock;
 use crate::durable;
-use crate::flags::{ClusterCommand, MemberCommand};
 
 pub(crate) async fn run(command: ClusterCommand) -> anyhow::Result<String> {
     match command {
         ClusterCommand::Member { command, target } => {
             member(&Client::masters(&target.masters()?)?, command).await
         }
-        ClusterCommand::Switch(command) => crate::switch_cli::run(command).await,
+        ClusterCommand::Switch(command) => crate::cli::switches::run(command).await,
         ClusterCommand::User { command, target } => {
-            crate::auth::commands::run(&Client::masters(&target.masters()?)?, command).await
+            crate::cli::users::run(&Client::masters(&target.masters()?)?, command).await
         }
-        ClusterCommand::Secret(flags) => crate::secret_cli::run(flags).await,
+        ClusterCommand::Secret(flags) => crate::cli::secrets::run(flags).await,
         ClusterCommand::Backup { file, target } => {
             let backup = Client::masters(&target.masters()?)?
                 .call(Method::GET, BACKUP_PATH, Vec::new())
