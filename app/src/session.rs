@@ -6,9 +6,6 @@
 #[cfg(feature = "hydrate")]
 pub(crate) use browser::{has_ended, observe};
 
-/// Path of the sign-in page.
-pub const SIGN_IN_PAGE: &str = "/ui/sign-in";
-
 /// Always false on the server, which renders pages only for valid sessions.
 #[cfg(not(feature = "hydrate"))]
 pub(crate) fn has_ended() -> bool {
@@ -19,8 +16,7 @@ pub(crate) fn has_ended() -> bool {
 mod browser {
     use console_data::escape;
     use leptos::prelude::*;
-
-    use super::SIGN_IN_PAGE;
+    use wire::accounts::SIGN_IN_PAGE;
 
     /// CSS selector for elements that may contain unsaved input.
     const FORMS: &str =

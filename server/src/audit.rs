@@ -7,9 +7,8 @@
 
 mod draft;
 mod layer;
-pub(crate) mod marathon;
-pub(crate) mod mesos;
 mod note;
+mod subscription;
 #[cfg(test)]
 pub(crate) mod tests;
 mod trail;

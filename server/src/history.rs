@@ -21,7 +21,7 @@ use store::{History, Settings, Writer};
 
 pub(crate) use self::changes::follow as follow_changes;
 pub(crate) use self::http::audit::{backend as audit_backend, routes as audit_routes};
-pub(crate) use self::http::{apps_routes, cluster_routes};
+pub(crate) use self::http::cluster_routes;
 pub(crate) use self::sharing::share;
 pub(crate) use self::tasks::{EarlierTasks, follow as follow_tasks};
 

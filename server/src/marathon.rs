@@ -4,6 +4,7 @@
 //! core while this process leads. It sends the core's calls to the Mesos master and delivers the core's events to
 //! readers.
 
+mod audit;
 mod config;
 mod core;
 mod detector;
@@ -34,7 +35,6 @@ pub(crate) use handle::{AskError, Handle};
 pub(crate) use webhooks::{CallbackUrl, WebhookConfig};
 
 use crate::clock::Clock;
-use crate::history::apps_routes;
 use crate::members::Backups;
 use handle::Replies;
 use leading::Candidate;
@@ -81,7 +81,7 @@ pub(crate) fn start(
         Candidate { session, config, clock, core, replies, events, metrics, abdication, stop };
     // Marathon cannot work without this task, which only ends when `stop` is cancelled.
     tracker.spawn(candidate.campaign().instrument(tracing::info_span!("marathon")));
-    Service { router: http::router(api, apps_routes(history)), handle }
+    Service { router: http::router(api, http::history::routes(history)), handle }
 }
 
 #[cfg(test)]

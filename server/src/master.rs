@@ -5,6 +5,7 @@
 //! `master_core::Master` is recovered from the stored records. It is dropped when the term ends, and the process
 //! campaigns again.
 
+mod audit;
 mod config;
 mod effects;
 mod election;

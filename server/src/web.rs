@@ -10,6 +10,7 @@ pub(crate) mod files;
 pub(crate) mod fragments;
 pub(crate) mod full_disk;
 mod guard;
+pub(crate) mod history;
 mod jsonp;
 pub(crate) mod listen;
 mod names;

@@ -2,12 +2,12 @@
 //! cluster has no accounts.
 
 use leptos::prelude::*;
-use wire::accounts::Role;
+use wire::accounts::{Role, SIGN_IN_PAGE};
 
 use crate::boot::Boot;
 use crate::components::{CopyButton, Icon};
 use crate::i18n::{AccountWords, AppWords, ShellWords};
-use crate::session::{self, SIGN_IN_PAGE};
+use crate::session;
 use crate::viewer::User;
 
 #[component]

@@ -42,3 +42,6 @@ impl fmt::Display for Role {
         }
     }
 }
+
+/// Path of the sign-in page.
+pub const SIGN_IN_PAGE: &str = "/ui/sign-in";

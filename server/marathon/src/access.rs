@@ -10,6 +10,7 @@ mod view;
 use std::fmt;
 use std::sync::Arc;
 
+use model::identity::{app_of, instance_of};
 use model::{AppId, PathId, TaskId};
 
 use crate::change::Outcome;
@@ -17,7 +18,7 @@ use crate::command::{AfterKill, Command, GroupChange, KillTasks, TaskSelection};
 use crate::document::{Collection, DocumentKey};
 use crate::edit::{Edit, Planned};
 use crate::effect::Refusal;
-use crate::identity::{DeploymentId, app_of, instance_of};
+use crate::identity::DeploymentId;
 use crate::secret::SecretPath;
 use crate::snapshot::Snapshot;
 

@@ -314,6 +314,6 @@ pub struct StatusUpdate {
 impl StatusUpdate {
     /// The instance and the incarnation that the task belongs to; `None` if the task id is not in Marathon's format.
     pub fn instance(&self) -> Option<(InstanceId, u64)> {
-        crate::identity::instance_of(&self.task)
+        model::identity::instance_of(&self.task)
     }
 }

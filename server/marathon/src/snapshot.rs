@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
+use model::identity::instance_of;
 use model::{AppId, FrameworkId, InstanceId, Instant, TaskId, Timestamp};
 
 use crate::change::Change;
 use crate::deployment::{Deployment, DeploymentPlan, Intent};
 use crate::document::{Document, DocumentKey};
 use crate::effect::Refusal;
-use crate::identity::{DeploymentId, instance_of};
+use crate::identity::DeploymentId;
 use crate::instance::{Counts, Goal, Instance};
 use crate::queue::QueueEntry;
 use crate::run_spec::VersionedRunSpec;
@@ -124,7 +125,7 @@ impl Snapshot {
     /// may have read the id before the last relaunch.
     pub fn instance_named_by(&self, task: &TaskId) -> Option<&Arc<Instance>> {
         let (instance, _) = instance_of(task)?;
-        let app = crate::identity::app_of(&instance)?;
+        let app = model::identity::app_of(&instance)?;
         self.instances.get(&app)?.get(&instance)
     }
 

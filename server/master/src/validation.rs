@@ -5,10 +5,8 @@
 mod call;
 mod framework;
 mod task;
-mod users;
 
 pub use call::{InvalidCall, call};
 pub(crate) use framework::MAX_BYTES;
 pub use framework::{InvalidFramework, framework};
 pub use task::{InvalidTask, task};
-pub use users::{launch_users, user_of};

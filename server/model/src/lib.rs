@@ -8,6 +8,7 @@
 
 mod attributes;
 mod id;
+pub mod identity;
 mod index;
 mod path_id;
 mod ranges;
@@ -17,6 +18,7 @@ mod role;
 mod scalar;
 mod task_state;
 mod time;
+pub mod users;
 pub mod v1;
 
 pub use attributes::{AttributeValue, Attributes, MalformedAttributes};

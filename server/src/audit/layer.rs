@@ -12,7 +12,7 @@ use wire::members::BACKUP_PATH;
 use wire::routes::BALANCERS_PATH;
 
 use super::draft::{AuditMode, CURRENT, Draft, ENTRY, Shared};
-use super::{Note, Trail, mesos};
+use super::{Note, Trail, subscription};
 use crate::auth::{CHECK_PATH, is_below_endpoint};
 use crate::web::query::Query;
 
@@ -37,7 +37,7 @@ pub(crate) async fn record(
         record_response(draft, &mut response);
         draft.outcome.is_some()
     });
-    if has_outcome { response } else { mesos::await_subscription(draft, response) }
+    if has_outcome { response } else { subscription::await_subscription(draft, response) }
 }
 
 fn wanted(method: &Method, uri: &Uri) -> AuditMode {
@@ -88,7 +88,7 @@ fn record_response(draft: &mut Draft, response: &mut Response) {
     }
     draft.record.status = Some(status.as_u16());
     draft.outcome = draft.outcome.or(match (status.as_u16(), draft.record.action.as_deref()) {
-        (200, Some(mesos::SUBSCRIBE)) => None,
+        (200, Some(subscription::SUBSCRIBE)) => None,
         (200..=299, _) | (303, Some(_)) => Some(Outcome::Done),
         (401 | 403 | 429, _) => Some(Outcome::Refused),
         (400..=499 | 501, _) => Some(Outcome::Failed),

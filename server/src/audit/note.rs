@@ -17,6 +17,11 @@ pub(crate) struct Note {
 }
 
 impl Note {
+    /// Links the entry to the change record of this version.
+    pub(crate) fn with_change(self, version: String) -> Self {
+        Self { change: Some(version), ..self }
+    }
+
     /// Creates a note for `action`, which is named in the style of an operator API call, such as `DRAIN_AGENT`.
     pub(crate) fn new(action: impl Into<String>) -> Self {
         Self { action: Some(action.into()), ..Self::default() }

@@ -16,7 +16,7 @@ use tempfile::TempDir;
 use tower::ServiceExt as _;
 
 use super::trail::PER_ADDRESS;
-use super::{Note, Trail, carry, mesos, note, record};
+use super::{Note, Trail, carry, note, record, subscription};
 use crate::auth::{Gate, identify};
 use crate::web::relay::Relayed;
 
@@ -76,7 +76,7 @@ async fn send(router: &Router, line: &str, body: &str) -> Response {
 async fn changes_are_recorded_without_values_and_routine_requests_are_skipped() {
     let recorder = Recorder::start();
     let router = recorder.without_accounts(Router::new().fallback(|body: String| async move {
-        mesos::operator_call(&serde_json::from_str(&body).unwrap_or_default());
+        audit::operator_call(&serde_json::from_str(&body).unwrap_or_default());
     }));
     for (line, body) in [
         ("GET /v2/apps", ""),
@@ -123,7 +123,7 @@ async fn a_forwarded_request_has_one_entry_even_if_its_client_hangs_up() {
 async fn the_first_event_decides_the_outcome_of_a_subscription() {
     let recorder = Recorder::start();
     let router = recorder.without_accounts(Router::new().fallback(|event: String| async move {
-        note(Note::new(mesos::SUBSCRIBE));
+        note(Note::new(subscription::SUBSCRIBE));
         ([("content-type", "application/json")], format!("{}\n{event}", event.len()))
     }));
     for event in

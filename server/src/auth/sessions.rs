@@ -28,7 +28,7 @@ use crate::web::query::Query;
 use crate::web::relay::Relayed;
 use crate::web::{self, ApiError, is_same_origin};
 
-pub(super) const PAGE: &str = app::session::SIGN_IN_PAGE;
+pub(super) const PAGE: &str = wire::accounts::SIGN_IN_PAGE;
 pub(super) const SIGN_IN: &str = "/ui/do/sign-in";
 pub(super) const SIGN_OUT: &str = "/ui/do/sign-out";
 const HOME: &str = "/ui/";

@@ -23,7 +23,7 @@ pub(super) async fn page(State(site): State<Site>, request: Request) -> Response
 pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response {
     let backend = request.extensions().get::<Backend>().cloned();
     let backend = backend.expect("`caller::provide` wraps every route of a console");
-    let is_sign_in = request.uri().path() == app::session::SIGN_IN_PAGE;
+    let is_sign_in = request.uri().path() == wire::accounts::SIGN_IN_PAGE;
     let boot = if is_sign_in {
         // The sign-in page is public, so it must not reveal the form token or the warning about unauthenticated ports.
         Boot { form_token: String::new(), lock_command: None, ..boot }

@@ -21,6 +21,7 @@ mod error;
 mod events;
 mod groups;
 mod headers;
+pub(crate) mod history;
 mod info;
 mod label_selector;
 mod logging;

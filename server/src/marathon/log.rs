@@ -6,9 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use marathon_core::deployment::ActionKind;
-use marathon_core::identity;
 use marathon_core::instance::Condition;
-use model::TaskId;
+use model::{TaskId, identity};
 use tracing::{info, warn};
 use wire::marathon::{DeploymentPlan, Event, InstanceChanged, StatusUpdate};
 

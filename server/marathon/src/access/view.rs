@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use model::identity::app_of;
 use model::{PathId, TaskId};
 use wire::marathon::Event;
 
 use super::{Scope, app_of_task, secret_of};
 use crate::change::Change;
 use crate::deployment::{Deployment, DeploymentPlan};
-use crate::identity::app_of;
 use crate::snapshot::Snapshot;
 use crate::tree::{ancestors, within};
 

@@ -110,7 +110,7 @@ pub(super) enum Write {
 
 impl Marathon {
     pub(super) fn instance(&self, id: &InstanceId) -> Option<&Arc<Instance>> {
-        self.state.instances.get(&identity::app_of(id)?)?.get(id)
+        self.state.instances.get(&model::identity::app_of(id)?)?.get(id)
     }
 
     pub(super) fn instances_of(&self, app: &AppId) -> Instances {

@@ -7,13 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{AppId, Resources};
+use model::{AppId, Resources, identity};
 
 use super::Marathon;
 use super::instances::Write;
 use crate::effect::{Call, Launch};
 use crate::health::Checks;
-use crate::identity;
 use crate::instance::{Condition, Instance, Task};
 use crate::matching::{self, Placement};
 use crate::offer::Offer;

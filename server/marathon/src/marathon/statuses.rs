@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use model::{AppId, TaskState};
+use model::{AppId, TaskState, identity};
 
 use super::Marathon;
 use super::instances::Write;
@@ -10,7 +10,6 @@ use crate::command::StatusUpdate;
 use crate::effect::Call;
 use crate::events;
 use crate::health::Checks;
-use crate::identity;
 use crate::instance::{Condition, Goal, Instance, Task};
 use crate::records;
 use crate::snapshot::TaskFailure;

@@ -1,10 +1,9 @@
 use std::sync::Arc;
 
-use model::{AgentId, Attributes, InstanceId, OfferId, Resources, Role, Timestamp};
+use model::{AgentId, Attributes, InstanceId, OfferId, Resources, Role, Timestamp, identity};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::identity;
 use crate::instance::{Condition, Goal, Task};
 use crate::run_spec::RunSpec;
 

@@ -1,12 +1,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use model::{AgentId, Attributes, Role, TaskId, TaskState};
+use model::{AgentId, Attributes, Role, TaskId, TaskState, identity};
 use serde_json::json;
 
 use super::*;
 use crate::deployment::{Action, ActionKind, Deployment, DeploymentPlan, DeploymentStep, Intent};
-use crate::identity::{self, DeploymentId};
+use crate::identity::DeploymentId;
 use crate::instance::{Condition, Goal, Task};
 use crate::run_spec::RunSpec;
 

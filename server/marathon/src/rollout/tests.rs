@@ -1,10 +1,9 @@
 use std::sync::Arc;
 
-use model::{AgentId, AppId, Attributes, InstanceId, Role, Timestamp};
+use model::{AgentId, AppId, Attributes, InstanceId, Role, Timestamp, identity};
 use serde_json::json;
 
 use super::*;
-use crate::identity;
 use crate::instance::Task;
 use crate::run_spec::{RunSpec, VersionInfo};
 

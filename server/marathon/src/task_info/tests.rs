@@ -1,10 +1,9 @@
 use std::sync::Arc;
 
-use model::{AgentId, Attributes, InstanceId, Role, Timestamp};
+use model::{AgentId, Attributes, InstanceId, Role, Timestamp, identity};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::identity;
 use crate::instance::{Condition, Goal, Instance};
 use crate::matching;
 use crate::run_spec::VersionedRunSpec;

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use allocator::Share;
+use model::users::launch_users;
 use model::{AgentId, FrameworkId, OfferId, Resources, Role, TaskState};
 use proto::link::{RunTask, master_frame};
 use proto::mesos::v1 as pb;
@@ -201,7 +202,7 @@ impl Master {
     ) {
         let Some(framework) = self.frameworks.get(&accepted.framework).cloned() else { return };
         let forbidden = allowed_users.and_then(|allowed| {
-            validation::launch_users(&info, &framework.info).find(|&user| !allowed.contains(user))
+            launch_users(&info, &framework.info).find(|&user| !allowed.contains(user))
         });
         let checked = match forbidden {
             Some(user) => Err((

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use agent_core::{Snapshot, Task, TaskKey};
 use axum::extract::Request;
-use master_core::validation::user_of;
+use model::users::user_of;
 use proto::mesos::v1::ContainerId;
 use proto::mesos::v1::agent::Call;
 use proto::mesos::v1::agent::call::Type;

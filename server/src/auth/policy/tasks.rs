@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use marathon_core::identity::{app_of, instance_of};
 use model::TaskId;
+use model::identity::{app_of, instance_of};
 
 use super::{Action, Caller, Forbidden, Role};
 

@@ -4,11 +4,11 @@ use std::cmp::Ordering;
 
 use console_data::{CheckRow, InstanceRow, ListQuery, Page, TaskDetail};
 use marathon_core::health::CheckResult;
-use marathon_core::identity::instance_of;
 use marathon_core::instance::Instance;
 use marathon_core::snapshot::{App, TaskFailure};
 use marathon_core::{Snapshot, render};
 use model::TaskId;
+use model::identity::instance_of;
 use store::TaskRecord;
 
 use super::rows::{count, millis};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use console_data::{FailureRow, Timeline, TimelineEntry};
 use marathon_core::Snapshot;
-use marathon_core::identity::{app_of, instance_of};
+use model::identity::{app_of, instance_of};
 use model::{AppId, TaskId, TaskState};
 use store::{History, ReadError, TaskRecord};
 

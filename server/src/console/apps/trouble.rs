@@ -6,10 +6,10 @@
 use console_data::{Trouble, TroubleKind};
 use marathon_core::Snapshot;
 use marathon_core::health::Health;
-use marathon_core::identity::instance_of;
 use marathon_core::instance::Instance;
 use marathon_core::snapshot::{App, TaskFailure};
 use model::Instant;
+use model::identity::instance_of;
 
 use super::rows::millis;
 

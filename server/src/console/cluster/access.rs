@@ -4,9 +4,9 @@
 use std::sync::Arc;
 
 use app::ConsoleError;
-use master_core::validation::user_of;
 use master_core::{Snapshot, Task};
 use model::TaskId;
+use model::users::user_of;
 
 use crate::auth::Caller;
 use crate::auth::policy::{Action, Forbidden};

@@ -14,10 +14,10 @@ use store::{AuditFilter, AuditRecord, History, Page};
 use wire::audit::{CONSOLE_PATH, Entry, Outcome, PATH};
 use wire::history::HistoryPage;
 
-use super::{Refusal, ms, number, parse};
 use crate::auth::Caller;
 use crate::auth::policy::Action;
 use crate::web::ApiError;
+use crate::web::history::{Refusal, ms, number, parse};
 
 /// The routes that read this master's copy of the trail.
 pub(crate) fn routes(history: History) -> Router {

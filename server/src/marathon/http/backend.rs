@@ -46,7 +46,7 @@ impl Backend for Handle {
     }
 
     fn ask(&self, command: MakeCommand) -> BoxFuture<'_, Result<Reply, AskError>> {
-        crate::audit::marathon::ask(self, command).boxed()
+        crate::marathon::audit::ask(self, command).boxed()
     }
 
     fn no_space(&self) -> Option<NoSpace> {

@@ -48,7 +48,7 @@ async fn serve(
 ) -> Result<Response, Rejection> {
     let (head, body) = request.into_parts();
     let mut call: Call = transport::read_call(&head, body, scheduler::MAX_CALL).await?;
-    crate::audit::mesos::operator_call(&call);
+    crate::master::audit::operator_call(&call);
     let kind = required(call.r#type.and_then(|number| Type::try_from(number).ok()), "type")?;
     let media = Media::accepted(&head.headers).ok_or_else(Rejection::not_acceptable)?;
     // Leadership may have been lost while the body was being read, in which case our state is stale.

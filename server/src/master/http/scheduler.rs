@@ -43,7 +43,7 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
         Ok(call) => call,
         Err(rejection) => return rejection.into_response(),
     };
-    crate::audit::mesos::scheduler_call(&call);
+    crate::master::audit::scheduler_call(&call);
     if let Err(problem) = validation::call(&call) {
         let problem = format!("Failed to validate scheduler::Call: {problem}");
         return responses::text(StatusCode::BAD_REQUEST, problem);

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use master_core::validation::user_of;
 use master_core::{Change, InitialState, Snapshot};
+use model::users::user_of;
 use proto::mesos::v1::{FrameworkInfo, Task};
 
 use crate::auth::Caller;

@@ -1,9 +1,9 @@
 //! Definitions that no agent can run.
 
+use model::identity;
 use serde_json::{Value, json};
 
 use super::{nginx, parse, refused, spec, with};
-use crate::identity;
 use crate::run_spec::limits::{MAX_ARGUMENT, MAX_ID};
 use crate::run_spec::{RunSpec, read};
 

@@ -13,15 +13,14 @@ use wire::marathon::PostedGroup;
 use wire::strategy::{Strategy, Upgrade};
 
 use super::{Cluster, get, send};
-use crate::history::apps_routes;
-use crate::marathon::http::{Api, all_routes};
+use crate::marathon::http::{Api, all_routes, history};
 
 /// A router with all routes. The cluster behind it has the app `/shop/web`. The history store has no writer running.
 pub(super) async fn routes() -> Router {
     let folder = tempfile::tempdir().unwrap();
     let (history, _) = store::open(store::Settings::new(folder.path().join("h"), Arc::new(|| 0)));
     let api = Api::new(Cluster::leading().0, CancellationToken::new());
-    let routes = all_routes(api, apps_routes(history));
+    let routes = all_routes(api, history::routes(history));
     send(&routes, "PUT", "/v2/apps/shop/web", Some(json!({"cmd": "x", "instances": 0}))).await;
     routes
 }

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use master_core::{Snapshot, roles_of, validation};
+use master_core::{Snapshot, roles_of};
 use model::FrameworkId;
+use model::users::launch_users;
 use proto::mesos::v1::FrameworkInfo;
 use proto::mesos::v1::scheduler::Call;
 
@@ -66,7 +67,7 @@ pub(super) fn allowed_users(
     let launches = accept.operations.iter().flat_map(|operation| &operation.launch);
     let users = launches
         .flat_map(|launch| &launch.task_infos)
-        .flat_map(|task| validation::launch_users(task, &framework.info))
+        .flat_map(|task| launch_users(task, &framework.info))
         .filter(|&user| subject.check(Action::RunTask, Some(user)).is_ok());
     Some(users.map(str::to_owned).collect())
 }

@@ -6,7 +6,7 @@ use marathon_core::effect::Reply;
 use marathon_core::{Command, Snapshot};
 use model::RequestId;
 
-use super::{Note, note};
+use crate::audit::{Note, note};
 use crate::marathon::{AskError, Handle};
 
 /// Like [`Handle::ask`], but also adds the command and the resulting change to the audit entry.
@@ -85,6 +85,6 @@ fn change_note(reply: &Reply, state: &Snapshot) -> Option<Note> {
         return None;
     };
     let change = state.changes.get(&started.version)?;
-    let note = Note { change: Some(change.version.to_rfc3339_millis()), ..Note::default() };
+    let note = Note::default().with_change(change.version.to_rfc3339_millis());
     Some(note.with_subjects(change.apps.keys()))
 }

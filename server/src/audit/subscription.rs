@@ -1,47 +1,17 @@
-//! Audit notes for scheduler API and operator API calls.
+//! Takes the outcome of a framework's subscription from the first event of its stream.
 
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
-use proto::mesos::v1::{master, scheduler};
+use proto::mesos::v1::scheduler;
 use wire::audit::Outcome;
 
+use super::Note;
 use super::draft::Shared;
-use super::{Note, note};
 use crate::operator::transport::Media;
 
 pub(super) const SUBSCRIBE: &str = "SUBSCRIBE";
-
-/// Adds a scheduler API call to the audit entry. Routine calls are skipped.
-pub(crate) fn scheduler_call(call: &scheduler::Call) {
-    use scheduler::call::Type;
-    if matches!(call.r#type(), Type::Subscribe | Type::Teardown | Type::UpdateFramework) {
-        let id = call.framework_id.iter().map(|id| &id.value);
-        let name = call.subscribe.iter().map(|it| &it.framework_info.name);
-        note(Note::new(call.r#type().as_str_name()).with_subjects(id).with_subjects(name));
-    }
-}
-
-/// Adds an operator API call to the audit entry. Read-only calls are skipped.
-pub(crate) fn operator_call(call: &master::Call) {
-    use master::call::Type;
-    let (kind, name) = (call.r#type(), call.r#type().as_str_name());
-    if name.starts_with("GET_")
-        || matches!(kind, Type::Unknown | Type::Subscribe | Type::ListFiles | Type::ReadFile)
-    {
-        return;
-    }
-    let subject = match kind {
-        Type::Teardown => call.teardown.as_ref().map(|it| &it.framework_id.value),
-        Type::DrainAgent => call.drain_agent.as_ref().map(|it| &it.agent_id.value),
-        Type::DeactivateAgent => call.deactivate_agent.as_ref().map(|it| &it.agent_id.value),
-        Type::ReactivateAgent => call.reactivate_agent.as_ref().map(|it| &it.agent_id.value),
-        Type::MarkAgentGone => call.mark_agent_gone.as_ref().map(|it| &it.agent_id.value),
-        _ => None,
-    };
-    note(Note::new(name).with_subjects(subject));
-}
 
 /// Keeps the audit entry open until the subscription's first event. The HTTP status does not show the outcome: a
 /// rejected subscription also gets status 200, followed by an ERROR event.

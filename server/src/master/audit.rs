@@ -1,0 +1,35 @@
+//! Audit notes for scheduler API and operator API calls.
+
+use proto::mesos::v1::{master, scheduler};
+
+use crate::audit::{Note, note};
+
+/// Adds a scheduler API call to the audit entry. Routine calls are skipped.
+pub(crate) fn scheduler_call(call: &scheduler::Call) {
+    use scheduler::call::Type;
+    if matches!(call.r#type(), Type::Subscribe | Type::Teardown | Type::UpdateFramework) {
+        let id = call.framework_id.iter().map(|id| &id.value);
+        let name = call.subscribe.iter().map(|it| &it.framework_info.name);
+        note(Note::new(call.r#type().as_str_name()).with_subjects(id).with_subjects(name));
+    }
+}
+
+/// Adds an operator API call to the audit entry. Read-only calls are skipped.
+pub(crate) fn operator_call(call: &master::Call) {
+    use master::call::Type;
+    let (kind, name) = (call.r#type(), call.r#type().as_str_name());
+    if name.starts_with("GET_")
+        || matches!(kind, Type::Unknown | Type::Subscribe | Type::ListFiles | Type::ReadFile)
+    {
+        return;
+    }
+    let subject = match kind {
+        Type::Teardown => call.teardown.as_ref().map(|it| &it.framework_id.value),
+        Type::DrainAgent => call.drain_agent.as_ref().map(|it| &it.agent_id.value),
+        Type::DeactivateAgent => call.deactivate_agent.as_ref().map(|it| &it.agent_id.value),
+        Type::ReactivateAgent => call.reactivate_agent.as_ref().map(|it| &it.agent_id.value),
+        Type::MarkAgentGone => call.mark_agent_gone.as_ref().map(|it| &it.agent_id.value),
+        _ => None,
+    };
+    note(Note::new(name).with_subjects(subject));
+}
