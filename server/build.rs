@@ -60,7 +60,7 @@ fn embed_bundle() -> io::Result<()> {
     }
     names.sort();
     let mut list = String::from(
-        "/// Every file of the bundle, by name.\npub(super) const FILES: &[(&str, &[u8])] = &[\n",
+        "/// Every file of the bundle, by name.\nconst FILES: &[(&str, &[u8])] = &[\n",
     );
     for name in names {
         let path = copies.join(&name);

@@ -1,5 +1,7 @@
 //! The build's time, user and commit, as shown by `/version`, `/state` and the cluster console.
 
+use std::sync::OnceLock;
+
 use model::Timestamp;
 use proto::mesos::v1::VersionInfo;
 use wire::mesos::v0::Version;
@@ -8,12 +10,7 @@ use wire::mesos::v0::Version;
 /// master's `Server` header.
 pub(crate) const MESOS_VERSION: &str = "1.11.0";
 
-/// Time of the build in milliseconds since 1970, set by the build script.
-const BUILT_MS: &str = env!("EKIDEN_BUILT_MS");
-/// The OS user who built this binary; empty if unknown.
-const BUILT_BY: &str = env!("EKIDEN_BUILT_BY");
-/// The commit; empty if unknown.
-const GIT_SHA: &str = env!("EKIDEN_GIT_SHA");
+static THIS: OnceLock<Build> = OnceLock::new();
 
 /// Information about a build.
 #[derive(Debug, Clone, Default)]
@@ -27,13 +24,18 @@ pub(crate) struct Build {
 }
 
 impl Build {
-    /// The build of this program.
+    /// The build of this program; empty until `main` has installed it.
     pub(crate) fn this() -> Self {
-        Self::parse(BUILT_MS, BUILT_BY, GIT_SHA)
+        THIS.get().cloned().unwrap_or_default()
     }
 
-    /// Reads the values that the build script sets.
-    fn parse(millis: &str, by: &str, git_sha: &str) -> Self {
+    /// Makes this the build that the process reports.
+    pub(crate) fn install(self) {
+        THIS.get_or_init(|| self);
+    }
+
+    /// Reads the values that the build script sets: milliseconds since 1970, user and commit. Unknown ones are empty.
+    pub(crate) fn parse(millis: &str, by: &str, git_sha: &str) -> Self {
         let non_empty = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
         Self {
             at: Timestamp::from_millis(millis.parse().unwrap_or(0)),
@@ -82,11 +84,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_build_script_sets_the_build_time() {
-        assert!(Build::this().at > Timestamp::from_millis(1_760_000_000_000), "{BUILT_MS}");
-    }
-
-    #[test]
     fn the_commit_is_shown_in_full_or_left_out_if_unknown() {
         let sha = "0123456789abcdef0123456789abcdef01234567";
         for (given, shown) in [(sha, Some(sha)), ("", None)] {
@@ -94,7 +91,6 @@ mod tests {
             assert_eq!(build.classic().git_sha.as_deref(), shown);
             assert_eq!(build.v1().git_sha.as_deref(), shown);
         }
-        assert_eq!(Build::this().git_sha.unwrap_or_default(), GIT_SHA);
     }
 
     #[test]

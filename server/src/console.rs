@@ -5,7 +5,7 @@
 
 mod api;
 pub(crate) mod apps;
-mod assets;
+pub(crate) mod assets;
 mod caller;
 pub(crate) mod cluster;
 mod etag;

@@ -71,7 +71,16 @@ enum Task {
     Local(LocalFlags),
 }
 
+include!(concat!(env!("OUT_DIR"), "/bundle.rs"));
+
 fn main() -> ExitCode {
+    build_info::Build::parse(
+        env!("EKIDEN_BUILT_MS"),
+        env!("EKIDEN_BUILT_BY"),
+        env!("EKIDEN_GIT_SHA"),
+    )
+    .install();
+    console::assets::embed(FILES);
     let args = match with_subcommand(std::env::args_os().collect()) {
         Ok(args) => args,
         Err(stop) => return finish(stop),

@@ -14,8 +14,6 @@ use sha2::{Digest, Sha256};
 
 use crate::web::accepts;
 
-include!(concat!(env!("OUT_DIR"), "/bundle.rs"));
-
 /// The style sheets, in cascade order.
 const STYLES: [&str; 7] = [
     include_str!("../../../style/tokens.css"),
@@ -51,9 +49,15 @@ struct Assets {
     bundle: Bundle,
 }
 
+static ASSETS: OnceLock<Assets> = OnceLock::new();
+
+/// Serves these files of a bundle, given by name.
+pub(crate) fn embed(files: &'static [(&'static str, &'static [u8])]) {
+    ASSETS.get_or_init(|| Assets::of(files));
+}
+
 fn assets() -> &'static Assets {
-    static ASSETS: OnceLock<Assets> = OnceLock::new();
-    ASSETS.get_or_init(|| Assets::of(FILES))
+    ASSETS.get_or_init(|| Assets::of(&[]))
 }
 
 /// URLs of the files that every page loads.
