@@ -8,9 +8,11 @@
 mod draft;
 mod layer;
 mod note;
+#[cfg(test)]
+pub(crate) mod samples;
 mod subscription;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
 mod trail;
 
 pub(crate) use self::draft::{admitted, arrived, carry, note};

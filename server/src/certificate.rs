@@ -1,8 +1,6 @@
 //! Certificate code that is shared by Marathon's API and the balancers: the PEM format, the names of the stored
 //! records, and the use of the cluster secret to encrypt private keys.
 
-#[cfg(test)]
-pub(crate) mod fixtures;
 pub(crate) mod names;
 pub(crate) mod pem;
 pub(crate) mod seal;

@@ -129,4 +129,4 @@ fn authority(host: &str, port: u16) -> String {
 }
 
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;

@@ -12,8 +12,6 @@ mod peers;
 mod role;
 mod settings;
 mod stream;
-#[cfg(test)]
-mod tests;
 mod verifier;
 
 use std::io;

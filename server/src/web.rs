@@ -20,6 +20,8 @@ pub(crate) mod relay;
 mod site;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod tls_tests;
 mod workers;
 
 pub(crate) use body::{BodyError, read};

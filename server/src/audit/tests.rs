@@ -1,69 +1,19 @@
 //! Sends requests through the audit middleware, and checks the entries in a real history file.
 
 use std::future::pending;
-use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
-use axum::middleware::from_fn_with_state;
 use axum::response::Response;
 use axum::{Extension, Router};
 use futures_util::FutureExt as _;
 use http::{StatusCode, Uri};
-use store::{AuditFilter, AuditRecord, History, PageQuery, Settings};
-use tempfile::TempDir;
 use tower::ServiceExt as _;
 
+use super::samples::Recorder;
 use super::trail::PER_ADDRESS;
-use super::{Note, Trail, carry, note, record, subscription};
-use crate::auth::{Gate, identify};
+use super::{Note, carry, note, subscription};
 use crate::web::relay::Relayed;
-
-/// An audit trail in a temporary folder.
-pub(crate) struct Recorder {
-    pub(crate) history: History,
-    trail: Arc<Trail>,
-    _folder: TempDir,
-}
-
-impl Recorder {
-    pub(crate) fn start() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let (history, writer) =
-            store::open(Settings::new(folder.path().join("history"), Arc::new(|| 0)));
-        tokio::spawn(writer.run(pending()));
-        Self { trail: Trail::new(history.clone()), history, _folder: folder }
-    }
-
-    pub(crate) fn around(&self, router: Router) -> Router {
-        router.layer(from_fn_with_state(Arc::clone(&self.trail), record))
-    }
-
-    fn without_accounts(&self, router: Router) -> Router {
-        self.around(router.layer(from_fn_with_state(None::<Arc<Gate>>, identify)))
-    }
-
-    /// Waits for at least `count` entries, and returns them oldest first.
-    pub(crate) async fn lines(&self, count: usize) -> Vec<String> {
-        let line = |it: AuditRecord| {
-            let fields =
-                it.user.into_iter().chain([it.request]).chain(it.action).chain(it.subjects);
-            let omitted = (it.omitted > 0).then(|| format!("+{}", it.omitted));
-            fields.chain(omitted).chain([it.outcome]).collect::<Vec<_>>().join(" ")
-        };
-        let stored = async {
-            loop {
-                match self.history.audit(&AuditFilter::default(), &PageQuery::default()).await {
-                    Ok(page) if page.rows.len() >= count => return page.rows,
-                    _ => tokio::time::sleep(Duration::from_millis(5)).await,
-                }
-            }
-        };
-        let rows = tokio::time::timeout(Duration::from_secs(20), stored).await.unwrap();
-        rows.into_iter().rev().map(line).collect()
-    }
-}
 
 async fn send(router: &Router, line: &str, body: &str) -> Response {
     let (method, path) = line.split_once(' ').unwrap();
@@ -74,9 +24,11 @@ async fn send(router: &Router, line: &str, body: &str) -> Response {
 
 #[tokio::test]
 async fn changes_are_recorded_without_values_and_routine_requests_are_skipped() {
-    let recorder = Recorder::start();
+    let recorder = Recorder::start(tempfile::tempdir().unwrap());
     let router = recorder.without_accounts(Router::new().fallback(|body: String| async move {
-        audit::operator_call(&serde_json::from_str(&body).unwrap_or_default());
+        if body.contains("DRAIN_AGENT") {
+            note(Note::new("DRAIN_AGENT").with_subject("S1"));
+        }
     }));
     for (line, body) in [
         ("GET /v2/apps", ""),
@@ -100,7 +52,7 @@ async fn changes_are_recorded_without_values_and_routine_requests_are_skipped() 
 
 #[tokio::test]
 async fn a_forwarded_request_has_one_entry_even_if_its_client_hangs_up() {
-    let recorder = Recorder::start();
+    let recorder = Recorder::start(tempfile::tempdir().unwrap());
     let leader = recorder.without_accounts(Router::new().fallback(|uri: Uri| async move {
         note(Note::new("DELETE_APP"));
         if uri.path() == "/slow" {
@@ -121,7 +73,7 @@ async fn a_forwarded_request_has_one_entry_even_if_its_client_hangs_up() {
 
 #[tokio::test]
 async fn the_first_event_decides_the_outcome_of_a_subscription() {
-    let recorder = Recorder::start();
+    let recorder = Recorder::start(tempfile::tempdir().unwrap());
     let router = recorder.without_accounts(Router::new().fallback(|event: String| async move {
         note(Note::new(subscription::SUBSCRIBE));
         ([("content-type", "application/json")], format!("{}\n{event}", event.len()))
@@ -136,7 +88,7 @@ async fn the_first_event_decides_the_outcome_of_a_subscription() {
 
 #[tokio::test]
 async fn anonymous_failures_beyond_the_budget_are_counted() {
-    let recorder = Recorder::start();
+    let recorder = Recorder::start(tempfile::tempdir().unwrap());
     let router = recorder.around(Router::new().fallback(|| async { StatusCode::UNAUTHORIZED }));
     for _ in 0..PER_ADDRESS + 70 {
         send(&router, "POST /api/v1", "").await;

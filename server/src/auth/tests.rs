@@ -18,7 +18,7 @@ use tower::ServiceExt as _;
 
 use super::records::{Basis, Records, SESSION_SECONDS};
 use super::*;
-use crate::audit::tests::Recorder;
+use crate::audit::samples::Recorder;
 use crate::clock::Clock;
 use crate::cluster_secret::ClusterSecret;
 
@@ -363,7 +363,8 @@ async fn users_manage_only_their_own_password_and_tokens() {
 
 #[tokio::test]
 async fn sign_ins_refusals_and_account_changes_are_audited() {
-    let (mut master, recorder) = (Master::with_users().await, Recorder::start());
+    let (mut master, recorder) =
+        (Master::with_users().await, Recorder::start(tempfile::tempdir().unwrap()));
     master.router = recorder.around(master.router);
     let cookie = master.sign_in().await;
     for form in ["name=bob&password=wrong", "name=long+enough&password="] {

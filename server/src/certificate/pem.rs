@@ -165,10 +165,10 @@ fn block(label: &str, der: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use fixtures::tls::self_signed;
     use rcgen::{CertificateParams, DnType, Issuer, KeyPair};
 
     use super::*;
-    use crate::certificate::fixtures::self_signed;
 
     #[test]
     fn line_endings_byte_order_marks_and_comments_are_ignored() {

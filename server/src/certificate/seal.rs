@@ -95,7 +95,10 @@ impl Seal {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::certificate::fixtures::seal;
+
+    fn seal(cluster: u64) -> Seal {
+        Seal::new(&ClusterSecret::of_masters(None, cluster))
+    }
 
     #[test]
     fn a_value_opens_only_unaltered_with_its_secret_and_for_its_purpose() {

@@ -33,3 +33,28 @@ pub(crate) fn operator_call(call: &master::Call) {
     };
     note(Note::new(name).with_subjects(subject));
 }
+
+#[cfg(test)]
+mod tests {
+    use axum::Router;
+    use axum::body::Body;
+    use http::Request;
+    use tower::ServiceExt as _;
+
+    use super::*;
+    use crate::audit::samples::Recorder;
+
+    #[tokio::test]
+    async fn only_calls_that_change_something_are_recorded() {
+        let recorder = Recorder::start(tempfile::tempdir().unwrap());
+        let router = recorder.without_accounts(Router::new().fallback(|body: String| async move {
+            operator_call(&serde_json::from_str(&body).unwrap());
+        }));
+        let drain = r#"{"type":"DRAIN_AGENT","drain_agent":{"agent_id":{"value":"S1"}}}"#;
+        for call in [r#"{"type":"GET_STATE"}"#, drain] {
+            let request = Request::post("/api/v1").body(Body::from(call)).unwrap();
+            router.clone().oneshot(request).await.unwrap();
+        }
+        assert_eq!(recorder.lines(1).await, ["POST /api/v1 DRAIN_AGENT S1 done"]);
+    }
+}

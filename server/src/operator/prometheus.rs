@@ -81,21 +81,3 @@ fn identifier(name: &str) -> String {
 fn escaped(text: &str) -> String {
     text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }
-
-/// Checks that `served` includes the metrics used by the packaged dashboard and alert rules. Only metrics whose names
-/// start with `prefix` are checked.
-#[cfg(test)]
-pub(crate) fn assert_serves_packaged_metrics(prefix: &str, served: &str) {
-    let dashboard = include_str!("../../packaging/root/usr/share/ekiden/grafana-dashboard.json");
-    let alerts = include_str!("../../packaging/root/usr/share/ekiden/prometheus-alerts.yml");
-    serde_json::from_str::<serde_json::Value>(dashboard).unwrap();
-    let words = [dashboard, alerts]
-        .into_iter()
-        .flat_map(|file| file.split(|c: char| !c.is_ascii_alphanumeric() && c != '_'));
-    let names: Vec<_> = words.filter(|word| word.starts_with(prefix)).collect();
-    assert!(!names.is_empty(), "no metric starts with {prefix}");
-    for name in names {
-        let is_sample = |line: &str| line.split([' ', '{']).next() == Some(name);
-        assert!(served.lines().any(is_sample), "{name} is missing from:\n{served}");
-    }
-}

@@ -49,7 +49,7 @@ pub(crate) enum Caller {
 }
 
 impl Endpoint {
-    pub(super) fn new(settings: Settings, now: Timestamp) -> anyhow::Result<Arc<Self>> {
+    pub(crate) fn new(settings: Settings, now: Timestamp) -> anyhow::Result<Arc<Self>> {
         let loaded = ArcSwap::from_pointee(Loaded::read(&settings, now)?);
         Ok(Arc::new(Self { settings, loaded, warnings: Mutex::default() }))
     }
@@ -81,7 +81,7 @@ impl Endpoint {
 
     /// Reloads the TLS files if they have changed. Returns a warning if they cannot be loaded, or if the certificate is
     /// close to expiry or has expired.
-    pub(super) fn refresh(&self, now: Timestamp) -> Option<String> {
+    pub(crate) fn refresh(&self, now: Timestamp) -> Option<String> {
         if !self.loaded.load().is_current(&self.settings) {
             match Loaded::read(&self.settings, now) {
                 Ok(loaded) => self.loaded.store(Arc::new(loaded)),

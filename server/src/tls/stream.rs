@@ -23,7 +23,7 @@ impl Stream {
         Self { bytes: Box::new(bytes), peer }
     }
 
-    pub(super) async fn connect_plain(address: &str) -> io::Result<Self> {
+    pub(crate) async fn connect_plain(address: &str) -> io::Result<Self> {
         open(address).await.map(|(socket, peer)| Self::new(socket, peer))
     }
 }

@@ -1,10 +1,11 @@
 use agent_core::TaskKey;
 use agent_core::check::CheckKind;
 use containerizer::NoOp;
+use fixtures::http::{Closed, INFORMATIONAL, Served, serve_in_pieces};
+use fixtures::tls;
 use model::ContainerId;
 
 use super::*;
-use crate::probe::tests::{Closed, INFORMATIONAL, Served, serve_in_pieces, tls};
 
 fn probe(action: ProbeAction, timeout: Option<Duration>) -> Probe {
     Probe {

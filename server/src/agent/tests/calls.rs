@@ -6,6 +6,7 @@ use std::path::Path;
 use axum::body::Body;
 use axum::http::Request;
 use axum::response::Response;
+use fixtures::metrics::assert_serves_packaged_metrics;
 use http_body_util::BodyExt as _;
 use prost::Message as _;
 use proto::mesos::v1::TaskState;
@@ -17,7 +18,6 @@ use tower::ServiceExt as _;
 
 use super::master::{Connection, Master, docker_task};
 use super::{Engine, Running, config};
-use crate::operator::prometheus::assert_serves_packaged_metrics;
 use crate::operator::transport::Media;
 
 const SANDBOX: &str = "/frameworks/F-0000/executors/web/runs/latest";

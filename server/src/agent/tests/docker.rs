@@ -4,13 +4,13 @@ use std::io::{Read, Write};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use fixtures::http::Closed;
 use proto::mesos::v1::TaskState;
 use proto::mesos::v1::task_status::Reason;
 use tempfile::TempDir;
 
 use super::master::{Master, docker_task};
 use super::{Engine, Running, config};
-use crate::probe::tests::Closed;
 
 /// Longest wait for a container.
 const TIMEOUT: Duration = Duration::from_secs(60);

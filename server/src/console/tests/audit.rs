@@ -4,11 +4,11 @@ use axum::Extension;
 use store::{AuditRecord, Record};
 
 use super::*;
-use crate::audit::tests::Recorder;
+use crate::audit::samples::Recorder;
 use crate::auth::{Caller, Identity, Role};
 
 async fn site(role: Role) -> (Router, Recorder) {
-    let recorder = Recorder::start();
+    let recorder = Recorder::start(tempfile::tempdir().unwrap());
     for (id, user, app) in [(1, "ann", "/first"), (2, "bob", "/second"), (3, "ann", "/third")] {
         recorder.history.record(Record::Audit(Box::new(AuditRecord {
             id,

@@ -55,8 +55,9 @@ async fn read(path: &Path) -> Result<Certificate> {
 
 #[cfg(test)]
 mod tests {
+    use fixtures::tls::self_signed;
+
     use super::*;
-    use crate::certificate::fixtures::self_signed;
 
     #[tokio::test]
     async fn a_broken_file_fails_at_startup_but_keeps_its_last_content_on_reload() {

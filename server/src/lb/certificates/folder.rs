@@ -86,8 +86,9 @@ async fn write(path: PathBuf, content: Vec<u8>) -> Result<()> {
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
+    use fixtures::tls::self_signed;
+
     use super::*;
-    use crate::certificate::fixtures::self_signed;
     use crate::certificate::pem;
 
     #[tokio::test]

@@ -1,7 +1,8 @@
+use fixtures::http::{Closed, INFORMATIONAL, Served, serve_in_pieces};
+use fixtures::tls;
 use tokio::net::TcpListener;
 
 use super::*;
-use crate::probe::tests::{Closed, INFORMATIONAL, Served, serve_in_pieces, tls};
 
 fn probe_request(action: ProbeAction, port: u16) -> ProbeRequest {
     let (host, timeout) = ("127.0.0.1".to_owned(), Duration::from_secs(30));

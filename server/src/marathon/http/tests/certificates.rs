@@ -3,11 +3,12 @@
 use axum::Router;
 use axum::body::Body;
 use axum::http::Request;
+use fixtures::tls::self_signed;
 use serde_json::json;
 use wire::certificates::{Condition, Order, PATH, Record, STORE_PATH, Sealed, State, Write};
 
+use super::cluster::seal;
 use super::{Cluster, TestResponse, get, raw, send};
-use crate::certificate::fixtures::{seal, self_signed};
 use crate::certificate::seal::Purpose;
 use crate::marathon::http::Backend as _;
 

@@ -18,6 +18,8 @@ use model::{
 use tokio_util::sync::CancellationToken;
 use wire::marathon::Event;
 
+use crate::certificate::seal::Seal;
+use crate::cluster_secret::ClusterSecret;
 use crate::marathon::http::backend::{Backend, MakeCommand};
 use crate::marathon::http::{Api, router};
 use crate::marathon::{AskError, EventStream, Events, MarathonConfig};
@@ -65,7 +67,7 @@ impl Cluster {
         stop: CancellationToken,
     ) -> (Arc<Self>, Router) {
         let mut config = MarathonConfig::new("10.0.0.1", 8080);
-        config.seal = Some(crate::certificate::fixtures::seal(1));
+        config.seal = Some(seal(1));
         config.core = settings;
         Self::configured(config, leads, stop)
     }
@@ -226,4 +228,9 @@ impl Backend for Cluster {
     fn wall(&self) -> Timestamp {
         Timestamp::from_millis(START)
     }
+}
+
+/// An encryption key derived only from `cluster`.
+pub(super) fn seal(cluster: u64) -> Seal {
+    Seal::new(&ClusterSecret::of_masters(None, cluster))
 }

@@ -7,8 +7,8 @@ use proto::mesos::v1::{self, Secret};
 use serde_json::{Value, json};
 use wire::secrets::{MAX_BYTES, PATH};
 
+use super::cluster::seal;
 use super::{Cluster, TestResponse, accepted, get, raw, send};
-use crate::certificate::fixtures::seal;
 use crate::marathon::http::Backend as _;
 use crate::marathon::secrets::fill_in;
 

@@ -29,7 +29,7 @@ async fn metrics_have_marathons_names_in_json_and_prometheus_format() {
     let text = get(&api, "/metrics/prometheus").await.text;
     let scrape = http::Request::get("/metrics").header("Accept", "text/plain;version=0.0.4");
     let scraped = super::raw(&api, scrape.body(Default::default()).unwrap()).await.text;
-    crate::operator::prometheus::assert_serves_packaged_metrics("marathon_", &scraped);
+    fixtures::metrics::assert_serves_packaged_metrics("marathon_", &scraped);
     for expected in [
         "# TYPE marathon_deployments_counter counter",
         "marathon_apps_active_gauge 1",

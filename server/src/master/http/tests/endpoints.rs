@@ -1,8 +1,9 @@
 //! The endpoints for monitoring and debugging.
 
+use fixtures::metrics::assert_serves_packaged_metrics;
+
 use super::operator::{assert_golden, machines, run_task, window};
 use super::*;
-use crate::operator::prometheus::assert_serves_packaged_metrics;
 
 /// Starts a leader with one agent, whose resources are all offered to one framework.
 async fn offering() -> (Cluster, String, (Agent, Events)) {

@@ -1,6 +1,7 @@
 //! Handshakes on loopback, with certificates from a fresh authority.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -14,10 +15,10 @@ use tokio::io::AsyncReadExt as _;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use super::authority::{Authority, Holder, YEAR};
-use super::*;
 use crate::client;
 use crate::clock::Clock;
+use crate::tls::authority::{Authority, Holder, YEAR};
+use crate::tls::*;
 use crate::web::{Access, Site, forwarded, listen};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
