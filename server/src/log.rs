@@ -4,6 +4,8 @@
 //! points to the newest file. There is one file per level, which holds the messages of that level and above.
 
 mod levels;
+mod line;
+mod names;
 mod severity;
 
 use std::fs::{self, File, OpenOptions};
@@ -20,6 +22,7 @@ use tracing_subscriber::{EnvFilter, fmt};
 pub(crate) use levels::Levels;
 pub(crate) use severity::{MarathonLevel, MesosLevel};
 
+use self::line::Line;
 use crate::clock::Clock;
 
 static LEVELS: OnceLock<Arc<Levels>> = OnceLock::new();
@@ -64,10 +67,10 @@ impl LogConfig {
     pub(crate) fn open(&self) -> anyhow::Result<()> {
         let filter =
             EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(self.directives()));
-        let (filter, levels) = Levels::of(filter);
+        let (filter, levels) = Levels::of(&filter);
         LEVELS.get_or_init(|| levels);
         let stderr = (!self.is_quiet).then(|| {
-            let layer = fmt::layer().with_writer(io::stderr);
+            let layer = fmt::layer().with_writer(io::stderr).event_format(Line);
             if io::stderr().is_terminal() { layer } else { layer.with_ansi(false) }
         });
         let files = match &self.folder {
@@ -79,7 +82,7 @@ impl LogConfig {
                     // The INFO file is the most detailed log file. Let it accept DEBUG messages too, so that it
                     // receives the messages that `/logging/toggle` enables.
                     let level = if level == LevelFilter::INFO { LevelFilter::DEBUG } else { level };
-                    layer.with_writer(Mutex::new(file)).with_filter(level)
+                    layer.with_writer(Mutex::new(file)).event_format(Line).with_filter(level)
                 });
                 Some(layers.collect::<Vec<_>>())
             }

@@ -1,7 +1,6 @@
 //! Changes log levels while the process is running.
 //!
-//! Loggers are named by module path. A submodule inherits the level of its parent module unless it has a level of its
-//! own.
+//! Loggers are named like modules; see `names`. A logger inherits the level of its parent unless it has one of its own.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,6 +10,8 @@ use tokio::task;
 use tokio_util::task::AbortOnDropHandle;
 use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::{EnvFilter, Registry, reload};
+
+use super::names;
 
 /// Display name of the root logger, whose module path is empty.
 const ROOT: &str = "ROOT";
@@ -76,9 +77,9 @@ struct Change {
 
 impl Levels {
     /// Makes `filter` changeable at runtime. Install the returned layer instead of the filter.
-    pub(crate) fn of(filter: EnvFilter) -> (reload::Layer<EnvFilter, Registry>, Arc<Self>) {
+    pub(crate) fn of(filter: &EnvFilter) -> (reload::Layer<EnvFilter, Registry>, Arc<Self>) {
         let initial = filter.to_string();
-        let (layer, filter) = reload::Layer::new(filter);
+        let (layer, filter) = reload::Layer::new(EnvFilter::new(names::for_modules(&initial)));
         (
             layer,
             Arc::new(Self {
@@ -194,7 +195,7 @@ impl Levels {
 
     fn apply(&self, changed: &Changed) {
         // This fails only if the log no longer exists.
-        let _ = self.filter.reload(EnvFilter::new(self.directives(changed)));
+        let _ = self.filter.reload(EnvFilter::new(names::for_modules(&self.directives(changed))));
     }
 
     fn changed(&self) -> MutexGuard<'_, Changed> {
@@ -219,9 +220,9 @@ mod tests {
 
     #[tokio::test]
     async fn levels_take_effect_and_a_temporary_level_reverts_to_the_permanent_one() {
-        let (layer, levels) = Levels::of(EnvFilter::new("info,openraft=off"));
+        let (layer, levels) = Levels::of(&EnvFilter::new("info,openraft=off"));
         let _log = tracing::subscriber::set_default(tracing_subscriber::registry().with(layer));
-        let is_verbose = || enabled!(target: "ekiden::marathon::http", Level::DEBUG);
+        let is_verbose = || enabled!(target: "marathon_service::http", Level::DEBUG);
         assert!(!is_verbose());
         levels.set("root", LevelFilter::DEBUG, None).unwrap();
         assert!(is_verbose());
@@ -244,7 +245,7 @@ mod tests {
 
     #[tokio::test]
     async fn verbosity_takes_effect_and_expires_after_the_most_recent_duration() {
-        let (layer, levels) = Levels::of(EnvFilter::new("info"));
+        let (layer, levels) = Levels::of(&EnvFilter::new("info"));
         let _log = tracing::subscriber::set_default(tracing_subscriber::registry().with(layer));
         let is_verbose = || enabled!(target: "master_core::offers", Level::DEBUG);
         for (level, millis) in [(1, 60_000), (0, 60_000), (3, 1)] {
@@ -262,7 +263,7 @@ mod tests {
 
     #[test]
     fn names_that_are_not_module_paths_are_refused() {
-        let (_layer, levels) = Levels::of(EnvFilter::new("info"));
+        let (_layer, levels) = Levels::of(&EnvFilter::new("info"));
         let before = levels.list();
         for name in ["", "org.eclipse.jetty", "ekiden::", "ekiden::a=off,store"] {
             assert_eq!(

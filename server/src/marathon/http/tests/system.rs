@@ -44,7 +44,7 @@ async fn metrics_have_marathons_names_in_json_and_prometheus_format() {
 
 #[tokio::test]
 async fn a_log_level_is_changed_and_bad_changes_name_their_field() {
-    let (_layer, levels) = Levels::of(EnvFilter::new("info"));
+    let (_layer, levels) = Levels::of(&EnvFilter::new("info"));
     let mut api = Api::new(Cluster::leading().0, CancellationToken::new());
     api.levels = Some(levels);
     let api = router(api, Router::new());
