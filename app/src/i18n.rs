@@ -9,7 +9,9 @@ pub mod apps;
 pub mod audit;
 pub mod cluster;
 pub mod definition;
+pub mod masters;
 pub mod phrases;
+pub mod sandbox;
 pub mod secrets;
 pub mod shell;
 pub mod zookeeper;
@@ -47,65 +49,40 @@ macro_rules! words {
             pub fn here() -> &'static Self {
                 Self::of($crate::boot::Boot::here().lang)
             }
+        }
 
-            /// All strings as (name, English, Chinese).
-            #[cfg(test)]
-            pub(crate) const ALL: &'static [(&'static str, &'static str, &'static str)] =
-                &[$((stringify!($field), $en, $zh),)*];
+        #[test]
+        fn the_strings_are_well_formed_in_both_languages() {
+            $(assert_eq!($crate::i18n::flaw(stringify!($field), $en, $zh), None, "{}", stringify!($field));)*
         }
     };
 }
 pub(crate) use words;
 
+/// What is wrong with a string and its translation. Every set of strings has a test that asks this.
+pub fn flaw(name: &str, en: &str, zh: &str) -> Option<&'static str> {
+    let is_chinese = |c: char| ('\u{4e00}'..='\u{9fff}').contains(&c);
+    let mut pairs = zh.chars().zip(zh.chars().skip(1));
+    if en.trim().is_empty() || zh.trim().is_empty() {
+        Some("it is empty in one of the languages")
+    } else if pairs.any(|(letter, mark)| is_chinese(letter) && ",;:!?".contains(mark)) {
+        Some("it has Latin punctuation after a Chinese character")
+    } else if name != "other_language" && en.contains(is_chinese) {
+        Some("its English contains Chinese")
+    } else {
+        None
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Every string from every set.
-    fn all() -> impl Iterator<Item = &'static (&'static str, &'static str, &'static str)> {
-        let pages = AppWords::ALL.iter().chain(InstanceWords::ALL).chain(DeploymentWords::ALL);
-        let pages = pages.chain(apps::traffic::TrafficWords::ALL);
-        let pages = pages.chain(AccountWords::ALL).chain(SecretWords::ALL);
-        let pages = pages.chain(apps::folders::FolderWords::ALL);
-        let pages = pages.chain(apps::timeline::TimelineWords::ALL);
-        let pages = pages.chain(audit::AuditWords::ALL);
-        let pages = pages.chain(cluster::switches::SwitchWords::ALL);
-        let consoles = ShellWords::ALL.iter().chain(ClusterWords::ALL).chain(pages);
-        consoles.chain(FormWords::ALL).chain(ZnodeWords::ALL)
-    }
-
     #[test]
-    fn no_string_is_empty_in_any_language() {
-        for (name, en, zh) in all() {
-            assert!(
-                !en.trim().is_empty() && !zh.trim().is_empty(),
-                "the text `{name}` is empty in one of the languages"
-            );
+    fn empty_and_mixed_strings_are_flawed() {
+        for (en, zh) in [(" ", "好"), ("Good", ""), ("Good", "好,"), ("好", "好")] {
+            assert!(flaw("good", en, zh).is_some(), "{en} {zh}");
         }
-    }
-
-    #[test]
-    fn chinese_strings_use_chinese_punctuation() {
-        let is_chinese = |c: char| ('\u{4e00}'..='\u{9fff}').contains(&c);
-        for (name, _, zh) in all() {
-            let mut pairs = zh.chars().zip(zh.chars().skip(1));
-            let has_latin_punctuation =
-                pairs.any(|(letter, mark)| is_chinese(letter) && ",;:!?".contains(mark));
-            assert!(
-                !has_latin_punctuation,
-                "`{name}` has Latin punctuation after a Chinese character: {zh}"
-            );
-        }
-    }
-
-    #[test]
-    fn english_strings_contain_no_chinese() {
-        let is_chinese = |c: char| ('\u{4e00}'..='\u{9fff}').contains(&c);
-        for (name, en, _) in all() {
-            assert!(
-                name == &"other_language" || !en.contains(is_chinese),
-                "`{name}` is not English: {en}"
-            );
-        }
+        assert_eq!(flaw("good", "Good,", "好，"), None);
     }
 }

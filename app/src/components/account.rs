@@ -6,7 +6,7 @@ use wire::accounts::{Role, SIGN_IN_PAGE};
 
 use crate::boot::Boot;
 use crate::components::{CopyButton, Icon};
-use crate::i18n::{AccountWords, AppWords, ShellWords};
+use crate::i18n::{AccountWords, ShellWords};
 use crate::session;
 use crate::viewer::User;
 
@@ -57,7 +57,7 @@ pub(super) fn SessionNotice() -> impl IntoView {
 #[component]
 pub fn NoAuthNotice() -> impl IntoView {
     let (text, label) =
-        (ShellWords::here().open_without_credentials, AppWords::here().copy_command);
+        (ShellWords::here().open_without_credentials, ShellWords::here().copy_command);
     Boot::here().lock_command.map(|command| {
         let shown = command.clone();
         view! {

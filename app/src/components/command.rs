@@ -3,12 +3,12 @@
 use leptos::prelude::*;
 
 use crate::components::CopyButton;
-use crate::i18n::AppWords;
+use crate::i18n::ShellWords;
 
 /// Shows the command with a button that copies it.
 #[component]
 pub fn Command(#[prop(into)] text: Signal<String>) -> impl IntoView {
-    let words = AppWords::here();
+    let words = ShellWords::here();
     view! {
         <div class="curl">
             <pre class="code" data-testid="command">{text}</pre>

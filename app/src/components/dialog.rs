@@ -10,7 +10,7 @@ use leptos_router::hooks::use_location;
 
 use crate::components::Icon;
 use crate::components::account::SessionNotice;
-use crate::i18n::AppWords;
+use crate::i18n::ShellWords;
 use crate::pages::apps::without_dialog;
 
 pub use focus::{focus_on, return_focus};
@@ -32,7 +32,7 @@ pub fn Dialog(
     /// Body and footer.
     children: Children,
 ) -> impl IntoView {
-    let words = AppWords::here();
+    let words = ShellWords::here();
     let dialog_ref = NodeRef::<html::Dialog>::new();
     let location = use_location();
     let page = move || without_dialog(&location.pathname.get(), &location.search.get());

@@ -60,7 +60,7 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
                 Tab::new("/ui/maintenance", "nav-maintenance", words.maintenance, "wrench"),
             ];
             if crate::viewer::may_operate() {
-                let audit = crate::i18n::audit::AuditWords::here().tab;
+                let audit = ShellWords::here().audit;
                 tabs.push(Tab::new("/ui/zookeeper", "nav-zookeeper", words.zookeeper, "tree"));
                 tabs.push(Tab::new("/ui/audit", "nav-audit", audit, "clock"));
             }

@@ -5,13 +5,13 @@ use wire::members::{Member, Role};
 
 use super::{Icon, Toasts};
 use crate::format;
-use crate::i18n::ClusterWords;
+use crate::i18n::masters::MasterWords;
 
 /// A panel listing all masters, hidden if there are none. The `leads` predicate selects the master to show as leader. A
 /// notification appears when the leader changes.
 #[component]
 pub fn Masters(masters: Memo<Vec<Member>>, leads: fn(&Member) -> bool) -> impl IntoView {
-    let (words, toasts) = (ClusterWords::here(), Toasts::here());
+    let (words, toasts) = (MasterWords::here(), Toasts::here());
     Effect::new(move |before: Option<Option<u64>>| {
         let before = before.flatten();
         let Some(leader) = masters.get().into_iter().find(leads) else { return before };
@@ -33,7 +33,7 @@ fn voters_in_service(masters: &[Member]) -> (usize, usize) {
     (serving, masters.iter().filter(|member| member.role != Role::Observer).count())
 }
 
-fn panel(words: &'static ClusterWords, masters: &[Member], leads: fn(&Member) -> bool) -> AnyView {
+fn panel(words: &'static MasterWords, masters: &[Member], leads: fn(&Member) -> bool) -> AnyView {
     let (serving, voters) = voters_in_service(masters);
     let tone = if serving == voters { "ok" } else { "warn" };
     let count = format!("{} {serving} / {voters}", words.in_service);
@@ -63,7 +63,7 @@ fn panel(words: &'static ClusterWords, masters: &[Member], leads: fn(&Member) ->
     .into_any()
 }
 
-fn row(words: &'static ClusterWords, member: &Member, leads: bool) -> AnyView {
+fn row(words: &'static MasterWords, member: &Member, leads: bool) -> AnyView {
     const NONE: &str = "–";
     let (class, role) = match (member.role, &member.status) {
         (Role::Invited, _) => ("badge", words.role_invited),

@@ -4,7 +4,7 @@ use leptos::prelude::*;
 
 use crate::components::Icon;
 use crate::format;
-use crate::i18n::ClusterWords;
+use crate::i18n::ShellWords;
 
 /// Colour class and icon of a state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,7 +80,7 @@ pub fn Health(
     #[prop(into)]
     healthy: Signal<Option<bool>>,
 ) -> impl IntoView {
-    let words = ClusterWords::here();
+    let words = ShellWords::here();
     move || match healthy.get() {
         None => view! { <span class="muted">"-"</span> }.into_any(),
         Some(true) => view! { <Status tone=Tone::OK word=words.healthy.to_owned()/> }.into_any(),

@@ -51,7 +51,6 @@ words! {
         example_nginx: "A container on any free host port, at most one per host", "使用空闲主机端口的容器，每台主机一个";
         example_tomcat: "A Java web server on a bridged network", "使用桥接网络的 Java Web 服务器";
         from_terminal: "Or from a terminal", "或在终端中执行";
-        copy_command: "Copy command", "复制命令";
         not_connected: "Marathon has no connection to a Mesos master. No new instances can start until it reconnects.", "Marathon 未连接到 Mesos 主节点（Master）。恢复连接之前不会启动新实例。";
 
         scale: "Scale", "扩缩容 Scale";

@@ -3,7 +3,6 @@
 super::words! {
     /// Strings for the audit page.
     AuditWords {
-        tab: "Audit", "审计";
         title: "Audit trail", "审计日志";
         when: "When", "时间";
         user: "User", "用户";

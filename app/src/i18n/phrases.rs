@@ -110,3 +110,29 @@ pub fn running_deployments(lang: Lang, count: u64) -> String {
         (Lang::ZhCn, _) => format!("{count} 个正在进行的部署"),
     }
 }
+
+/// Formats a duration: "48 s", "2 min 5 s", "3 h 20 min".
+pub fn duration(lang: Lang, ms: u64) -> String {
+    let seconds = ms.div_ceil(1_000);
+    let (minutes, hours) = (seconds / 60, seconds / 3_600);
+    match lang {
+        Lang::En if minutes == 0 => format!("{seconds} s"),
+        Lang::En if hours == 0 => format!("{minutes} min {} s", seconds % 60),
+        Lang::En => format!("{hours} h {} min", minutes % 60),
+        Lang::ZhCn if minutes == 0 => format!("{seconds} 秒"),
+        Lang::ZhCn if hours == 0 => format!("{minutes} 分 {} 秒", seconds % 60),
+        Lang::ZhCn => format!("{hours} 小时 {} 分", minutes % 60),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn durations_have_two_units_at_most() {
+        assert_eq!(duration(Lang::En, 900), "1 s");
+        assert_eq!(duration(Lang::En, 125_000), "2 min 5 s");
+        assert_eq!(duration(Lang::En, 12_000_000), "3 h 20 min");
+    }
+}

@@ -70,5 +70,10 @@ words! {
         disk_full: "The master's disk is full. Changes are refused until space is freed; stored data is safe and can still be read.", "主节点磁盘已满。腾出空间之前无法进行更改；已保存的数据是安全的，仍可读取。";
         log_problem: "The master cannot store changes right now, so they are refused. Stored data is safe and can still be read.", "主节点目前无法保存更改，因此更改会被拒绝。已保存的数据是安全的，仍可读取。";
         loading: "Loading…", "加载中…";
+        close: "Close", "关闭";
+        copy_command: "Copy command", "复制命令";
+        healthy: "Healthy", "健康";
+        unhealthy: "Unhealthy", "不健康";
+        audit: "Audit", "审计";
     }
 }

@@ -23,7 +23,8 @@ use crate::api::files::{Sandbox, SandboxQuery};
 use crate::boot::{Boot, ConsoleKind};
 use crate::components::{Crumb, Crumbs, Icon, PageTitle};
 use crate::format;
-use crate::i18n::{ClusterWords, ShellWords};
+use crate::i18n::ShellWords;
+use crate::i18n::sandbox::SandboxWords;
 use crate::live::{Live, live_page};
 
 /// URL of a folder on an agent.
@@ -65,7 +66,7 @@ pub fn SandboxPage() -> impl IntoView {
 }
 
 fn sandbox(query: Memo<SandboxQuery>, live: Live<Sandbox>) -> impl IntoView {
-    let words = ClusterWords::here();
+    let words = SandboxWords::here();
     let folder = live.pick(|sandbox| sandbox.folder.page.clone());
     let streams = live.pick(|sandbox| sandbox.folder.streams.clone());
     // A new viewer is created for each file and starting offset. After that, the viewer manages its own content.
@@ -97,7 +98,7 @@ fn sandbox(query: Memo<SandboxQuery>, live: Live<Sandbox>) -> impl IntoView {
 
 #[component]
 fn Head(query: Memo<SandboxQuery>) -> impl IntoView {
-    let words = ClusterWords::here();
+    let words = SandboxWords::here();
     let shell = ShellWords::here();
     let kind = Boot::here().kind;
     let crumbs = move || {

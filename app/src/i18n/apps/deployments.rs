@@ -42,20 +42,6 @@ pub fn title(lang: Lang, short: &str) -> String {
     }
 }
 
-/// Formats a duration: "48 s", "2 min 5 s", "3 h 20 min".
-pub fn duration(lang: Lang, ms: u64) -> String {
-    let seconds = ms.div_ceil(1_000);
-    let (minutes, hours) = (seconds / 60, seconds / 3_600);
-    match lang {
-        Lang::En if minutes == 0 => format!("{seconds} s"),
-        Lang::En if hours == 0 => format!("{minutes} min {} s", seconds % 60),
-        Lang::En => format!("{hours} h {} min", minutes % 60),
-        Lang::ZhCn if minutes == 0 => format!("{seconds} 秒"),
-        Lang::ZhCn if hours == 0 => format!("{minutes} 分 {} 秒", seconds % 60),
-        Lang::ZhCn => format!("{hours} 小时 {} 分", minutes % 60),
-    }
-}
-
 /// The effect of a deployment on one app: "created", "instances 1 → 3, mem 32 → 64".
 pub fn change(lang: Lang, change: &AppChange) -> String {
     let (en, zh) = match change.kind {
@@ -165,13 +151,6 @@ mod tests {
         let fields = vec![field("instances", "1", Some("3")), field("cmd", "a", None)];
         let change = AppChange { app: "/a".to_owned(), kind: ChangeKind::Changed, fields };
         assert_eq!(super::change(Lang::En, &change), "instances 1 → 3, cmd a → –");
-    }
-
-    #[test]
-    fn durations_have_two_units_at_most() {
-        assert_eq!(duration(Lang::En, 900), "1 s");
-        assert_eq!(duration(Lang::En, 125_000), "2 min 5 s");
-        assert_eq!(duration(Lang::En, 12_000_000), "3 h 20 min");
     }
 
     #[test]

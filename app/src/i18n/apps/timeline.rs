@@ -5,8 +5,8 @@ use console_data::{
     WaitCause,
 };
 
-use super::deployments::duration;
 use crate::boot::Lang;
+use crate::i18n::phrases::duration;
 use crate::i18n::{definition, words};
 
 words! {

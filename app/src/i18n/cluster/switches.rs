@@ -4,7 +4,7 @@ use console_data::{Period, RunningDrain};
 
 use crate::boot::Lang;
 use crate::format;
-use crate::i18n::apps::deployments::duration;
+use crate::i18n::phrases::duration;
 use crate::i18n::words;
 
 words! {

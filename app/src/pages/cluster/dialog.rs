@@ -6,7 +6,8 @@ use leptos::prelude::*;
 use crate::api;
 use crate::boot::Boot;
 use crate::components::{Dialog, FormFields, Icon, Toasts};
-use crate::i18n::{AppWords, cluster::switches::SwitchWords};
+use crate::i18n::ShellWords;
+use crate::i18n::cluster::switches::SwitchWords;
 use crate::pages::apps::Modal;
 use crate::viewer::may_operate;
 
@@ -145,7 +146,7 @@ fn dialog(action: Action, fields: AnyView, close: Callback<()>) -> AnyView {
                 <div class="body">{problem}<p>{effect}</p>{fields}{confirmation}</div>
                 <footer>
                     <span class="grow"></span>
-                    <button type="button" class="btn scripted" data-testid="dialog-cancel" on:click=move |_| close.run(())>{AppWords::of(lang).close}</button>
+                    <button type="button" class="btn scripted" data-testid="dialog-cancel" on:click=move |_| close.run(())>{ShellWords::of(lang).close}</button>
                     <button type="submit" class=class autofocus=true data-testid="dialog-confirm" aria-disabled=move || is_busy.get().then_some("true")>{title}</button>
                 </footer>
             </form>

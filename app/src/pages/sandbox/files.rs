@@ -8,7 +8,8 @@ use crate::api::files::{SandboxQuery, address, is_folder, name};
 use crate::boot::Now;
 use crate::components::{CopyButton, Find, Icon, ListLinks, Pager, SortHead};
 use crate::format;
-use crate::i18n::{ClusterWords, ShellWords};
+use crate::i18n::ShellWords;
+use crate::i18n::sandbox::SandboxWords;
 use crate::live::Rows;
 
 /// Shows the folder's path and its entries.
@@ -19,7 +20,7 @@ pub(super) fn Files(
     /// The current page of entries.
     folder: Memo<Page<FileEntry>>,
 ) -> impl IntoView {
-    let words = ClusterWords::here();
+    let words = SandboxWords::here();
     let links = ListLinks::here("");
     let entries = Memo::new(move |_| folder.with(|page| page.rows.clone()));
     let numbers = Memo::new(move |_| folder.with(Page::numbers));
@@ -140,7 +141,7 @@ fn modified(seconds: f64) -> u64 {
 /// browsed.
 #[component]
 fn FolderPath(query: Memo<SandboxQuery>) -> impl IntoView {
-    let words = ClusterWords::here();
+    let words = SandboxWords::here();
     let path = Memo::new(move |_| query.with(|query| query.path.clone()));
     let steps = move || {
         let agent = query.with(|query| query.agent.clone());

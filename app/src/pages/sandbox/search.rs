@@ -12,7 +12,8 @@ use super::log::Log;
 use crate::backend::ConsoleError;
 use crate::boot::Boot;
 use crate::components::{Icon, reason};
-use crate::i18n::{ClusterWords, phrases};
+use crate::i18n::phrases;
+use crate::i18n::sandbox::SandboxWords;
 
 /// How long to wait after the last keystroke before searching the parts of the file that have not been loaded.
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(300);
@@ -287,7 +288,7 @@ fn beyond(log: &Log, bound: u64, is_backward: bool) -> u64 {
 /// The search field with its two arrow buttons.
 #[component]
 pub(super) fn SearchBox(search: Search, file: FollowedFile) -> impl IntoView {
-    let words = ClusterWords::here();
+    let words = SandboxWords::here();
     let (log, bytes) = (file.log, file.bytes);
     let is_whole = Memo::new(move |_| log.with(|log| log.start == 0 && log.end >= bytes.get()));
     let counter_text =
@@ -351,7 +352,7 @@ pub(super) fn SearchBox(search: Search, file: FollowedFile) -> impl IntoView {
 /// Progress and result of the search through the file.
 #[component]
 pub(super) fn SearchState(search: Search) -> impl IntoView {
-    let words = ClusterWords::here();
+    let words = SandboxWords::here();
     let lang = Boot::here().lang;
     let text = move || {
         search.state.with(|state| match state {

@@ -12,7 +12,8 @@ use super::view::anchor;
 use crate::api::files::{Opened, SandboxQuery, WINDOW, address};
 use crate::components::Icon;
 use crate::format;
-use crate::i18n::{ClusterWords, ShellWords};
+use crate::i18n::ShellWords;
+use crate::i18n::sandbox::SandboxWords;
 
 /// The viewer of an open file.
 #[component]
@@ -47,7 +48,7 @@ fn Bar(
     wrap: RwSignal<bool>,
     search: Search,
 ) -> impl IntoView {
-    let words = ClusterWords::here();
+    let words = SandboxWords::here();
     let shell = ShellWords::here();
     let follow = file.follow;
     let tabs = move || {
@@ -87,7 +88,7 @@ fn Bar(
 
 #[component]
 fn Lines(file: FollowedFile, wrap: RwSignal<bool>, search: Search) -> impl IntoView {
-    let words = ClusterWords::here();
+    let words = SandboxWords::here();
     let (log, follow, lines) = (file.log, file.follow, file.lines);
     let all = move || log.with(|log| log.lines.clone());
     let last = Memo::new(move |_| log.with(|log| log.lines.last().map(Line::key)));
@@ -170,7 +171,7 @@ fn Lines(file: FollowedFile, wrap: RwSignal<bool>, search: Search) -> impl IntoV
 
 #[component]
 fn Foot(query: Memo<SandboxQuery>, file: FollowedFile) -> impl IntoView {
-    let words = ClusterWords::here();
+    let words = SandboxWords::here();
     let jump_file = file.clone();
     let FollowedFile { log, follow, has_failed, bytes, .. } = file;
     let base = query.with_untracked(|query| {

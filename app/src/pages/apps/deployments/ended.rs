@@ -15,6 +15,7 @@ use crate::format;
 use crate::i18n::DeploymentWords;
 use crate::i18n::apps::deployments;
 use crate::i18n::apps::timeline::{self, TimelineWords};
+use crate::i18n::phrases::duration;
 use crate::live::{Live, Rows};
 
 /// Icon, colour and text of a result.
@@ -34,7 +35,7 @@ fn outcome(lang: Lang, deployment: &EndedDeployment) -> (Tone, &'static str) {
 /// Duration of a deployment; `None` if its end was not recorded.
 fn took(lang: Lang, deployment: &EndedDeployment) -> Option<String> {
     let took = deployment.ended_ms?.saturating_sub(deployment.started_ms);
-    Some(deployments::duration(lang, took))
+    Some(duration(lang, took))
 }
 
 /// Lists the deployment's action types, as a fallback when details of its changes are unavailable.
