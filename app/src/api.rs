@@ -14,10 +14,12 @@ pub mod secrets;
 mod etag_cache;
 #[cfg(feature = "hydrate")]
 mod fetch;
+mod refusal;
 
-use console_data::FindResults;
+use console_data::{DeploymentList, FindResults};
 use futures_util::future::BoxFuture;
 
+pub use self::refusal::Refusal;
 use crate::backend::ConsoleError;
 
 /// A boxed `'static` future that resolves to the requested data or an error.
@@ -33,6 +35,17 @@ pub fn find(text: &str) -> Pending<FindResults> {
         let _ = text;
         Box::pin(std::future::ready(Ok(FindResults::default())))
     }
+}
+
+/// Lists the deployments that are in progress. Only the browser asks; the server puts their number into the page.
+pub(crate) fn running_deployments() -> Pending<DeploymentList> {
+    #[cfg(feature = "hydrate")]
+    return fetch::json(format!(
+        "/ui/api/v1/deployments?{}",
+        console_data::DeploymentsQuery::default().to_query()
+    ));
+    #[cfg(not(feature = "hydrate"))]
+    Box::pin(std::future::ready(Ok(DeploymentList::default())))
 }
 
 /// Sends a request only to find out whether the session has ended.

@@ -6,11 +6,11 @@ use leptos_router::components::{Route, Router, Routes};
 use leptos_router::path;
 
 use crate::boot::{Boot, ConsoleKind, Now};
-use crate::components::{Frame, Times, ToastHost, Toasts};
+use crate::components::{Frame, NotFound, Times, ToastHost, Toasts};
 use crate::live::Stream;
 use crate::pages::refused::RefusedPage;
 use crate::pages::sandbox::SandboxPage;
-use crate::pages::{NotFound, apps, cluster};
+use crate::pages::{apps, cluster};
 
 /// Renders the contents of the `<body>` element.
 #[component]

@@ -1,47 +1,45 @@
 //! Components that more than one page uses. They take plain props and never load data.
 
 mod account;
-mod app_status;
 mod bars;
 mod command;
 mod copy;
 mod dialog;
 mod form_fields;
 mod frame;
-mod health_bar;
 mod icon;
-mod json_editor;
 mod keys;
 mod list;
 mod masters;
 mod menus;
+mod modal;
+mod not_found;
 mod notice;
 mod palette;
 mod preferences;
 mod status;
-mod step_bar;
 mod time;
 mod title;
 mod toast;
 
 pub use account::NoAuthNotice;
-pub use app_status::{app_status_label, tone_of_app};
 pub use bars::ResourceBar;
 pub use command::Command;
 pub use copy::CopyButton;
 pub use dialog::{Dialog, focus_on, keep_unsaved, return_focus};
 pub use form_fields::FormFields;
 pub use frame::{Crumb, Crumbs, Frame, Mark};
-pub use health_bar::{HealthBar, segment_label, segments};
 pub use icon::Icon;
-pub use json_editor::{JsonEditor, JsonLines, Note};
 pub use list::{Find, ListLinks, Pager, SortHead, StateChips};
 pub use masters::Masters;
+pub use modal::Modal;
+pub use not_found::NotFound;
+#[cfg(feature = "ssr")]
+pub use not_found::set_response_status;
 pub(crate) use notice::{HomeLink, reason};
-pub use notice::{NoData, Skeleton, StaleNotice};
+pub use notice::{NoData, Skeleton, StaleNotice, log_warning};
 pub(crate) use preferences::{LangToggle, ThemeToggle};
 pub use status::{Health, Status, TaskStatus, Tone, tone_of_task};
-pub use step_bar::{StepBar, StepState, step_states};
 pub use time::{TimeAgo, Times};
 pub use title::PageTitle;
 pub use toast::{ToastHost, Toasts};

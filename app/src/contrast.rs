@@ -2,18 +2,16 @@
 
 /// The style sheet that defines the colour tokens (CSS variables) for both consoles.
 const TOKENS: &str = include_str!("../../style/tokens.css");
+const PAGES: &str = include_str!("../../style/pages.css");
 /// Style sheets that use the colour tokens.
-const RULES: [&str; 3] = [
-    include_str!("../../style/components.css"),
-    include_str!("../../style/pages.css"),
-    include_str!("../../style/apps.css"),
-];
+const RULES: [&str; 3] =
+    [include_str!("../../style/components.css"), PAGES, include_str!("../../style/apps.css")];
 
 /// Red, green and blue, each from 0 to 1.
 type Colour = [f64; 3];
 
 /// Values of a token in the light and in the dark theme.
-pub(crate) fn token(name: &str) -> [Colour; 2] {
+fn token(name: &str) -> [Colour; 2] {
     let start = format!("--{name}: ");
     let (_, rest) = TOKENS.split_once(&start).unwrap_or_else(|| panic!("no token `{name}`"));
     let value = rest.split(';').next().unwrap_or_default();
@@ -37,7 +35,7 @@ fn contrast(a: Colour, b: Colour) -> f64 {
 }
 
 /// Asserts that two colour tokens have enough contrast for text.
-pub(crate) fn assert_readable(foreground: &str, background: &str) {
+fn assert_readable(foreground: &str, background: &str) {
     for ((foreground_value, background_value), theme) in
         token(foreground).into_iter().zip(token(background)).zip(["light", "dark"])
     {
@@ -93,5 +91,26 @@ fn only_exempt_selectors_reduce_opacity() {
                 &after[..12]
             );
         }
+    }
+}
+
+/// The colour tokens that the style sheet assigns to `property`, in rules such as `.c1 { --fg: var(--danger); }`.
+fn tokens_of(property: &str) -> Vec<&'static str> {
+    let log = PAGES.lines().skip_while(|line| !line.contains(".log .lines { .c1")).take(2);
+    let rules = log.flat_map(|line| line.split('}'));
+    let values = rules.filter_map(|rule| rule.split_once(&format!("--{property}: var(--")));
+    values.filter_map(|(_, value)| value.split(')').next()).collect()
+}
+
+#[test]
+fn every_colour_of_a_log_is_readable_on_every_background() {
+    let (mut foregrounds, mut backgrounds) = (tokens_of("fg"), tokens_of("back"));
+    assert_eq!((foregrounds.len(), backgrounds.len()), (7, 8), "{foregrounds:?} {backgrounds:?}");
+    // Add the default text and background colours. Inverse video needs no separate check, because it only swaps the two
+    // colours of a pair.
+    foregrounds.push("text");
+    backgrounds.push("well");
+    for foreground in &foregrounds {
+        backgrounds.iter().for_each(|background| assert_readable(foreground, background));
     }
 }

@@ -13,7 +13,7 @@ use super::Pending;
 #[cfg(not(feature = "hydrate"))]
 use crate::backend::AppsBackend;
 
-pub use actions::{Change, Control, Outcome, Refusal, curl, send};
+pub use actions::{Change, Control, Outcome, curl, send};
 pub use review::review;
 
 /// Lists the apps in the query's group, or in the root group by default.
@@ -40,11 +40,6 @@ pub fn changes(query: ChangesQuery) -> Pending<ChangeList> {
     return super::fetch::json(format!("/ui/api/v1/changes?{}", query.to_query()));
     #[cfg(not(feature = "hydrate"))]
     super::ask::<dyn AppsBackend, _, _>(move |backend| backend.changes(query))
-}
-
-/// Lists the deployments that are in progress.
-pub fn deployments((): ()) -> Pending<DeploymentList> {
-    all_deployments(DeploymentsQuery::default())
 }
 
 /// Lists deployments, including those that have ended.

@@ -9,8 +9,8 @@ use wasm_bindgen_futures::JsFuture;
 use web_sys::Response;
 
 use super::Pending;
-use super::apps::Refusal;
 use super::etag_cache::EtagCache;
+use crate::api::Refusal;
 use crate::backend::ConsoleError;
 use crate::boot::Lang;
 use crate::i18n::{AccountWords, ShellWords};

@@ -5,8 +5,9 @@ use std::fmt;
 use wire::secrets::{List, MAX_BYTES};
 
 use super::Pending;
+use super::apps::Change;
 use super::apps::batch::is_id;
-use super::apps::{Change, Refusal};
+use crate::api::Refusal;
 use crate::backend::BackendFuture;
 use crate::boot::Lang;
 use crate::i18n::SecretWords;

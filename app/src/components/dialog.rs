@@ -10,8 +10,8 @@ use leptos_router::hooks::use_location;
 
 use crate::components::Icon;
 use crate::components::account::SessionNotice;
+use crate::components::modal::without_dialog;
 use crate::i18n::ShellWords;
-use crate::pages::apps::without_dialog;
 
 pub use focus::{focus_on, return_focus};
 pub use unsaved::keep_unsaved;

@@ -139,7 +139,7 @@ impl DeploymentCount {
                 let now = changes.get();
                 if seen.is_some_and(|seen| seen != now) {
                     leptos::task::spawn_local(async move {
-                        if let Ok(list) = api::apps::deployments(()).await {
+                        if let Ok(list) = api::running_deployments().await {
                             count.try_set(list.rows.len() as u64);
                         }
                     });

@@ -55,7 +55,7 @@ pub fn NoData(
     let words = ShellWords::here();
     #[cfg(feature = "ssr")]
     if let Some(error) = error.get_untracked() {
-        crate::pages::set_response_status(&error);
+        crate::components::set_response_status(&error);
     }
     let text = move || error.with(|error| error.as_ref().map(reason).unwrap_or_default());
     let is_transient = Memo::new(move |_| {
@@ -111,4 +111,17 @@ pub(super) fn ScriptNotice() -> impl IntoView {
         </noscript>
         {(!has_script).then(|| view! { <div class="strip" data-testid="no-bundle">{words.no_bundle}</div> })}
     }
+}
+
+/// Warns that the master cannot append to the replicated log, for example because the disk is full.
+pub fn log_warning(is_disk_full: bool, problem: Option<String>) -> Option<impl IntoView> {
+    let words = ShellWords::here();
+    let message = match problem {
+        Some(problem) => format!("{} {problem}", words.log_problem),
+        None if is_disk_full => words.disk_full.to_owned(),
+        None => return None,
+    };
+    Some(
+        view! { <div class="strip warn" data-testid="disk-strip"><Icon name="warn"/><span>{message}</span></div> },
+    )
 }

@@ -6,7 +6,7 @@ mod agents;
 mod audit;
 mod dialog;
 mod frameworks;
-pub(crate) mod home;
+mod home;
 mod links;
 mod maintenance;
 mod roles;

@@ -4,10 +4,9 @@
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
-use super::NotFound;
 use crate::api::apps::batch::Operation;
 use crate::boot::{Boot, Refused};
-use crate::components::{FormFields, HomeLink, Icon, PageTitle};
+use crate::components::{FormFields, HomeLink, Icon, NotFound, PageTitle};
 use crate::i18n::apps::folders::FolderWords;
 use crate::i18n::{AppWords, ShellWords};
 

@@ -8,8 +8,9 @@ mod batch;
 pub(super) mod secrets;
 mod switches;
 
+use app::api::Refusal;
 use app::api::apps::batch::{Operation, parent_of};
-use app::api::apps::{Change, Control, Outcome, Refusal};
+use app::api::apps::{Change, Control, Outcome};
 use app::api::secrets::{DELETE, SET};
 use app::boot::Refused;
 use app::strategy_form::StrategyForm;

@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use console_data::{AppsQuery, MAX_PAGE_SIZE, query_pairs};
 
-use super::{Change, Outcome, Refusal};
+use super::{Change, Outcome};
+use crate::api::Refusal;
 use crate::boot::Lang;
 use crate::i18n::AppWords;
 use crate::i18n::apps::folders::{self, FolderWords};

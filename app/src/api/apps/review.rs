@@ -2,7 +2,7 @@
 
 use console_data::{Review, escape};
 
-use super::Refusal;
+use crate::api::Refusal;
 use crate::definition::Update;
 
 /// Returns the definition before and after an update, without applying it.

@@ -10,12 +10,12 @@ use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
-use super::modal::Modal;
 use super::urls;
+use crate::api::Refusal;
 use crate::api::apps::batch::parent_of;
-use crate::api::apps::{Change, Outcome, Refusal, curl, send};
+use crate::api::apps::{Change, Outcome, curl, send};
 use crate::boot::{Boot, Lang};
-use crate::components::{Command, Dialog, FormFields, Icon, Toasts};
+use crate::components::{Command, Dialog, FormFields, Icon, Modal, Toasts};
 use crate::format;
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases::{self, Done};

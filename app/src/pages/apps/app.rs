@@ -10,7 +10,6 @@ use super::configuration::Configuration;
 use super::debug::Debug;
 use super::deployments::Waits;
 use super::instances::{Instances, TaskPage};
-use super::modal::Modal;
 use super::new::EditApp;
 use super::state::{AppState, Headline};
 use super::strategy::StrategyTab;
@@ -19,14 +18,14 @@ use super::urls::{self, AppRoute, Tab};
 use crate::api;
 use crate::api::apps::Change;
 use crate::boot::Boot;
-use crate::components::{
-    Crumb, Crumbs, HealthBar, Icon, PageTitle, StepBar, Toasts, segment_label, segments,
-};
+use crate::components::{Crumb, Crumbs, Icon, Modal, PageTitle, Toasts};
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
 use crate::i18n::apps::timeline::TimelineWords;
 use crate::i18n::apps::traffic::TrafficWords;
 use crate::live::{Live, live_page};
+use crate::pages::apps::health_bar::{HealthBar, segment_label, segments};
+use crate::pages::apps::step_bar::StepBar;
 use crate::viewer::ForDeployers;
 
 /// The page of an app.
@@ -55,7 +54,7 @@ fn page(live: Live<Option<AppDetail>>, query: Memo<AppQuery>) -> impl IntoView {
     #[cfg(feature = "ssr")]
     if !exists.get_untracked() {
         let what = query.with_untracked(|query| query.id.clone());
-        crate::pages::set_response_status(&crate::backend::ConsoleError::NotFound { what });
+        crate::components::set_response_status(&crate::backend::ConsoleError::NotFound { what });
     }
     let is_task = Memo::new(move |_| detail.with(|detail| matches!(detail.part, AppPart::Task(_))));
     move || {

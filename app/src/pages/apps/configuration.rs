@@ -4,12 +4,12 @@ use console_data::{AppDetail, VersionRow};
 use leptos::prelude::*;
 use wire::marathon::App;
 
-use super::modal::Modal;
 use super::new::text as json;
 use super::review::Comparison;
-use crate::components::{CopyButton, Icon, JsonLines, TimeAgo};
+use crate::components::{CopyButton, Icon, Modal, TimeAgo};
 use crate::format;
 use crate::i18n::{AppWords, FormWords};
+use crate::pages::apps::json_editor::JsonLines;
 use crate::viewer::ForDeployers;
 
 /// Constraints such as "hostname:UNIQUE", one per line.

@@ -4,11 +4,10 @@ use console_data::AppDetail;
 use leptos::prelude::*;
 use wire::marathon::QueueItem;
 
-use super::modal::Modal;
 use super::urls;
 use super::waiting::{Cause, Suggestion, blocking, cause, offered, suggestions};
 use crate::boot::Boot;
-use crate::components::{Icon, TimeAgo, Tone};
+use crate::components::{Icon, Modal, TimeAgo, Tone};
 use crate::format;
 use crate::i18n::apps::phrases;
 use crate::i18n::apps::reasons::unplaced;

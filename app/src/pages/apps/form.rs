@@ -5,9 +5,10 @@ mod rows;
 
 use leptos::prelude::*;
 
-use crate::components::{Icon, JsonLines};
+use crate::components::Icon;
 use crate::definition::{Field, Form, List, Place};
 use crate::i18n::FormWords;
+use crate::pages::apps::json_editor::JsonLines;
 use input::Input;
 use rows::Rows;
 

@@ -10,10 +10,11 @@ use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
-use super::modal::Modal;
 use super::urls;
 use crate::boot::Boot;
-use crate::components::{CopyButton, Find, Health, Icon, ListLinks, Pager, SortHead, TimeAgo};
+use crate::components::{
+    CopyButton, Find, Health, Icon, ListLinks, Modal, Pager, SortHead, TimeAgo,
+};
 use crate::format;
 use crate::i18n::apps::traffic::TrafficWords;
 use crate::i18n::apps::{instances, phrases};

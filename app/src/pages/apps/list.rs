@@ -12,12 +12,13 @@ use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
 use super::actions::{ActionDialogs, BatchDialogs, Facts};
-use super::modal::Modal;
 use super::new::NewApp;
 use super::urls;
 use crate::api;
 use crate::boot::Boot;
-use crate::components::{Crumb, Crumbs, Find, Icon, ListLinks, Masters, NoAuthNotice, PageTitle};
+use crate::components::{
+    Crumb, Crumbs, Find, Icon, ListLinks, Masters, Modal, NoAuthNotice, PageTitle,
+};
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
 use crate::live::{Live, live_page};
@@ -109,7 +110,7 @@ fn list(live: Live<AppList>) -> impl IntoView {
     let storage = live.pick(|list| (list.disk_full, list.log_problem.clone()));
     let log_warning = move || {
         let (is_disk_full, problem) = storage.get();
-        crate::pages::cluster::home::log_warning(is_disk_full, problem)
+        crate::components::log_warning(is_disk_full, problem)
     };
     let crumbs = move || group.with(|group| (group.len() > 1).then(|| crumbs(words, group)));
     let title = move || {

@@ -4,8 +4,8 @@ use console_data::AppDetail;
 use leptos::prelude::*;
 
 use super::editor::{Editor, Running, Subject};
-use super::modal::Modal;
 use crate::api::apps::batch::is_id;
+use crate::components::Modal;
 use crate::definition::template;
 use crate::json;
 use crate::viewer;

@@ -8,11 +8,10 @@ use leptos_router::hooks::use_location;
 use wire::secrets::{List, Summary};
 
 use self::dialog::SecretDialogs;
-use super::modal::Modal;
 use super::urls;
 use crate::api::apps::batch::parent_of;
 use crate::api::secrets::{self, DELETE, SET};
-use crate::components::{CopyButton, Find, Icon, ListLinks, PageTitle, Pager, TimeAgo};
+use crate::components::{CopyButton, Find, Icon, ListLinks, Modal, PageTitle, Pager, TimeAgo};
 use crate::format;
 use crate::i18n::{AppWords, SecretWords, ShellWords};
 use crate::live::{Live, Rows, live_page};

@@ -6,9 +6,10 @@ use leptos_router::hooks::use_location;
 
 use super::urls::{self, Tab};
 use crate::boot::{Boot, Now};
-use crate::components::{Icon, Status, TimeAgo, app_status_label, tone_of_app};
+use crate::components::{Icon, Status, TimeAgo};
 use crate::i18n::apps::{instances, phrases};
 use crate::i18n::{AppWords, InstanceWords};
+use crate::pages::apps::app_status::{app_status_label, tone_of_app};
 
 /// The tab of the app's page that explains why the app has this status.
 fn explaining_tab(status: AppStatus) -> Tab {

@@ -9,10 +9,9 @@ use leptos::prelude::*;
 use super::dialog::{Action, dialogs, input};
 use super::links;
 use crate::boot::Boot;
-use crate::components::Icon;
+use crate::components::{Icon, Modal};
 use crate::i18n::cluster::switches::{self, SwitchWords};
 use crate::i18n::{ClusterWords, ShellWords};
-use crate::pages::apps::Modal;
 use crate::viewer::may_operate;
 
 const DIALOGS: &[Action] =

@@ -5,10 +5,9 @@ use leptos::prelude::*;
 
 use crate::api;
 use crate::boot::Boot;
-use crate::components::{Dialog, FormFields, Icon, Toasts};
+use crate::components::{Dialog, FormFields, Icon, Modal, Toasts};
 use crate::i18n::ShellWords;
 use crate::i18n::cluster::switches::SwitchWords;
-use crate::pages::apps::Modal;
 use crate::viewer::may_operate;
 
 /// An operator action.

@@ -8,7 +8,7 @@ use super::tasks::TaskTable;
 use crate::api;
 use crate::api::cluster::HomeQuery;
 use crate::boot::Boot;
-use crate::components::{CopyButton, Icon, Masters, NoAuthNotice, PageTitle, TimeAgo};
+use crate::components::{CopyButton, Icon, Masters, NoAuthNotice, PageTitle, TimeAgo, log_warning};
 use crate::format;
 use crate::i18n::{ClusterWords, ShellWords, phrases};
 use crate::live::{Live, live_page};
@@ -77,19 +77,6 @@ fn Notices(facts: Memo<Overview>) -> impl IntoView {
     let log_warning =
         move || facts.with(|facts| log_warning(facts.disk_full, facts.log_problem.clone()));
     view! { {no_leader}{log_warning}<NoAuthNotice/>{no_history} }
-}
-
-/// Warns that the master cannot append to the replicated log, for example because the disk is full.
-pub(crate) fn log_warning(is_disk_full: bool, problem: Option<String>) -> Option<impl IntoView> {
-    let words = ShellWords::here();
-    let message = match problem {
-        Some(problem) => format!("{} {problem}", words.log_problem),
-        None if is_disk_full => words.disk_full.to_owned(),
-        None => return None,
-    };
-    Some(
-        view! { <div class="strip warn" data-testid="disk-strip"><Icon name="warn"/><span>{message}</span></div> },
-    )
 }
 
 #[component]

@@ -11,12 +11,11 @@ use super::links;
 use super::settings::settings;
 use crate::api;
 use crate::boot::{Boot, Now};
-use crate::components::{Crumb, Crumbs, Find, ListLinks, PageTitle, Status, Tone};
+use crate::components::{Crumb, Crumbs, Find, ListLinks, Modal, PageTitle, Status, Tone};
 use crate::format;
 use crate::i18n::cluster::switches::{self, SwitchWords};
 use crate::i18n::{ClusterWords, ShellWords};
 use crate::live::{Live, Rows, live_page};
-use crate::pages::apps::Modal;
 
 /// The maintenance schedule.
 #[component]

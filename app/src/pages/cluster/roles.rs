@@ -7,12 +7,11 @@ use super::dialog::{Action, dialogs, input};
 use super::settings::settings;
 use crate::api;
 use crate::boot::Boot;
-use crate::components::{Crumb, Crumbs, PageTitle, ResourceBar};
+use crate::components::{Crumb, Crumbs, Modal, PageTitle, ResourceBar};
 use crate::format;
 use crate::i18n::ClusterWords;
 use crate::i18n::cluster::switches::{self, SwitchWords};
 use crate::live::{Live, Rows, live_page};
-use crate::pages::apps::Modal;
 
 /// The list of roles.
 #[component]

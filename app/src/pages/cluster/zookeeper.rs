@@ -114,7 +114,7 @@ fn GoTo(path: Memo<String>) -> impl IntoView {
 fn Missing(live: Live<ZnodeLookup>) -> impl IntoView {
     let (words, lang) = (ZnodeWords::here(), Boot::here().lang);
     #[cfg(feature = "ssr")]
-    crate::pages::set_response_status(&crate::backend::ConsoleError::NotFound {
+    crate::components::set_response_status(&crate::backend::ConsoleError::NotFound {
         what: String::new(),
     });
     let is_valid = live.pick(|lookup| lookup.is_valid);

@@ -4,8 +4,6 @@
 //! Styles reset at the start of every line, even if the program did not reset them. Rendering and search both use
 //! `console_data::escapes` to recognise sequences.
 
-#[cfg(test)]
-mod contrast_tests;
 mod style;
 
 use std::ops::Range;

@@ -8,13 +8,12 @@ use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
-use super::super::modal::Modal;
 use super::action::done;
 use super::announce;
 use crate::api::apps::batch::{Batch, Operation, Report};
 use crate::api::apps::{Change, send};
 use crate::boot::{Boot, Lang};
-use crate::components::{Dialog, FormFields, Toasts, focus_on};
+use crate::components::{Dialog, FormFields, Modal, Toasts, focus_on};
 use parts::{Buttons, Commands, Failures, Input, Subjects, title_and_question};
 
 /// Renders the dialog that the URL names, if any.

@@ -40,7 +40,7 @@ pub(super) fn page(live: Live<ChangeList>, page_query: Memo<ChangesQuery>) -> An
 fn unknown() -> AnyView {
     let words = TimelineWords::here();
     #[cfg(feature = "ssr")]
-    crate::pages::set_response_status(&crate::backend::ConsoleError::NotFound {
+    crate::components::set_response_status(&crate::backend::ConsoleError::NotFound {
         what: String::new(),
     });
     view! {

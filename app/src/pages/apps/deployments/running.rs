@@ -3,13 +3,13 @@
 use console_data::{ActionRow, ChangeKind, DeploymentRow};
 use leptos::prelude::*;
 
-use super::super::modal::Modal;
 use super::super::urls;
 use super::controls::{Controls, Waits};
 use crate::boot::Boot;
-use crate::components::{CopyButton, Icon, StepBar, StepState, TimeAgo, step_states};
+use crate::components::{CopyButton, Icon, Modal, TimeAgo};
 use crate::i18n::AppWords;
 use crate::i18n::apps::{deployments, phrases};
+use crate::pages::apps::step_bar::{StepBar, StepState, step_states};
 use crate::viewer;
 
 /// Renders an `article` element for each running deployment.

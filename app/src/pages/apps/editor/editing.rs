@@ -6,7 +6,8 @@ use leptos::prelude::*;
 
 use super::draft::Draft;
 use super::rejection::Refused;
-use crate::api::apps::{Change, Outcome, Refusal, review, send};
+use crate::api::Refusal;
+use crate::api::apps::{Change, Outcome, review, send};
 use crate::boot::Lang;
 use crate::components::focus_on;
 use crate::definition::{Update, is_other_app, update};

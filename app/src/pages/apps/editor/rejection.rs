@@ -1,14 +1,15 @@
 //! Tracks the errors with which Marathon rejected a definition. Each error is shown until the user changes the value
 //! that caused it.
 
+use wire::marathon::Violation;
+
 use super::super::form::Issue;
-use crate::api::apps::Refusal;
+use crate::api::Refusal;
 use crate::boot::Lang;
 use crate::definition::Form;
 use crate::i18n::ShellWords;
 use crate::i18n::definition::phrases;
 use crate::json;
-use wire::marathon::Violation;
 
 /// A rejection, together with the definition that was rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]

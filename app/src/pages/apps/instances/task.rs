@@ -6,11 +6,10 @@ use wire::marathon::HealthCheckResult;
 
 use super::super::actions::ActionDialogs;
 use super::super::app::{crumbs, facts_of};
-use super::super::modal::Modal;
 use super::super::urls;
 use super::endpoints;
 use crate::boot::Boot;
-use crate::components::{Crumb, Health, Icon, PageTitle, TaskStatus, TimeAgo};
+use crate::components::{Crumb, Health, Icon, Modal, PageTitle, TaskStatus, TimeAgo};
 use crate::format;
 use crate::i18n::InstanceWords;
 use crate::i18n::apps::instances;

@@ -5,10 +5,11 @@ use leptos::prelude::*;
 
 use super::labels::LabelFacets;
 use super::{current_query, list_url};
-use crate::components::{Icon, Tone, app_status_label, tone_of_app};
+use crate::components::{Icon, Tone};
 use crate::format;
 use crate::i18n::AppWords;
 use crate::live::Live;
+use crate::pages::apps::app_status::{app_status_label, tone_of_app};
 
 /// Filter buttons for narrow screens; only one status can be selected.
 #[component]

@@ -3,12 +3,11 @@
 use console_data::GroupRow;
 use leptos::prelude::*;
 
-use super::super::modal::Modal;
 use super::super::urls;
 use super::{current_query, menu_id};
 use crate::api::apps::batch::Operation;
 use crate::boot::Boot;
-use crate::components::Icon;
+use crate::components::{Icon, Modal};
 use crate::i18n::AppWords;
 use crate::i18n::apps::folders::FolderWords;
 use crate::i18n::apps::phrases;

@@ -10,10 +10,10 @@ use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::use_navigate;
 
-use super::super::modal::Modal;
 use super::current_query;
 use crate::api::apps::batch::Operation;
 use crate::boot::Boot;
+use crate::components::Modal;
 use crate::i18n::AppWords;
 use crate::i18n::apps::folders::{self, FolderWords};
 use crate::i18n::apps::instances;

@@ -3,18 +3,19 @@
 use console_data::{AppList, AppRow, GroupRow, Tally};
 use leptos::prelude::*;
 
-use super::super::modal::Modal;
 use super::super::state::{AppState, Cause};
 use super::super::urls;
 use super::folder::{GroupMenu, NoRows};
 use super::selection::{BulkBar, Checkbox, Selection};
 use super::{current_query, list_url, menu_id};
 use crate::boot::Boot;
-use crate::components::{HealthBar, Icon, ListLinks, Pager, Status, app_status_label, tone_of_app};
+use crate::components::{Icon, ListLinks, Modal, Pager, Status};
 use crate::format;
 use crate::i18n::AppWords;
 use crate::i18n::apps::phrases;
 use crate::live::{Live, Rows};
+use crate::pages::apps::app_status::{app_status_label, tone_of_app};
+use crate::pages::apps::health_bar::HealthBar;
 use crate::viewer::ForDeployers;
 
 #[component]

@@ -6,11 +6,10 @@ use leptos::prelude::*;
 use wire::secrets::Summary;
 
 use super::super::actions::{announce, done};
-use super::super::modal::Modal;
 use crate::api::apps::{Change, send};
 use crate::api::secrets::{self, DELETE, SET};
 use crate::boot::Boot;
-use crate::components::{Dialog, FormFields, Icon, Toasts};
+use crate::components::{Dialog, FormFields, Icon, Modal, Toasts};
 use crate::i18n::{AppWords, SecretWords};
 use crate::viewer;
 

@@ -4,9 +4,9 @@ use console_data::{MachineRow, Period, escape};
 use leptos::prelude::*;
 
 use crate::boot::{Boot, Now};
+use crate::components::Modal;
 use crate::format;
 use crate::i18n::cluster::switches::{self, SwitchWords};
-use crate::pages::apps::Modal;
 
 const DAY: u64 = 86_400_000;
 /// Maximum number of maintenance windows listed per day. Any further windows are shown as a count.

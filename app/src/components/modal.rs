@@ -12,7 +12,7 @@ const KEYS: [&str; 8] =
 
 /// Reads from the page's URL which dialog is open, and builds URLs that open or close dialogs.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Modal {
+pub struct Modal {
     path: Memo<String>,
     search: Memo<String>,
     close: Callback<()>,
@@ -20,7 +20,7 @@ pub(crate) struct Modal {
 
 impl Modal {
     /// Reads the dialog state from the current page's URL.
-    pub(crate) fn here() -> Self {
+    pub fn here() -> Self {
         let location = use_location();
         let (path, search) = (location.pathname, location.search);
         let navigate = use_navigate();
@@ -34,7 +34,7 @@ impl Modal {
     }
 
     /// The value of a URL parameter; empty if it is missing.
-    pub(crate) fn value(self, name: &'static str) -> Memo<String> {
+    pub fn value(self, name: &'static str) -> Memo<String> {
         Memo::new(move |_| {
             self.search
                 .with(|search| {
@@ -47,22 +47,22 @@ impl Modal {
     }
 
     /// Returns a callback that closes the dialog.
-    pub(crate) fn closing(self) -> Callback<()> {
+    pub fn closing(self) -> Callback<()> {
         self.close
     }
 
     /// URL that opens a dialog on this page.
-    pub(super) fn href(self, kind: &str, app: &str) -> String {
+    pub fn href(self, kind: &str, app: &str) -> String {
         self.href_with(kind, "app", app)
     }
 
     /// URL that opens a dialog about an earlier version of the page's app.
-    pub(super) fn href_of_version(self, kind: &str, version: &str) -> String {
+    pub fn href_of_version(self, kind: &str, version: &str) -> String {
         self.href_with(kind, "version", version)
     }
 
     /// URL that opens the dialog `kind`. Adds `key=value` unless `value` is empty.
-    pub(crate) fn href_with(self, kind: &str, key: &str, value: &str) -> String {
+    pub fn href_with(self, kind: &str, key: &str, value: &str) -> String {
         let url = without_dialog(&self.path.get(), &self.search.get());
         let separator = if url.contains('?') { '&' } else { '?' };
         let more =
