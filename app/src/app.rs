@@ -1,16 +1,15 @@
 //! The root component, which provides the leptos context for every page and defines the routes of both consoles.
 
+use kit::boot::{Boot, ConsoleKind, Now};
+use kit::components::{Frame, NotFound, Times, ToastHost, Toasts};
+use kit::live::Stream;
 use leptos::prelude::*;
 use leptos_meta::{Title, provide_meta_context};
 use leptos_router::components::{Route, Router, Routes};
 use leptos_router::path;
+use sandbox_pages::SandboxPage;
 
-use crate::boot::{Boot, ConsoleKind, Now};
-use crate::components::{Frame, NotFound, Times, ToastHost, Toasts};
-use crate::live::Stream;
 use crate::pages::refused::RefusedPage;
-use crate::pages::sandbox::SandboxPage;
-use crate::pages::{apps, cluster};
 
 /// Renders the contents of the `<body>` element.
 #[component]
@@ -25,7 +24,7 @@ pub fn App(
     Times::provide();
     let stream = Stream::provide();
     #[cfg(feature = "hydrate")]
-    crate::boot::start_after_hydration(stream);
+    kit::boot::start_after_hydration(stream);
     #[cfg(not(feature = "hydrate"))]
     let _ = stream;
 
@@ -53,17 +52,17 @@ fn ClusterRoutes() -> impl IntoView {
     view! {
         <ToastHost/>
         <Routes fallback=NotFound>
-            <Route path=path!("/") view=cluster::HomePage/>
-            <Route path=path!("/ui") view=cluster::HomePage/>
-            <Route path=path!("/ui/agents") view=cluster::AgentsPage/>
-            <Route path=path!("/ui/agents/:id") view=cluster::AgentPage/>
+            <Route path=path!("/") view=cluster_pages::HomePage/>
+            <Route path=path!("/ui") view=cluster_pages::HomePage/>
+            <Route path=path!("/ui/agents") view=cluster_pages::AgentsPage/>
+            <Route path=path!("/ui/agents/:id") view=cluster_pages::AgentPage/>
             <Route path=path!("/ui/agents/:id/browse") view=SandboxPage/>
-            <Route path=path!("/ui/frameworks") view=cluster::FrameworksPage/>
-            <Route path=path!("/ui/roles") view=cluster::RolesPage/>
-            <Route path=path!("/ui/maintenance") view=cluster::MaintenancePage/>
+            <Route path=path!("/ui/frameworks") view=cluster_pages::FrameworksPage/>
+            <Route path=path!("/ui/roles") view=cluster_pages::RolesPage/>
+            <Route path=path!("/ui/maintenance") view=cluster_pages::MaintenancePage/>
             <Route path=path!("/ui/do/:action") view=RefusedPage/>
-            <Route path=path!("/ui/zookeeper") view=cluster::ZooKeeperPage/>
-            <Route path=path!("/ui/audit") view=cluster::AuditPage/>
+            <Route path=path!("/ui/zookeeper") view=cluster_pages::ZooKeeperPage/>
+            <Route path=path!("/ui/audit") view=cluster_pages::AuditPage/>
         </Routes>
     }
 }
@@ -74,15 +73,15 @@ fn AppsRoutes() -> impl IntoView {
     view! {
         <ToastHost/>
         <Routes fallback=NotFound>
-            <Route path=path!("/ui") view=apps::AppsPage/>
-            <Route path=path!("/ui/apps") view=apps::AppsPage/>
-            <Route path=path!("/ui/apps/*id") view=apps::AppPage/>
-            <Route path=path!("/ui/group/*id") view=apps::AppsPage/>
-            <Route path=path!("/ui/deployments") view=apps::DeploymentsPage/>
-            <Route path=path!("/ui/deployments/:id") view=apps::DeploymentsPage/>
-            <Route path=path!("/ui/secrets") view=apps::SecretsPage/>
-            <Route path=path!("/ui/changes") view=apps::ChangesPage/>
-            <Route path=path!("/ui/changes/:version") view=apps::ChangePage/>
+            <Route path=path!("/ui") view=apps_pages::AppsPage/>
+            <Route path=path!("/ui/apps") view=apps_pages::AppsPage/>
+            <Route path=path!("/ui/apps/*id") view=apps_pages::AppPage/>
+            <Route path=path!("/ui/group/*id") view=apps_pages::AppsPage/>
+            <Route path=path!("/ui/deployments") view=apps_pages::DeploymentsPage/>
+            <Route path=path!("/ui/deployments/:id") view=apps_pages::DeploymentsPage/>
+            <Route path=path!("/ui/secrets") view=apps_pages::SecretsPage/>
+            <Route path=path!("/ui/changes") view=apps_pages::ChangesPage/>
+            <Route path=path!("/ui/changes/:version") view=apps_pages::ChangePage/>
             <Route path=path!("/ui/do/:action") view=RefusedPage/>
             <Route path=path!("/ui/agents/:id/browse") view=SandboxPage/>
         </Routes>

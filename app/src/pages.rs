@@ -1,7 +1,4 @@
-//! The pages of both consoles, one file each.
+//! The pages that belong to neither console alone.
 
-pub mod apps;
-pub mod cluster;
 pub mod refused;
-pub mod sandbox;
 pub mod sign_in;

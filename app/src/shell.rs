@@ -1,11 +1,11 @@
 //! The HTML document around the app. Only the server renders it.
 
+use kit::boot::Boot;
 use leptos::nonce::use_nonce;
 use leptos::prelude::*;
 use leptos_meta::MetaTags;
 
 use crate::App;
-use crate::boot::Boot;
 use crate::pages::sign_in::SignInPage;
 
 /// All icons, embedded once in every page.

@@ -9,7 +9,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 #[wasm_bindgen]
 pub fn hydrate() {
     console_error_panic_hook::set_once();
-    let Some(boot) = app::boot::read() else { return };
+    let Some(boot) = kit::boot::read() else { return };
     let root = document().get_element_by_id("console").and_then(|element| element.dyn_into().ok());
     let Some(root) = root else { return };
     hydrate_from(root, move || view! { <app::App boot=boot/> }).forget();

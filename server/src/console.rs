@@ -25,11 +25,13 @@ pub(crate) mod zookeeper;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app::{AppsBackend, Bundle, ClusterBackend, ConsoleKind, FilesBackend};
+use app::Bundle;
 use axum::Router;
 use axum::middleware;
 use axum::response::Redirect;
 use axum::routing::get;
+use kit::backend::{AppsBackend, ClusterBackend, FilesBackend};
+use kit::boot::ConsoleKind;
 use tokio_util::sync::CancellationToken;
 use tower_http::catch_panic::CatchPanicLayer;
 

@@ -1,14 +1,14 @@
 //! The page shown when the server rejects a form posted to `/ui/do/:action`. If JavaScript is available, the dialog
 //! shows the error instead.
 
+use apps_pages::api::batch::Operation;
+use apps_pages::i18n::AppWords;
+use apps_pages::i18n::folders::FolderWords;
+use kit::boot::{Boot, Refused};
+use kit::components::{FormFields, HomeLink, Icon, NotFound, PageTitle};
+use kit::i18n::ShellWords;
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
-
-use crate::api::apps::batch::Operation;
-use crate::boot::{Boot, Refused};
-use crate::components::{FormFields, HomeLink, Icon, NotFound, PageTitle};
-use crate::i18n::apps::folders::FolderWords;
-use crate::i18n::{AppWords, ShellWords};
 
 /// The error page for a rejected form. It is only reached by submitting a form, never by a link.
 #[component]

@@ -1,14 +1,13 @@
 //! The sign-in page of both consoles. It is public, so it contains no cluster data. It is rendered only on the server.
 
 use console_data::query_pairs;
+use kit::boot::Boot;
+use kit::components::{Icon, LangToggle, Mark, ThemeToggle};
+use kit::i18n::AccountWords;
 use leptos::prelude::*;
 use leptos_meta::{Title, provide_meta_context};
 use leptos_router::components::Router;
 use leptos_router::hooks::use_location;
-
-use crate::boot::Boot;
-use crate::components::{Icon, LangToggle, Mark, ThemeToggle};
-use crate::i18n::AccountWords;
 
 /// Renders the contents of the `<body>` element.
 #[component]

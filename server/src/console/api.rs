@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use app::{AppsBackend, ClusterBackend, ConsoleError, FilesBackend};
 use axum::body::Bytes;
 use axum::extract::{Path, RawQuery};
 use axum::http::{HeaderMap, StatusCode, Uri};
@@ -14,6 +13,7 @@ use console_data::{
     AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ListQuery, PartQuery, SearchQuery,
     TaskScope, ZnodeQuery, query_pairs,
 };
+use kit::backend::{AppsBackend, ClusterBackend, ConsoleError, FilesBackend};
 use serde::Serialize;
 
 use super::etag;

@@ -24,8 +24,6 @@ mod waits;
 
 use std::sync::Arc;
 
-use app::backend::{BackendFuture, LogLocation};
-use app::{AppsBackend, ConsoleError, FilesBackend};
 use axum::response::Response;
 use console_data::{
     AppDetail, AppList, AppPart, AppQuery, AppRow, AppsQuery, ChangeList, ChangesQuery,
@@ -33,6 +31,7 @@ use console_data::{
     MAX_RESULTS, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail, TroubleKind,
 };
 use coordination::NoSpace;
+use kit::backend::{AppsBackend, BackendFuture, ConsoleError, FilesBackend, LogLocation};
 use marathon_core::access::Scope;
 use marathon_core::{Settings, Snapshot};
 use model::{AppId, Instant, TaskId};

@@ -12,13 +12,12 @@ pub(crate) mod tests;
 
 use std::sync::Arc;
 
-use app::backend::BackendFuture;
-use app::{ClusterBackend, ConsoleError, FilesBackend};
 use console_data::{
     AgentDetail, AgentRow, FileEntry, FilePart, FindResults, Folder, Found, Frameworks, Home,
     ListQuery, MaintenancePlan, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery,
     TaskRow, TaskScope, Topic, ZnodeLookup, ZnodeQuery,
 };
+use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
 use master_core::Snapshot;
 use model::AgentId;
 use tokio::sync::watch;

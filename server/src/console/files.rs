@@ -11,8 +11,6 @@ pub(crate) mod folder;
 
 use std::time::Duration;
 
-use app::ConsoleError;
-use app::backend::BackendFuture;
 use axum::body::Body;
 use axum::http::header::{
     ACCEPT_RANGES, CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, HeaderName,
@@ -29,6 +27,7 @@ use http_body_util::{BodyExt, Empty, Limited};
 use hyper::body::Incoming;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
+use kit::backend::{BackendFuture, ConsoleError};
 use serde::de::DeserializeOwned;
 
 use crate::auth::Login;

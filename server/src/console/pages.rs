@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
-use app::{AppsBackend, Boot, ClusterBackend, Deadline, Document, FilesBackend};
+use app::Document;
 use axum::extract::{Extension, Path, Request, State};
 use axum::http::header::CONTENT_SECURITY_POLICY;
 use axum::http::{HeaderValue, Method};
 use axum::response::{IntoResponse, Redirect, Response};
 use console_data::{DeploymentsQuery, escape, query_pairs};
+use kit::backend::{AppsBackend, ClusterBackend, Deadline, FilesBackend};
+use kit::boot::Boot;
 use leptos::nonce::Nonce;
 use leptos::prelude::*;
 

@@ -1,12 +1,12 @@
 //! Reads the language, theme and requested host name from a request.
 
-use app::viewer::User;
-use app::{Boot, ConsoleKind, Lang, Theme};
 use axum::extract::{RawQuery, Request};
 use axum::http::header::{ACCEPT_LANGUAGE, COOKIE, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
 use console_data::query_pairs;
+use kit::boot::{Boot, ConsoleKind, Lang, Theme};
+use kit::viewer::User;
 
 use super::Site;
 use crate::auth::Caller;

@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use app::backend::BackendFuture;
-use app::{ClusterBackend, ConsoleError, FilesBackend};
 use axum::response::IntoResponse;
 use console_data::{
     AgentCounts, AgentDetail, AgentMatch, AgentRow, AgentState, Amount, ClusterResources,
@@ -11,6 +9,7 @@ use console_data::{
     MaintenancePlan, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery, TaskCounts,
     TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
 };
+use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
 
 use super::files::{Download, DownloadRequest, folder};
 use super::lists::page_of;

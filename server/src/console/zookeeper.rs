@@ -9,12 +9,12 @@ pub(super) mod tests;
 
 use std::time::Duration;
 
-use app::ConsoleError;
 use console_data::{
     AclRow, Direction, Page, Topic, ZnodeContent, ZnodeDetail, ZnodeKind, ZnodeLookup, ZnodeOwner,
     ZnodeQuery, ZnodeRow, ZnodeStat,
 };
 use coordination::Cluster;
+use kit::backend::ConsoleError;
 use model::Timestamp;
 use zookeeper_core::{Lifetime, SessionId, StateMachine, Tree, Znode, parent, validate};
 

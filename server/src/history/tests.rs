@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use app::ClusterBackend as _;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, StatusCode};
 use bytes::Bytes;
 use console_data::{ListQuery, TaskScope};
+use kit::backend::ClusterBackend as _;
 use master_core::{Command, LinkId, Master, StreamId};
 use model::{Epoch, RequestId};
 use proto::link::{AgentFrame, HeldTask, Reregister, UpdateStatus, agent_frame};

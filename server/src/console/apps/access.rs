@@ -5,8 +5,7 @@
 
 use std::sync::Arc;
 
-use app::ConsoleError;
-use app::backend::BackendFuture;
+use kit::backend::{BackendFuture, ConsoleError};
 use model::TaskId;
 
 use super::{AppsConsole, MasterFiles};

@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use app::backend::LogLocation;
-use app::{AppsBackend, ConsoleError};
 use axum::Router;
 use axum::extract::{Extension, Path};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::get;
 use console_data::escape;
+use kit::backend::{AppsBackend, ConsoleError, LogLocation};
 use marathon_core::Snapshot;
 use marathon_core::snapshot::TaskFailure;
 use model::TaskId;

@@ -7,11 +7,10 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use app::ConsoleError;
-use app::backend::LogLocation;
 use console_data::PartQuery;
 use console_data::escapes::{Escapes, Role};
 use futures_util::future::join_all;
+use kit::backend::{ConsoleError, LogLocation};
 
 use super::MasterFiles;
 

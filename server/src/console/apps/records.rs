@@ -1,10 +1,10 @@
 //! Marathon's change records as rows and diffs.
 
-use app::ConsoleError;
 use console_data::{
     ChangeKind, ChangeList, ChangeRow, ChangeState, ChangedGroup, ChangesQuery, DefinitionPair,
     Operation, Side,
 };
+use kit::backend::ConsoleError;
 use marathon_core::Snapshot;
 use marathon_core::change::{Change, Kind, Moment, Outcome, Transition};
 use marathon_core::command::GroupChange;

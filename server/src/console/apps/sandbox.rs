@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use app::ConsoleError;
-use app::backend::BackendFuture;
 use axum::response::Response;
 use console_data::{
     AgentMatch, FileEntry, FilePart, FindResults, Folder, Found, ListQuery, PartQuery, SandboxPath,
     SearchQuery, escape,
 };
+use kit::backend::{BackendFuture, ConsoleError};
 
 use crate::auth::Login;
 use crate::console::files::{AgentHttp, DownloadRequest};

@@ -29,7 +29,7 @@ fn stage(upgrade: &StagedUpgrade, now: Instant) -> WaitCause {
         number: count(upgrade.index + 1),
         of: count(upgrade.strategy.stages().len()),
         split: match upgrade.stage.split {
-            Split::Share(share) => StageSplit::Canary(app::format::share(share)),
+            Split::Share(share) => StageSplit::Canary(kit::format::share(share)),
             Split::Blue => StageSplit::Blue,
             Split::Green => StageSplit::Green,
         },

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use app::ConsoleError;
+use kit::backend::ConsoleError;
 use master_core::{Snapshot, Task};
 use model::TaskId;
 use model::users::user_of;
@@ -54,8 +54,8 @@ pub(super) fn refusal(forbidden: Forbidden) -> ConsoleError {
 
 #[cfg(test)]
 mod tests {
-    use app::ClusterBackend as _;
     use console_data::{ListQuery, TaskScope, ZnodeQuery};
+    use kit::backend::ClusterBackend as _;
     use tokio::sync::watch;
 
     use super::*;

@@ -350,7 +350,7 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
 /// Details of an agent that is unreachable or marked gone. For a gone agent, only the id is known.
 fn absent_agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &AgentId) -> Option<AgentDetail> {
     let (agent, version) = if snapshot.gone_agents.contains_key(id) {
-        let (id, host) = (id.to_string(), app::format::short_id(id.as_str()));
+        let (id, host) = (id.to_string(), kit::format::short_id(id.as_str()));
         (AgentRow { id, host, state: AgentState::Gone, ..AgentRow::default() }, String::new())
     } else {
         let lost = snapshot.unreachable_agents.get(id)?;

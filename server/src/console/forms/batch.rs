@@ -1,11 +1,11 @@
 //! Forms that act on a group or on several applications.
 
-use app::api::apps::batch::{Batch, Operation, Report};
-use app::boot::{Lang, Refused};
+use apps_pages::api::batch::{Batch, Operation, Report};
 use axum::Router;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use console_data::AppsQuery;
+use kit::boot::{Lang, Refused};
 
 use super::{Fields, submit};
 

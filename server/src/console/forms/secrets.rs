@@ -6,14 +6,13 @@
 
 use std::sync::Arc;
 
-use app::api::secrets::{self, SET, SecretsBackend};
-use app::backend::BackendFuture;
-use app::boot::Refused;
-use app::{ConsoleError, Lang};
+use apps_pages::api::secrets::{self, SET, SecretsBackend};
 use axum::Router;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
+use kit::backend::{BackendFuture, ConsoleError};
+use kit::boot::{Lang, Refused};
 use wire::secrets::{List, PATH};
 
 use super::{Fields, Site, exchange, redirect_target, submit};

@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use app::Boot;
-use app::boot::Refused;
 use axum::http::StatusCode;
 use axum::http::header::ACCEPT;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::{Extension, Json};
 use console_data::{MachineName, escape};
+use kit::boot::{Boot, Refused};
 use master_core::Switch;
 use model::{AgentId, Timestamp};
 use proto::mesos::v1::maintenance::Window;

@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use app::ConsoleError;
-use app::api::audit::AuditBackend;
-use app::backend::BackendFuture;
 use axum::extract::{RawQuery, State};
 use axum::http::{Extensions, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
 use axum::{Extension, Json, Router};
+use cluster_pages::api::audit::AuditBackend;
+use kit::backend::{BackendFuture, ConsoleError};
 use store::{AuditFilter, AuditRecord, History, Page};
 use wire::audit::{CONSOLE_PATH, Entry, Outcome, PATH};
 use wire::history::HistoryPage;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use app::AppsBackend as _;
+use kit::backend::AppsBackend as _;
 use store::{DeploymentRecord, History, Outcome, Record, Settings, TaskRecord};
 use tokio_util::sync::CancellationToken;
 

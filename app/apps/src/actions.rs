@@ -1,0 +1,272 @@
+//! Small dialogs for actions that take a single request: scale, restart, suspend, destroy, kill and roll back.
+
+mod action;
+mod batch;
+mod preview;
+
+use console_data::RollbackPreview;
+use kit::api::Refusal;
+use kit::boot::{Boot, Lang};
+use kit::components::{Command, Dialog, FormFields, Icon, Modal, Toasts};
+use kit::{format, viewer};
+use leptos::html;
+use leptos::prelude::*;
+use leptos_router::NavigateOptions;
+use leptos_router::hooks::{use_location, use_navigate};
+
+use super::urls;
+use crate::api::batch::parent_of;
+use crate::api::{Change, Outcome, curl, send};
+use crate::i18n::AppWords;
+use crate::i18n::phrases::{self, Done};
+use action::{Action, last_part};
+use preview::{Preview, allows};
+
+pub(super) use action::{Facts, done};
+pub(super) use batch::BatchDialogs;
+
+/// Shows a notification about the action, with a link to its deployment.
+pub(super) fn announce(lang: Lang, toasts: Toasts, notification: &Done, outcome: &Outcome) {
+    let link = outcome
+        .deployment
+        .as_ref()
+        .map(|id| (urls::deployment(id), phrases::deployment(lang, urls::short(id))));
+    toasts.show(phrases::done(lang, notification), link);
+}
+
+/// Sends a change that needs no dialog, and reports success or failure in a notification.
+pub(super) fn act(lang: Lang, toasts: Toasts, change: Change) {
+    leptos::task::spawn_local(async move {
+        let notification = done(&change);
+        match send(change, false).await {
+            Ok(outcome) => announce(lang, toasts, &notification, &outcome),
+            Err(refusal) => toasts.show(refusal.reason(), None),
+        }
+    });
+}
+
+/// Renders the action dialog named in the URL, if any.
+#[component]
+pub(super) fn ActionDialogs(
+    /// Id of the app that the page shows; if empty, the id is read from the URL.
+    #[prop(into)]
+    app: Signal<String>,
+    /// Looks up the details that a dialog needs about an app or deployment.
+    facts: Callback<String, Facts>,
+    /// Preview of the rollback named in the URL, once loaded.
+    #[prop(optional, into)]
+    preview: Signal<Option<RollbackPreview>>,
+) -> impl IntoView {
+    let modal = Modal::here();
+    let app_param = modal.value("app");
+    let search = use_location().search;
+    let subject = Memo::new(move |_| {
+        let app_param = app_param.get();
+        if app_param.is_empty() { app.get() } else { app_param }
+    });
+    let is_allowed = viewer::may_deploy_any();
+    // Read the details of the app or deployment only once, when the dialog opens. Otherwise live updates would change
+    // the dialog while it is open.
+    let action = Memo::new(move |_| {
+        let subject = subject.get();
+        let facts = untrack(|| facts.run(subject.clone()));
+        let action =
+            search.with(|query| Action::from_query(query.trim_start_matches('?'), facts))?;
+        (is_allowed && !subject.is_empty()).then_some((action, subject))
+    });
+    move || {
+        let (action, subject) = action.get()?;
+        Some(
+            view! { <ActionDialog action=action subject=subject close=modal.closing() preview=preview/> },
+        )
+    }
+}
+
+#[component]
+fn ActionDialog(
+    action: Action,
+    /// Id of the app or the deployment.
+    subject: String,
+    close: Callback<()>,
+    preview: Signal<Option<RollbackPreview>>,
+) -> impl IntoView {
+    let words = AppWords::here();
+    let boot = Boot::here();
+    let lang = boot.lang;
+    let toasts = Toasts::here();
+    let navigate = use_navigate();
+    let typed = RwSignal::new(match &action {
+        Action::Scale(instances) => instances.to_string(),
+        _ => String::new(),
+    });
+    let refused = RwSignal::new(None::<Refusal>);
+    let is_busy = RwSignal::new(false);
+    let is_rollback = action.is_rollback();
+    let change = {
+        let (action, subject) = (action.clone(), subject.clone());
+        Memo::new(move |_| {
+            let change = typed.with(|typed| action.change(&subject, typed));
+            change.filter(|_| !is_rollback || allows(preview))
+        })
+    };
+    let is_locked = Memo::new(move |_| {
+        refused
+            .with(|refused| refused.as_ref().is_some_and(|refusal| !refusal.locked_by.is_empty()))
+    });
+    let submit = {
+        move |event: leptos::ev::SubmitEvent| {
+            event.prevent_default();
+            let Some(change) = change.get_untracked().filter(|_| !is_busy.get_untracked()) else {
+                return;
+            };
+            let force = is_locked.get_untracked();
+            let navigate = navigate.clone();
+            is_busy.set(true);
+            leptos::task::spawn_local(async move {
+                let notification = done(&change);
+                let folder = match &change {
+                    Change::Destroy { app } => Some(urls::group(parent_of(app))),
+                    _ => None,
+                };
+                let result = send(change, force).await;
+                is_busy.try_set(false);
+                match result {
+                    Ok(outcome) => {
+                        announce(lang, toasts, &notification, &outcome);
+                        if let Some(folder) = folder {
+                            navigate(&folder, NavigateOptions::default());
+                        } else {
+                            // Use `try_run` because the user may have left the page in the meantime, in which case the
+                            // `close` callback has been disposed of.
+                            close.try_run(());
+                        }
+                    }
+                    Err(refusal) => {
+                        refused.try_set(Some(refusal));
+                    }
+                }
+            });
+        }
+    };
+    let (title, forced, is_dangerous) =
+        (action.title(lang), action.forced(lang), action.is_dangerous());
+    let command = {
+        let (action, subject, origin) = (action.clone(), subject.clone(), boot.origin);
+        Signal::derive(move || {
+            let previewed = change.get().or_else(|| match action {
+                Action::Destroy => Some(Change::Destroy { app: subject.clone() }),
+                _ => None,
+            });
+            previewed.map(|change| curl(&origin, &change)).unwrap_or_default()
+        })
+    };
+    let problem = move || {
+        let refusal = refused.get()?;
+        let text =
+            if refusal.locked_by.is_empty() { refusal.reason() } else { words.locked.to_owned() };
+        Some(view! {
+            <div class="banner danger" role="alert" data-testid="form-errors"><Icon name="warn"/><div class="grow">{text}</div></div>
+        })
+    };
+    let label = move || if is_locked.get() { forced } else { title };
+    let is_red = move || is_dangerous || is_locked.get();
+    let url = format!("/ui/do/{}", Modal::here().value("modal").get_untracked());
+    // Never disable the submit button before JavaScript is running. Without JavaScript, nothing would enable the button
+    // again, and the user could not submit the form.
+    let has_script = RwSignal::new(false);
+    Effect::new(move |_| has_script.set(true));
+    let mut fields = vec![("subject".to_owned(), subject.clone())];
+    if let Action::Kill { tasks, .. } = &action {
+        fields.extend(tasks.iter().map(|task| ("task".to_owned(), task.clone())));
+    }
+    if let Action::Restore(_, version) = &action {
+        fields.push(("version".to_owned(), version.clone()));
+    }
+    let is_disabled = move || has_script.get() && (change.with(Option::is_none) || is_busy.get());
+    view! {
+        <Dialog title=title.to_owned() size="small" on_close=close>
+            <form class="dialog-form" method="post" action=url on:submit=submit>
+                <FormFields fields=fields/>
+                <div class="body">
+                    {problem}
+                    <p>{action.question(lang, &subject)}</p>
+                    {is_rollback.then(|| view! { <Preview preview=preview/> })}
+                    <ActionInput action=action.clone() subject=subject.clone() typed=typed/>
+                    <details class="by-command">
+                        <summary>{words.by_command}</summary>
+                        <Command text=command/>
+                    </details>
+                </div>
+                <footer>
+                    <span class="grow"></span>
+                    <button type="button" class="btn scripted" data-testid="dialog-cancel" on:click=move |_| close.run(())>{words.cancel}</button>
+                    <button
+                        type="submit"
+                        class="btn"
+                        class:primary=move || !is_red()
+                        class:danger=is_red
+                        class:solid=is_red
+                        data-testid="dialog-confirm"
+                        disabled=is_disabled
+                    >
+                        {label}
+                    </button>
+                </footer>
+            </form>
+        </Dialog>
+    }
+}
+
+/// Renders and focuses the action's input field, if it has one.
+#[component]
+fn ActionInput(action: Action, subject: String, typed: RwSignal<String>) -> impl IntoView {
+    let words = AppWords::here();
+    let lang = Boot::here().lang;
+    let input_ref = NodeRef::<html::Input>::new();
+    #[cfg(feature = "hydrate")]
+    Effect::new(move |_| {
+        if let Some(input) = input_ref.get() {
+            let _ = input.focus();
+            input.select();
+        }
+    });
+    let label = match &action {
+        Action::Scale(_) => words.instances.to_owned(),
+        Action::Destroy => phrases::type_to_confirm(lang, last_part(&subject)),
+        Action::Kill { tasks, .. } => return task_list(tasks).into_any(),
+        Action::Restart | Action::Suspend | Action::Rollback { .. } | Action::Restore(..) => {
+            return ().into_any();
+        }
+    };
+    let is_number = matches!(action, Action::Scale(_));
+    let is_invalid = move || is_number && typed.with(|typed| typed.trim().parse::<u32>().is_err());
+    view! {
+        <div class="field">
+            <label for="dialog-input">{label}</label>
+            <input
+                node_ref=input_ref
+                name="typed"
+                id="dialog-input"
+                class="in"
+                data-testid="dialog-input"
+                autofocus=true
+                autocomplete="off"
+                inputmode=if is_number { "numeric" } else { "text" }
+                aria-invalid=move || is_invalid().then_some("true")
+                prop:value=typed
+                value=typed.get_untracked()
+                on:input=move |event| typed.set(event_target_value(&event))
+            />
+            <span class="help">{move || is_invalid().then_some(words.scale_invalid)}</span>
+        </div>
+    }
+    .into_any()
+}
+
+/// Lists the tasks that will be killed.
+fn task_list(tasks: &[String]) -> impl IntoView + use<> {
+    let rows = tasks.iter().map(|task| {
+        view! { <li title=task.clone()>{format::short_task(task)}</li> }
+    });
+    view! { <ul class="mono killed" data-testid="killed">{rows.collect_view()}</ul> }
+}

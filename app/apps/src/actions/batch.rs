@@ -1,0 +1,167 @@
+//! Dialogs that act on a group or on the selected apps. If a request fails, the dialog stays open and shows the error.
+
+mod parts;
+
+use console_data::{AppsQuery, GroupRow};
+use kit::boot::{Boot, Lang};
+use kit::components::{Dialog, FormFields, Modal, Toasts, focus_on};
+use leptos::ev::SubmitEvent;
+use leptos::prelude::*;
+use leptos_router::NavigateOptions;
+use leptos_router::hooks::{use_location, use_navigate};
+
+use super::action::done;
+use super::announce;
+use crate::api::batch::{Batch, Operation, Report};
+use crate::api::{Change, send};
+use parts::{Buttons, Commands, Failures, Input, Subjects, title_and_question};
+
+/// Renders the dialog that the URL names, if any.
+#[component]
+pub(crate) fn BatchDialogs(
+    /// The query for the app list on the underlying page.
+    list: Memo<AppsQuery>,
+    /// The group being viewed and its listed subgroups.
+    groups: Memo<Vec<GroupRow>>,
+    /// Called with the id of each app or group whose request was accepted.
+    on_accepted: Callback<String>,
+) -> impl IntoView {
+    let close = Modal::here().closing();
+    let search = use_location().search;
+    let navigate = use_navigate();
+    let requested = Memo::new(move |_| {
+        let folder = list.get().group.unwrap_or_else(|| "/".to_owned());
+        search.with(|search| Batch::from_query(search.trim_start_matches('?'), &folder))
+    });
+    let group = Memo::new(move |_| {
+        let batch = requested.get()?;
+        groups.with(|groups| groups.iter().find(|group| group.id == batch.group()).cloned())
+    });
+    // For an operation on an existing group, do not show the dialog until the group's data is available.
+    let shown = Memo::new(move |_| {
+        requested.get().filter(|Batch { operation, .. }| {
+            operation.is_bulk() || *operation == Operation::NewGroup || group.with(Option::is_some)
+        })
+    });
+    let finish = Callback::new(move |batch: Batch| {
+        // Navigate only if this dialog is still open. The user may have left it while the requests were in flight.
+        if requested.get_untracked().as_ref() == Some(&batch) {
+            let options =
+                NavigateOptions { replace: true, scroll: false, ..NavigateOptions::default() };
+            navigate(&batch.success_url(list.get_untracked()), options);
+        }
+    });
+    move || {
+        let state = State::new(shown.get()?, on_accepted, finish);
+        Some(view! { <BatchDialog state=state list=list group=group close=close/> }.into_any())
+    }
+}
+
+/// The state of an open dialog.
+#[derive(Clone, Copy)]
+struct State {
+    lang: Lang,
+    toasts: Toasts,
+    operation: Operation,
+    batch: StoredValue<Batch>,
+    typed: RwSignal<String>,
+    report: RwSignal<Report>,
+    is_busy: RwSignal<bool>,
+    on_accepted: Callback<String>,
+    finish: Callback<Batch>,
+}
+
+impl State {
+    fn new(batch: Batch, on_accepted: Callback<String>, finish: Callback<Batch>) -> Self {
+        Self {
+            lang: Boot::here().lang,
+            toasts: Toasts::here(),
+            operation: batch.operation,
+            batch: StoredValue::new(batch),
+            typed: RwSignal::new(String::new()),
+            report: RwSignal::new(Report::default()),
+            is_busy: RwSignal::new(false),
+            on_accepted,
+            finish,
+        }
+    }
+
+    fn changes(self) -> Result<Vec<(String, Change)>, String> {
+        self.batch.with_value(|batch| batch.changes(self.lang, &self.typed.get()))
+    }
+
+    /// Sends the remaining requests one at a time. Sending continues even if the dialog is closed.
+    fn submit(self) {
+        let Ok(mut changes) = untrack(|| self.changes()) else { return };
+        if self.is_busy.get_untracked() {
+            return;
+        }
+        self.is_busy.set(true);
+        let (batch, mut report) = (self.batch.get_value(), self.report.get_untracked());
+        let force = report.is_locked();
+        changes.retain(|(subject, _)| report.is_due(subject));
+        leptos::task::spawn_local(async move {
+            for (subject, change) in changes {
+                let notification = done(&change);
+                let result = send(change, force).await;
+                if let Ok(outcome) = &result {
+                    self.on_accepted.try_run(subject.clone());
+                    if !self.operation.is_bulk() {
+                        announce(self.lang, self.toasts, &notification, outcome);
+                    }
+                }
+                report.record(subject, result);
+            }
+            self.conclude(batch, report);
+        });
+    }
+
+    fn conclude(self, batch: Batch, report: Report) {
+        let text = report.text(self.lang, self.operation);
+        if !report.has_failures() {
+            if self.operation.is_bulk() {
+                self.toasts.show(text, None);
+            }
+            self.finish.try_run(batch);
+        } else if self.report.is_disposed() {
+            self.toasts.show(text, None);
+        } else {
+            self.report.set(report);
+            self.is_busy.set(false);
+            focus_on("[data-testid=form-errors]");
+        }
+    }
+}
+
+#[component]
+fn BatchDialog(
+    state: State,
+    list: Memo<AppsQuery>,
+    group: Memo<Option<GroupRow>>,
+    close: Callback<()>,
+) -> impl IntoView {
+    let (title, question) = title_and_question(state.operation);
+    let url = format!("/ui/do/{}", state.operation.name());
+    let mut fields = vec![("list".to_owned(), list.with_untracked(AppsQuery::to_query))];
+    fields
+        .extend(state.batch.get_value().subjects.into_iter().map(|id| ("subject".to_owned(), id)));
+    let submit = move |event: SubmitEvent| {
+        event.prevent_default();
+        state.submit();
+    };
+    view! {
+        <Dialog title=title.to_owned() size="small" on_close=close>
+            <form class="dialog-form batch" method="post" action=url on:submit=submit>
+                <FormFields fields=fields/>
+                <div class="body">
+                    <Failures state=state/>
+                    <p>{question}</p>
+                    <Subjects state=state group=group/>
+                    <Input state=state/>
+                    <Commands state=state/>
+                </div>
+                <Buttons state=state title=title close=close/>
+            </form>
+        </Dialog>
+    }
+}

@@ -1,0 +1,51 @@
+//! The rollback dialog's preview of which instances would restart. It updates live while the dialog is open.
+
+use console_data::RollbackPreview;
+use kit::boot::Boot;
+use leptos::prelude::*;
+
+use super::super::timeline::{deployment_link, named_line};
+use crate::i18n::deployments;
+use crate::i18n::timeline::{self, TimelineWords};
+
+#[component]
+pub(super) fn Preview(preview: Signal<Option<RollbackPreview>>) -> impl IntoView {
+    let words = TimelineWords::here();
+    let content = move || match preview.get() {
+        None => view! { <p class="muted">{words.loading}</p> }.into_any(),
+        Some(RollbackPreview { refusal: Some(reason), .. }) => {
+            view! { <p class="banner danger">{reason}</p> }.into_any()
+        }
+        Some(found) if found.is_empty() => {
+            view! { <p class="banner info">{words.nothing_to_do}</p> }.into_any()
+        }
+        Some(found) => effects(&found),
+    };
+    view! { <div class="rollback-preview" aria-live="polite" data-testid="preview">{content}</div> }
+}
+
+/// Whether the preview has loaded and reports no reason to reject the rollback.
+pub(super) fn allows(preview: Signal<Option<RollbackPreview>>) -> bool {
+    preview.with(|preview| preview.as_ref().is_some_and(|loaded| loaded.refusal.is_none()))
+}
+
+fn effects(preview: &RollbackPreview) -> AnyView {
+    let words = TimelineWords::here();
+    let lang = Boot::here().lang;
+    let apps = preview.apps.iter().map(|(app, counts)| {
+        let description = named_line(&app.app, deployments::change(lang, app));
+        let effect = (preview.apps.len() > 1).then(|| timeline::effect(lang, *counts));
+        view! { <div>{description}<p class="dim">{effect}</p></div> }.into_any()
+    });
+    let groups =
+        preview.groups.iter().map(|group| named_line(&group.id, timeline::group(lang, group)));
+    let lines: Vec<AnyView> = apps.chain(groups).collect();
+    let locks = (!preview.locked_by.is_empty()).then(|| {
+        let links: Vec<AnyView> =
+            preview.locked_by.iter().map(String::as_str).map(deployment_link).collect();
+        view! { <p class="banner warn">{words.locked}{links}</p> }
+    });
+    let (total, more) =
+        (timeline::effect(lang, preview.total), timeline::more(lang, preview.unlisted));
+    view! { <p class="banner info">{total}</p>{locks}{lines}{more} }.into_any()
+}

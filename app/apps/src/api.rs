@@ -1,0 +1,51 @@
+//! Requests made by the application console. They load data from Marathon and send changes to it.
+
+mod actions;
+pub mod batch;
+mod review;
+pub mod secrets;
+
+use console_data::{
+    AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
+    DeploymentsQuery,
+};
+use kit::api::Pending;
+#[cfg(not(feature = "hydrate"))]
+use kit::backend::AppsBackend;
+
+pub use actions::{Change, Control, Outcome, curl, send};
+pub use review::review;
+
+/// Lists the apps in the query's group, or in the root group by default.
+pub fn apps(mut query: AppsQuery) -> Pending<AppList> {
+    query.group.get_or_insert_with(|| "/".to_owned());
+    #[cfg(feature = "hydrate")]
+    return kit::api::fetch::json(format!("/ui/api/v1/apps?{}", query.to_query()));
+    #[cfg(not(feature = "hydrate"))]
+    kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.apps(query))
+}
+
+/// Loads one app, or returns `None` if it does not exist. That is not an error, because an app may be destroyed while
+/// its page is open.
+pub fn app(query: AppQuery) -> Pending<Option<AppDetail>> {
+    #[cfg(feature = "hydrate")]
+    return kit::api::fetch::json(format!("/ui/api/v1/app?{}", query.to_query()));
+    #[cfg(not(feature = "hydrate"))]
+    kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.app(query))
+}
+
+/// Lists change records, or loads a single record with its diffs.
+pub fn changes(query: ChangesQuery) -> Pending<ChangeList> {
+    #[cfg(feature = "hydrate")]
+    return kit::api::fetch::json(format!("/ui/api/v1/changes?{}", query.to_query()));
+    #[cfg(not(feature = "hydrate"))]
+    kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.changes(query))
+}
+
+/// Lists deployments, including those that have ended.
+pub fn all_deployments(query: DeploymentsQuery) -> Pending<DeploymentList> {
+    #[cfg(feature = "hydrate")]
+    return kit::api::fetch::json(format!("/ui/api/v1/deployments?{}", query.to_query()));
+    #[cfg(not(feature = "hydrate"))]
+    kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.deployments(query))
+}

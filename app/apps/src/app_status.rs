@@ -1,0 +1,30 @@
+//! Shows an app's status as an icon and a label.
+
+use console_data::AppStatus;
+use kit::components::Tone;
+
+use crate::i18n::AppWords;
+
+/// Colour and icon of a status.
+pub fn tone_of_app(status: AppStatus) -> Tone {
+    match status {
+        AppStatus::Running => Tone::INFO,
+        AppStatus::Deploying => Tone::WARN,
+        AppStatus::Suspended | AppStatus::Unscheduled => Tone::NEUTRAL,
+        AppStatus::Delayed => Tone::DANGER,
+        AppStatus::Waiting => Tone { icon: "clock", ..Tone::WARN },
+    }
+}
+
+/// The translated label for a status.
+pub fn app_status_label(status: AppStatus) -> &'static str {
+    let words = AppWords::here();
+    match status {
+        AppStatus::Running => words.running,
+        AppStatus::Deploying => words.deploying,
+        AppStatus::Suspended => words.suspended,
+        AppStatus::Delayed => words.delayed,
+        AppStatus::Waiting => words.waiting,
+        AppStatus::Unscheduled => words.unscheduled,
+    }
+}

@@ -1,0 +1,123 @@
+//! The detail page of a change: its outcome, its diffs, and buttons that restore the state before or after it.
+
+use console_data::{AppChange, ChangeList, ChangeRow, ChangesQuery, DefinitionPair, Side, escape};
+use kit::boot::Boot;
+use kit::components::{Icon, PageTitle, TimeAgo};
+use kit::live::Live;
+use kit::viewer;
+use leptos::prelude::*;
+
+use super::super::actions::{ActionDialogs, Facts};
+use super::super::timeline::{named_line, summary};
+use super::super::{review, urls};
+use super::{PATH, crumbs, enclosing};
+use crate::i18n::deployments;
+use crate::i18n::timeline::{self, TimelineWords};
+
+pub(super) fn page(live: Live<ChangeList>, page_query: Memo<ChangesQuery>) -> AnyView {
+    let words = TimelineWords::here();
+    let scope = live.pick(|list| list.scope.clone());
+    let row = live.pick(|list| list.rows.first().cloned());
+    let version = live.pick(|list| list.rows.first().map(|row| row.version.clone()));
+    let definitions = live.pick(|list| list.definitions.clone());
+    let preview = live.pick(move |list| {
+        list.preview
+            .clone()
+            .filter(|loaded| loaded.query == page_query.with(ChangesQuery::to_query))
+    });
+    let top = move || row.get().map_or_else(unknown, |row| head(&scope.get(), &row));
+    let buttons = move || version.get().map(|version| rollbacks(&scope.get(), &version));
+    let changed = move || row.get().map(|row| diffs(&row, &definitions.get()));
+    let facts = Callback::new(|_: String| Facts::default());
+    view! {
+        <PageTitle text=words.changes/>
+        <div class="shell solo"><main class="main" id="main">{top}{buttons}{changed}</main></div>
+        <ActionDialogs app=String::new() facts=facts preview=preview/>
+    }
+    .into_any()
+}
+
+fn unknown() -> AnyView {
+    let words = TimelineWords::here();
+    #[cfg(feature = "ssr")]
+    kit::components::set_response_status(&kit::backend::ConsoleError::NotFound {
+        what: String::new(),
+    });
+    view! {
+        <section class="panel empty" data-testid="error-row">
+            <h1>{words.unknown}</h1>
+            <p>{words.unknown_text}</p>
+            <a class="btn" href=PATH>{words.changes}</a>
+        </section>
+    }
+    .into_any()
+}
+
+fn head(scope: &str, row: &ChangeRow) -> AnyView {
+    let title = timeline::operation(Boot::here().lang, row.operation);
+    let trail = crumbs(scope, Some(row.version.as_str()));
+    let (at, summary) = (Some(row.started_ms), summary(row));
+    view! {
+        {trail}
+        <div class="page-head" data-testid="change-head"><h1>{title}</h1><TimeAgo at=at/>{summary}</div>
+    }
+    .into_any()
+}
+
+/// Rollback buttons for `scope`, for each of its ancestor groups, and for everything.
+fn rollbacks(scope: &str, version: &str) -> AnyView {
+    let words = TimelineWords::here();
+    let page = urls::change(version, scope);
+    let lines = enclosing(scope).into_iter().rev().filter(|id| viewer::may_deploy(id)).map(|id| {
+        let name = if id == "/" { words.everything } else { id };
+        let button = |side: Side, text: &'static str| {
+            let dialog = format!("restore-{}", side.name());
+            let href = format!("{page}&modal={dialog}&app={}&version={}", escape(id), escape(version));
+            let label = format!("{name}: {text}");
+            view! { <a class="btn sm" href=href aria-label=label data-noscroll="" data-testid=dialog>{text}</a> }
+        };
+        let (before, after) = (button(Side::Before, words.to_before), button(Side::After, words.to_after));
+        let (key, name) = (id.to_owned(), name.to_owned());
+        view! { <li class="row" data-testid="row" data-key=key><b>{name}</b>{before}{after}</li> }.into_any()
+    });
+    let lines: Vec<AnyView> = lines.collect();
+    if lines.is_empty() {
+        return ().into_any();
+    }
+    view! {
+        <section class="panel">
+            <div class="panel-head"><Icon name="rollback"/><h2>{words.restore}</h2></div>
+            <ul class="panel-body rollbacks">{lines}</ul>
+        </section>
+    }
+    .into_any()
+}
+
+fn diffs(row: &ChangeRow, definitions: &[DefinitionPair]) -> AnyView {
+    let lang = Boot::here().lang;
+    let apps = row
+        .apps
+        .iter()
+        .enumerate()
+        .map(|(index, app)| app_diff(&row.version, app, definitions.get(index)));
+    let groups = row.groups.iter().map(|group| {
+        let link = scoped_heading(&row.version, &group.id, timeline::group(lang, group));
+        view! { <section class="panel changed">{link}</section> }.into_any()
+    });
+    let more = timeline::more(lang, row.unlisted).map(|text| named_line("…", text));
+    apps.chain(groups).chain(more).collect::<Vec<AnyView>>().into_any()
+}
+
+fn app_diff(version: &str, app: &AppChange, definitions: Option<&DefinitionPair>) -> AnyView {
+    let link = scoped_heading(version, &app.app, deployments::change(Boot::here().lang, app));
+    let diff = definitions
+        .filter(|pair| pair.before != pair.after)
+        .map(|pair| review::diff(&pair.before, &pair.after));
+    view! { <section class="panel changed">{link}{diff}</section> }.into_any()
+}
+
+/// A heading that links to the same change, filtered to one app or group.
+fn scoped_heading(version: &str, id: &str, text: String) -> AnyView {
+    let (href, id) = (urls::change(version, id), id.to_owned());
+    view! { <div class="panel-head"><h2><a href=href>{id}</a></h2><span class="dim">{text}</span></div> }.into_any()
+}

@@ -1,0 +1,98 @@
+//! Shows what a running deployment is waiting for, and the buttons that pause, resume and promote it.
+
+use console_data::{DeploymentRow, Wait};
+use kit::boot::Boot;
+use kit::components::{FormFields, Icon, Toasts};
+use leptos::prelude::*;
+
+use super::super::actions::act;
+use crate::api::{Change, Control};
+use crate::i18n::timeline::{self, TimelineWords};
+
+#[component]
+pub(super) fn Controls(row: Memo<DeploymentRow>) -> impl IntoView {
+    let id = move || row.with_untracked(|row| row.id.clone());
+    // Pause and Resume share one button, so that toggling keeps the keyboard focus.
+    let toggle = Signal::derive(move || {
+        if row.with(|row| row.is_paused) { Control::Resume } else { Control::Pause }
+    });
+    let is_promotable =
+        Memo::new(move |_| row.with(|row| row.waits.iter().any(Wait::is_promotable)));
+    let promote =
+        move || is_promotable.get().then(|| button(id(), Signal::stored(Control::Promote)));
+    view! { {promote}{button(id(), toggle)} }
+}
+
+fn button(deployment: String, control: Signal<Control>) -> AnyView {
+    let words = TimelineWords::here();
+    let (lang, toasts) = (Boot::here().lang, Toasts::here());
+    let fields = vec![("subject".to_owned(), deployment.clone())];
+    let submit = move |event: leptos::ev::SubmitEvent| {
+        event.prevent_default();
+        act(
+            lang,
+            toasts,
+            Change::Control { deployment: deployment.clone(), control: control.get_untracked() },
+        );
+    };
+    let icon_and_label = move || match control.get() {
+        Control::Pause => ("pause", words.pause),
+        Control::Resume => ("run", words.resume),
+        Control::Promote => ("right", words.promote),
+    };
+    let (icon, text) = (Signal::derive(move || icon_and_label().0), move || icon_and_label().1);
+    let url = move || format!("/ui/do/{}", control.get().name());
+    let test_id = move || format!("btn-{}", control.get().name());
+    view! {
+        <form method="post" action=url on:submit=submit>
+            <FormFields fields=fields/>
+            <button type="submit" class="btn sm" data-testid=test_id><Icon name=icon/>{text}</button>
+        </form>
+    }
+    .into_any()
+}
+
+/// Shows a deployment's status notes: whether it is paused, its upgrade stages, and any draining instances. For an
+/// automatic rollback, also shows the reason.
+#[component]
+pub(crate) fn Waits(row: Memo<DeploymentRow>) -> impl IntoView {
+    let words = TimelineWords::here();
+    let lang = Boot::here().lang;
+    let waits = Memo::new(move |_| row.with(|row| row.waits.clone()));
+    let elapsed_ms = RwSignal::new(0_u64);
+    #[cfg(feature = "hydrate")]
+    count_from_last_change(waits, elapsed_ms);
+    move || {
+        let reason = row.with(|row| {
+            row.reason.as_deref().map(|reason| timeline::rollback_reason(lang, reason))
+        });
+        let paused = row.with(|row| row.is_paused).then(|| words.paused_text.to_owned());
+        let causes = waits.get().into_iter().map(|wait| {
+            format!("{} · {}", wait.app, timeline::wait(lang, &wait.cause, elapsed_ms.get()))
+        });
+        let lines = reason.into_iter().chain(paused).chain(causes);
+        let lines: Vec<AnyView> = lines.map(|text| view! { <p>{text}</p> }.into_any()).collect();
+        (!lines.is_empty()).then(|| {
+            view! { <div class="banner info waits" data-testid="waits"><Icon name="clock"/><div class="grow">{lines}</div></div> }
+        })
+    }
+}
+
+/// Measures the time since `waits` last changed, which drives the countdowns. Counting elapsed time works even if the
+/// browser's clock is wrong, whereas comparing the clock with an absolute deadline would not.
+#[cfg(feature = "hydrate")]
+fn count_from_last_change(waits: Memo<Vec<Wait>>, elapsed_ms: RwSignal<u64>) {
+    use std::time::Duration;
+
+    Effect::new(move |_| {
+        waits.track();
+        elapsed_ms.set(0);
+        let start = kit::boot::browser_clock();
+        let tick = move || {
+            elapsed_ms.try_set(kit::boot::browser_clock().saturating_sub(start));
+        };
+        if let Ok(timer) = set_interval_with_handle(tick, Duration::from_secs(1)) {
+            on_cleanup(move || timer.clear());
+        }
+    });
+}

@@ -1,0 +1,217 @@
+//! Ended deployments: their result, duration and changes.
+
+use std::collections::BTreeMap;
+
+use console_data::{AppChange, DeploymentList, EndedDeployment};
+use kit::boot::{Boot, Lang};
+use kit::components::{Status, TimeAgo, Tone};
+use kit::format;
+use kit::i18n::phrases::duration;
+use kit::live::{Live, Rows};
+use leptos::prelude::*;
+use leptos_router::hooks::use_location;
+
+use super::super::timeline::{named_line, state_label};
+use super::super::urls;
+use super::PATH;
+use crate::i18n::timeline::{self, TimelineWords};
+use crate::i18n::{DeploymentWords, deployments};
+
+/// Icon, colour and text of a result.
+fn outcome(lang: Lang, deployment: &EndedDeployment) -> (Tone, &'static str) {
+    if let Some((_, state)) = &deployment.change {
+        return state_label(lang, *state);
+    }
+    let words = DeploymentWords::of(lang);
+    match deployment.outcome.as_str() {
+        "succeeded" => (Tone::OK, words.succeeded),
+        // Without a change record, `failed` may also mean stopped, replaced or rolled back, so use a neutral label.
+        "failed" => (Tone::NEUTRAL, words.cancelled),
+        _ => (Tone::NEUTRAL, words.unseen),
+    }
+}
+
+/// Duration of a deployment; `None` if its end was not recorded.
+fn took(lang: Lang, deployment: &EndedDeployment) -> Option<String> {
+    let took = deployment.ended_ms?.saturating_sub(deployment.started_ms);
+    Some(duration(lang, took))
+}
+
+/// Lists the deployment's action types, as a fallback when details of its changes are unavailable.
+fn actions(deployment: &EndedDeployment) -> String {
+    deployment.actions.join(", ")
+}
+
+/// The table of ended deployments, with a link to older ones.
+#[component]
+pub(super) fn EndedTable(live: Live<DeploymentList>) -> impl IntoView {
+    let words = DeploymentWords::here();
+    let rows = live.pick(|list| list.ended.clone());
+    let next = live.pick(|list| list.next.clone());
+    let problem = live.pick(|list| list.problem.clone());
+    let problem = move || {
+        problem.get().map(|explanation| {
+            view! { <p class="panel-body" role="status" data-testid="history-problem">{words.history_problem}" "{explanation}</p> }
+        })
+    };
+    let none = move || {
+        rows.with(Vec::is_empty).then(|| view! { <p class="empty sm">{words.none_ended}</p> })
+    };
+    let older = move || {
+        next.get().map(|next| {
+            let href = format!("{PATH}?before={}", console_data::escape(&next));
+            view! { <a href=href data-testid="older">{words.older}</a> }
+        })
+    };
+    let search = use_location().search;
+    let newest = move || {
+        let is_past_first_page = search.with(|search| search.contains("before="));
+        is_past_first_page.then(|| view! { <a href=PATH>{words.newest}</a> })
+    };
+    let head = |label: &'static str| view! { <th scope="col">{label}</th> };
+    view! {
+        <section class="panel">
+            <div class="panel-head"><h2>{words.history}</h2></div>
+            {problem}
+            <div class="scroll">
+                <table class="tbl to-cards" data-testid="table-ended">
+                    <caption class="sr">{words.history}</caption>
+                    <thead>
+                        <tr>
+                            {head(words.applications)} {head(words.changes)} {head(words.result)} {head(words.took)} {head(words.ended)} {head(words.id)}
+                        </tr>
+                    </thead>
+                    <tbody><Rows rows=rows key=|row: &EndedDeployment| row.id.clone() cells=|row| view! { <Cells row=row/> }/></tbody>
+                </table>
+            </div>
+            {none}
+            <div class="panel-foot"><span class="pager">{newest}{older}</span></div>
+        </section>
+    }
+}
+
+#[component]
+fn Cells(row: Memo<EndedDeployment>) -> impl IntoView {
+    let words = DeploymentWords::here();
+    let lang = Boot::here().lang;
+    // Re-render all cells together, which is acceptable because updates are rare. A row changes only if the end of its
+    // deployment is recorded late.
+    move || {
+        let row = row.get();
+        let (tone, word) = outcome(lang, &row);
+        let only = row.changes.first().filter(|_| row.apps.len() == 1);
+        let changes =
+            only.map_or_else(|| actions(&row), |change| deployments::change(lang, change));
+        let full = changes.clone();
+        let name = match &row.apps[..] {
+            [app] => view! { <a class="name" href=urls::app(app)>{app.clone()}</a> }.into_any(),
+            apps => deployments::names(lang, apps).into_any(),
+        };
+        let page = urls::deployment(&row.id);
+        view! {
+            <td class="head" data-testid="cell-apps">{name}</td>
+            <td data-l=words.changes data-testid="cell-changes"><span class="changes" title=full>{changes}</span></td>
+            <td data-l=words.result data-testid="cell-result" title=row.reason.clone()><Status tone=tone word=word.to_owned()/></td>
+            <td data-l=words.took class="nowrap" data-testid="cell-took">{took(lang, &row)}</td>
+            <td data-l=words.ended class="nowrap" data-testid="cell-ended"><TimeAgo at=Some(row.ended_ms.unwrap_or(row.started_ms))/></td>
+            <td data-l=words.id class="mono" data-testid="cell-id"><a href=page title=row.id.clone()>{urls::short(&row.id).to_owned()}</a></td>
+        }
+    }
+}
+
+/// The page of an ended deployment.
+#[component]
+pub(super) fn EndedPage(deployment: EndedDeployment) -> impl IntoView {
+    let words = DeploymentWords::here();
+    let lang = Boot::here().lang;
+    let (tone, word) = outcome(lang, &deployment);
+    let explanation = match (&deployment.reason, deployment.outcome.as_str()) {
+        (reason, _) if deployment.change.is_some() => {
+            reason.as_deref().map(|reason| timeline::rollback_reason(lang, reason))
+        }
+        (Some(reason), _) => Some(reason.clone()),
+        (None, "unseen") => Some(words.unseen_text.to_owned()),
+        (None, _) => None,
+    };
+    let time = |at: u64| {
+        view! { <span class="nowrap">{format::iso(at)}</span>" ("<TimeAgo at=Some(at)/>")" }
+    };
+    let changes: Vec<AppChange> = if deployment.changes.is_empty() {
+        deployment
+            .apps
+            .iter()
+            .map(|app| AppChange { app: app.clone(), ..AppChange::default() })
+            .collect()
+    } else {
+        deployment.changes.clone()
+    };
+    let rest = deployment.apps.len().saturating_sub(changes.len());
+    let changes = changes.into_iter().map(|change| {
+        let description = deployments::change(lang, &change);
+        view! { <li><a class="name" href=urls::app(&change.app)>{change.app.clone()}</a>" "{description}</li> }
+    });
+    view! {
+        <section class="panel" data-testid="ended-deployment">
+            <dl class="facts panel-body task-facts">
+                <dt>{words.result}</dt>
+                <dd data-testid="result"><Status tone=tone word=word.to_owned()/>" "{explanation}</dd>
+                <dt>{words.took}</dt>
+                <dd>{took(lang, &deployment)}</dd>
+                <dt>{words.ordered}</dt>
+                <dd>{time(deployment.started_ms)}</dd>
+                <dt>{words.ended}</dt>
+                <dd>{deployment.ended_ms.map(time)}</dd>
+                <dt>{words.by}</dt>
+                <dd>{deployment.client.clone().unwrap_or_else(|| "-".to_owned())}</dd>
+                <dt>{words.changes}</dt>
+                <dd data-testid="changes">
+                    <ul class="plain">{changes.collect_view()}</ul>
+                    {(rest > 0).then(|| format!("+{rest}"))}
+                    {change_link(&deployment)}
+                </dd>
+                <dt>{TimelineWords::here().steps}</dt>
+                <dd>{steps(&deployment)}</dd>
+                <dt>{words.id}</dt>
+                <dd class="mono">{deployment.id.clone()}</dd>
+            </dl>
+        </section>
+    }
+}
+
+fn change_link(deployment: &EndedDeployment) -> Option<AnyView> {
+    let (version, _) = deployment.change.as_ref()?;
+    let scope = if let [app] = &deployment.apps[..] { app.as_str() } else { "/" };
+    let (href, text) = (urls::change(version, scope), TimelineWords::here().open_change);
+    Some(view! { <p><a href=href data-testid="open-change">{text}</a></p> }.into_any())
+}
+
+/// Renders the deployment's planned steps. Within each step, apps are grouped by action type.
+fn steps(deployment: &EndedDeployment) -> AnyView {
+    let lang = Boot::here().lang;
+    let steps = deployment.steps.iter().map(|step| {
+        let mut apps: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for (action, app) in step {
+            apps.entry(action.as_str()).or_default().push(app.clone());
+        }
+        let lines: Vec<AnyView> = apps
+            .into_iter()
+            .map(|(action, apps)| named_line(action, deployments::names(lang, &apps)))
+            .collect();
+        view! { <li>{lines}</li> }.into_any()
+    });
+    let steps: Vec<AnyView> = steps.collect();
+    view! { <ol class="past-steps" data-testid="steps">{steps}</ol> }.into_any()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_deployment_without_a_recorded_end_has_no_duration() {
+        let mut deployment = EndedDeployment { started_ms: 1_000, ..EndedDeployment::default() };
+        assert_eq!(took(Lang::En, &deployment), None);
+        deployment.ended_ms = Some(49_000);
+        assert_eq!(took(Lang::En, &deployment).as_deref(), Some("48 s"));
+    }
+}

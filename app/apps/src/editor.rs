@@ -1,0 +1,264 @@
+//! The dialog for editing an app definition, as a form or as JSON. Changes to existing apps are reviewed before they
+//! are sent.
+//!
+//! The same component creates and edits apps. It sends a single request to Marathon's public API.
+
+mod draft;
+mod editing;
+mod no_script;
+mod outcome;
+mod rejection;
+mod summary_panel;
+
+use console_data::Review;
+use kit::boot::Boot;
+use kit::components::{CopyButton, Dialog, Toasts, focus_on, keep_unsaved};
+use leptos::prelude::*;
+use wire::marathon::App;
+
+use super::actions::announce;
+use super::form::{AppForm, FormState, Issue};
+use super::new::text;
+use super::review::ReviewPanel;
+use crate::api::{Change, Outcome, curl};
+use crate::i18n::definition::phrases;
+use crate::i18n::phrases::Done;
+use crate::i18n::{AppWords, FormWords};
+use crate::json;
+use crate::json_editor::{JsonEditor, Note};
+use draft::Draft;
+use editing::{Editing, ExistingApp};
+use no_script::NoScriptFallback;
+use outcome::{Discard, Problems};
+use summary_panel::SummaryPanel;
+
+/// An existing app.
+#[derive(Debug, Clone)]
+pub(super) struct Running {
+    /// The definition when the dialog was opened.
+    pub(super) now: App,
+    /// The earlier version of the app that the user is restoring. `None` unless that version is being restored
+    /// unedited.
+    pub(super) applied: Option<App>,
+    /// Number of running instances.
+    pub(super) instances: u32,
+    /// The app's current definition, including any changes that other users have made since the dialog was opened.
+    pub(super) latest: Memo<Option<String>>,
+}
+
+/// The app that is being edited.
+#[derive(Debug, Clone)]
+pub(super) enum Subject {
+    /// A new app.
+    New,
+    /// An existing app.
+    Running(Box<Running>),
+}
+
+/// The purpose of the dialog, which determines its title and buttons.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Create,
+    Edit,
+    Apply,
+}
+
+impl Purpose {
+    fn title(self, words: &FormWords) -> &'static str {
+        match self {
+            Self::Create => words.new_app,
+            Self::Edit => words.edit_app,
+            Self::Apply => words.apply_version,
+        }
+    }
+}
+
+/// The app editor dialog.
+#[component]
+pub(super) fn Editor(
+    /// The app that is being edited.
+    subject: Subject,
+    /// The JSON definition that the editor starts with.
+    initial: String,
+    /// Whether to start in JSON mode.
+    is_json: bool,
+    close: Callback<()>,
+) -> impl IntoView {
+    let words = FormWords::here();
+    let (lang, toasts) = (Boot::here().lang, Toasts::here());
+    let draft = Draft::new(&initial, is_json);
+    let (purpose, existing, reviewed, instances) = match subject {
+        Subject::New => (Purpose::Create, None, None, 0),
+        Subject::Running(running) => {
+            let Running { now, applied, instances, latest } = *running;
+            let existing = ExistingApp { id: now.id.clone(), text: text(&now), latest };
+            let purpose = if applied.is_some() { Purpose::Apply } else { Purpose::Edit };
+            let reviewed = applied.map(|after| Review { before: now, after, running: Vec::new() });
+            (purpose, Some(existing), reviewed, instances)
+        }
+    };
+    let editing = Editing::new(draft, existing, reviewed);
+    if purpose == Purpose::Apply {
+        Effect::new(move |_| untrack(|| editing.review_immediately()));
+    }
+    let is_asking = RwSignal::new(false);
+    let is_unsaved = Memo::new(move |_| draft.definition.with(|definition| *definition != initial));
+    let ask = Callback::new(move |()| is_asking.set(true));
+    let leave = keep_unsaved(is_unsaved, ask, close);
+    let request_close = Callback::new(move |()| {
+        let next = if is_unsaved.get_untracked() { ask } else { leave };
+        next.run(());
+    });
+    let on_sent = Callback::new(move |(change, outcome): (Change, Outcome)| {
+        let notification = match &change {
+            Change::Apply { app, .. } => Done::Applied(app.clone()),
+            _ => Done::Created(outcome.app.clone().unwrap_or_default()),
+        };
+        announce(lang, toasts, &notification, &outcome);
+        leave.run(());
+    });
+    let submit = move |event: leptos::ev::SubmitEvent| {
+        event.prevent_default();
+        editing.submit(words, on_sent);
+    };
+    let form_state = FormState {
+        form: draft.form,
+        flagged: draft.flagged,
+        issues: Memo::new(move |_| editing.issues(lang)),
+    };
+    let is_reviewing = Memo::new(move |_| editing.reviewed.with(Option::is_some));
+    let body = move || {
+        if is_reviewing.get() {
+            let panel = move || {
+                let review = editing.reviewed.get()?;
+                Some(view! { <ReviewPanel review=review running=instances/> })
+            };
+            panel.into_any()
+        } else if draft.is_json.get() {
+            view! { <JsonMode draft=draft issues=form_state.issues/> }.into_any()
+        } else {
+            let is_running = purpose != Purpose::Create;
+            view! { <AppForm form_state=form_state definition=draft.definition is_running=is_running/> }
+                .into_any()
+        }
+    };
+    let origin = Boot::here().origin;
+    let command = Signal::derive(move || {
+        editing.change().map(|change| curl(&origin, &change)).unwrap_or_default()
+    });
+    let switch = move || view! { <Switch draft=draft is_hidden=is_reviewing/> };
+    // Without JavaScript the editor cannot handle input, so it is hidden. The exception is the dialog that restores a
+    // version: there the editor only shows a diff and takes no input, so it stays visible.
+    let takes_input = purpose != Purpose::Apply;
+    view! {
+        <Dialog title=purpose.title(words).to_owned() size="wide" on_close=request_close head=switch>
+            <form class="dialog-form" method="post" action="/ui/do/create" novalidate on:submit=submit>
+                <Problems editing=editing issues=form_state.issues/>
+                <NoScriptFallback is_new=purpose == Purpose::Create definition=draft.definition command=command/>
+                <div class="fill" class:scripted=takes_input>{body}</div>
+                <Discard is_asking=is_asking leave=leave/>
+                <Foot editing=editing purpose=purpose command=command cancel=request_close/>
+            </form>
+        </Dialog>
+    }
+}
+
+/// The editor dialog's buttons.
+#[component]
+fn Foot(
+    editing: Editing,
+    purpose: Purpose,
+    /// The request as a `curl` command.
+    command: Signal<String>,
+    cancel: Callback<()>,
+) -> impl IntoView {
+    let words = FormWords::here();
+    let is_reviewing = Memo::new(move |_| editing.reviewed.with(Option::is_some));
+    let label = move || match (purpose, is_reviewing.get()) {
+        _ if editing.is_locked() => words.deploy_forced,
+        (Purpose::Create, _) => words.create_app,
+        (Purpose::Edit | Purpose::Apply, true) => words.deploy,
+        (Purpose::Edit | Purpose::Apply, false) => words.review,
+    };
+    let test_id = move || {
+        let sends = purpose == Purpose::Create || is_reviewing.get();
+        if sends { "btn-submit-app" } else { "btn-review" }
+    };
+    let back = move || {
+        let back = move |_| {
+            editing.reviewed.set(None);
+            // This button is about to disappear, so move the focus elsewhere.
+            focus_on("dialog .fill :is(input:not([readonly]), textarea)");
+        };
+        is_reviewing.get().then(|| {
+            view! { <button type="button" class="btn" data-testid="btn-back" on:click=back>{words.back}</button> }
+        })
+    };
+    view! {
+        <footer class="scripted">
+            <span class="copy-as"><CopyButton text=command label=words.copy_curl/>{words.copy_curl}</span>
+            <span class="grow"></span>
+            <button type="button" class="btn" data-testid="dialog-cancel" on:click=move |_| cancel.run(())>{AppWords::here().cancel}</button>
+            {back}
+            <button
+                type="submit"
+                class="btn primary"
+                data-testid=test_id
+                disabled=move || editing.is_busy.get() || editing.draft.is_broken()
+            >
+                {label}
+            </button>
+        </footer>
+    }
+}
+
+/// The switch between form mode and JSON mode. The user cannot leave JSON mode while the JSON is invalid.
+#[component]
+fn Switch(draft: Draft, is_hidden: Memo<bool>) -> impl IntoView {
+    let words = FormWords::here();
+    view! {
+        <label class="toggle scripted" hidden=is_hidden>
+            {words.json_mode}
+            <input
+                type="checkbox"
+                role="switch"
+                data-testid="json-toggle"
+                disabled=move || draft.is_broken()
+                prop:checked=draft.is_json
+                checked=draft.is_json.get_untracked()
+                on:change=move |event| draft.switch(event_target_checked(&event))
+            />
+        </label>
+    }
+}
+
+#[component]
+fn JsonMode(draft: Draft, issues: Memo<Vec<Issue>>) -> impl IntoView {
+    let words = FormWords::here();
+    let lang = Boot::here().lang;
+    let (text, definition) = (draft.text, draft.definition);
+    let notes = Signal::derive(move || {
+        if let Some(mistake) = draft.mistake.get() {
+            return vec![Note { line: mistake.line, text: phrases::not_json(lang, &mistake.kind) }];
+        }
+        let note = |issue: &Issue| {
+            let line = definition.with(|text| json::line_of(text, &issue.path))?;
+            Some(Note { line, text: issue.text.clone() })
+        };
+        issues.with(|issues| issues.iter().filter_map(note).collect())
+    });
+    let tools = move || {
+        let format = move |_| {
+            if let Some(pretty) = definition.with_untracked(|text| json::pretty(text)) {
+                text.set(pretty);
+            }
+        };
+        view! { <button type="button" class="btn quiet sm" on:click=format>{words.format_json}</button> }
+    };
+    view! {
+        <div class="cols json">
+            <JsonEditor text=text notes=notes tools=tools/>
+            <SummaryPanel definition=definition/>
+        </div>
+    }
+}

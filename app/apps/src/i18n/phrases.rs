@@ -1,0 +1,466 @@
+//! Application console strings that contain numbers or names.
+
+use console_data::{ActionRow, CheckRow};
+use kit::boot::Lang;
+use kit::format;
+
+use super::timeline::TimelineWords;
+use crate::Suggestion;
+use crate::api::Control;
+
+/// Formats running versus desired instances: "1 of 2". Surplus instances are shown separately: "3 of 3 +2".
+pub fn of_instances(lang: Lang, running: u32, wanted: u32) -> String {
+    let (present, surplus) = (running.min(wanted), running.saturating_sub(wanted));
+    let surplus = if surplus > 0 { format!(" +{surplus}") } else { String::new() };
+    match lang {
+        Lang::En => format!("{present} of {wanted}{surplus}"),
+        Lang::ZhCn => format!("{present} / {wanted}{surplus}"),
+    }
+}
+
+/// Formats instance counts in brackets, such as "(1 of 2 instances)" or "(3 of 3 instances, 2 more are stopping)".
+pub fn instances_in_brackets(lang: Lang, running: u32, wanted: u32) -> String {
+    let (present, surplus) = (running.min(wanted), running.saturating_sub(wanted));
+    match (lang, surplus) {
+        (Lang::En, 0) => format!("({present} of {wanted} instances)"),
+        (Lang::En, 1) => format!("({present} of {wanted} instances, 1 more is stopping)"),
+        (Lang::En, _) => format!("({present} of {wanted} instances, {surplus} more are stopping)"),
+        (Lang::ZhCn, 0) => format!("（{present} / {wanted} 个实例）"),
+        (Lang::ZhCn, _) => format!("（{present} / {wanted} 个实例，另有 {surplus} 个即将结束）"),
+    }
+}
+
+/// "10 applications in 2 groups".
+pub fn apps_in_groups(lang: Lang, apps: u64, groups: u64) -> String {
+    match (lang, groups) {
+        (Lang::En, 0) => counted(apps, "application"),
+        (Lang::En, _) => {
+            format!("{} in {}", counted(apps, "application"), counted(groups, "group"))
+        }
+        (Lang::ZhCn, 0) => format!("{apps} 个应用"),
+        (Lang::ZhCn, _) => format!("{apps} 个应用，{groups} 个应用组"),
+    }
+}
+
+/// Formats the totals line: "Requested: CPU 6.8, memory 916 MiB. 3 of 4 instances are running."
+pub fn totals(lang: Lang, cpus: &str, mem: &str, running: u64, wanted: u64) -> String {
+    match lang {
+        Lang::En => {
+            format!(
+                "Requested: CPU {cpus}, memory {mem}. {running} of {wanted} instances are running."
+            )
+        }
+        Lang::ZhCn => format!("需求：CPU {cpus}，内存 {mem}。{running} / {wanted} 个实例运行中。"),
+    }
+}
+
+/// "Check: exit code 3", the latest result of an app's check.
+pub fn check_result(lang: Lang, found: CheckRow) -> String {
+    match (lang, found) {
+        (Lang::En, CheckRow::Command(Some(code))) => format!("Check: exit code {code}"),
+        (Lang::En, CheckRow::Http(Some(status))) => format!("Check: HTTP status {status}"),
+        (Lang::En, CheckRow::Tcp(Some(true))) => "Check: TCP succeeded".to_owned(),
+        (Lang::En, CheckRow::Tcp(Some(false))) => "Check: TCP failed".to_owned(),
+        (Lang::En, CheckRow::Command(None) | CheckRow::Http(None) | CheckRow::Tcp(None)) => {
+            "Check: no response".to_owned()
+        }
+        (Lang::ZhCn, CheckRow::Command(Some(code))) => format!("检查：退出码 {code}"),
+        (Lang::ZhCn, CheckRow::Http(Some(status))) => format!("检查：HTTP 状态 {status}"),
+        (Lang::ZhCn, CheckRow::Tcp(Some(true))) => "检查：TCP 成功".to_owned(),
+        (Lang::ZhCn, CheckRow::Tcp(Some(false))) => "检查：TCP 失败".to_owned(),
+        (Lang::ZhCn, CheckRow::Command(None) | CheckRow::Http(None) | CheckRow::Tcp(None)) => {
+            "检查：无应答".to_owned()
+        }
+    }
+}
+
+/// "retry in 1 min 12 s".
+pub fn retry_in(lang: Lang, seconds: u64) -> String {
+    match lang {
+        Lang::En if seconds < 60 => format!("retry in {seconds} s"),
+        Lang::En => format!("retry in {} min {} s", seconds / 60, seconds % 60),
+        Lang::ZhCn if seconds < 60 => format!("{seconds} 秒后重试"),
+        Lang::ZhCn => format!("{} 分 {} 秒后重试", seconds / 60, seconds % 60),
+    }
+}
+
+/// "step 2 of 3".
+pub fn step_of(lang: Lang, step: u32, steps: u32) -> String {
+    match lang {
+        Lang::En => format!("step {step} of {steps}"),
+        Lang::ZhCn => format!("第 {step} 步，共 {steps} 步"),
+    }
+}
+
+/// "Actions for nginx".
+pub fn actions_for(lang: Lang, name: &str) -> String {
+    match lang {
+        Lang::En => format!("Actions for {name}"),
+        Lang::ZhCn => format!("{name} 的操作"),
+    }
+}
+
+/// "Are you sure you want to restart /nginx?"
+pub fn restart_question(lang: Lang, app: &str) -> String {
+    match lang {
+        Lang::En => format!("Are you sure you want to restart {app}?"),
+        Lang::ZhCn => format!("确定要重启 {app} 吗？"),
+    }
+}
+
+/// "Are you sure you want to suspend /nginx by scaling to 0 instances?"
+pub fn suspend_question(lang: Lang, app: &str) -> String {
+    match lang {
+        Lang::En => format!("Are you sure you want to suspend {app} by scaling to 0 instances?"),
+        Lang::ZhCn => format!("确定要将 {app} 缩容到 0 个实例以暂停它吗？"),
+    }
+}
+
+/// "Are you sure you want to destroy /nginx? This action is irreversible."
+pub fn destroy_question(lang: Lang, app: &str) -> String {
+    match lang {
+        Lang::En => format!("Are you sure you want to destroy {app}? This action is irreversible."),
+        Lang::ZhCn => format!("确定要销毁 {app} 吗？此操作不可撤销。"),
+    }
+}
+
+/// "Type nginx to confirm".
+pub fn type_to_confirm(lang: Lang, name: &str) -> String {
+    match lang {
+        Lang::En => format!("Type {name} to confirm"),
+        Lang::ZhCn => format!("输入 {name} 以确认"),
+    }
+}
+
+/// A completed action to announce in a notification.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Done {
+    /// An app was created.
+    Created(String),
+    /// The number of instances was changed.
+    Scaled(String, u32),
+    /// A group was scaled.
+    GroupScaled(String),
+    /// A restart was started.
+    Restarted(String),
+    /// An app was destroyed.
+    Destroyed(String),
+    /// The back-off was reset.
+    DelayReset(String),
+    /// The strategy was saved.
+    StrategySet(String),
+    /// A secret was stored.
+    SecretSet(String),
+    /// A secret was deleted.
+    SecretDeleted(String),
+    /// The definition was changed.
+    Applied(String),
+    /// A rollback was started.
+    RolledBack,
+    /// A deployment was paused, resumed or promoted.
+    Controlled(Control),
+    /// Tasks were killed. Holds their count.
+    Killed(usize),
+}
+
+/// "Scaling /tomcat to 2 instances."
+pub fn done(lang: Lang, done: &Done) -> String {
+    match (lang, done) {
+        (_, Done::Killed(count)) => super::instances::killing(lang, *count),
+        (Lang::En, Done::Created(app)) => format!("Creating {app}."),
+        (Lang::En, Done::GroupScaled(group)) => format!("Scaling the applications in {group}."),
+        (Lang::En, Done::Scaled(app, 1)) => format!("Scaling {app} to 1 instance."),
+        (Lang::En, Done::Scaled(app, n)) => format!("Scaling {app} to {n} instances."),
+        (Lang::En, Done::Restarted(app)) => format!("Restarting {app}."),
+        (Lang::En, Done::Destroyed(app)) => format!("Destroying {app}."),
+        (Lang::En, Done::DelayReset(app)) => format!("Retrying {app} now."),
+        (Lang::En, Done::SecretSet(path)) => format!("Saved the secret {path}."),
+        (Lang::ZhCn, Done::SecretSet(path)) => format!("已保存密钥 {path}。"),
+        (Lang::En, Done::SecretDeleted(path)) => format!("Deleted the secret {path}."),
+        (Lang::ZhCn, Done::SecretDeleted(path)) => format!("已删除密钥 {path}。"),
+        (_, Done::StrategySet(app)) => super::traffic::saved(lang, app),
+        (Lang::En, Done::Applied(app)) => format!("Changing the configuration of {app}."),
+        (Lang::En, Done::RolledBack) => "Rolling back.".to_owned(),
+        (_, Done::Controlled(Control::Pause)) => TimelineWords::of(lang).has_paused.to_owned(),
+        (_, Done::Controlled(Control::Resume)) => TimelineWords::of(lang).has_resumed.to_owned(),
+        (_, Done::Controlled(Control::Promote)) => TimelineWords::of(lang).has_promoted.to_owned(),
+        (Lang::ZhCn, Done::Created(app)) => format!("正在创建 {app}。"),
+        (Lang::ZhCn, Done::GroupScaled(group)) => format!("正在扩缩容 {group} 中的应用。"),
+        (Lang::ZhCn, Done::Scaled(app, n)) => format!("正在将 {app} 扩缩容到 {n} 个实例。"),
+        (Lang::ZhCn, Done::Restarted(app)) => format!("正在重启 {app}。"),
+        (Lang::ZhCn, Done::Destroyed(app)) => format!("正在销毁 {app}。"),
+        (Lang::ZhCn, Done::DelayReset(app)) => format!("{app} 正在立即重试。"),
+        (Lang::ZhCn, Done::Applied(app)) => format!("正在更改 {app} 的配置。"),
+        (Lang::ZhCn, Done::RolledBack) => "正在回滚。".to_owned(),
+    }
+}
+
+/// "Deployment 97c136bf", as the text of a link.
+pub fn deployment(lang: Lang, short: &str) -> String {
+    match lang {
+        Lang::En => format!("Deployment {short}"),
+        Lang::ZhCn => format!("部署 {short}"),
+    }
+}
+
+/// "Line 17, column 30".
+pub fn line_column(lang: Lang, line: usize, column: usize) -> String {
+    match lang {
+        Lang::En => format!("Line {line}, column {column}"),
+        Lang::ZhCn => format!("第 {line} 行，第 {column} 列"),
+    }
+}
+
+/// Formats the instance count and the resources per instance: "1 × 0.2 CPUs, 32 MiB".
+pub fn each(lang: Lang, instances: &str, cpus: &str, mem: &str) -> String {
+    match lang {
+        Lang::En if cpus == "1" => format!("{instances} × 1 CPU, {mem} MiB"),
+        Lang::En => format!("{instances} × {cpus} CPUs, {mem} MiB"),
+        Lang::ZhCn => format!("{instances} × {cpus} CPU，{mem} MiB"),
+    }
+}
+
+/// "3 of 4 instances are running. One cannot be placed yet:"
+pub fn waiting_sentence(lang: Lang, running: u32, wanted: u32, waiting: u32) -> String {
+    match lang {
+        Lang::En if waiting == 1 => {
+            format!("{running} of {wanted} instances are running. One cannot be placed yet:")
+        }
+        Lang::En => {
+            format!("{running} of {wanted} instances are running. {waiting} cannot be placed yet:")
+        }
+        Lang::ZhCn => format!("{running} / {wanted} 个实例运行中，{waiting} 个暂时无法调度："),
+    }
+}
+
+/// "0 of 1 instances are running. One will retry after a failure:"
+pub fn delayed_sentence(lang: Lang, running: u32, wanted: u32, waiting: u32) -> String {
+    match lang {
+        Lang::En if waiting == 1 => {
+            format!("{running} of {wanted} instances are running. One will retry after a failure:")
+        }
+        Lang::En => {
+            format!(
+                "{running} of {wanted} instances are running. {waiting} will retry after a failure:"
+            )
+        }
+        Lang::ZhCn => format!("{running} / {wanted} 个实例运行中，{waiting} 个失败后等待重试："),
+    }
+}
+
+/// "18 offers seen, 18 declined".
+pub fn offers_seen(lang: Lang, seen: u64, declined: u64) -> String {
+    match lang {
+        Lang::En => format!("{} seen, {declined} declined", counted(seen, "offer")),
+        Lang::ZhCn => format!("收到 {seen} 个 Offer，拒绝 {declined} 个"),
+    }
+}
+
+/// Translates the reason why an offer was declined.
+pub fn reject_reason(lang: Lang, reason: &str) -> String {
+    let (en, zh) = match reason {
+        "UnfulfilledRole" => ("no resources of its role", "没有该角色的资源"),
+        "UnfulfilledConstraint" => ("no agent meets the constraint", "没有满足约束的 Agent"),
+        "NoCorrespondingReservationFound" => ("no matching reservation", "没有匹配的预留"),
+        "AgentMaintenance" => ("the agent is in maintenance", "Agent 正在维护"),
+        "InsufficientCpus" => ("too few CPUs", "CPU 不足"),
+        "InsufficientMemory" => ("too little memory", "内存不足"),
+        "InsufficientDisk" => ("too little disk", "磁盘不足"),
+        "InsufficientGpus" => ("too few GPUs", "GPU 不足"),
+        "InsufficientPorts" => ("too few ports are free", "空闲端口不足"),
+        "DeclinedScarceResources" => {
+            ("its scarce resources are kept for tasks that need them", "稀缺资源需保留")
+        }
+        other => return other.to_owned(),
+    };
+    match lang {
+        Lang::En => en,
+        Lang::ZhCn => zh,
+    }
+    .to_owned()
+}
+
+/// Short label for a placement requirement in the funnel chart of declined offers.
+pub fn funnel_stage(lang: Lang, reason: &str) -> String {
+    let (en, zh) = match reason {
+        "UnfulfilledRole" => ("Role", "角色"),
+        "UnfulfilledConstraint" => ("Constraint", "约束"),
+        "NoCorrespondingReservationFound" => ("Reservation", "预留"),
+        "AgentMaintenance" => ("Maintenance", "维护"),
+        "InsufficientCpus" => ("CPU", "CPU"),
+        "InsufficientMemory" => ("Memory", "内存"),
+        "InsufficientDisk" => ("Disk", "磁盘"),
+        "InsufficientGpus" => ("GPU", "GPU"),
+        "InsufficientPorts" => ("Ports", "端口"),
+        "DeclinedScarceResources" => ("Scarce", "稀缺资源"),
+        other => return other.to_owned(),
+    };
+    match lang {
+        Lang::En => en,
+        Lang::ZhCn => zh,
+    }
+    .to_owned()
+}
+
+/// The explanation shown when different agents fail different requirements.
+pub fn mixed_reasons(lang: Lang) -> &'static str {
+    match lang {
+        Lang::En => "no single resource is missing everywhere; see below.",
+        Lang::ZhCn => "各个 Agent 缺少的资源不同，见下表。",
+    }
+}
+
+/// The amount of a resource that an instance requires, shown below a column header: "needs 64".
+pub fn needs(lang: Lang, amount: &str) -> String {
+    match lang {
+        Lang::En => format!("needs {amount}"),
+        Lang::ZhCn => format!("需要 {amount}"),
+    }
+}
+
+/// The amount of a resource in an offer: "2 offered".
+pub fn offered(lang: Lang, amount: &str) -> String {
+    match lang {
+        Lang::En => format!("{amount} offered"),
+        Lang::ZhCn => format!("提供 {amount}"),
+    }
+}
+
+/// Returns the title and explanation of a suggested fix for an app that is waiting for offers.
+pub(crate) fn help(lang: Lang, help: &Suggestion) -> (String, String) {
+    let (title, text) = match (lang, help) {
+        (Lang::En, Suggestion::ScaleTo(1)) => (
+            "Scale to 1 instance".to_owned(),
+            "Matches the number of running instances. Nothing restarts.".to_owned(),
+        ),
+        (Lang::En, Suggestion::ScaleTo(n)) => (
+            format!("Scale to {n} instances"),
+            "Matches the number of running instances. Nothing restarts.".to_owned(),
+        ),
+        (Lang::ZhCn, Suggestion::ScaleTo(n)) => {
+            (format!("扩缩容到 {n} 个实例"), "与正在运行的数量一致，不会重启任何实例。".to_owned())
+        }
+        (_, Suggestion::AskForLess { resource, requested, largest_offer }) => {
+            ask_for_less(lang, resource, *requested, *largest_offer)
+        }
+        (Lang::En, Suggestion::AnyPort) => (
+            "Use host port 0".to_owned(),
+            "The agent then gives each instance a free port. Instances restart.".to_owned(),
+        ),
+        (Lang::ZhCn, Suggestion::AnyPort) => {
+            ("使用主机端口 0".to_owned(), "Agent 会为每个实例分配空闲端口。实例会重启。".to_owned())
+        }
+        (Lang::En, Suggestion::Constraint(all)) => {
+            (format!("Loosen {}", all.join(", ")), "Instances restart.".to_owned())
+        }
+        (Lang::ZhCn, Suggestion::Constraint(all)) => {
+            (format!("放宽约束 {}", all.join("，")), "实例会重启。".to_owned())
+        }
+        (Lang::En, Suggestion::AddAgent) => (
+            "Add an agent".to_owned(),
+            "Its first offer is used right away. You don't need to do anything else.".to_owned(),
+        ),
+        (Lang::ZhCn, Suggestion::AddAgent) => (
+            "添加 Agent".to_owned(),
+            "它的第一个 Offer 会立即被使用，此处无需任何操作。".to_owned(),
+        ),
+        (Lang::En, Suggestion::LastFailure) => (
+            "Read the last task failure".to_owned(),
+            "Instances fail after starting. The retry delay grows until an instance stays running."
+                .to_owned(),
+        ),
+        (Lang::ZhCn, Suggestion::LastFailure) => (
+            "查看最近的任务失败".to_owned(),
+            "实例启动后失败。在有实例稳定运行之前，重试间隔会不断延长。".to_owned(),
+        ),
+    };
+    (title, text)
+}
+
+fn ask_for_less(
+    lang: Lang,
+    resource: &str,
+    requested: f64,
+    largest_offer: f64,
+) -> (String, String) {
+    let number = |amount: f64| match resource {
+        "cpus" => format::number(amount),
+        _ => format::bytes_iec(amount * 1_048_576.0, 2),
+    };
+    let (requested, largest_offer) = (number(requested), number(largest_offer));
+    let (en, zh) = match resource {
+        "cpus" => ("Request fewer CPUs", "减少 CPU 需求"),
+        "mem" => ("Request less memory", "减少内存需求"),
+        _ => ("Request less disk", "减少磁盘需求"),
+    };
+    match lang {
+        Lang::En => (
+            en.to_owned(),
+            format!("One instance needs {requested}; the largest offer had {largest_offer}."),
+        ),
+        Lang::ZhCn => (
+            zh.to_owned(),
+            format!("每个实例需要 {requested}，最大的 Offer 只有 {largest_offer}。"),
+        ),
+    }
+}
+
+/// "no offers have arrived yet"
+pub fn no_offer_yet(lang: Lang) -> &'static str {
+    match lang {
+        Lang::En => "no offers have arrived yet.",
+        Lang::ZhCn => "尚未收到任何 Offer。",
+    }
+}
+
+/// Progress of an action: "1 of 3 new instances are ready".
+pub fn action_progress(lang: Lang, action: &ActionRow) -> String {
+    let (ready, (from, to)) = (action.ready, action.instances);
+    match (lang, action.action.as_str()) {
+        (Lang::En, "RestartApplication") => format!("{ready} of {to} new instances are ready"),
+        (Lang::ZhCn, "RestartApplication") => format!("{ready} / {to} 个新实例已就绪"),
+        (Lang::En, "StopApplication") => format!("{ready} of {from} instances are left"),
+        (Lang::ZhCn, "StopApplication") => format!("还剩 {ready} / {from} 个实例"),
+        (Lang::En, _) if from != to => {
+            format!("instances {from} → {to}, {} of {to} ready", ready.min(to))
+        }
+        (Lang::ZhCn, _) if from != to => {
+            format!("实例 {from} → {to}，{} / {to} 已就绪", ready.min(to))
+        }
+        (Lang::En, _) => format!("{ready} of {to} instances are ready"),
+        (Lang::ZhCn, _) => format!("{ready} / {to} 个实例已就绪"),
+    }
+}
+
+/// "Progress 1 / 3".
+pub fn progress(lang: Lang, done: u32, steps: u32) -> String {
+    match lang {
+        Lang::En => format!("Progress {done} / {steps}"),
+        Lang::ZhCn => format!("进度 {done} / {steps}"),
+    }
+}
+
+/// "Step 2 of 3, 50% done", for screen readers.
+pub fn progress_label(lang: Lang, step: u32, steps: u32, percent: u32) -> String {
+    match lang {
+        Lang::En => format!("Step {step} of {steps}, {percent}% done"),
+        Lang::ZhCn => format!("第 {step} 步，共 {steps} 步，完成 {percent}%"),
+    }
+}
+
+pub(super) fn counted(number: u64, word: &str) -> String {
+    if number == 1 { format!("1 {word}") } else { format!("{number} {word}s") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn singular_and_plural_forms_follow_the_count() {
+        assert_eq!(each(Lang::En, "1", "1", "32"), "1 × 1 CPU, 32 MiB");
+        assert_eq!(each(Lang::En, "2", "0.5", "32"), "2 × 0.5 CPUs, 32 MiB");
+        assert!(delayed_sentence(Lang::En, 0, 1, 1).contains("One will retry after a failure"));
+        assert!(delayed_sentence(Lang::En, 0, 2, 2).contains("2 will retry after a failure"));
+    }
+}

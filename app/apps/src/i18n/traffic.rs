@@ -1,0 +1,134 @@
+//! UI text for an app's addresses and for its strategy (upgrade, rebalancing and drain settings).
+
+use kit::boot::Lang;
+use kit::words;
+use wire::strategy::MAX_SECONDS;
+
+use crate::strategy_form::Expected;
+
+words! {
+    /// Strings about an app's addresses and its strategy.
+    TrafficWords {
+        addresses: "Addresses", "访问地址";
+        copy_address: "Copy address", "复制地址";
+        endpoint: "Host and port", "主机和端口";
+        endpoint_help: "Connects directly to one instance. The address changes when the instance is replaced.",
+            "直接访问单个实例，实例被替换后会改变。";
+        no_endpoint: "No instance is ready for requests.", "尚无可接收请求的实例。";
+        service_port: "Service port", "服务端口";
+        not_served: "Load balancers do not serve this port.", "负载均衡器不转发此端口。";
+        no_group: "Needs ekiden lb. Unless the balancer serves all groups, the app also needs the label HAPROXY_GROUP.", "需要 ekiden lb；除非它服务所有分组，否则还需要 HAPROXY_GROUP 标签。";
+        virtual_host: "Virtual host", "虚拟主机";
+        virtual_host_help: "The name must resolve to a load balancer that serves this app. Add the balancer's port if it is not 80 or 443.", "域名须指向上述负载均衡器；若其端口不是 80 或 443，请加上端口。";
+        balancers: "Load balancers", "负载均衡器";
+        no_balancer: "None is registered. Start ekiden lb to serve service ports and virtual hosts.", "尚未注册。请启动 ekiden lb 以启用服务端口和虚拟主机。";
+        dns_name: "DNS name", "DNS 名称";
+        dns_help: "Resolves only for clients that query ekiden dns. Shown with the default domain.", "仅对使用 ekiden dns 的客户端有效。此处显示的是默认域。";
+        draining: "Draining", "排空中";
+        draining_help: "Stops once its open requests have finished", "请求处理完毕后停止";
+        strategy: "Strategy", "策略";
+        applies: "Saving does not restart any instances. An upgrade in progress keeps its current steps.",
+            "保存不会重启任何实例。进行中的升级仍按原步骤执行。";
+        upgrade: "Upgrades", "升级方式";
+        rolling: "Rolling", "滚动升级";
+        rolling_help: "Replaces instances within the limits of the definition's upgradeStrategy.", "在定义中 upgradeStrategy 的限度内逐步替换实例。";
+        canary: "Canary", "金丝雀";
+        canary_help: "Gives the new version a growing share of the traffic, and rolls back if it fails.",
+            "逐步提高新版本的比例，失败时自动回滚。";
+        blue_green: "Blue/green", "蓝绿";
+        blue_green_help: "Runs both versions in full, then switches traffic. Needs ekiden lb and twice the resources.", "同时完整运行两个版本，再切换流量。需要 ekiden lb 和双倍资源。";
+        share: "Share (%)", "比例（%）";
+        add_step: "Add a step", "添加步骤";
+        remove_step: "Remove step", "删除步骤";
+        step_wait: "Wait (seconds)", "等待（秒）";
+        manual: "Manual", "手动推进";
+        steps_help: "Leave a wait empty to promote that step manually. The remaining instances are upgraded after the last step.", "等待时间留空则需手动推进该步骤。最后一步之后升级其余实例。";
+        switch_wait: "Wait before the switch (seconds)", "切换前等待（秒）";
+        switch_wait_help: "Leave empty to promote manually.", "留空则需手动推进。";
+        keep: "Keep old instances (seconds)", "保留旧实例（秒）";
+        keep_help: "How long they keep running after the switch.", "切换后旧实例继续运行的时间。";
+        timeout: "Time to become ready (seconds)", "就绪时限（秒）";
+        timeout_help: "The upgrade is rolled back if new instances take longer.", "新实例超时未就绪则回滚升级。";
+        drain: "Drain time (seconds)", "排空时间（秒）";
+        drain_help: "How long to wait for requests through ekiden lb to finish before killing an instance.", "终止实例前，等待经由 ekiden lb 的请求结束的最长时间。";
+        rebalance: "Rebalance instances when a machine joins or returns", "有机器加入或恢复时重新均衡实例";
+        save: "Save Strategy", "保存策略";
+        discard: "Discard Changes", "放弃更改";
+        in_effect: "This strategy is in effect.", "此策略已生效。";
+        unsaved: "Not saved yet.", "尚未保存。";
+    }
+}
+
+/// The heading for one of an app's ports. Ports are numbered from 0, as in the app's load balancer labels.
+pub fn port(lang: Lang, index: usize) -> String {
+    match lang {
+        Lang::En => format!("Port {index}"),
+        Lang::ZhCn => format!("端口 {index}"),
+    }
+}
+
+/// Says how many further endpoints are not listed.
+pub fn more_endpoints(lang: Lang, count: usize) -> String {
+    match lang {
+        Lang::En => format!("And {count} more in the list of instances."),
+        Lang::ZhCn => format!("另有 {count} 个，见实例列表。"),
+    }
+}
+
+/// Says how many load balancers are registered.
+pub fn balancers(lang: Lang, count: usize) -> String {
+    match (lang, count) {
+        (_, 0) => TrafficWords::of(lang).no_balancer.to_owned(),
+        (Lang::En, _) => format!("{count} registered across all groups."),
+        (Lang::ZhCn, _) => format!("已注册 {count} 个（含所有分组）。"),
+    }
+}
+
+/// Says that the service port is reachable only through a load balancer, and that this load balancer must serve one of
+/// the load balancer groups in `groups`.
+pub fn needs_balancer(lang: Lang, groups: &str) -> String {
+    match lang {
+        Lang::En => format!("Needs an ekiden lb that serves the group “{groups}”."),
+        Lang::ZhCn => format!("需要服务于分组“{groups}”的 ekiden lb。"),
+    }
+}
+
+/// The heading of a canary step, counted from 1.
+pub fn step(lang: Lang, number: usize) -> String {
+    match lang {
+        Lang::En => format!("Step {number}"),
+        Lang::ZhCn => format!("第 {number} 步"),
+    }
+}
+
+/// The notification shown after an app's strategy has been saved.
+pub fn saved(lang: Lang, app: &str) -> String {
+    match lang {
+        Lang::En => format!("Saved the strategy of {app}."),
+        Lang::ZhCn => format!("已保存 {app} 的策略。"),
+    }
+}
+
+/// The validation message shown below an invalid field of the strategy form.
+pub fn expected(lang: Lang, expected: Expected) -> String {
+    match (lang, expected) {
+        (Lang::En, Expected::Upgrade) => "Choose an upgrade type.".to_owned(),
+        (Lang::En, Expected::PercentAbove(min)) => {
+            format!("Enter a number above {min} and at most 100.")
+        }
+        (Lang::En, Expected::NoFurtherStep) => {
+            "An earlier step reaches 100%. Remove this one.".to_owned()
+        }
+        (Lang::En, Expected::SecondsFrom(min)) => {
+            format!("Enter a whole number from {min} to {MAX_SECONDS} (one week).")
+        }
+        (Lang::ZhCn, Expected::Upgrade) => "请选择升级方式。".to_owned(),
+        (Lang::ZhCn, Expected::PercentAbove(min)) => {
+            format!("请输入大于 {min} 且不超过 100 的数。")
+        }
+        (Lang::ZhCn, Expected::NoFurtherStep) => "前面的步骤已达到 100%，请删除此步骤。".to_owned(),
+        (Lang::ZhCn, Expected::SecondsFrom(min)) => {
+            format!("请输入 {min} 到 {MAX_SECONDS}（一周）之间的整数。")
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Pages of the application console (port 8080).
+#![forbid(unsafe_code)]
+#![recursion_limit = "512"]
+#![expect(
+    unreachable_pub,
+    reason = "the component macro generates `pub` items even for private components"
+)]
+
+mod actions;
+mod addresses;
+pub mod api;
+mod app;
+mod app_status;
+mod changes;
+mod configuration;
+mod debug;
+pub mod definition;
+mod deployments;
+mod editor;
+mod form;
+mod health_bar;
+pub mod i18n;
+mod instances;
+pub mod json;
+mod json_editor;
+mod list;
+mod new;
+mod review;
+mod secrets;
+mod state;
+mod step_bar;
+mod strategy;
+pub mod strategy_form;
+mod timeline;
+mod urls;
+mod waiting;
+
+pub use app::AppPage;
+pub use changes::{ChangePage, ChangesPage};
+pub use deployments::DeploymentsPage;
+pub use list::AppsPage;
+pub use secrets::SecretsPage;
+pub(crate) use waiting::Suggestion;

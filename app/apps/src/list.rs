@@ -1,0 +1,203 @@
+//! The list of apps: `/ui/apps`, or `/ui/apps?group=/prod` for one group.
+
+mod empty;
+mod filters;
+mod folder;
+mod labels;
+mod selection;
+mod table;
+
+use console_data::{AppList, AppRow, AppsQuery, Topic};
+use kit::boot::Boot;
+use kit::components::{
+    Crumb, Crumbs, Find, Icon, ListLinks, Masters, Modal, NoAuthNotice, PageTitle,
+};
+use kit::live::{Live, live_page};
+use kit::viewer::{self, ForDeployers};
+use leptos::prelude::*;
+use leptos_router::hooks::use_location;
+
+use super::actions::{ActionDialogs, BatchDialogs, Facts};
+use super::new::NewApp;
+use super::urls;
+use crate::api;
+use crate::i18n::{AppWords, phrases};
+use empty::Empty;
+use filters::{Facets, StatusChips};
+use folder::FolderButtons;
+use labels::LabelChips;
+use selection::Selection;
+use table::Table;
+
+const TOPICS: &[Topic] = &[Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Leader];
+
+/// Parses the app list query from a URL. Also accepts the original Marathon's group paths, such as `/ui/group/prod`.
+fn read(path: &str, search: &str) -> AppsQuery {
+    let mut query = AppsQuery::from_query(search.trim_start_matches('?'));
+    let group = path.strip_prefix("/ui/group/").map(|group| group.trim_end_matches('/'));
+    if let Some(group) = group.filter(|group| !group.is_empty()) {
+        query.group.get_or_insert_with(|| format!("/{group}"));
+    }
+    query
+}
+
+/// The app list query, parsed from the current URL.
+fn current_query() -> Memo<AppsQuery> {
+    let location = use_location();
+    Memo::new(move |_| {
+        location.pathname.with(|path| location.search.with(|search| read(path, search)))
+    })
+}
+
+/// Builds the app list URL for `query`.
+fn list_url(query: &AppsQuery) -> String {
+    let query = query.to_query();
+    if query.is_empty() { "/ui/apps".to_owned() } else { format!("/ui/apps?{query}") }
+}
+
+/// Builds the name that serves as both HTML id and CSS anchor name for an app's or group's menu. CSS names cannot
+/// contain slashes or dots, so these characters are replaced with their character codes. That way, `/a.b` and `/a/b`
+/// get different names.
+fn menu_id(prefix: &str, id: &str) -> String {
+    let mut name = prefix.to_owned();
+    for character in id.chars() {
+        if character.is_ascii_alphanumeric() || character == '-' {
+            name.push(character);
+        } else {
+            name.push_str(&format!("_{:x}_", u32::from(character)));
+        }
+    }
+    name
+}
+
+/// The list of apps.
+#[component]
+pub fn AppsPage() -> impl IntoView {
+    let query = current_query();
+    let group = Memo::new(move |_| query.get().group.unwrap_or_default());
+    view! {
+        {live_page(query, TOPICS, api::apps, list)}
+        <ForDeployers><NewApp group=group/></ForDeployers>
+    }
+}
+
+fn list(live: Live<AppList>) -> impl IntoView {
+    let words = AppWords::here();
+    let lang = Boot::here().lang;
+    let modal = Modal::here();
+    let query = current_query();
+    let group = Memo::new(move |_| query.with(|query| query.group.clone().unwrap_or_default()));
+    let found = live.pick(|list| list.found);
+    let rows = live.pick(|list| list.page.rows.clone());
+    let is_empty = live.pick(|list| {
+        list.folder
+            .as_ref()
+            .is_some_and(|root| root.id == "/" && root.apps == 0 && root.groups == 0)
+    });
+    let selection = Selection::default();
+    let may_create = viewer::may_deploy_any();
+    let counted = move || {
+        let found = found.get();
+        (!is_empty.get()).then(|| phrases::apps_in_groups(lang, found.apps, found.groups))
+    };
+    let is_connected = live.pick(|list| list.is_connected);
+    let notice = move || {
+        (!is_connected.get()).then(|| {
+            view! { <div class="strip warn" data-testid="leader-strip"><Icon name="warn"/><span>{words.not_connected}</span></div> }
+        })
+    };
+    let storage = live.pick(|list| (list.disk_full, list.log_problem.clone()));
+    let log_warning = move || {
+        let (is_disk_full, problem) = storage.get();
+        kit::components::log_warning(is_disk_full, problem)
+    };
+    let crumbs = move || group.with(|group| (group.len() > 1).then(|| crumbs(words, group)));
+    let title = move || {
+        group.with(|group| match group.rsplit('/').next().unwrap_or_default() {
+            "" => words.applications.to_owned(),
+            name => name.to_owned(),
+        })
+    };
+    view! {
+        <PageTitle text=words.applications/>
+        {notice}
+        {log_warning}
+        <NoAuthNotice/>
+        <div class="shell">
+            <Facets live=live/>
+            <main class="main" id="main">
+                {crumbs}
+                <div class="page-head apps-head">
+                    <h1>{title}</h1>
+                    <span class="muted nowrap">{counted}</span>
+                    <span class="grow"></span>
+                    <Find links=ListLinks::here("")/>
+                    <FolderButtons folder=live.pick(|list| list.folder.clone())/>
+                    <ForDeployers>
+                        <a class="btn primary fab" href=move || modal.href("new-app", "") data-noscroll="" data-testid="btn-create-app">
+                            <Icon name="plus"/>
+                            {words.create_app}
+                        </a>
+                    </ForDeployers>
+                </div>
+                {move || (!is_empty.get()).then(|| view! { <StatusChips live=live/> })}
+                <LabelChips labels=live.pick(|list| list.labels.clone())/>
+                {move || {
+                    if is_empty.get() && may_create { view! { <Empty/> }.into_any() } else { view! { <Table live=live rows=rows selection=selection/> }.into_any() }
+                }}
+                <Masters masters=live.pick(|list| list.masters.clone()) leads=|master| master.leads_marathon/>
+            </main>
+        </div>
+        <ForDeployers><Dialogs live=live rows=rows selection=selection/></ForDeployers>
+    }
+}
+
+/// The dialogs for one app, for the selected apps and for groups.
+#[component]
+fn Dialogs(live: Live<AppList>, rows: Memo<Vec<AppRow>>, selection: Selection) -> impl IntoView {
+    let facts = Callback::new(move |app: String| {
+        let wanted = rows
+            .with(|rows| rows.iter().find(|row| row.id == app).map_or(1, |row| row.tally.wanted));
+        Facts { instances: wanted, ..Facts::default() }
+    });
+    let groups =
+        live.pick(|list| list.folder.iter().chain(&list.groups).cloned().collect::<Vec<_>>());
+    let deselect = Callback::new(move |app: String| {
+        selection.write().remove(&app);
+    });
+    view! {
+        <ActionDialogs app=String::new() facts=facts/>
+        <BatchDialogs list=current_query() groups=groups on_accepted=deselect/>
+    }
+}
+
+/// Breadcrumbs for a group. Only its ancestors are links.
+fn crumbs(words: &AppWords, group: &str) -> AnyView {
+    let ancestors = urls::groups_above(group);
+    let ancestors = ancestors.into_iter().map(|(name, id)| Crumb::link(name, urls::group(id)));
+    let here = Crumb::here(group.rsplit('/').next().unwrap_or_default());
+    let all = [Crumb::link(words.applications, "/ui/apps")];
+    view! { <Crumbs steps=all.into_iter().chain(ancestors).chain([here]).collect()/> }.into_any()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_group_is_parsed_from_current_and_legacy_urls() {
+        let group = |path, search| read(path, search).group;
+        assert_eq!(group("/ui/apps", ""), None);
+        assert_eq!(group("/ui/apps", "?group=/prod").as_deref(), Some("/prod"));
+        assert_eq!(group("/ui/group/prod/web/", "?q=a").as_deref(), Some("/prod/web"));
+        assert_eq!(list_url(&read("/ui/group/prod", "?q=a")), "/ui/apps?group=/prod&q=a");
+    }
+
+    #[test]
+    fn different_ids_get_different_menu_ids() {
+        let ids = ["/a.b", "/a/b", "/a-b", "/ab", "/a..b", "/a_b", "/a_2f_b"];
+        let names = std::collections::BTreeSet::from(ids.map(|id| menu_id("menu", id)));
+        assert_eq!(names.len(), ids.len(), "{names:?}");
+        assert_eq!(menu_id("menu", "/a-1.b"), "menu_2f_a-1_2e_b");
+    }
+}

@@ -1,0 +1,256 @@
+//! The table of groups and apps.
+
+use console_data::{AppList, AppRow, GroupRow, Tally};
+use kit::boot::Boot;
+use kit::components::{Icon, ListLinks, Modal, Pager, Status};
+use kit::format;
+use kit::live::{Live, Rows};
+use kit::viewer::ForDeployers;
+use leptos::prelude::*;
+
+use super::super::state::{AppState, Cause};
+use super::super::urls;
+use super::folder::{GroupMenu, NoRows};
+use super::selection::{BulkBar, Checkbox, Selection};
+use super::{current_query, list_url, menu_id};
+use crate::app_status::{app_status_label, tone_of_app};
+use crate::health_bar::HealthBar;
+use crate::i18n::{AppWords, phrases};
+
+#[component]
+pub(super) fn Table(
+    live: Live<AppList>,
+    rows: Memo<Vec<AppRow>>,
+    selection: Selection,
+) -> impl IntoView {
+    let words = AppWords::here();
+    let lang = Boot::here().lang;
+    let links = ListLinks::here("");
+    let numbers = live.pick(AppList::numbers);
+    let groups = live.pick(|list| list.groups.clone());
+    let found = live.pick(|list| list.found);
+    let sums = move || {
+        let totals = found.get();
+        let mem = format::bytes_iec(totals.mem * 1_048_576.0, 2);
+        phrases::totals(lang, &format::number(totals.cpus), &mem, totals.running, totals.wanted)
+    };
+    // When a group is being viewed, app ids are shown relative to that group. In filtered results, ids are shown in
+    // full.
+    let query = current_query();
+    let id_prefix = Memo::new(move |_| {
+        query.with(|query| match &query.group {
+            Some(group) if !query.is_filtered() => format!("{}/", group.trim_end_matches('/')),
+            _ => "/".to_owned(),
+        })
+    });
+    let folder = live.pick(|list| list.folder.clone());
+    let none = move || {
+        (rows.with(Vec::is_empty) && groups.with(Vec::is_empty))
+            .then(|| view! { <NoRows folder=folder/> })
+    };
+    view! {
+        <section class="panel">
+            <ForDeployers><BulkBar rows=rows selection=selection/></ForDeployers>
+            <div class="scroll">
+                <table class="tbl apps to-cards" data-testid="table-apps">
+                    <caption class="sr">{words.applications}</caption>
+                    <thead>
+                        <tr>
+                            <Head column="name" label=words.name is_key=true/>
+                            <Head column="cpu" label=words.cpu is_number=true/>
+                            <Head column="memory" label=words.memory is_number=true/>
+                            <Head column="status" label=words.status/>
+                            <Head column="instances" label=words.running_instances is_number=true/>
+                            <Head column="health" label=words.health/>
+                            <th scope="col">{words.endpoint}</th>
+                            <th class="act"><span class="sr">{words.more_actions}</span></th>
+                        </tr>
+                    </thead>
+                    <tbody>
+                        <Rows rows=groups key=|row: &GroupRow| row.id.clone() cells=|row| view! { <GroupCells row=row/> }/>
+                        <Rows rows=rows key=|row: &AppRow| row.id.clone() cells=move |row| view! { <Cells row=row id_prefix=id_prefix selection=selection/> }/>
+                    </tbody>
+                </table>
+            </div>
+            {none}
+            <div class="panel-foot"><span data-testid="totals">{sums}</span><Pager links=links numbers=numbers/></div>
+        </section>
+    }
+}
+
+/// A column header. The first click sorts in ascending order.
+#[component]
+fn Head(
+    column: &'static str,
+    label: &'static str,
+    #[prop(optional)] is_number: bool,
+    #[prop(optional)] is_key: bool,
+) -> impl IntoView {
+    let class = if is_key { Some("head") } else { is_number.then_some("num") };
+    let query = current_query();
+    let order = Memo::new(move |_| {
+        query.with(|query| match query.order() {
+            (current, is_descending) if current == column => Some(is_descending),
+            _ => None,
+        })
+    });
+    let href = move || query.with(|query| list_url(&query.sorted_by(column)));
+    let arrow = move || {
+        order.get().map(
+            |is_descending| view! { <Icon name=if is_descending { "sortd" } else { "sortu" }/> },
+        )
+    };
+    let sort = move || {
+        order.get().map(|is_descending| if is_descending { "descending" } else { "ascending" })
+    };
+    view! {
+        <th scope="col" class=class aria-sort=sort>
+            <a href=href data-noscroll="">{label}{arrow}</a>
+        </th>
+    }
+}
+
+#[component]
+fn Cells(row: Memo<AppRow>, id_prefix: Memo<String>, selection: Selection) -> impl IntoView {
+    let words = AppWords::here();
+    let lang = Boot::here().lang;
+    let id = Memo::new(move |_| row.with(|row| row.id.clone()));
+    let tally = Memo::new(move |_| row.with(|row| row.tally));
+    let labels = Memo::new(move |_| row.with(|row| row.labels.clone()));
+    let labels = move || {
+        let labels = labels
+            .get()
+            .into_iter()
+            .map(|label| view! { " "<span class="label" title=label>{label.clone()}</span> });
+        labels.collect_view()
+    };
+    let image_or_command = ViewFn::from(move || {
+        row.with(|row| match (&row.image, &row.cmd) {
+            (Some(image), _) => {
+                view! { <span class="sub" title=row.cmd.clone()>{image.clone()}</span> }.into_any()
+            }
+            (None, Some(cmd)) => {
+                view! { <span class="sub" title=cmd.clone()><code>{cmd.clone()}</code></span> }
+                    .into_any()
+            }
+            (None, None) => ().into_any(),
+        })
+    });
+    let name = move || {
+        id.with(|id| {
+            id_prefix.with(|id_prefix| id.strip_prefix(id_prefix.as_str()).unwrap_or(id).to_owned())
+        })
+    };
+    view! {
+        <td class="head" data-testid="cell-name">
+            <span class="nm">
+                <ForDeployers><Checkbox id=id selection=selection/></ForDeployers>
+                <span>
+                    <a class="name" href=move || id.with(|id| urls::app(id)) title=id>{name}</a>
+                    {labels}
+                    <Cause row=row usual=image_or_command/>
+                </span>
+            </span>
+        </td>
+        <td class="num" data-l=words.cpu data-testid="cell-cpu">{move || row.with(|row| format::number(row.cpus))}</td>
+        <td class="num" data-l=words.memory data-testid="cell-memory" title=move || row.with(|row| format!("{} MiB", format::number(row.mem)))>
+            {move || row.with(|row| format::bytes_iec(row.mem * 1_048_576.0, 0))}
+        </td>
+        <td data-l=words.status data-testid="app-status" data-status=move || row.with(|row| row.status.name())><AppState row=row is_link=true/></td>
+        <td class="num" data-l=words.running_instances data-testid="app-instances">
+            {move || tally.with(|tally| phrases::of_instances(lang, tally.running, tally.wanted))}
+        </td>
+        <td data-l=words.health data-testid="cell-health"><HealthBar tally=tally/></td>
+        <td class="mono ep" data-l=words.endpoint data-testid="cell-endpoint"><Endpoints row=row/></td>
+        <td class="act"><ForDeployers><RowMenu id=id tally=tally/></ForDeployers></td>
+    }
+}
+
+/// The cells of a group: a summary of its apps, and whether any of them needs attention.
+#[component]
+fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
+    let words = AppWords::here();
+    let lang = Boot::here().lang;
+    let tally = Memo::new(move |_| row.with(|row| row.tally));
+    let id = row.with_untracked(|row| row.id.clone());
+    let wanted = Memo::new(move |_| tally.get().wanted);
+    let alarm = Memo::new(move |_| row.with(|row| row.alarm));
+    let alarm = move || {
+        alarm.get().map(|(status, count)| {
+            let href = row.with(|row| format!("{}&status={}", urls::group(&row.id), status.name()));
+            let word = format!("{} {count}", app_status_label(status));
+            view! { <a class="state" href=href><Status tone=tone_of_app(status) word=word/></a> }
+        })
+    };
+    let name = move || row.with(|row| row.id.rsplit('/').next().unwrap_or_default().to_owned());
+    view! {
+        <td class="head" data-testid="cell-name">
+            <span class="nm">
+                <Icon name="group"/>
+                <span>
+                    <a class="name" href=move || row.with(|row| urls::group(&row.id))>{name}</a>
+                    <span class="sub">{move || phrases::apps_in_groups(lang, row.with(|row| row.apps), 0)}</span>
+                </span>
+            </span>
+        </td>
+        <td class="num" data-l=words.cpu data-testid="cell-cpu">{move || row.with(|row| format::number(row.cpus))}</td>
+        <td class="num" data-l=words.memory data-testid="cell-memory">{move || row.with(|row| format::bytes_iec(row.mem * 1_048_576.0, 0))}</td>
+        <td data-l=words.status data-testid="app-status">{alarm}</td>
+        <td class="num" data-l=words.running_instances data-testid="app-instances">
+            {move || tally.with(|tally| phrases::of_instances(lang, tally.running, tally.wanted))}
+        </td>
+        <td data-l=words.health data-testid="cell-health"><HealthBar tally=tally/></td>
+        <td class="mono ep"></td>
+        <td class="act"><GroupMenu id=id wanted=wanted/></td>
+    }
+}
+
+/// A link to the first endpoint, and a count of the rest.
+#[component]
+fn Endpoints(row: Memo<AppRow>) -> impl IntoView {
+    let shown =
+        Memo::new(move |_| row.with(|row| (row.endpoints.first().cloned(), row.endpoint_count)));
+    move || {
+        let (first, count) = shown.get();
+        let first = first?;
+        let address = format!("{}:{}", first.host, first.port);
+        let more = (count > 1)
+            .then(|| view! { " "<span class="muted">{format!("+{}", count - 1)}</span> });
+        Some(
+            view! { <a href=format!("http://{address}/") rel="external noopener">{address.clone()}</a>{more} },
+        )
+    }
+}
+
+#[component]
+fn RowMenu(id: Memo<String>, tally: Memo<Tally>) -> impl IntoView {
+    let words = AppWords::here();
+    let lang = Boot::here().lang;
+    let modal = Modal::here();
+    let name = move || id.with(|id| phrases::actions_for(lang, id.trim_start_matches('/')));
+    let anchor = Memo::new(move |_| id.with(|id| menu_id("menu", id)));
+    let item = move |kind: &'static str,
+                     icon: &'static str,
+                     label: &'static str,
+                     class: &'static str| {
+        view! { <a class=class href=move || modal.href(kind, &id.get()) data-noscroll=""><Icon name=icon/>{label}</a> }
+    };
+    view! {
+        <button
+            type="button"
+            class="btn quiet icon sm"
+            aria-label=name
+            popovertarget=anchor
+            style=move || format!("anchor-name:--{}", anchor.get())
+            data-testid="row-menu"
+        >
+            <Icon name="more"/>
+        </button>
+        <div class="menu" popover="auto" id=anchor style=move || format!("position-anchor:--{}", anchor.get())>
+            {item("scale", "scale", words.scale, "")}
+            {move || (tally.get().wanted > 0).then(|| [item("restart", "restart", words.restart, ""), item("suspend", "pause", words.suspend, "")])}
+            <hr/>
+            {item("destroy", "trash", words.destroy, "danger")}
+        </div>
+    }
+}

@@ -1,0 +1,131 @@
+//! Dialogs that create an app, edit one, or restore an earlier version.
+
+use console_data::AppDetail;
+use kit::components::Modal;
+use kit::viewer;
+use leptos::prelude::*;
+
+use super::editor::{Editor, Running, Subject};
+use crate::api::batch::is_id;
+use crate::definition::template;
+use crate::json;
+
+/// Renders the "New Application" dialog if the URL's `modal` parameter asks for it.
+#[component]
+pub(super) fn NewApp(
+    /// Id of the group being viewed; empty for the root.
+    group: Memo<String>,
+) -> impl IntoView {
+    let modal = Modal::here();
+    let kind = modal.value("modal");
+    let name = modal.value("template");
+    let is_open = Memo::new(move |_| kind.with(|kind| kind == "new-app"));
+    move || {
+        is_open.get().then(|| {
+            let name = name.get_untracked();
+            let initial = prefix_id_with_group(&viewer::group_for_new(&group.get_untracked()), template(&name));
+            view! { <Editor subject=Subject::New initial=initial is_json=name == "json" close=modal.closing()/> }
+        })
+    }
+}
+
+/// Prefixes the template's app id with `group`, and returns the resulting definition.
+fn prefix_id_with_group(group: &str, template: &str) -> String {
+    const ID: &str = "\"id\": \"";
+    if is_id(group) {
+        template.replacen(ID, &format!("{ID}{group}/"), 1)
+    } else {
+        template.to_owned()
+    }
+}
+
+/// Renders the "Edit Application" or "Apply Older Version" dialog if the URL asks for that dialog.
+#[component]
+pub(super) fn EditApp(detail: Memo<AppDetail>) -> impl IntoView {
+    let modal = Modal::here();
+    let kind = modal.value("modal");
+    let version = modal.value("version");
+    // The app's current definition. It includes any changes that other users make while the dialog is open.
+    let latest = Memo::new(move |_| {
+        detail.with(|detail| detail.versions.first().map(|newest| text(&newest.definition)))
+    });
+    let request = Memo::new(move |_| match kind.get().as_str() {
+        "edit" => Some((false, version.get())),
+        "apply" => Some((true, version.get())),
+        _ => None,
+    });
+    move || {
+        let (is_applied, version) = request.get()?;
+        let running =
+            untrack(|| detail.with(|detail| running(detail, latest, &version, is_applied)));
+        let (initial, running) = running?;
+        let subject = Subject::Running(Box::new(running));
+        Some(
+            view! { <Editor subject=subject initial=initial is_json=false close=modal.closing()/> },
+        )
+    }
+}
+
+/// Returns the editor's initial JSON and the app being edited; `None` if the requested version no longer exists.
+fn running(
+    detail: &AppDetail,
+    latest: Memo<Option<String>>,
+    version: &str,
+    is_applied: bool,
+) -> Option<(String, Running)> {
+    let now = &detail.versions.first()?.definition;
+    let named = detail.versions.iter().find(|row| row.version == version);
+    let initial = if version.is_empty() { now } else { &named?.definition };
+    let running = Running {
+        now: now.clone(),
+        applied: is_applied.then(|| initial.clone()),
+        instances: detail.row.tally.running,
+        latest,
+    };
+    Some((text(initial), running))
+}
+
+/// A definition as formatted JSON.
+pub(super) fn text(definition: &wire::marathon::App) -> String {
+    let text = serde_json::to_string(definition).unwrap_or_default();
+    json::pretty(&text).unwrap_or(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use console_data::VersionRow;
+    use wire::marathon::App;
+
+    use super::*;
+
+    #[test]
+    fn a_new_apps_id_is_prefixed_with_the_current_group() {
+        assert!(prefix_id_with_group("/shop", template("")).contains("\"id\": \"/shop/\""));
+        assert!(
+            prefix_id_with_group("/shop", template("nginx")).contains("\"id\": \"/shop/nginx\"")
+        );
+        for group in ["", "/", "/a\", \"cmd\": \"b"] {
+            assert_eq!(prefix_id_with_group(group, template("")), template(""), "{group}");
+        }
+    }
+
+    #[test]
+    fn editing_can_start_from_an_older_version() {
+        let version = |version: &str, mem| VersionRow {
+            version: version.to_owned(),
+            definition: App { id: "/a".to_owned(), mem, ..App::default() },
+            ..VersionRow::default()
+        };
+        let versions = vec![version("2", 64.0), version("1", 32.0)];
+        let detail = AppDetail { versions, ..AppDetail::default() };
+        let owner = Owner::new();
+        let latest = owner.with(|| Memo::new(|_| None));
+        let initial = |version, is_applied| running(&detail, latest, version, is_applied);
+        let (now, _) = initial("", false).unwrap();
+        assert!(now.contains("\"mem\": 64.0"), "{now}");
+        let (older, running) = initial("1", true).unwrap();
+        assert!(older.contains("\"mem\": 32.0"), "{older}");
+        assert_eq!((running.now.mem, running.applied.unwrap().mem), (64.0, 32.0));
+        assert!(initial("0", true).is_none());
+    }
+}

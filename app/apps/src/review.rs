@@ -1,0 +1,150 @@
+//! Compares two definitions and shows what a change does to the instances.
+
+use console_data::{Effect, Review, RunningTask};
+use kit::boot::Boot;
+use kit::components::Icon;
+use kit::format;
+use leptos::prelude::*;
+use wire::marathon::App;
+
+use super::new::text;
+use crate::definition::{Change, Line, changes, lines};
+use crate::i18n::FormWords;
+use crate::i18n::definition::phrases;
+
+/// Maximum number of changed values, or of tasks, to list by name.
+const MAX_LISTED: usize = 12;
+
+/// The review step, which shows a change to the user before it is sent.
+#[component]
+pub(super) fn ReviewPanel(
+    review: Review,
+    /// Number of running instances.
+    running: u32,
+) -> impl IntoView {
+    let Review { before, after, running: tasks } = review;
+    view! { <div class="review" data-testid="review"><Comparison before=before after=after running=running tasks=tasks/></div> }
+}
+
+/// Lists the changed values and their effect on the instances, and compares the definitions.
+#[component]
+pub(super) fn Comparison(
+    before: App,
+    after: App,
+    /// Number of running instances.
+    running: u32,
+    /// The running tasks, if they are to be listed.
+    #[prop(optional)]
+    tasks: Vec<RunningTask>,
+) -> impl IntoView {
+    let words = FormWords::here();
+    let lang = Boot::here().lang;
+    let effect = Effect::between(&before, &after, running);
+    let value = |app: &App| serde_json::to_value(app).unwrap_or_default();
+    let all: Vec<Change> = changes(&value(&before), &value(&after));
+    let is_same = all.is_empty();
+    let rest = all.len().saturating_sub(MAX_LISTED);
+    let rest = (rest > 0).then(|| format!("+ {rest}"));
+    let items = all
+        .into_iter()
+        .take(MAX_LISTED)
+        .map(|change| view! { <li><code>{describe(&change)}</code></li> });
+    let ended = effect.restarted + effect.stopped;
+    let is_harmless = ended == 0;
+    let ended = (ended > 0).then(|| view! { <Ended tasks=tasks count=ended/> });
+    let compared = diff(&text(&before), &text(&after));
+    view! {
+        <ul class="sumline" data-testid="changes">
+            {is_same.then_some(words.nothing_differs)}
+            {items.collect_view()}
+            {rest}
+        </ul>
+        <p class="sumline" data-testid="effect">
+            <span class="status" class:is-ok=is_harmless class:is-warn=!is_harmless>
+                <Icon name=if is_harmless { "ok" } else { "restart" }/>
+                {phrases::effect(lang, effect)}
+            </span>
+        </p>
+        {ended}
+        {compared}
+    }
+}
+
+/// Renders a side-by-side diff of two definitions.
+pub(super) fn diff(before: &str, after: &str) -> AnyView {
+    let words = FormWords::here();
+    let lang = Boot::here().lang;
+    let rows = lines(before, after).into_iter().map(move |line| row(lang, line));
+    view! {
+        <div class="dh"><span>{words.before}</span><span>{words.after}</span></div>
+        <div class="diff" data-testid="diff" tabindex="0" role="group" aria-label=words.difference>{rows.collect_view()}</div>
+    }.into_any()
+}
+
+/// Lists the tasks to be killed. The list is shown only if all running tasks will be killed. Otherwise it is not known
+/// yet which tasks Marathon will choose.
+#[component]
+fn Ended(tasks: Vec<RunningTask>, count: u32) -> impl IntoView {
+    let is_known = tasks.len() == count as usize;
+    let more = tasks.len().saturating_sub(MAX_LISTED);
+    let more = (more > 0).then(|| format!("+ {more}"));
+    let items = tasks.into_iter().take(MAX_LISTED).map(|running_task| {
+        let short = format::short_task(&running_task.task);
+        view! { <li><code title=running_task.task>{short}" · "{running_task.host}</code></li> }
+    });
+    let items = items.collect_view();
+    is_known.then(|| view! { <ul class="sumline" data-testid="ended">{items}{more}</ul> })
+}
+
+/// Describes a change in one line: `mem 32 → 64`. For arrays, objects and long strings, only the path is shown.
+fn describe(change: &Change) -> String {
+    let short = |value: &Option<String>| match value {
+        None => Some("–".to_owned()),
+        // Show a secret reference in full: it is short and does not contain the secret's value.
+        Some(text) if text.starts_with(r#"{"secret":""#) => Some(text.clone()),
+        Some(text) if text.starts_with(['{', '[']) || text.chars().count() > 40 => None,
+        Some(text) => Some(text.clone()),
+    };
+    match (short(&change.before), short(&change.after)) {
+        (Some(before), Some(after)) => format!("{} {before} → {after}", change.path),
+        _ => change.path.clone(),
+    }
+}
+
+fn row(lang: kit::boot::Lang, line: Line) -> AnyView {
+    let cell = |class: &'static str, mark: &'static str, line: Option<(usize, String)>| {
+        let (number, text) = line.map_or((None, String::new()), |(at, text)| (Some(at), text));
+        view! { <div class=class><span>{number}</span><span>{mark}</span><span>{text}</span></div> }
+    };
+    match line {
+        Line::Folded(count) => {
+            view! { <div class="fold">{phrases::folded(lang, count)}</div> }.into_any()
+        }
+        Line::Same(left, right) => {
+            view! { {cell("c l", "", Some(left))}{cell("c r", "", Some(right))} }.into_any()
+        }
+        Line::Changed(left, right) => {
+            let (old, new) = (
+                if left.is_some() { ("c l del", "−") } else { ("c l nil", "") },
+                if right.is_some() { ("c r add", "+") } else { ("c r nil", "") },
+            );
+            view! { {cell(old.0, old.1, left)}{cell(new.0, new.1, right)} }.into_any()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_is_described_in_one_line() {
+        let change = |before: Option<&str>, after: Option<&str>| {
+            let text = |value: Option<&str>| value.map(str::to_owned);
+            describe(&Change { path: "a.b".to_owned(), before: text(before), after: text(after) })
+        };
+        assert_eq!(change(Some("32"), Some("64")), "a.b 32 → 64");
+        assert_eq!(change(None, Some("\"x\"")), "a.b – → \"x\"");
+        assert_eq!(change(Some("[1]"), Some("[]")), "a.b");
+    }
+}

@@ -1,0 +1,137 @@
+//! The dialogs that set and delete a secret. The secret's value is held only in the text area and in the request.
+
+use kit::boot::Boot;
+use kit::components::{Dialog, FormFields, Icon, Modal, Toasts};
+use kit::viewer;
+use leptos::ev::SubmitEvent;
+use leptos::html;
+use leptos::prelude::*;
+use wire::secrets::Summary;
+
+use super::super::actions::{announce, done};
+use crate::api::secrets::{self, DELETE, SET};
+use crate::api::{Change, send};
+use crate::i18n::{AppWords, SecretWords};
+
+/// Reads a form and returns the requested change or a validation error.
+type ReadForm = Callback<(), Result<Change, &'static str>>;
+
+/// Renders the dialog that the URL names, if any.
+#[component]
+pub(super) fn SecretDialogs(all: Memo<Vec<Summary>>) -> impl IntoView {
+    let modal = Modal::here();
+    let (kind, path) = (modal.value("modal"), modal.value("secret"));
+    move || match kind.get().as_str() {
+        SET => Some(view! { <SetSecret path=path.get() all=all/> }.into_any()),
+        DELETE => Some(view! { <DeleteSecret path=path.get()/> }.into_any()),
+        _ => None,
+    }
+}
+
+#[component]
+fn SetSecret(path: String, all: Memo<Vec<Summary>>) -> impl IntoView {
+    let (words, lang) = (SecretWords::here(), Boot::here().lang);
+    let is_new = path.is_empty();
+    let path = RwSignal::new(if is_new { format!("{}/", viewer::group_for_new("")) } else { path });
+    let (name, restart) = (NodeRef::<html::Input>::new(), NodeRef::<html::Input>::new());
+    let value = NodeRef::<html::Textarea>::new();
+    // Read from the DOM elements, so that text typed before hydration is included.
+    let read = Callback::new(move |()| {
+        let path = name.get_untracked().map(|field| field.value()).unwrap_or_default();
+        let value = value.get_untracked().map(|field| field.value()).unwrap_or_default();
+        secrets::set(
+            lang,
+            &path,
+            &value,
+            restart.get_untracked().is_some_and(|checkbox| checkbox.checked()),
+        )
+    });
+    let help = move || {
+        let exists = secrets::parse_path(lang, &path.get())
+            .is_ok_and(|path| all.with(|all| all.iter().any(|secret| secret.path == path)));
+        if exists { words.exists } else { words.path_help }
+    };
+    view! {
+        <SecretForm action=SET title=words.set read=read>
+            <div class="field">
+                <label for="secret-path">{words.path}</label>
+                <input node_ref=name class="in" id="secret-path" name="path" value=path.get_untracked() readonly=!is_new autofocus=is_new required=true
+                    autocomplete="off" autocapitalize="off" spellcheck="false" aria-describedby="path-help" on:input=move |event| path.set(event_target_value(&event))/>
+                <span class="help" id="path-help" aria-live="polite">{help}</span>
+            </div>
+            <div class="field">
+                <label for="secret-value">{words.value}</label>
+                <textarea node_ref=value class="in code" id="secret-value" name="value" rows="5" autofocus=!is_new required=true
+                    autocomplete="off" autocapitalize="off" spellcheck="false" aria-describedby="value-help"></textarea>
+                <span class="help" id="value-help">{words.value_help}</span>
+            </div>
+            <label class="check"><input node_ref=restart type="checkbox" id="secret-restart" name="restart" value="true"/>{words.restart}</label>
+        </SecretForm>
+    }
+}
+
+#[component]
+fn DeleteSecret(path: String) -> impl IntoView {
+    let words = SecretWords::here();
+    let (change, shown) = (secrets::delete(Boot::here().lang, &path), path.clone());
+    let read = Callback::new(move |()| change.clone());
+    view! {
+        <SecretForm action=DELETE title=words.delete_title read=read>
+            <input type="hidden" name="path" value=path/>
+            <p><code>{shown}</code></p>
+            <p>{words.delete_help}</p>
+        </SecretForm>
+    }
+}
+
+#[component]
+fn SecretForm(
+    action: &'static str,
+    title: &'static str,
+    read: ReadForm,
+    children: Children,
+) -> impl IntoView {
+    let (lang, toasts, close) = (Boot::here().lang, Toasts::here(), Modal::here().closing());
+    let (problem, is_busy) = (RwSignal::new(None::<String>), RwSignal::new(false));
+    let submit = move |event: SubmitEvent| {
+        event.prevent_default();
+        let change = match read.run(()) {
+            Ok(_) if is_busy.get_untracked() => return,
+            Ok(change) => change,
+            Err(text) => return problem.set(Some(text.to_owned())),
+        };
+        is_busy.set(true);
+        leptos::task::spawn_local(async move {
+            let notification = done(&change);
+            let result = send(change, false).await;
+            is_busy.try_set(false);
+            match result {
+                Ok(outcome) => {
+                    announce(lang, toasts, &notification, &outcome);
+                    close.try_run(());
+                }
+                Err(refusal) => {
+                    problem.try_set(Some(secrets::explain(lang, &refusal)));
+                }
+            }
+        });
+    };
+    let banner = move || {
+        problem.get().map(|text| view! { <div class="banner danger" role="alert" data-testid="form-errors"><Icon name="warn"/><div class="grow">{text}</div></div> })
+    };
+    let class = if action == DELETE { "btn danger solid" } else { "btn primary" };
+    view! {
+        <Dialog title=title.to_owned() size="small" on_close=close>
+            <form class="dialog-form" method="post" action=format!("/ui/do/{action}") on:submit=submit>
+                <FormFields fields=Vec::new()/>
+                <div class="body">{banner}{children()}</div>
+                <footer>
+                    <span class="grow"></span>
+                    <button type="button" class="btn scripted" data-testid="dialog-cancel" on:click=move |_| close.run(())>{AppWords::here().cancel}</button>
+                    <button type="submit" class=class data-testid="dialog-confirm">{title}</button>
+                </footer>
+            </form>
+        </Dialog>
+    }
+    .into_any()
+}

@@ -1,0 +1,80 @@
+//! The "Strategy" tab of an app: its upgrade, rebalancing and drain settings.
+//!
+//! All fields are always rendered, and the style sheet hides those that do not apply. This lets the form adapt to the
+//! user's choices without JavaScript, and avoids recreating fields while the user types.
+
+mod draft;
+mod fields;
+
+use console_data::AppDetail;
+use kit::boot::Boot;
+use kit::components::{FormFields, Icon, Toasts};
+use kit::viewer::{self, ForDeployers};
+use leptos::ev::SubmitEvent;
+use leptos::prelude::*;
+
+use self::draft::Draft;
+use self::fields::{Kinds, Number, Rebalance, Steps};
+use crate::i18n::traffic::TrafficWords;
+use crate::strategy_form::Field;
+
+/// The "Strategy" tab. Unsaved input is discarded when the user switches to another app.
+#[component]
+pub(super) fn StrategyTab(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
+    move || {
+        let app = id.get();
+        view! { <Sheet detail=detail app=app/> }
+    }
+}
+
+#[component]
+fn Sheet(detail: Memo<AppDetail>, app: String) -> impl IntoView {
+    let words = TrafficWords::here();
+    let (lang, toasts) = (Boot::here().lang, Toasts::here());
+    let draft = Draft::new(Memo::new(move |_| detail.with(|detail| detail.strategy.clone())));
+    let is_read_only = !viewer::may_deploy(&app);
+    let hidden = vec![("subject".to_owned(), app.clone())];
+    let submit = move |event: SubmitEvent| {
+        event.prevent_default();
+        draft.save(app.clone(), lang, toasts);
+    };
+    view! {
+        <form class="panel strategy" method="post" action="/ui/do/strategy" data-testid="strategy" on:submit=submit>
+            <FormFields fields=hidden/>
+            <fieldset class="all-fields" disabled=is_read_only>
+                <Kinds draft=draft/>
+                <Steps draft=draft/>
+                <div class="pair for-blue-green">
+                    <Number draft=draft field=Field::SwitchWait label=words.switch_wait help=words.switch_wait_help placeholder=words.manual/>
+                    <Number draft=draft field=Field::Keep label=words.keep help=words.keep_help/>
+                </div>
+                <div class="pair">
+                    <div class="for-stages"><Number draft=draft field=Field::Timeout label=words.timeout help=words.timeout_help/></div>
+                    <Number draft=draft field=Field::Drain label=words.drain help=words.drain_help/>
+                </div>
+                <Rebalance draft=draft/>
+            </fieldset>
+            <ForDeployers><Buttons draft=draft/></ForDeployers>
+        </form>
+    }
+}
+
+#[component]
+fn Buttons(draft: Draft) -> impl IntoView {
+    let words = TrafficWords::here();
+    let refusal = move || {
+        draft.refusal.get().map(|text| {
+            view! { <div class="banner danger" role="alert" data-testid="form-errors"><Icon name="warn"/><div class="grow">{text}</div></div> }
+        })
+    };
+    let state = move || if draft.is_in_effect() { words.in_effect } else { words.unsaved };
+    view! {
+        {refusal}
+        <div class="row">
+            <button type="submit" class="btn primary" data-testid="strategy-save">{words.save}</button>
+            <button type="button" class="btn scripted" data-testid="strategy-discard" on:click=move |_| draft.discard()>{words.discard}</button>
+            <span class="dim" role="status" data-testid="strategy-state">{state}</span>
+        </div>
+        <p class="muted">{words.applies}</p>
+    }
+}

@@ -1,0 +1,193 @@
+//! Requests made by the cluster console.
+
+pub mod audit;
+
+use console_data::{
+    AgentDetail, AgentRow, Frameworks, Home, ListQuery, MaintenancePlan, Overview, Page, RoleList,
+    ZnodeLookup, ZnodeQuery,
+};
+use kit::api::Pending;
+#[cfg(not(feature = "hydrate"))]
+use kit::backend::ClusterBackend;
+use kit::backend::ConsoleError;
+use kit::boot::Lang;
+use leptos::ev::SubmitEvent;
+
+use crate::i18n::switches::SwitchWords;
+
+/// The queries for the three task lists on the home page.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct HomeQuery {
+    /// "Active Tasks"; its query parameters have no prefix.
+    pub active: ListQuery,
+    /// "Unreachable Tasks"; its query parameters start with `u-`.
+    pub unreachable: ListQuery,
+    /// "Completed Tasks"; its query parameters start with `c-`.
+    pub completed: ListQuery,
+}
+
+impl HomeQuery {
+    /// Parses the three list queries from a query string.
+    pub fn from_query(query: &str) -> Self {
+        Self {
+            active: ListQuery::from_query(query, ""),
+            unreachable: ListQuery::from_query(query, "u-"),
+            completed: ListQuery::from_query(query, "c-"),
+        }
+    }
+
+    /// Formats the three list queries as a query string.
+    pub fn to_query(&self) -> String {
+        let parts = [
+            self.active.to_query(""),
+            self.unreachable.to_query("u-"),
+            self.completed.to_query("c-"),
+        ];
+        parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("&")
+    }
+}
+
+#[cfg(not(feature = "hydrate"))]
+mod side {
+    use kit::api::ask;
+
+    use super::{
+        AgentDetail, AgentRow, ClusterBackend, Frameworks, Home, HomeQuery, ListQuery,
+        MaintenancePlan, Overview, Page, Pending, RoleList, SubmitEvent, ZnodeLookup, ZnodeQuery,
+    };
+
+    pub(super) fn overview() -> Pending<Overview> {
+        ask::<dyn ClusterBackend, _, _>(|backend| backend.overview())
+    }
+    pub(super) fn home(query: HomeQuery) -> Pending<Home> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| {
+            backend.home(query.active, query.unreachable, query.completed)
+        })
+    }
+    pub(super) fn agents(query: ListQuery) -> Pending<Page<AgentRow>> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.agents(query))
+    }
+    pub(super) fn agent(id: String) -> Pending<AgentDetail> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.agent(id))
+    }
+    pub(super) fn frameworks(query: ListQuery) -> Pending<Frameworks> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.frameworks(query))
+    }
+    pub(super) fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.znode(query))
+    }
+    pub(super) fn maintenance(filter: String) -> Pending<MaintenancePlan> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.maintenance(filter))
+    }
+    pub(super) fn roles() -> Pending<RoleList> {
+        ask::<dyn ClusterBackend, _, _>(|backend| backend.roles())
+    }
+    /// Does nothing: submit events occur only in the browser.
+    pub(super) fn submit(_event: &SubmitEvent) -> Option<Pending<(u16, String)>> {
+        None
+    }
+}
+
+#[cfg(feature = "hydrate")]
+mod side {
+    use console_data::escape;
+    use kit::api::fetch;
+
+    use super::{
+        AgentDetail, AgentRow, Frameworks, Home, HomeQuery, ListQuery, MaintenancePlan, Overview,
+        Page, Pending, RoleList, SubmitEvent, ZnodeLookup, ZnodeQuery,
+    };
+
+    pub(super) fn overview() -> Pending<Overview> {
+        fetch::json("/ui/api/v1/cluster".to_owned())
+    }
+    pub(super) fn home(query: HomeQuery) -> Pending<Home> {
+        fetch::json(format!("/ui/api/v1/home?{}", query.to_query()))
+    }
+    pub(super) fn agents(query: ListQuery) -> Pending<Page<AgentRow>> {
+        fetch::json(format!("/ui/api/v1/agents?{}", query.to_query("")))
+    }
+    pub(super) fn agent(id: String) -> Pending<AgentDetail> {
+        fetch::json(format!("/ui/api/v1/agents/{}", escape(&id)))
+    }
+    pub(super) fn frameworks(query: ListQuery) -> Pending<Frameworks> {
+        fetch::json(format!("/ui/api/v1/frameworks?{}", query.to_query("")))
+    }
+    pub(super) fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
+        fetch::json(format!("/ui/api/v1/zookeeper?{}", query.to_query()))
+    }
+    pub(super) fn maintenance(filter: String) -> Pending<MaintenancePlan> {
+        fetch::json(format!("/ui/api/v1/maintenance?q={}", escape(&filter)))
+    }
+    pub(super) fn roles() -> Pending<RoleList> {
+        fetch::json("/ui/api/v1/roles".to_owned())
+    }
+    pub(super) fn submit(event: &SubmitEvent) -> Option<Pending<(u16, String)>> {
+        let form = leptos::prelude::event_target::<web_sys::HtmlFormElement>(event);
+        let data = web_sys::FormData::new_with_form(&form).ok()?;
+        let fields = web_sys::UrlSearchParams::new_with_str_sequence_sequence(&data).ok()?;
+        let (path, body) = (form.action(), fields.to_string().as_string()?);
+        Some(Box::pin(async move {
+            let sent =
+                fetch::send_as("application/x-www-form-urlencoded", "POST", &path, Some(&body));
+            sent.await.map_err(|reason| super::ConsoleError::Unavailable { reason })
+        }))
+    }
+}
+
+/// Loads the cluster summary shown next to the tables.
+pub fn overview() -> Pending<Overview> {
+    side::overview()
+}
+
+/// Loads the home page.
+pub fn home(query: HomeQuery) -> Pending<Home> {
+    side::home(query)
+}
+
+/// Lists agents.
+pub fn agents(query: ListQuery) -> Pending<Page<AgentRow>> {
+    side::agents(query)
+}
+
+/// Loads one agent.
+pub fn agent(id: String) -> Pending<AgentDetail> {
+    side::agent(id)
+}
+
+/// Lists frameworks.
+pub fn frameworks(query: ListQuery) -> Pending<Frameworks> {
+    side::frameworks(query)
+}
+
+/// Looks up a node of the ZooKeeper tree.
+pub fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
+    side::znode(query)
+}
+
+/// Loads the maintenance schedule of the machines that match `filter`.
+pub fn maintenance(filter: String) -> Pending<MaintenancePlan> {
+    side::maintenance(filter)
+}
+
+/// Lists roles.
+pub fn roles() -> Pending<RoleList> {
+    side::roles()
+}
+
+/// Submits a form without leaving the page. The form is the one that fired `event`.
+pub fn submit(event: &SubmitEvent, lang: Lang) -> Pending<()> {
+    let (sent, reload) = (side::submit(event), SwitchWords::of(lang).reload);
+    let refused = |message: &str| ConsoleError::Refused { message: message.to_owned() };
+    Box::pin(async move {
+        let (status, body) = sent.ok_or_else(|| refused(reload))?.await?;
+        // A non-JSON response is an HTML page, such as the sign-in page.
+        let response: serde_json::Value =
+            serde_json::from_str(&body).map_err(|_| refused(reload))?;
+        if status == 200 {
+            Ok(())
+        } else {
+            Err(refused(response["message"].as_str().unwrap_or(reload)))
+        }
+    })
+}

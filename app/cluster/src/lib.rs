@@ -1,0 +1,32 @@
+//! Pages of the cluster console (port 5050).
+#![forbid(unsafe_code)]
+#![recursion_limit = "512"]
+#![expect(
+    unreachable_pub,
+    reason = "the component macro generates `pub` items even for private components"
+)]
+
+mod agent;
+mod agent_actions;
+mod agents;
+pub mod api;
+mod audit;
+mod dialog;
+mod frameworks;
+mod home;
+mod i18n;
+mod links;
+mod maintenance;
+mod roles;
+mod settings;
+mod tasks;
+mod zookeeper;
+
+pub use agent::AgentPage;
+pub use agents::AgentsPage;
+pub use audit::AuditPage;
+pub use frameworks::FrameworksPage;
+pub use home::HomePage;
+pub use maintenance::MaintenancePage;
+pub use roles::RolesPage;
+pub use zookeeper::ZooKeeperPage;

@@ -1,0 +1,79 @@
+//! The fields of the maintenance dialogs. Users select machines from a list, because a mistyped name would match no
+//! agent.
+
+use console_data::{MachineName, MaintenancePlan};
+use kit::boot::{Boot, Now};
+use kit::format;
+use leptos::prelude::*;
+
+use crate::dialog::{Action, dialogs, input};
+use crate::i18n::switches::{self, SwitchWords};
+
+const HOUR: u64 = 3_600_000;
+
+/// The dialogs of the maintenance page. The URL identifies the machine that a dialog applies to.
+pub(super) fn forms(plan: Memo<MaintenancePlan>) -> AnyView {
+    let actions = &[Action::AddWindow, Action::CancelWindow, Action::TakeDown, Action::BringUp];
+    dialogs(actions, move |action, subject| {
+        let subject = MachineName::from_key(&subject);
+        match action {
+            Action::AddWindow => Some(new_window(&plan.get(), subject.as_ref())),
+            _ => same_window(&plan.get(), action, &subject?),
+        }
+    })
+}
+
+fn new_window(plan: &MaintenancePlan, subject: Option<&MachineName>) -> AnyView {
+    let (words, now) = (SwitchWords::here(), Now::here().get_untracked());
+    let tomorrow = format::iso((now / HOUR + 24) * HOUR)[..16].to_owned();
+    let others = plan.unscheduled.iter().filter(|name| Some(*name) != subject);
+    let boxes = subject.into_iter().chain(others).map(|name| checkbox(name, Some(name) == subject));
+    (
+        input(
+            "start",
+            "datetime-local",
+            words.start,
+            tomorrow,
+            &switches::time_zone(Boot::here().lang, now),
+        ),
+        input("hours", "number", words.hours, "2".to_owned(), words.hours_hint),
+        machines(boxes.collect()),
+        plan.has_more.then(|| view! { <p class="muted">{words.more_machines}</p> }),
+    )
+        .into_any()
+}
+
+/// Lists the machines that share a maintenance window with `subject`. Machines other than `subject` are preselected
+/// only if the action cancels the window.
+fn same_window(plan: &MaintenancePlan, action: Action, subject: &MachineName) -> Option<AnyView> {
+    let window = plan.scheduled.iter().find(|row| row.name == *subject)?.window;
+    let is_down = action == Action::BringUp;
+    let rows = plan.scheduled.iter().filter(|row| row.window == window && row.is_down == is_down);
+    let boxes =
+        rows.map(|row| checkbox(&row.name, action == Action::CancelWindow || row.name == *subject));
+    let period = switches::period(Boot::here().lang, window);
+    Some((view! { <b>{period}</b> }, machines(boxes.collect())).into_any())
+}
+
+fn machines(boxes: Vec<AnyView>) -> AnyView {
+    let words = SwitchWords::here();
+    let nothing = boxes.is_empty().then_some(words.no_machines);
+    view! {
+        <fieldset class="field">
+            <legend class="lbl">{words.machines}</legend>
+            <div class="machine-choices">{boxes}{nothing}</div>
+        </fieldset>
+    }
+    .into_any()
+}
+
+fn checkbox(name: &MachineName, is_checked: bool) -> AnyView {
+    view! {
+        <label class="check">
+            <input type="checkbox" name="machine" value=name.key() checked=is_checked/>
+            {name.label().to_owned()}
+            <span class="muted mono">{name.ip.clone()}</span>
+        </label>
+    }
+    .into_any()
+}

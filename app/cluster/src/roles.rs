@@ -1,0 +1,117 @@
+//! Roles with their weights and allocations, `/ui/roles`.
+
+use console_data::{Amount, RoleList, RoleRow, Topic};
+use kit::boot::Boot;
+use kit::components::{Crumb, Crumbs, Modal, PageTitle, ResourceBar};
+use kit::format;
+use kit::live::{Live, Rows, live_page};
+use leptos::prelude::*;
+
+use super::dialog::{Action, dialogs, input};
+use super::settings::settings;
+use crate::api;
+use crate::i18n::ClusterWords;
+use crate::i18n::switches::{self, SwitchWords};
+
+/// The list of roles.
+#[component]
+pub fn RolesPage() -> impl IntoView {
+    live_page(Memo::new(|_| ()), &[Topic::Agent, Topic::Framework], |()| api::roles(), roles)
+}
+
+fn roles(live: Live<RoleList>) -> AnyView {
+    let (cluster, words, lang) = (ClusterWords::here(), SwitchWords::here(), Boot::here().lang);
+    let modal = Modal::here();
+    let (rows, total) = (live.pick(|list| list.rows.clone()), live.pick(|list| list.total));
+    let allowed = live.pick(move |list| {
+        let names = list.rows.iter().filter(|row| row.is_allowed).map(|row| row.name.as_str());
+        if list.is_restricted {
+            names.collect::<Vec<_>>().join(", ")
+        } else {
+            words.any_role.to_owned()
+        }
+    });
+    let timeout = live.pick(move |list| switches::limit(lang, list.offer_timeout_ms));
+    let heads = [
+        cluster.role,
+        words.weight,
+        cluster.frameworks,
+        cluster.cpus,
+        cluster.gpus,
+        cluster.mem,
+        cluster.disk,
+        cluster.max_share,
+    ];
+    let heads = heads.into_iter().map(|head| view! { <th scope="col">{head}</th> }).collect_view();
+    let table = view! {
+        <table class="tbl to-cards tall" data-testid="table-roles">
+            <caption class="sr">{cluster.roles}</caption>
+            <thead><tr>{heads}<th scope="col" class="act"><span class="sr">{words.actions}</span></th></tr></thead>
+            <tbody><Rows rows=rows key=|row: &RoleRow| row.name.clone() cells=move |row| cells(row, total, modal)/></tbody>
+        </table>
+    }
+    .into_any();
+    view! {
+        <PageTitle text=cluster.roles/>
+        <div class="shell solo">
+            <main class="main" id="main">
+                <Crumbs steps=vec![Crumb::link(cluster.master, "/"), Crumb::here(cluster.roles)]/>
+                <div class="page-head">
+                    <h1>{cluster.roles}</h1>
+                    <span class="grow"></span>
+                    {Action::SetWeight.link(Action::SetWeight.href(modal, ""), "btn primary")}
+                </div>
+                <section class="panel">
+                    <div class="scroll">{table}</div>
+                    {move || rows.with(Vec::is_empty).then(|| view! { <p class="empty sm" data-testid="empty">{words.no_roles}</p> })}
+                </section>
+                {settings(vec![(words.allowed_roles, "--roles", allowed), (words.offer_timeout, "--offer_timeout", timeout)])}
+            </main>
+        </div>
+        {dialogs(&[Action::SetWeight], move |_, role| Some(fields(&rows.get(), role)))}
+    }
+    .into_any()
+}
+
+fn cells(row: Memo<RoleRow>, total: Memo<Amount>, modal: Modal) -> AnyView {
+    let cluster = ClusterWords::here();
+    let RoleRow { name, is_allowed, .. } = row.get_untracked();
+    let edit = Action::SetWeight
+        .link(Action::SetWeight.href(modal, &name), "btn sm")
+        .filter(|_| is_allowed);
+    let bar = move |label: &'static str, pick: fn(Amount) -> f64, text: fn(f64) -> String| {
+        let values =
+            Signal::derive(move || (pick(row.with(|row| row.allocated)), pick(total.get())));
+        let part = Signal::derive(move || text(values.get().0));
+        let whole = Signal::derive(move || text(values.get().1));
+        view! { <td data-l=label><ResourceBar part=part whole=whole values=values/></td> }
+            .into_any()
+    };
+    view! {
+        <td class="head"><span class="name">{name}</span></td>
+        <td data-l=SwitchWords::here().weight data-testid="cell-weight">{move || row.with(|row| row.weight.to_string())}</td>
+        <td data-l=cluster.frameworks>{move || row.with(|row| row.frameworks.join(", "))}</td>
+        {bar(cluster.cpus, |amount| amount.cpus, format::number)}
+        {bar(cluster.gpus, |amount| amount.gpus, format::number)}
+        {bar(cluster.mem, |amount| amount.mem, format::mebibytes)}
+        {bar(cluster.disk, |amount| amount.disk, format::mebibytes)}
+        <td data-l=cluster.max_share>{move || row.with(|row| format::share(row.max_share))}</td>
+        <td class="act">{edit}</td>
+    }
+    .into_any()
+}
+
+/// Renders the weight input, plus an input for the role name if `role` is not in `rows`.
+fn fields(rows: &[RoleRow], role: String) -> AnyView {
+    let words = SwitchWords::here();
+    let (role, weight) = match rows.iter().find(|row| row.name == role) {
+        Some(row) => (
+            view! { <input type="hidden" name="role" value=role/><b>{row.name.clone()}</b> }
+                .into_any(),
+            row.weight,
+        ),
+        None => (input("role", "text", ClusterWords::here().role, role, ""), 1.0),
+    };
+    (role, input("weight", "number", words.weight, weight.to_string(), words.weight_hint))
+        .into_any()
+}

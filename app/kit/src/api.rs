@@ -1,0 +1,79 @@
+//! Data access for the pages. Only this module, and the `api` of each group of pages, sends requests.
+//!
+//! On the server, a request goes directly to the backend stored in the leptos context, and must finish by the page's
+//! deadline. In the browser, a request goes to `/ui/api/v1/…` on the same origin. Callers use the same function in both
+//! cases.
+
+#[cfg(any(feature = "hydrate", test))]
+mod etag_cache;
+#[cfg(feature = "hydrate")]
+pub mod fetch;
+mod refusal;
+
+use console_data::{DeploymentList, FindResults};
+use futures_util::future::BoxFuture;
+
+pub use self::refusal::Refusal;
+use crate::backend::ConsoleError;
+
+/// A boxed `'static` future that resolves to the requested data or an error.
+pub type Pending<T> = BoxFuture<'static, Result<T, ConsoleError>>;
+
+/// Searches for apps and agents whose names contain `text`.
+pub fn find(text: &str) -> Pending<FindResults> {
+    #[cfg(feature = "hydrate")]
+    return fetch::json(format!("/ui/api/v1/find?q={}", console_data::escape(text)));
+    #[cfg(not(feature = "hydrate"))]
+    {
+        // Never called on the server: only typing in the browser triggers a search.
+        let _ = text;
+        Box::pin(std::future::ready(Ok(FindResults::default())))
+    }
+}
+
+/// Lists the deployments that are in progress. Only the browser asks; the server puts their number into the page.
+pub(crate) fn running_deployments() -> Pending<DeploymentList> {
+    #[cfg(feature = "hydrate")]
+    return fetch::json(format!(
+        "/ui/api/v1/deployments?{}",
+        console_data::DeploymentsQuery::default().to_query()
+    ));
+    #[cfg(not(feature = "hydrate"))]
+    Box::pin(std::future::ready(Ok(DeploymentList::default())))
+}
+
+/// Sends a request only to find out whether the session has ended.
+#[cfg(feature = "hydrate")]
+pub(crate) fn check_session() {
+    leptos::task::spawn_local(async {
+        let _ = fetch::send("GET", "/ekiden/v1/whoami", None).await;
+    });
+}
+
+/// Calls the backend stored in the leptos context. Gives up at the page's deadline.
+#[cfg(not(feature = "hydrate"))]
+pub fn ask<B, T, F>(query: F) -> Pending<T>
+where
+    B: Send + Sync + ?Sized + 'static,
+    T: Send + 'static,
+    F: for<'a> FnOnce(&'a B) -> crate::backend::BackendFuture<'a, T> + Send + 'static,
+{
+    use futures_util::future::{Either, select};
+    use leptos::prelude::use_context;
+
+    let backend = use_context::<std::sync::Arc<B>>();
+    let deadline = use_context::<crate::backend::Deadline>();
+    Box::pin(async move {
+        let Some(backend) = backend else {
+            return Err(ConsoleError::Unavailable {
+                reason: "this console has no such page".to_owned(),
+            });
+        };
+        let response = query(&*backend);
+        let Some(deadline) = deadline else { return response.await };
+        match select(response, (deadline.0)()).await {
+            Either::Left((response, _)) => response,
+            Either::Right(_) => Err(ConsoleError::Late),
+        }
+    })
+}

@@ -1,0 +1,79 @@
+//! Strings for the page frame and list controls.
+
+use crate::words;
+
+words! {
+    /// Strings for the page frame and list controls.
+    ShellWords {
+        skip: "Skip to content", "跳到正文";
+        console_switch: "Console", "控制台";
+        cluster: "Cluster", "集群";
+        apps: "Apps", "应用";
+        main_navigation: "Main", "主导航";
+        breadcrumb: "Breadcrumb", "当前位置";
+        menu: "Menu", "菜单";
+        keys: "Keyboard shortcuts", "键盘快捷键";
+        key_find: "Filter the table", "筛选表格";
+        key_create: "Create Application", "创建应用";
+        key_apps: "Applications", "应用";
+        key_deployments: "Deployments", "部署";
+        changes: "Changes", "变更";
+        secrets: "Secrets", "密钥";
+        key_home: "Master", "主节点 Master";
+        key_agents: "Agents", "节点 Agents";
+        key_frameworks: "Frameworks", "框架 Frameworks";
+        key_times: "Relative or exact times", "切换相对时间和准确时间";
+        key_close: "Close a dialog, leave a field", "关闭对话框，离开输入框";
+        key_help: "Show this list", "显示此列表";
+        search: "Search", "搜索";
+        search_all: "Search apps, agents and pages", "搜索应用、节点和页面";
+        nothing_found: "Nothing found.", "没有找到任何内容。";
+        page: "Page", "页面";
+        app: "Application", "应用";
+        agent: "Agent", "节点 Agent";
+        frameworks: "Frameworks", "框架 Frameworks";
+        agents: "Agents", "节点 Agents";
+        roles: "Roles", "角色";
+        maintenance: "Maintenance", "维护";
+        zookeeper: "ZooKeeper", "ZooKeeper";
+        applications: "Applications", "应用";
+        deployments: "Deployments", "部署";
+        live: "Live", "实时";
+        polling: "Polling", "轮询";
+        reconnecting: "Reconnecting…", "正在重新连接…";
+        theme_system: "Theme: system", "主题：跟随系统";
+        theme_light: "Theme: light", "主题：浅色";
+        theme_dark: "Theme: dark", "主题：深色";
+        other_language: "中文", "English";
+        find: "Find...", "查找…";
+        pages: "Pages", "分页";
+        copy_id: "Copy ID", "复制 ID";
+        copied: "Copied!", "已复制！";
+        copy_by_hand: "Press Ctrl+C or ⌘C to copy", "按 Ctrl+C 或 ⌘C 复制";
+        all: "All", "全部";
+        download: "Download", "下载";
+        view: "View", "查看";
+        not_found_title: "Page Not Found", "页面不存在";
+        not_found_text: "The requested page does not exist.", "请求的页面不存在。";
+        back_to_cluster: "Go to the cluster", "返回集群首页";
+        back_to_apps: "Go to Applications", "返回应用列表";
+        refused: "Nothing was changed", "未做任何更改";
+        force: "Stop the deployment and continue", "停止该部署并继续";
+        no_data_title: "No data right now", "暂时没有数据";
+        late: "The data is taking too long. Retrying…", "数据加载时间过长，正在重试…";
+        offline: "Connection lost.", "连接已断开。";
+        unreachable: "The server did not respond. Check whether the change was applied before you try again.", "服务器没有响应。请先确认更改是否已执行，再重试。";
+        stale: "Showing the last data received.", "显示的是最近一次收到的数据。";
+        no_script: "JavaScript is off. This page reloads every 30 seconds.", "JavaScript 已关闭，本页每 30 秒自动刷新。";
+        no_bundle: "This build has no live updates. Reload to see changes.", "此版本不含实时页面，请刷新以查看变化。";
+        open_without_credentials: "Anyone who can reach this address can change the cluster: it accepts connections from other machines and requires no login. To require one, run this on a master:", "任何能访问此地址的人都可以更改本集群：它接受来自其他机器的连接，并且没有设置账户。要启用登录，请在主节点上运行：";
+        disk_full: "The master's disk is full. Changes are refused until space is freed; stored data is safe and can still be read.", "主节点磁盘已满。腾出空间之前无法进行更改；已保存的数据是安全的，仍可读取。";
+        log_problem: "The master cannot store changes right now, so they are refused. Stored data is safe and can still be read.", "主节点目前无法保存更改，因此更改会被拒绝。已保存的数据是安全的，仍可读取。";
+        loading: "Loading…", "加载中…";
+        close: "Close", "关闭";
+        copy_command: "Copy command", "复制命令";
+        healthy: "Healthy", "健康";
+        unhealthy: "Unhealthy", "不健康";
+        audit: "Audit", "审计";
+    }
+}

@@ -1,0 +1,22 @@
+//! What the pages of both consoles are built from: components, live data, formats and shared strings.
+//!
+//! The server renders complete pages (feature `ssr`); the browser then hydrates them (feature `hydrate`) and keeps them
+//! up to date. Rendering never reads the clock, because the browser's initial render must match the server's.
+//!
+//! **Invariant.** This crate knows no page, and nothing of the server that provides the data.
+#![forbid(unsafe_code)]
+#![recursion_limit = "512"]
+#![expect(
+    unreachable_pub,
+    reason = "the component macro generates `pub` items even for private components"
+)]
+
+pub mod api;
+pub mod backend;
+pub mod boot;
+pub mod components;
+pub mod format;
+pub mod i18n;
+pub mod live;
+pub mod session;
+pub mod viewer;
