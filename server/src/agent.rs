@@ -39,6 +39,8 @@ pub(crate) use self::config::{AgentConfig, Commands, Engine, FetchConfig, ImageG
 pub(crate) use self::reconfiguration::{Policy, UnknownPolicy};
 pub(crate) use self::work_dir::admitted_ip;
 
+use host::clock::Clock;
+
 use self::activity::Activity;
 use self::driver::Driver;
 use self::effects::EffectRunner;
@@ -49,7 +51,6 @@ use self::link::Link;
 use self::prober::Prober;
 use self::reconfiguration::Offered;
 use self::work_dir::WorkDir;
-use crate::clock::Clock;
 
 /// Capacity of the driver's command queue; senders wait while it is full.
 const INBOX: usize = 4_096;

@@ -55,9 +55,9 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
+use host::address::MasterAddress;
 use tracing::{info, warn};
 
-use crate::address::MasterAddress;
 use crate::cli::flags::{CaFlags, ClusterCommand, ZkFlags};
 
 /// Mesos, ZooKeeper and Marathon in one program.

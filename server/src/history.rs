@@ -25,7 +25,7 @@ pub(crate) use self::http::cluster_routes;
 pub(crate) use self::sharing::share;
 pub(crate) use self::tasks::{EarlierTasks, follow as follow_tasks};
 
-use crate::clock::Clock;
+use host::clock::Clock;
 
 /// Name of the database file in the work directory.
 const FILE: &str = "history.sqlite";

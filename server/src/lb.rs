@@ -43,8 +43,9 @@ use self::control::Control;
 use self::feed::Feed;
 use self::haproxy::Haproxy;
 pub(crate) use self::plan::Settings;
+use host::shutdown;
+
 use crate::auth::Login;
-use crate::shutdown;
 use crate::web::{Access, Site, listen};
 
 /// How the load balancer is set up.

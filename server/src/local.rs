@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
+use host::shutdown;
 use tokio::sync::mpsc;
 
 use self::control::{Action, Request};
@@ -25,7 +26,6 @@ use self::data::DataFolder;
 use self::node::{Ended, Kind, Node, Plan};
 use crate::auth::Login;
 use crate::flags::{LocalCommand, LocalFlags};
-use crate::shutdown;
 
 /// Maximum time from startup until the cluster's consoles respond.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -162,7 +162,7 @@ impl Cluster {
             ));
             return;
         }
-        let (scheme, master) = (crate::tls::scheme(), self.flags.net.host(1));
+        let (scheme, master) = (net::tls::scheme(), self.flags.net.host(1));
         print_line(&format!("cluster console       {scheme}://{master}:5050/"));
         print_line(&format!("application console   {scheme}://{master}:8080/ui/"));
         let others: Vec<_> =

@@ -4,41 +4,25 @@
 //! services of a master node or an agent, and `local.rs` runs a whole cluster.
 #![forbid(unsafe_code)]
 
-mod address;
 mod agent;
 mod audit;
 mod auth;
 mod build_info;
-mod certificate;
 mod cli;
-mod client;
-mod clock;
-mod cluster_secret;
 mod console;
-mod detector;
-mod discovery;
 mod dns;
 mod driver;
-mod durable;
-mod duration;
-mod file_lock;
 mod flags;
 mod history;
 mod lb;
 mod leader;
 mod local;
-mod log;
 mod marathon;
 mod master;
 mod members;
 mod memory;
 mod nodes;
 mod operator;
-mod probe;
-mod readiness;
-mod settings_file;
-mod shutdown;
-mod tls;
 mod web;
 mod zookeeper;
 
@@ -48,12 +32,12 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Parser as _;
+use host::log::LogConfig;
+use net::tls::Role;
 
 use crate::flags::{
     AgentFlags, Cli, Command, LocalFlags, MarathonNode, MasterNode, Read, Sources, Stop,
 };
-use crate::log::LogConfig;
-use crate::tls::Role;
 
 /// Exit status if the flags are invalid.
 const INVALID_FLAGS: u8 = 2;
@@ -95,7 +79,7 @@ fn main() -> ExitCode {
         Command::Lb(args) => flags::lb(&Sources::of_process(args.words)).map(Task::Lb),
         Command::Local(flags) => Ok(Task::Local(flags)),
         Command::Cluster(command) => return manage(command),
-        Command::Ca(flags) => Err(match cli::ca::run(flags, clock::Clock.wall()) {
+        Command::Ca(flags) => Err(match cli::ca::run(flags, host::clock::Clock.wall()) {
             Ok(text) => Stop::Answer(text),
             Err(error) => Stop::Problems(vec![format!("{error:#}")]),
         }),

@@ -34,7 +34,8 @@ pub(crate) use event_stream::{EventStream, Events};
 pub(crate) use handle::{AskError, Handle};
 pub(crate) use webhooks::{CallbackUrl, WebhookConfig};
 
-use crate::clock::Clock;
+use host::clock::Clock;
+
 use crate::members::Backups;
 use handle::Replies;
 use leading::Candidate;

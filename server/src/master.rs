@@ -23,12 +23,11 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use coordination::{Election, Session, Storage};
+use host::clock::Clock;
 use master_core::Snapshot;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-
-use crate::clock::Clock;
 
 pub(crate) use self::config::MasterConfig;
 pub(crate) use self::http::visible;

@@ -12,7 +12,8 @@ use tracing::info;
 use wire::members::{BACKUP_PATH, Member, Members, NewMember, PATH, Replacement, Role, Status};
 
 pub(crate) use self::backups::Backups;
-use crate::address::{PEER_PORT, Server};
+use host::address::{PEER_PORT, Server};
+
 use crate::web::ApiError;
 
 /// Lists all masters; empty while this master has no contact with the raft leader.

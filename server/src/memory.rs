@@ -14,7 +14,7 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 mod tests {
     use std::time::Duration;
 
-    use crate::clock::Clock;
+    use host::clock::Clock;
 
     const PEAK: usize = 128 << 20;
     const BLOCK: usize = 128;

@@ -27,9 +27,10 @@ pub(crate) use self::agent::agent;
 pub(crate) use self::dns::dns;
 pub(crate) use self::marathon::marathon;
 pub(crate) use self::master::master;
+use host::{readiness, shutdown};
+
 use crate::auth::Gate;
 use crate::web::{Site, listen};
-use crate::{readiness, shutdown};
 
 /// State shared by all services of a process.
 struct Process {

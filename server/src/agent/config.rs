@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use agent_core::NetworkDns;
 use containerizer::{CredentialFiles, OutputLimit};
+use host::address::ZkUrl;
+use host::cluster_secret::ClusterSecret;
 use model::{Attributes, Resources};
 use proto::mesos::v1::DomainInfo;
 
 use super::reconfiguration::Policy;
-use crate::address::ZkUrl;
 use crate::auth::{Login, MasterCheck};
-use crate::cluster_secret::ClusterSecret;
 
 /// Configuration of an agent.
 #[derive(Debug, Clone)]

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agent_core::{Agent, Command, Effect, Entry, Record, Snapshot};
+use host::clock::Clock;
 use runtime::{Pipeline, Released};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -15,7 +16,6 @@ use tracing::{debug, info, warn};
 use super::effects::EffectRunner;
 use super::journal::{self, Journal};
 use super::work_dir::{self, WorkDir};
-use crate::clock::Clock;
 
 /// Pause between attempts to write to a full disk.
 const RETRY: Duration = Duration::from_secs(1);

@@ -5,6 +5,7 @@
 //! instead, using the space preallocated for that file.
 
 use agent_core::{Agent, Record};
+use host::clock::Clock;
 use tracing::{info, warn};
 
 use super::activity::Activity;
@@ -12,7 +13,6 @@ use super::config::Retention;
 use super::journal::{Error, Journal};
 use super::sandboxes;
 use super::work_dir::WorkDir;
-use crate::clock::Clock;
 
 /// Opens the journal at startup. Also returns any records that could not be written at startup because the disk is
 /// full. The caller must write them later.

@@ -11,13 +11,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use containerizer::{Docker, Error, LocalImage, Removal};
+use host::clock::Clock;
+use host::durable;
 use serde::{Deserialize, Serialize};
 use tracing::{debug, info, warn};
 
 use super::config::ImageGc;
 use super::sandboxes;
-use crate::clock::Clock;
-use crate::durable;
 
 /// Maximum number of images that the agent tracks. Beyond this limit, the agent stops tracking the least recently used
 /// images. It never deletes an image that it no longer tracks.

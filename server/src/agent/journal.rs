@@ -18,11 +18,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use agent_core::Record;
+use host::durable;
 use tokio::task::spawn_blocking;
 
 use self::format::{Content, Refusal};
 use self::reserve::Reserve;
-use crate::durable;
 
 /// The journal is compacted once it exceeds this many bytes and has more than doubled since the last compaction.
 const COMPACTION_THRESHOLD: u64 = 16 << 20;

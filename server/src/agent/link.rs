@@ -12,10 +12,13 @@ use std::time::Duration;
 
 use agent_core::{Command, ConnectionId};
 use bytes::{Buf, Bytes, BytesMut};
+use host::cluster_secret::{ClusterSecret, Nonce, Nonces, Proof, Side};
 use http::{HeaderMap, StatusCode, header};
 use http_body_util::{BodyExt, Empty};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
+use net::detector::{CONNECT_TIMEOUT, Detector};
+use net::tls;
 use prost::Message;
 use proto::link::{AgentFrame, EPOCH, MAX_FRAME, MasterFrame, NONCE, PATH, PROOF, PROTOCOL, split};
 use proto::recordio;
@@ -29,9 +32,6 @@ use tracing::{debug, info, warn};
 
 use super::AgentConfig;
 use crate::auth::{Login, MasterCheck, Notice, WANTS_NOTICES};
-use crate::cluster_secret::{ClusterSecret, Nonce, Nonces, Proof, Side};
-use crate::detector::{CONNECT_TIMEOUT, Detector};
-use crate::tls;
 
 /// Capacity of the link task's command queue and of the outgoing frame queue. If either overflows, the connection is
 /// dropped, and the next registration reports everything again.

@@ -23,14 +23,13 @@ use agent_core::Command;
 use agent_core::check::{Outcome, Probe, ProbeAction};
 use containerizer::{TaskAccess, TaskNetwork};
 use futures_util::FutureExt as _;
+use net::probe::{HttpRequest, HttpResponse};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::debug;
-
-use crate::probe::{HttpRequest, HttpResponse};
 
 /// Maximum number of concurrent connection attempts; further probes wait.
 const MAX_CONCURRENT_CONNECTIONS: usize = 256;

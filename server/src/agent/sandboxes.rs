@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use agent_core::Snapshot;
+use host::clock::Clock;
 use model::Timestamp;
 use tokio::sync::watch;
 use tracing::{debug, info};
@@ -20,7 +21,6 @@ use tracing::{debug, info};
 use super::activity::Activity;
 use super::config::Retention;
 use super::work_dir;
-use crate::clock::Clock;
 
 /// Minimum age at which a sandbox may be removed, however full the disk is.
 const MIN_AGE: Duration = Duration::from_secs(60);

@@ -23,6 +23,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::{Request, StatusCode};
 use axum::response::Response;
+use host::clock::Clock;
 use http_body_util::BodyExt;
 use model::{Attributes, Resources};
 use tempfile::TempDir;
@@ -33,7 +34,6 @@ use tower::ServiceExt;
 use self::master::Master;
 use super::reconfiguration::Policy;
 use super::{AgentConfig, Commands, Engine, FetchConfig, Retention};
-use crate::clock::Clock;
 
 /// An agent that runs in this process.
 struct Running {

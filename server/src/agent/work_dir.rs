@@ -21,14 +21,14 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use agent_core::{Entry, Record};
+use host::durable;
+use host::file_lock::FileLock;
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 
 use super::config::AgentConfig;
 use super::journal::{self, Journal};
 use super::reconfiguration::{Offered, Policy};
-use crate::durable;
-use crate::file_lock::FileLock;
 
 /// Why the work directory cannot be used.
 #[derive(Debug, thiserror::Error)]

@@ -6,10 +6,9 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use host::clock::Clock;
 use store::{AuditRecord, History, Record};
 use wire::audit::Outcome;
-
-use crate::clock::Clock;
 
 const PERIOD: Duration = Duration::from_secs(60);
 pub(super) const PER_ADDRESS: usize = 30;

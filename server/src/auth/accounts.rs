@@ -10,6 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordination::{Election, Fence, Namespace, Session};
+use host::clock::Clock;
+use host::cluster_secret::ClusterSecret;
+use host::durable;
 use http::{HeaderName, StatusCode};
 use tokio::sync::{Mutex, watch};
 use tokio::time::{sleep, timeout};
@@ -21,9 +24,6 @@ use super::passwords::Passwords;
 use super::records::{Basis, Checked, PREFIX, Records, Writes};
 use super::throttle::Throttle;
 use super::{Credential, Credentials, Identity, Redacted, failure};
-use crate::clock::Clock;
-use crate::cluster_secret::ClusterSecret;
-use crate::durable;
 use crate::web::ApiError;
 
 /// The name of the file that holds a full-access token. The file is in a master's work directory.

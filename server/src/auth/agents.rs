@@ -13,8 +13,11 @@ use axum::extract::State;
 use axum::routing::post;
 use axum::{Json, Router};
 use futures_util::FutureExt as _;
+use host::clock::Clock;
+use host::durable;
 use http::request::Parts;
 use http::{Method, Uri};
+use net::{client, tls};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -24,8 +27,6 @@ use super::credentials::Presented;
 use super::gate::{self, Admitted, Denied};
 use super::throttle::Throttle;
 use super::{Accounts, Credentials, Identity, Redacted, Role};
-use crate::clock::Clock;
-use crate::{client, durable, tls};
 
 /// Header that an agent sends to indicate that it supports [`Notice`] messages.
 pub(crate) const WANTS_NOTICES: &str = "ekiden-account-notices";

@@ -13,6 +13,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, StreamExt as _};
+use host::clock::Clock;
 use http::header::{ACCEPT, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
 use http::{HeaderValue, StatusCode};
@@ -26,7 +27,6 @@ use super::realms::Realm;
 use super::records::{Basis, Records};
 use super::{Accounts, Caller, Identity, MasterCheck, Rules, Service, failure, sessions, throttle};
 use crate::audit::{self, Note};
-use crate::clock::Clock;
 use crate::web::ApiError;
 
 /// How long the response to an account change may be delayed while this master's replica catches up.

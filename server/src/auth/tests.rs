@@ -11,6 +11,8 @@ use axum::response::Response;
 use axum::routing::get;
 use bytes::Bytes;
 use coordination::{Config, Election, Leadership, Node, NodeId};
+use host::clock::Clock;
+use host::cluster_secret::ClusterSecret;
 use http::Request;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -19,8 +21,6 @@ use tower::ServiceExt as _;
 use super::records::{Basis, Records, SESSION_SECONDS};
 use super::*;
 use crate::audit::samples::Recorder;
-use crate::clock::Clock;
-use crate::cluster_secret::ClusterSecret;
 
 const PASSWORD: &str = "long enough";
 static NOBODY: Login = Login::None;

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use model::Timestamp;
+use net::tls::AUTHORITY_FILE;
+use net::tls::authority::{self, AUTHORITY_KEY_FILE, Authority, YEAR};
 
 use super::flags::CaFlags;
-use crate::tls::AUTHORITY_FILE;
-use crate::tls::authority::{self, AUTHORITY_KEY_FILE, Authority, YEAR};
 
 /// Runs the command, and returns what to print.
 pub(crate) fn run(flags: CaFlags, now: Timestamp) -> Result<String> {
@@ -39,9 +39,10 @@ pub(crate) fn run(flags: CaFlags, now: Timestamp) -> Result<String> {
 
 #[cfg(test)]
 mod tests {
+    use host::duration::FlagDuration;
+    use net::tls::authority::Holder;
+
     use super::*;
-    use crate::duration::FlagDuration;
-    use crate::tls::authority::Holder;
 
     #[test]
     fn a_renewal_replaces_every_certificate_once() {

@@ -8,16 +8,16 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail};
 use bytes::Bytes;
+use host::address::MasterAddress;
 use http::header::{ACCEPT, CONTENT_TYPE, LOCATION};
 use http::{Method, Request, Response, StatusCode};
 use http_body_util::BodyExt as _;
+use net::{client, tls};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
 
-use crate::address::MasterAddress;
 use crate::auth::Login;
-use crate::{client, tls};
 
 /// How long to wait for one server before asking the next.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);

@@ -4,13 +4,13 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use coordination::NodeId;
+use host::clock::Clock;
+use host::durable;
 use http::Method;
 use wire::members::{BACKUP_PATH, Member, Members, NewMember, PATH, Replacement, Role};
 
 use crate::cli::Client;
 use crate::cli::flags::{ClusterCommand, MemberCommand};
-use crate::clock::Clock;
-use crate::durable;
 
 pub(crate) async fn run(command: ClusterCommand) -> anyhow::Result<String> {
     match command {

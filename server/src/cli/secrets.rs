@@ -5,10 +5,10 @@ use std::io::{IsTerminal as _, Read, stdin};
 use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
+use host::address::authority;
 use http::Method;
 use wire::secrets::{List, MAX_BYTES, PATH, Summary};
 
-use crate::address::authority;
 use crate::cli::Client;
 use crate::cli::flags::{SecretCommand, SecretFlags};
 

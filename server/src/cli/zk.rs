@@ -40,7 +40,7 @@ fn run(flags: &ZkFlags) -> Result<()> {
     let outcome = runtime.block_on(async {
         tokio::select! {
             outcome = Box::pin(perform(flags, &mut sessions)) => outcome,
-            Ok(signal) = crate::shutdown::requested(false) => match flags.command {
+            Ok(signal) = host::shutdown::requested(false) => match flags.command {
                 ZkCommand::Watch { .. } => Ok(()),
                 _ => bail!("interrupted by {signal}"),
             },

@@ -139,8 +139,8 @@ impl ClusterConsole {
         let known = snapshot.agents.get(&AgentId::from(agent)).ok_or_else(|| no_agent(agent))?;
         Ok(format!(
             "{}://{}/files",
-            crate::tls::scheme(),
-            crate::address::authority(known.ip(), known.port())
+            net::tls::scheme(),
+            host::address::authority(known.ip(), known.port())
         ))
     }
 }

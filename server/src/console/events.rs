@@ -13,10 +13,9 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::routing::get;
 use console_data::{Change, HEARTBEAT, RESYNC, Topic};
 use futures_util::stream::{self, Stream};
+use host::clock::Clock;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-
-use crate::clock::Clock;
 
 /// Minimum time between two bursts of events on one stream.
 const SPACING: Duration = Duration::from_millis(100);

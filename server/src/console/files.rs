@@ -28,10 +28,10 @@ use hyper::body::Incoming;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use kit::backend::{BackendFuture, ConsoleError};
+use net::tls::{Connector, Role, with_causes};
 use serde::de::DeserializeOwned;
 
 use crate::auth::Login;
-use crate::tls::{Connector, Role, with_causes};
 
 /// How long an agent may take to start responding.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);

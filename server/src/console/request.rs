@@ -7,10 +7,10 @@ use axum::response::{IntoResponse, Redirect, Response};
 use console_data::query_pairs;
 use kit::boot::{Boot, ConsoleKind, Lang, Theme};
 use kit::viewer::User;
+use net::tls;
 
 use super::Site;
 use crate::auth::Caller;
-use crate::tls;
 use crate::web::forwarded;
 
 /// The context available to a page before any data is loaded.

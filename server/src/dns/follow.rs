@@ -11,8 +11,11 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bytes::Bytes;
 use futures_util::future::join_all;
+use host::clock::Clock;
 use http::{Request, StatusCode, header};
 use http_body_util::BodyExt as _;
+use net::detector::Detector;
+use net::{client, tls};
 use tokio::net::lookup_host;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -24,9 +27,6 @@ use super::Server;
 use super::names::{Data, Records};
 use super::zone::Zone;
 use crate::auth::Login;
-use crate::clock::Clock;
-use crate::detector::Detector;
-use crate::{client, tls};
 
 const RETRY: Duration = Duration::from_millis(250);
 /// Time limit for connecting, fetching the list of masters, or resolving a host.

@@ -12,13 +12,13 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
 use axum::{Json, Router};
+use host::address::MasterAddress;
 use serde_json::{Value, json};
 use wire::directory::Entry;
 
 use super::answer::kind;
 use super::names::{Data, NAME_SERVER, Records};
 use super::{Server, Settings};
-use crate::address::MasterAddress;
 
 /// Maximum age of the DNS records, as long as a master is reachable.
 const REFRESH_SECONDS: u32 = 1;

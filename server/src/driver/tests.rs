@@ -18,7 +18,7 @@ use super::*;
 
 mod full;
 mod thread;
-use crate::clock::Clock;
+use host::clock::Clock;
 
 /// Longest wait for a condition.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -8,17 +8,17 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use containerizer::OutputLimit;
+use host::address::MasterAddress;
+use host::duration::FlagDuration;
+use host::log::MesosLevel;
 use model::{Attributes, Resources};
 use proto::mesos::v1::DomainInfo;
 
 use super::declare::flags;
 use super::value::{FromText, List, WithText, json};
 use super::{FlagBytes, FlagContainerDns, FlagImageGc, Isolation};
-use crate::address::MasterAddress;
 use crate::agent::{Engine, Policy};
 use crate::auth::{Acls, Credential, Credentials};
-use crate::duration::FlagDuration;
-use crate::log::MesosLevel;
 use crate::web::{AllowedHost, AllowedOrigin};
 
 pub(super) use unsupported::UNSUPPORTED;

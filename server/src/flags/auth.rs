@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use host::settings_file;
+
 use super::value::{FlagValue, FromText, WithText, json};
 use super::{AgentFlags, MarathonFlags, MasterFlags};
 use crate::auth::{Acls, Credential, Credentials, Login, Redacted, Rules, Service};
-use crate::settings_file;
 
 impl FlagValue for Credentials {
     fn parse(text: &str) -> Result<Self, String> {

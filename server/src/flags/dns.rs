@@ -3,12 +3,13 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
+use host::address::MasterAddress;
+use host::duration::FlagDuration;
+
 use super::declare::flags;
 use super::value::{FlagValue, List};
 use super::{FlagSet as _, Group, Program, Read, Sources, Stop, TlsFlags, tls};
-use crate::address::MasterAddress;
 use crate::dns::{Domain, Resolver};
-use crate::duration::FlagDuration;
 use crate::web::AllowedHost;
 
 /// `ekiden dns`.

@@ -5,8 +5,9 @@
 
 use std::path::Path;
 
+use host::settings_file::{settings, text};
+
 use super::flag::Flag;
-use crate::settings_file::{settings, text};
 
 /// Reads the value of `flag` from a file.
 pub(super) fn value(path: &Path, flag: &Flag) -> Result<String, String> {

@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
+use host::address::split_credentials;
+
 use super::flag::{Flag, Group, Program, State};
 use super::value::FlagValue;
 use super::{command_line, file, packaged};
-use crate::address::split_credentials;
 
 /// Name of the flag whose value replaces `/` as the root directory for configuration files.
 pub(super) const ROOT_FLAG: &str = "config_root";

@@ -1,9 +1,10 @@
 //! The values of the `--logging_level` flag. Mesos and Marathon both have this flag, but use different names for the
 //! levels.
 
+use host::log::{LogConfig, MarathonLevel, MesosLevel};
+
 use super::value::FlagValue;
 use super::{AgentFlags, MarathonNode, MasterNode};
-use crate::log::{LogConfig, MarathonLevel, MesosLevel};
 
 impl FlagValue for MesosLevel {
     fn parse(text: &str) -> Result<Self, String> {

@@ -8,13 +8,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::address::{MasterAddress, ZkUrl};
+use host::log::MarathonLevel;
 use marathon_core::{OLD_APP_FORM, Settings};
 
 use super::declare::flags;
 use super::value::{FlagValue, List};
-use crate::address::{MasterAddress, ZkUrl};
 use crate::auth::{Credential, Redacted};
-use crate::log::MarathonLevel;
 use crate::marathon::{CallbackUrl, MarathonConfig, WebhookConfig};
 use crate::web::AllowedOrigin;
 

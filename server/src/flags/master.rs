@@ -9,6 +9,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use allocator::{MinimumAllocatable, Weight};
+use host::address::ZkUrl;
+use host::duration::FlagDuration;
+use host::log::MesosLevel;
 use model::Role;
 
 use self::allocation::Rate;
@@ -16,11 +19,8 @@ use super::FlagBytes;
 use super::declare::flags;
 use super::services::Services;
 use super::value::{List, WithText};
-use crate::address::ZkUrl;
 use crate::auth::{Acls, Credentials};
-use crate::duration::FlagDuration;
 use crate::history::Bounds;
-use crate::log::MesosLevel;
 use crate::web::AllowedHost;
 
 pub(super) use unsupported::UNSUPPORTED;

@@ -2,9 +2,10 @@
 //!
 //! Error messages never include a setting's value, because it may be a password.
 
+use host::settings_file;
+
 use super::layers::{TASK_PREFIX, switch_value};
 use super::{AGENT, Group, Layers, MARATHON, MASTER, Program, zookeeper};
-use crate::settings_file;
 
 /// An environment variable counts as a security setting if a word in its name starts with one of these prefixes.
 const TOPICS: [&str; 8] =

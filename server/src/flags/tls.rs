@@ -6,12 +6,12 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Result, bail, ensure};
+use net::tls::{self, ClientCheck, Identity, Role, ServerCheck, Settings};
 use rustls::version::{TLS12, TLS13};
 use tracing::warn;
 
 use super::declare::flags;
 use super::{Flag, FlagSet as _, MarathonFlags};
-use crate::tls::{self, ClientCheck, Identity, Role, ServerCheck, Settings};
 
 flags! {
     /// Flags for TLS.

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use host::address::Server;
+
 use super::MasterFlags;
 use super::zookeeper::ZooKeeperFiles;
-use crate::address::Server;
 
 /// The configured masters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

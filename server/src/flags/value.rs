@@ -5,10 +5,9 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use host::address::{MasterAddress, ZkUrl};
+use host::settings_file;
 use model::{Attributes, Resources};
-
-use crate::address::{MasterAddress, ZkUrl};
-use crate::settings_file;
 
 /// Type of a flag's value.
 pub(crate) trait FlagValue: Sized {
@@ -143,7 +142,7 @@ macro_rules! via_from_str_and_display {
 
 via_from_str_and_display!(
     super::FlagBytes,
-    crate::duration::FlagDuration,
+    host::duration::FlagDuration,
     super::FlagContainerDns,
     super::FlagImageGc
 );

@@ -7,9 +7,10 @@ mod options;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use host::address::Server;
+use host::settings_file;
+
 use self::options::ClientOptions;
-use crate::address::Server;
-use crate::settings_file;
 
 /// The cluster configuration read from `zoo.cfg` and `myid`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::clock::Clock;
 use imbl::OrdMap;
 use marathon_core::effect::Refusal;
 use marathon_core::run_spec::VersionedRunSpec;
@@ -20,7 +21,6 @@ use store::{Caller, DeploymentRecord, History, Outcome, Record, VersionRecord};
 use tracing::{error, warn};
 use wire::marathon::{ApiPost, DeploymentPlan, Event};
 
-use crate::clock::Clock;
 use crate::marathon::Handle;
 
 /// How long a new leader waits for the history file before starting without it.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use console_data::TaskRow;
+use host::clock::Clock;
 use master_core::{Framework, Snapshot, Task};
 use model::{Epoch, FrameworkId, Timestamp};
 use proto::mesos::v1::task_status::Reason;
@@ -12,7 +13,6 @@ use store::{History, PageQuery, Record, TaskFilter, TaskRecord};
 use tokio::sync::watch;
 use tracing::{debug, warn};
 
-use crate::clock::Clock;
 use crate::console::cluster::{Published, amount_of, task_row};
 
 /// How many tasks the console shows from before the current leader was elected. The number matches the master's limit

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use host::readiness;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 use tracing::{debug, error, info, warn};
@@ -18,7 +19,6 @@ use super::haproxy::Haproxy;
 use super::machine::{self, Machine};
 use super::plan::{Plan, Settings, identifier};
 use super::servers::Loaded;
-use crate::readiness;
 
 /// Retry interval for ports that are in use and for failed changes.
 const RETRY: Duration = Duration::from_secs(2);

@@ -20,7 +20,9 @@ use anyhow::Context as _;
 use axum::Router;
 use axum::extract::{self, Path};
 use axum::routing::get;
+use host::cluster_secret::ClusterSecret;
 use http::StatusCode;
+use net::certificate::seal::Seal;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::info;
@@ -30,8 +32,6 @@ use self::acme::{Authority, Orderer};
 use self::follower::Follower;
 use self::store::Store;
 use super::client::Client;
-use crate::certificate::seal::Seal;
-use crate::cluster_secret::ClusterSecret;
 
 /// How long this balancer delays its response to an ACME challenge if it does not know the challenge's token yet. The
 /// CA may send the challenge before this balancer has read the certificate order that contains the token.

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use bytes::Bytes;
+use host::address::Server;
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, Method, Request, StatusCode};
 use http_body_util::BodyExt as _;
+use net::tls::{self, Role, Stream};
 use tokio::time::timeout;
 
-use crate::address::Server;
 use crate::auth::Login;
-use crate::tls::{self, Role, Stream};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout for response headers. It is longer than a long poll, but short enough that this balancer can try another
@@ -108,6 +108,6 @@ async fn connect(master: &str) -> Result<Stream> {
 
 async fn exchange(stream: Stream, request: Request<Bytes>) -> Result<(StatusCode, Bytes)> {
     let (head, body) =
-        timeout(HEAD_TIMEOUT, crate::client::send(stream, request)).await??.into_parts();
+        timeout(HEAD_TIMEOUT, net::client::send(stream, request)).await??.into_parts();
     Ok((head.status, timeout(BODY_TIMEOUT, body.collect()).await??.to_bytes()))
 }

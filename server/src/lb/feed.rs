@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use bytes::Bytes;
+use host::durable;
 use http::{HeaderMap, Method};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -18,7 +19,6 @@ use wire::routes::{BALANCERS_PATH, ROUTES_PATH, Report, Routes};
 
 use super::admin::Status;
 use super::client::Client;
-use crate::durable;
 
 /// Interval between reports to Marathon. A new leader does not know this balancer until the balancer's next report.
 const HEARTBEAT: Duration = Duration::from_secs(1);

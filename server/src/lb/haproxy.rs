@@ -8,6 +8,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use host::durable;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::{Child, Command};
@@ -16,7 +17,6 @@ use tokio::time::{Instant, sleep, timeout};
 use super::config;
 use super::control::Control;
 use super::plan::{Plan, Settings};
-use crate::durable;
 
 /// The file that lists the certificates of the running configuration.
 pub(super) const CERTIFICATES: &str = "haproxy.certs";

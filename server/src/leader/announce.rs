@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use coordination::{Election, Leader, Session};
+use net::discovery::{Role, ZooKeeper};
 use tokio::time::sleep;
-
-use crate::discovery::{Role, ZooKeeper};
 
 /// How often to check whether the leader is ready, while it is loading its state or is suspended.
 const READY_POLL: Duration = Duration::from_millis(50);

@@ -16,15 +16,15 @@ use axum::{Json, Router};
 use bytes::Bytes;
 use coordination::{Cluster, Election, Session};
 use futures_util::{StreamExt as _, stream};
+use host::cluster_secret::ClusterSecret;
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use model::Epoch;
+use net::client;
+use net::tls::{self, Role};
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use crate::client;
-use crate::cluster_secret::ClusterSecret;
-use crate::tls::{self, Role};
 use crate::web::relay::{self, Relayed};
 use crate::web::{self};
 
@@ -83,7 +83,7 @@ impl Forwarder {
     fn remote(&self) -> Option<Remote> {
         let leader = self.session.election(self.election).borrow().clone()?;
         let address = match self.election {
-            Election::Mesos => crate::discovery::master_address(&leader.content)?,
+            Election::Mesos => net::discovery::master_address(&leader.content)?,
             Election::Marathon => String::from_utf8_lossy(&leader.content).into_owned(),
         };
         (self.has_peers() && leader.session != Some(self.session.id()))

@@ -2,11 +2,12 @@
 
 use std::path::PathBuf;
 
+use host::clock::Clock;
+use net::tls::authority::{Authority, Holder, YEAR};
+use net::tls::{self, Role, Settings};
+
 use super::data::DataFolder;
 use super::node::{Kind, Plan};
-use crate::clock::Clock;
-use crate::tls::authority::{Authority, Holder, YEAR};
-use crate::tls::{self, Role, Settings};
 
 /// Name of the client certificate that this process and the user's CLI commands use.
 const ADMIN: &str = "admin";

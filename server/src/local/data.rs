@@ -4,10 +4,10 @@ use std::fs::OpenOptions;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use host::cluster_secret::ClusterSecret;
+use host::durable;
+use host::file_lock::FileLock;
 
-use crate::cluster_secret::ClusterSecret;
-use crate::durable;
-use crate::file_lock::FileLock;
 use crate::flags::LocalFlags;
 
 const SECRET: &str = "cluster_secret";

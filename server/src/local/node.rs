@@ -7,12 +7,12 @@ use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
 use anyhow::Context as _;
+use host::address::PEER_PORT;
 use rustix::process::{Pid, Signal, geteuid, kill_process};
 use tokio::process::{ChildStdin, Command};
 use tokio::sync::{mpsc, watch};
 
 use super::data::DataFolder;
-use crate::address::PEER_PORT;
 use crate::flags::LocalFlags;
 
 /// How long a node may take to exit after SIGTERM before it gets SIGKILL.

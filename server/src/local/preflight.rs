@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bytes::Bytes;
+use host::address::MasterAddress;
 use http::Method;
+use net::client;
+use net::tls::{self, Role};
 use tokio::net::TcpStream;
 use wire::members::Member;
 
 use super::node::{DNS_API_PORT, Kind, Plan};
-use crate::address::MasterAddress;
 use crate::auth::Login;
 use crate::cli::flags::MemberCommand;
 use crate::cli::{Client, members};
-use crate::client;
 use crate::flags::LocalFlags;
-use crate::tls::{self, Role};
 use crate::web::listen;
 
 const POLL: Duration = Duration::from_millis(50);

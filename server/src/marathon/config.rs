@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use net::certificate::seal::Seal;
+use net::discovery::Latch;
 use tokio::sync::watch;
 
 use super::WebhookConfig;
 use crate::auth::Login;
-use crate::certificate::seal::Seal;
-use crate::discovery::Latch;
 use crate::web::AllowedOrigin;
 
 /// Marathon's configuration. The defaults match the flag defaults of the original Marathon.
@@ -89,6 +89,6 @@ impl MarathonConfig {
     pub(crate) fn webui_url(&self) -> String {
         self.webui_url
             .clone()
-            .unwrap_or_else(|| format!("{}://{}", crate::tls::marathon_scheme(), self.address()))
+            .unwrap_or_else(|| format!("{}://{}", net::tls::marathon_scheme(), self.address()))
     }
 }

@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use host::address::MasterAddress;
 use http::uri::Authority;
 use http::{Request, StatusCode, header};
+use net::discovery::ZooKeeper;
+use net::{client, tls};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::TaskTracker;
 use tracing::warn;
 
-use crate::address::MasterAddress;
 use crate::auth::Login;
-use crate::discovery::ZooKeeper;
-use crate::{client, tls};
 
 /// A cheap request for finding the leader: the leader answers the request, and the other masters redirect it.
 /// `/redirect` is unsuitable, because even the leader answers it with a redirect. Following the leader's redirect would

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use coordination::{NoSpace, Storage};
+use host::clock::Clock;
 use marathon_core::effect::Reply;
 use marathon_core::{Command, Marathon, Snapshot};
 use model::{Instant, RequestId, Timestamp};
@@ -14,7 +15,6 @@ use tokio::sync::{oneshot, watch};
 
 use super::config::MarathonConfig;
 use super::event_stream::{EventStream, Events};
-use crate::clock::Clock;
 use crate::driver;
 
 /// How long a change waits for a suspended leader to get its lease back.

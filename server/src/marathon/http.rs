@@ -61,11 +61,12 @@ use wire::marathon::PostedApp;
 pub(crate) use access::scope_of;
 pub(crate) use backend::Backend;
 
+use host::log::{self, Levels};
+use net::certificate::seal::Seal;
+
 use self::abdication::Abdication;
 use self::error::ApiError;
 use super::metrics::Metrics;
-use crate::certificate::seal::Seal;
-use crate::log::{self, Levels};
 use crate::web::full_disk::{self, StoringApi};
 use crate::web::query;
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use coordination::{Election, Leadership, Session};
+use host::clock::Clock;
 use marathon_core::{Command, Marathon, Start, records};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -20,7 +21,6 @@ use super::handle::Replies;
 use super::metrics::Metrics;
 use super::scheduler::{self, Scheduler};
 use super::{prober, webhooks};
-use crate::clock::Clock;
 use crate::driver::{self, Fenced};
 use crate::leader;
 

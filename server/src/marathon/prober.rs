@@ -10,12 +10,12 @@ use futures_util::{Stream, StreamExt as _};
 use marathon_core::health::{Outcome, ProbeAction, ProbeId, ProbeRequest, ProbeResponse};
 use marathon_core::run_spec::Scheme;
 use marathon_core::{Command, Marathon};
+use net::probe::HttpRequest;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::UnboundedReceiverStream;
 
 use crate::driver;
-use crate::probe::HttpRequest;
 
 /// How much of a response body is kept for the readiness results, in bytes.
 const BODY_LIMIT: usize = 16 * 1_024;

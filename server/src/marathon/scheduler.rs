@@ -26,13 +26,14 @@ use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use self::calls::Backlog;
 pub(super) use self::calls::{Calls, Outgoing, calls};
+use host::clock::Clock;
+use net::discovery::master_address;
+
 use self::connection::{Connection, ConnectionError, Subscription};
 use super::config::MarathonConfig;
 use super::event_stream::Events;
 use super::metrics::Metrics;
 use super::secrets;
-use crate::clock::Clock;
-use crate::discovery::master_address;
 use crate::driver;
 
 /// Pause after a failed subscription, doubling up to [`MAX_PAUSE`].

@@ -6,10 +6,9 @@ use bytes::Bytes;
 use marathon_core::Snapshot;
 use marathon_core::secret::SecretPath;
 use model::Timestamp;
+use net::certificate::seal::{Purpose, Seal};
 use proto::mesos::v1;
 use serde::{Deserialize, Serialize};
-
-use crate::certificate::seal::{Purpose, Seal};
 
 /// The content of a secret's document. It has no `Debug`, so that it cannot be logged.
 #[derive(Serialize, Deserialize)]

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use host::cluster_secret::ClusterSecret;
 use model::{Epoch, MasterId};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::{MasterInfo, master_info};
 
 use crate::auth::Accounts;
 use crate::build_info::{Build, MESOS_VERSION};
-use crate::cluster_secret::ClusterSecret;
 
 /// Settings of the Mesos master.
 #[derive(Debug, Clone)]

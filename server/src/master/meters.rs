@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use coordination::{Lease, Member, Role, Session, WriteError, Zxid};
 use futures_util::future::BoxFuture;
+use host::clock::Clock;
 use master_core::{Command, Effect, Master, Snapshot, Timer, record};
 use model::{Instant, RecordWrite};
 use runtime::{Core, Now, Output};
 use tokio::sync::watch;
 
-use crate::clock::Clock;
 use crate::driver::Journal;
 
 /// Timer metric for loading the records after an election.

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use axum::extract::State;
 use bytes::Bytes;
 use coordination::Cluster;
+use host::durable;
 use http::StatusCode;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use crate::durable;
 use crate::web::ApiError;
 
 /// Limits how many backups are held in memory at once, because each is as large as the whole cluster state.

@@ -5,13 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use containerizer::CredentialFiles;
+use host::clock::Clock;
+use host::cluster_secret::ClusterSecret;
 
 use super::address::{self, Address, AddressFlags, ThisMachine};
 use super::{Process, warn_if_loopback_only, warn_when_open};
 use crate::agent::{self, AgentConfig, Retention};
 use crate::auth::{Gate, Login, MasterCheck, Source};
-use crate::clock::Clock;
-use crate::cluster_secret::ClusterSecret;
 use crate::flags::{self, AgentFlags};
 use crate::web::{Access, Site, listen};
 
@@ -145,7 +145,7 @@ pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
     });
     let hosts = flags.allowed_hosts.0;
     let access = Access::new(address.ip(), hosts, flags.access_control_allow_origin.0)
-        .with_tls(crate::tls::cluster())
+        .with_tls(net::tls::cluster())
         .with_member(&config.hostname)
         .behind(gate);
     // Trust only the master hosts that are named in the configuration, not those discovered through ZooKeeper. Anyone

@@ -4,13 +4,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use net::detector::Detector;
 use tokio::net::UdpSocket;
 use tracing::{info, warn};
 
 use super::Process;
 use super::address::{Address, AddressFlags, ThisMachine};
 use crate::auth::Login;
-use crate::detector::Detector;
 use crate::dns::{Server, Settings, follow, http, sockets};
 use crate::flags::DnsFlags;
 use crate::web::{Access, Site, listen};

@@ -6,10 +6,9 @@
 
 use std::path::Path;
 
+use host::cluster_secret::ClusterSecret;
+use net::certificate::seal::Seal;
 use tracing::warn;
-
-use crate::certificate::seal::Seal;
-use crate::cluster_secret::ClusterSecret;
 
 /// Derives the encryption key from `secret`, or else from the secret file in `work_dir`. If that file is missing, it is
 /// created only when this is the only master (`is_alone`). If several masters each created the file, they would end up
@@ -43,8 +42,9 @@ pub(super) fn seal(
 
 #[cfg(test)]
 mod tests {
+    use net::certificate::seal::Purpose;
+
     use super::*;
-    use crate::certificate::seal::Purpose;
 
     #[test]
     fn data_encrypted_by_a_single_master_stays_readable_when_the_cluster_grows() {

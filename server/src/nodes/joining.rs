@@ -9,6 +9,9 @@ use anyhow::{Context as _, ensure};
 use axum::response::{IntoResponse as _, Response};
 use axum::{Json, Router};
 use coordination::{Config, Network, Node, NodeId, StartError, Tcp, Timing};
+use host::clock::Clock;
+use host::cluster_secret::ClusterSecret;
+use host::{readiness, shutdown};
 use http::{HeaderMap, StatusCode, header};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -18,11 +21,8 @@ use tracing::{info, warn};
 
 use super::address::Address;
 use super::position::Position;
-use crate::clock::Clock;
-use crate::cluster_secret::ClusterSecret;
 use crate::flags::MasterNode;
 use crate::web::{Access, Site, listen};
-use crate::{readiness, shutdown};
 
 /// Binds the peer port, which is optional in a cluster with only one master.
 pub(super) async fn bind(
@@ -92,7 +92,7 @@ pub(super) fn config(
     Config {
         network: listener.map(|listener| {
             let secret = secret.map(ClusterSecret::bytes);
-            let tcp = match crate::tls::cluster() {
+            let tcp = match net::tls::cluster() {
                 Some(tls) => Tcp::encrypted(listener, secret, tls),
                 None => Tcp::new(listener, secret),
             };

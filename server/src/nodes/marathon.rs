@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use coordination::{Config, NodeId};
+use host::clock::Clock;
+use net::discovery::{Latch, ZooKeeper};
+use net::tls::{self, Endpoint};
 use tokio::sync::watch;
 use tracing::warn;
 
@@ -14,12 +17,9 @@ use super::address::{Address, AddressFlags, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
 use super::{Process, joining};
 use crate::auth::Login;
-use crate::clock::Clock;
-use crate::discovery::{Latch, ZooKeeper};
 use crate::flags::{MarathonFlags, MarathonNode};
 use crate::history::Bounds;
 use crate::marathon::{MarathonConfig, detect};
-use crate::tls::{self, Endpoint};
 use crate::web::{Access, listen};
 
 /// Retention limits for the history, equal to a master's defaults.

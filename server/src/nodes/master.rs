@@ -4,6 +4,7 @@
 use std::iter;
 use std::net::SocketAddr;
 
+use host::address::Server;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tracing::warn;
@@ -12,7 +13,6 @@ use super::address::{self, Address, AddressFlags, System as _, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
 use super::position::Position;
 use super::{Process, client_port, joining, peer_discovery, warn_if_loopback_only};
-use crate::address::Server;
 use crate::auth::Rules;
 use crate::flags::MasterNode;
 use crate::marathon::MarathonConfig;
@@ -78,7 +78,7 @@ async fn bind(
 ) -> anyhow::Result<Vec<(TcpListener, Access)>> {
     // Every agent keeps a connection open, so the master needs many file descriptors.
     zookeeper::raise_file_limit();
-    let mut sockets = vec![(SocketAddr::new(address.listen, flags.port), crate::tls::cluster())];
+    let mut sockets = vec![(SocketAddr::new(address.listen, flags.port), net::tls::cluster())];
     if flags.services.has_marathon() {
         sockets.extend(super::marathon::sockets(marathon, address.listen));
     }

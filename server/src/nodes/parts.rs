@@ -8,22 +8,22 @@ use std::time::Duration;
 use axum::{Extension, Router};
 use console_data::Topic;
 use coordination::{Election, Node};
+use host::address::{ZkUrl, authority};
+use host::clock::Clock;
+use host::cluster_secret::ClusterSecret;
+use net::discovery::ZooKeeper;
 use store::History;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use super::address::Address;
 use super::{Process, warn_when_open};
-use crate::address::{ZkUrl, authority};
 use crate::audit::Trail;
 use crate::auth::{self, Accounts, Exposure, Gate, Login, Rules, Source};
 use crate::build_info::{Build, MESOS_VERSION};
-use crate::clock::Clock;
-use crate::cluster_secret::ClusterSecret;
 use crate::console::apps::{AppsConsole, MasterFiles};
 use crate::console::cluster::{ClusterConsole, HistoryView, ProcessFacts};
 use crate::console::{self, ChangeFeed, Changes, ConsoleConfig};
-use crate::discovery::ZooKeeper;
 use crate::flags::{self, MasterFlags};
 use crate::history::{self, Bounds};
 use crate::leader::{self, Forwarder};
@@ -100,7 +100,7 @@ impl<'a> Parts<'a> {
             self.process.spawn(warn_when_open(address, Arc::clone(&gate)));
             guarded.push((address, gate));
         }
-        self.exposure = Exposure::new(&guarded, crate::tls::cluster().is_some());
+        self.exposure = Exposure::new(&guarded, net::tls::cluster().is_some());
         self.gates = guarded.into_iter().map(|(_, gate)| gate).collect();
         Ok(self)
     }

@@ -6,15 +6,15 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, ensure};
+use host::address::Server;
+use host::durable;
+use net::discovery::{Applicant, Roster, ZooKeeper};
 use tokio::sync::watch;
 use tokio_util::task::TaskTracker;
 use tracing::warn;
 
 use super::address::{Address, ThisMachine};
 use super::position::{NOT_LISTED, is_elsewhere, is_own};
-use crate::address::Server;
-use crate::discovery::{Applicant, Roster, ZooKeeper};
-use crate::durable;
 use crate::flags::MasterNode;
 
 /// File in the work directory that caches the list of masters.

@@ -2,9 +2,9 @@
 
 use anyhow::{Context as _, bail, ensure};
 use coordination::NodeId;
+use host::address::Server;
 
 use super::address::{Address, System};
-use crate::address::Server;
 use crate::flags::Topology;
 
 pub(super) const NOT_LISTED: &str = "this machine is not in the list of masters; add it, or set --ip or --hostname to match its entry";

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
+use host::duration::FlagDuration;
+use host::log;
 
-use crate::duration::FlagDuration;
-use crate::log;
 use crate::web::query::Query;
 
 /// The current verbosity of this process.

@@ -20,6 +20,8 @@ use axum::http::uri::Authority;
 use axum::http::{Method, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use host::cluster_secret::ClusterSecret;
+use net::tls::Endpoint;
 
 use super::listen::Encrypted;
 use super::names::{AllowedHost, Machine, Names};
@@ -27,8 +29,6 @@ use super::origin::{self, AllowedOrigin, Origin, text};
 use super::query::Query;
 use super::relay;
 use crate::auth::Gate;
-use crate::cluster_secret::ClusterSecret;
-use crate::tls::Endpoint;
 
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 const FORWARDED_PORT: HeaderName = HeaderName::from_static("x-forwarded-port");

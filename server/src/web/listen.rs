@@ -16,6 +16,7 @@ use http::{HeaderValue, StatusCode};
 use hyper::body::Incoming;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use net::tls::{Caller, Role, Stream};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -26,7 +27,6 @@ use tracing::{debug, warn};
 use super::Site;
 use super::bulk::{self, Mover};
 use super::guard::FORWARDED_PROTO;
-use crate::tls::{Caller, Role, Stream};
 
 /// How long a client may take to send the headers of its next request, including the idle time before the first byte.
 ///

@@ -7,13 +7,13 @@
 use std::net::SocketAddr;
 
 use axum::extract::{ConnectInfo, Request};
+use host::cluster_secret::ClusterSecret;
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method, Uri};
 use subtle::ConstantTimeEq as _;
 
 use super::guard::{FORWARDED_PROTO, forwarded};
 use super::listen::Encrypted;
-use crate::cluster_secret::ClusterSecret;
 
 const RELAYED_FOR: HeaderName = HeaderName::from_static("ekiden-relayed-for");
 

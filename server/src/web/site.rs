@@ -53,7 +53,7 @@ const PROMPT_BODY: u64 = 64 << 10;
 #[derive(Debug, Clone)]
 pub(crate) struct Site {
     pub(super) router: Router,
-    pub(super) tls: Option<Arc<crate::tls::Endpoint>>,
+    pub(super) tls: Option<Arc<net::tls::Endpoint>>,
 }
 
 impl Site {

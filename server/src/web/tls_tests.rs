@@ -7,18 +7,18 @@ use std::time::Duration;
 use axum::Router;
 use bytes::Bytes;
 use coordination::{Handler, Network as _, Tcp};
+use host::clock::Clock;
 use http::Request;
 use http_body_util::BodyExt as _;
 use model::Timestamp;
+use net::client;
+use net::tls::authority::{Authority, Holder, YEAR};
+use net::tls::*;
 use tempfile::TempDir;
 use tokio::io::AsyncReadExt as _;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::client;
-use crate::clock::Clock;
-use crate::tls::authority::{Authority, Holder, YEAR};
-use crate::tls::*;
 use crate::web::{Access, Site, forwarded, listen};
 
 const TIMEOUT: Duration = Duration::from_secs(20);

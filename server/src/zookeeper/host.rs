@@ -6,11 +6,11 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use std::{env, fs};
 
+use host::clock::Clock;
 use model::Instant;
 use zookeeper_core::sessions::Host;
 
 use crate::build_info::Build;
-use crate::clock::Clock;
 
 /// The ZooKeeper version that we report. Clients use it to decide which features are available.
 const ZOOKEEPER_VERSION: &str = "3.8.0";

@@ -3,10 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
-
-use crate::duration::FlagDuration;
-use crate::tls::authority::Holder;
-use crate::tls::{self, Role, Settings};
+use host::duration::FlagDuration;
+use net::tls::authority::Holder;
+use net::tls::{self, Role, Settings};
 
 /// Flags of the cluster's certificate authority.
 #[derive(Debug, Args)]

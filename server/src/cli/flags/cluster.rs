@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
+use host::address::MasterAddress;
+use host::settings_file;
 
 use super::ClientTls;
-use crate::address::MasterAddress;
 use crate::cli::flags::whole_number;
-use crate::settings_file;
 
 /// Commands that manage the cluster of masters.
 #[derive(Debug, Subcommand)]

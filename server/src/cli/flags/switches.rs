@@ -1,9 +1,9 @@
 //! Flags of `ekiden agents`, `ekiden maintenance` and `ekiden roles`.
 
 use clap::{Args, Subcommand};
+use host::duration::FlagDuration;
 
 use super::cluster::Target;
-use crate::duration::FlagDuration;
 
 // This enum and the `Args` structs below have no doc comments, because clap would show such comments as the help text
 // of the parent command.

@@ -7,11 +7,11 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::{Args, Subcommand};
+use host::address::{Server, split_credentials};
+use host::duration::FlagDuration;
+use host::settings_file;
 
-use crate::address::{Server, split_credentials};
 use crate::cli::flags::whole_number;
-use crate::duration::FlagDuration;
-use crate::settings_file;
 
 const CLIENT_PORT: u16 = 2181;
 const ZK_FILE: &str = "/etc/mesos/zk";

@@ -5,6 +5,7 @@ use std::io::Write as _;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use host::duration::FlagDuration;
 use http::Method;
 use proto::agent_list::{AgentList, AgentState, ListedAgent};
 use proto::mesos::v1::MachineId;
@@ -13,7 +14,6 @@ use serde_json::{Value, json};
 use super::table;
 use crate::cli::Client;
 use crate::cli::flags::AgentsCommand;
-use crate::duration::FlagDuration;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How many consecutive polls may fail; enough for `--wait` to survive a master restart.

@@ -7,6 +7,8 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use host::clock::Clock;
+use host::duration::FlagDuration;
 use http::Method;
 use model::Timestamp;
 use proto::agent_list::ListedAgent;
@@ -17,8 +19,6 @@ use super::agents::{self, is_named};
 use super::table;
 use crate::cli::Client;
 use crate::cli::flags::MaintenanceCommand;
-use crate::clock::Clock;
-use crate::duration::FlagDuration;
 
 const NANOS_PER_MILLI: i64 = 1_000_000;
 const OUT_OF_RANGE: &str = "the window must lie between the years 1678 and 2262";

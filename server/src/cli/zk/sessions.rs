@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use host::address::Server;
+use host::duration::FlagDuration;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use zookeeper_client::{Client, Error, SessionState, StateWatcher};
 
-use crate::address::Server;
 use crate::cli::flags::ZkEnsemble;
-use crate::duration::FlagDuration;
 
 /// The session time-out. It also determines how soon the client library drops an unresponsive connection: after two
 /// fifths of this time.

@@ -31,7 +31,7 @@ impl std::fmt::Debug for MasterFiles {
 impl MasterFiles {
     /// Creates a client. Before each request, the client calls `master` to find the current leader.
     pub(crate) fn new(master: LeadingMaster) -> Self {
-        Self { master, client: AgentHttp::for_role(crate::tls::Role::Master) }
+        Self { master, client: AgentHttp::for_role(net::tls::Role::Master) }
     }
 
     /// Sends these credentials with every request.
@@ -44,7 +44,7 @@ impl MasterFiles {
         let master = (self.master)().ok_or_else(|| ConsoleError::Unavailable {
             reason: "there is no leading Mesos master".to_owned(),
         })?;
-        Ok(format!("{}://{master}/ui/api/v1", crate::tls::scheme()))
+        Ok(format!("{}://{master}/ui/api/v1", net::tls::scheme()))
     }
 
     /// URL of an agent in the leading master's console API, without a trailing slash.

@@ -56,7 +56,7 @@ fn leader(snapshot: &Snapshot) -> String {
     let named = master.hostname.clone().filter(|name| !name.is_empty());
     let host =
         named.unwrap_or_else(|| std::net::Ipv4Addr::from(master.ip.to_ne_bytes()).to_string());
-    crate::address::authority(&host, i32::try_from(master.port).unwrap_or(5050))
+    host::address::authority(&host, i32::try_from(master.port).unwrap_or(5050))
 }
 
 /// The cluster summary that is shown beside the tables.
@@ -251,7 +251,7 @@ fn agent_row(snapshot: &Snapshot, agent: &Agent) -> AgentRow {
     AgentRow {
         id: agent.id.to_string(),
         host: agent.hostname().to_owned(),
-        address: crate::address::authority(agent.ip(), agent.port()),
+        address: host::address::authority(agent.ip(), agent.port()),
         state: switches::state(snapshot, agent),
         switches: switches::of_agent(snapshot, &agent.id, &agent.description),
         attributes: attributes(agent.info()),
@@ -272,7 +272,7 @@ fn unreachable_row(snapshot: &Snapshot, agent: &UnreachableAgent) -> AgentRow {
     AgentRow {
         id: agent.record.id.to_string(),
         host: host.clone(),
-        address: crate::address::authority(ip, description.address.port),
+        address: host::address::authority(ip, description.address.port),
         state: AgentState::Unreachable,
         switches: switches::of_agent(snapshot, &agent.record.id, description),
         attributes: attributes(&description.info),

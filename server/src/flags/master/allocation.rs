@@ -5,9 +5,9 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use allocator::Weight;
+use host::duration::FlagDuration;
 use model::Role;
 
-use crate::duration::FlagDuration;
 use crate::flags::value::FromText;
 
 /// A rate such as `1/10mins`, kept as the time between two events.

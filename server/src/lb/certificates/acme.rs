@@ -11,19 +11,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use host::clock::Clock;
 use http::Uri;
 use instant_acme::{
     Account, AccountBuilder, AuthorizationStatus, ChallengeType, Identifier, NewAccount, NewOrder,
     OrderStatus, RetryPolicy,
 };
+use net::certificate::{names, pem, renewal_ms};
 use tokio::sync::watch;
 use tracing::{info, warn};
 use wire::certificates::{Certificate, Confidential, Order, Record, State};
 
 use super::store::{self, Store};
 use super::{Config, policy};
-use crate::certificate::{names, pem, renewal_ms};
-use crate::clock::Clock;
 
 /// Time limit for the whole exchange with the authority.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(70);

@@ -4,11 +4,10 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use net::certificate::pem;
 use tokio::io::AsyncReadExt as _;
 use tracing::{info, warn};
 use wire::certificates::Certificate;
-
-use crate::certificate::pem;
 
 /// A file and its last good content.
 #[derive(Debug)]

@@ -7,12 +7,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use host::durable;
 use model::Instant;
+use net::certificate::digest;
+use net::certificate::seal::{Purpose, Seal};
 use wire::certificates::{Certificate, State};
-
-use crate::certificate::digest;
-use crate::certificate::seal::{Purpose, Seal};
-use crate::durable;
 
 const STATE: &str = "certificates.sealed";
 const SUFFIX: &str = ".served.pem";
@@ -87,9 +86,9 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     use fixtures::tls::self_signed;
+    use net::certificate::pem;
 
     use super::*;
-    use crate::certificate::pem;
 
     #[tokio::test]
     async fn files_are_private_and_are_removed_a_while_after_their_last_use() {

@@ -8,6 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use host::clock::Clock;
+use net::certificate::names;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
@@ -17,8 +19,6 @@ use super::certificate_file::CertificateFile;
 use super::folder::Folder;
 use super::store::Store;
 use super::{Config, policy};
-use crate::certificate::names;
-use crate::clock::Clock;
 
 /// How often files and Marathon are checked when no route changes.
 const POLL: Duration = Duration::from_secs(2);

@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use http::uri::Authority;
 use model::Timestamp;
+use net::certificate::{names, renewal_ms};
 use wire::certificates::{Certificate, Order, Source, State};
-
-use crate::certificate::{names, renewal_ms};
 
 /// Back-off after the first failure. It triples with each further failure, so that retries stay within Let's Encrypt's
 /// limit of five failures an hour.

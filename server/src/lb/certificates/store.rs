@@ -5,9 +5,9 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use bytes::Bytes;
 use http::{HeaderMap, Method, StatusCode};
+use net::certificate::seal::{Purpose, Seal};
 use wire::certificates::{Condition, Record, STORE_PATH, State, Write};
 
-use crate::certificate::seal::{Purpose, Seal};
 use crate::lb::client::Client;
 
 /// How long [`Store::overwrite`] keeps trying.

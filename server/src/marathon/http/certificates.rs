@@ -13,6 +13,8 @@ use marathon_core::document::{Collection, Document, DocumentKey, Expected};
 use marathon_core::effect::Reply;
 use marathon_core::{Command, Snapshot};
 use model::Timestamp;
+use net::certificate::seal::Purpose;
+use net::certificate::{digest, names, pem, renewal_ms};
 use percent_encoding::percent_decode_str;
 use wire::certificates::{self, Condition, List, Record, Summary, Write};
 
@@ -20,8 +22,6 @@ use super::change::unexpected;
 use super::error::ApiError;
 use super::query::Query;
 use super::{Api, body};
-use crate::certificate::seal::Purpose;
-use crate::certificate::{digest, names, pem, renewal_ms};
 use crate::web;
 
 /// `/ekiden/v1/certificates`.

@@ -139,6 +139,6 @@ fn redirect(api: &Api, request: &Request) -> Result<Response, ApiError> {
     let leader = api.backend.leader().filter(|leader| *leader != own);
     let leader = leader.ok_or_else(ApiError::not_leading)?;
     let path = request.uri().path_and_query().map_or("/v2/events", |path| path.as_str());
-    let location = format!("{}://{leader}{path}", crate::tls::marathon_scheme());
+    let location = format!("{}://{leader}{path}", net::tls::marathon_scheme());
     Ok((StatusCode::FOUND, [(header::LOCATION, location)]).into_response())
 }

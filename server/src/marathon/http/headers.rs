@@ -12,7 +12,7 @@ pub(super) async fn add(State(api): State<Api>, request: Request, next: Next) ->
     let mut response = next.run(request).await;
     let headers = response.headers_mut();
     let leader =
-        api.backend.leader().map(|leader| format!("{}://{leader}", crate::tls::marathon_scheme()));
+        api.backend.leader().map(|leader| format!("{}://{leader}", net::tls::marathon_scheme()));
     if let Some(value) = leader.and_then(|leader| HeaderValue::try_from(leader).ok()) {
         headers.insert("x-marathon-leader", value);
     }

@@ -6,13 +6,13 @@ use axum::Json;
 use axum::extract::Request;
 use axum::http::{Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse as _, Response};
+use host::address::split_credentials;
 use serde_json::{Value, json};
 use wire::marathon::{Info, LeaderResponse};
 
 use super::error::ApiError;
 use super::versions::max_listed_versions;
 use super::{Api, negotiate};
-use crate::address::split_credentials;
 use crate::marathon::MarathonConfig;
 
 /// Version of Marathon that this API is compatible with; clients check it.
@@ -70,7 +70,7 @@ fn marathon_config(config: &MarathonConfig, master: Option<&str>) -> Value {
         "mesos_bridge_name": "mesos-bridge",
         "mesos_heartbeat_failure_threshold": 5,
         "mesos_heartbeat_interval": 15_000,
-        "mesos_leader_ui_url": master.map(|master| format!("{}://{master}/", crate::tls::scheme())),
+        "mesos_leader_ui_url": master.map(|master| format!("{}://{master}/", net::tls::scheme())),
         "mesos_role": "*",
         "mesos_user": config.mesos_user,
         "new_group_enforce_role": "Off",

@@ -6,13 +6,13 @@ use axum::Json;
 use axum::extract::Request;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
+use host::log::MarathonLevel;
 use marathon_core::run_spec::Refusal;
 use serde::{Deserialize, Serialize};
 use tracing::info;
 
 use super::error::ApiError;
 use super::{Api, body};
-use crate::log::MarathonLevel;
 
 /// The longest time for which a temporary log level can be set, as in the original Marathon.
 const MAX_SECONDS: i64 = i32::MAX as i64;

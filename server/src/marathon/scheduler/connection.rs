@@ -9,12 +9,12 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
+use net::tls::{self, Connector, Role};
 use prost::Message as _;
 use proto::mesos::v1::scheduler::{Call, Event};
 use proto::recordio;
 
 use crate::auth::Login;
-use crate::tls::{self, Connector, Role};
 
 /// Media type of the messages.
 const PROTOBUF: &str = "application/x-protobuf";

@@ -29,7 +29,7 @@ async fn answer(session: Session, stop: CancellationToken, known: Known) -> Resp
         let leader =
             election.wait_for(|leader| leader.as_ref().is_some_and(|it| it.epoch.0 > known.after));
         let leader = leader.await.ok()?.clone()?;
-        let address = crate::discovery::master_address(&leader.content)?;
+        let address = net::discovery::master_address(&leader.content)?;
         Some(Leader {
             epoch: leader.epoch.0,
             address,

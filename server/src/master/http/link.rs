@@ -12,6 +12,7 @@ use axum::extract::{ConnectInfo, Request, State};
 use axum::http::header::{self, HeaderValue};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
+use host::cluster_secret::{ClusterSecret, Nonce, Nonces, PROOF_BYTES, Proof, Side};
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tracing::{debug, warn};
@@ -19,7 +20,6 @@ use tracing::{debug, warn};
 use super::super::{Shared, links};
 use super::responses;
 use crate::auth::{Notices, WANTS_NOTICES};
-use crate::cluster_secret::{ClusterSecret, Nonce, Nonces, PROOF_BYTES, Proof, Side};
 
 /// How long an agent may take to send its proof.
 const PROOF_TIMEOUT: Duration = Duration::from_secs(10);

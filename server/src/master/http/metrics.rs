@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use host::duration::FlagDuration;
 use master_core::view;
 
 use super::super::Shared;
 use super::responses::{self, Query};
 use super::visible;
 use crate::auth::Caller;
-use crate::duration::FlagDuration;
 use crate::operator::system;
 
 /// Answers `/metrics/snapshot`.

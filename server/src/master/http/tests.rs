@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::http::{Method, StatusCode, header, request};
+use host::clock::Clock;
 use http_body_util::BodyExt as _;
 use master_core::{Recovery, Snapshot};
 use model::{Epoch, MasterId, RecordWrite, TaskState};
@@ -22,7 +23,6 @@ use tower::ServiceExt as _;
 
 use super::*;
 use crate::build_info::Build;
-use crate::clock::Clock;
 use crate::driver::Journal;
 use crate::master::{MasterConfig, election, links};
 

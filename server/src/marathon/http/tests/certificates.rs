@@ -4,12 +4,12 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::Request;
 use fixtures::tls::self_signed;
+use net::certificate::seal::Purpose;
 use serde_json::json;
 use wire::certificates::{Condition, Order, PATH, Record, STORE_PATH, Sealed, State, Write};
 
 use super::cluster::seal;
 use super::{Cluster, TestResponse, get, raw, send};
-use crate::certificate::seal::Purpose;
 use crate::marathon::http::Backend as _;
 
 async fn upload(router: &Router, name: &str, text: &str) -> TestResponse {

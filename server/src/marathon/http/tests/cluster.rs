@@ -7,6 +7,7 @@ use axum::Router;
 use coordination::NoSpace;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
+use host::cluster_secret::ClusterSecret;
 use marathon_core::command::StatusUpdate;
 use marathon_core::effect::{Call, Effect, Reply};
 use marathon_core::offer::Offer;
@@ -15,11 +16,10 @@ use model::{
     AgentId, FrameworkId, Instant, OfferId, RequestId, Resources, Role, TaskId, TaskState,
     Timestamp,
 };
+use net::certificate::seal::Seal;
 use tokio_util::sync::CancellationToken;
 use wire::marathon::Event;
 
-use crate::certificate::seal::Seal;
-use crate::cluster_secret::ClusterSecret;
 use crate::marathon::http::backend::{Backend, MakeCommand};
 use crate::marathon::http::{Api, router};
 use crate::marathon::{AskError, EventStream, Events, MarathonConfig};

@@ -1,12 +1,12 @@
 //! Metrics and log levels.
 
 use axum::Router;
+use host::log::Levels;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
 use super::{Cluster, get, send};
-use crate::log::Levels;
 use crate::marathon::http::{Api, router};
 
 #[tokio::test]

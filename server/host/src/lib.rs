@@ -1,0 +1,15 @@
+//! What a process needs from its machine: the clock, files, the log, signals, and the values that flags are made of.
+//!
+//! Invariant: this crate knows no service, and opens no connection to another machine.
+#![forbid(unsafe_code)]
+
+pub mod address;
+pub mod clock;
+pub mod cluster_secret;
+pub mod durable;
+pub mod duration;
+pub mod file_lock;
+pub mod log;
+pub mod readiness;
+pub mod settings_file;
+pub mod shutdown;

@@ -1,0 +1,20 @@
+//! Certificate code that is shared by Marathon's API and the balancers: the PEM format, the names of the stored
+//! records, and the use of the cluster secret to encrypt private keys.
+
+pub mod names;
+pub mod pem;
+pub mod seal;
+
+use sha2::{Digest as _, Sha256};
+use wire::certificates::Certificate;
+
+/// When renewal is due, in milliseconds since 1970: two thirds of the way through the certificate's lifetime.
+pub fn renewal_ms(certificate: &Certificate) -> i64 {
+    certificate.not_after_ms - (certificate.not_after_ms - certificate.not_before_ms) / 3
+}
+
+/// 32 hexadecimal digits that identify `content`.
+pub fn digest(content: &[u8]) -> String {
+    let hash = Sha256::digest(content);
+    format!("{:032x}", hash.iter().take(16).fold(0, |all, byte| (all << 8) | u128::from(*byte)))
+}

@@ -1,0 +1,11 @@
+//! How a process reaches others: TLS and its certificates, the HTTP client, probes of tasks, and finding the leader.
+//!
+//! Invariant: this crate serves nothing.
+#![forbid(unsafe_code)]
+
+pub mod certificate;
+pub mod client;
+pub mod detector;
+pub mod discovery;
+pub mod probe;
+pub mod tls;

@@ -1,0 +1,132 @@
+//! Sends one HTTP, HTTPS or TCP request to a task, for Marathon's health checks and the agent's checks.
+//!
+//! The caller opens the connection, sets the time limit and evaluates the response. As in Mesos and Marathon,
+//! certificates are not verified, because the purpose is to test a task's availability, not its identity.
+
+mod tls;
+
+use std::pin::pin;
+
+use bytes::Bytes;
+use http::header;
+use http_body_util::{BodyExt as _, Empty};
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+
+/// Why a request got no answer.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("`{host}` is not a valid host name for TLS")]
+    Name { host: String },
+    #[error("could not open a TLS connection: {0}")]
+    Tls(#[source] std::io::Error),
+    #[error("cannot request `{path}`: {source}")]
+    Request { path: String, source: http::Error },
+    #[error("no HTTP answer: {0}")]
+    Http(#[from] hyper::Error),
+}
+
+/// A GET request.
+#[derive(Debug, Clone, Copy)]
+pub struct HttpRequest<'a> {
+    /// Whether to use TLS.
+    pub is_tls: bool,
+    /// For the `Host` header and for TLS.
+    pub host: &'a str,
+    /// For the `Host` header.
+    pub port: u16,
+    /// The request path, starting with `/`.
+    pub path: &'a str,
+    /// Maximum number of response body bytes to read.
+    pub body_limit: usize,
+}
+
+/// The answer to an [`HttpRequest`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HttpResponse {
+    pub status: u16,
+    /// Reason phrase of the status.
+    pub reason: String,
+    /// Media type; empty if there is none.
+    pub content_type: String,
+    /// Where a redirect points.
+    pub location: Option<String>,
+    pub body: String,
+}
+
+impl HttpRequest<'_> {
+    /// Sends the request over an open connection and reads the answer.
+    pub async fn send(self, stream: TcpStream) -> Result<HttpResponse, Error> {
+        if !self.is_tls {
+            return self.exchange(stream).await;
+        }
+        let stream = tls::connect(self.host, stream).await?;
+        self.exchange(stream).await
+    }
+
+    async fn exchange<S>(self, stream: S) -> Result<HttpResponse, Error>
+    where
+        S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    {
+        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+        let request = http::Request::get(self.path)
+            .header(header::HOST, authority(self.host, self.port))
+            .header(header::USER_AGENT, "ekiden")
+            .header(header::CONNECTION, "close")
+            .body(Empty::<Bytes>::new())
+            .map_err(|source| Error::Request { path: self.path.to_owned(), source })?;
+        let mut answer = pin!(async {
+            let response = sender.send_request(request).await?;
+            self.read(response).await
+        });
+        let mut connection = pin!(connection);
+        tokio::select! {
+            biased;
+            answer = &mut answer => return answer,
+            // The connection has closed. Await `answer` below anyway: it yields the response if one has already
+            // arrived, and the connection error otherwise.
+            _ = &mut connection => {}
+        }
+        answer.await
+    }
+
+    async fn read(
+        self,
+        response: http::Response<hyper::body::Incoming>,
+    ) -> Result<HttpResponse, Error> {
+        let status = response.status();
+        let text = |name| {
+            let value = response.headers().get(name);
+            value.and_then(|value| value.to_str().ok()).map(str::to_owned)
+        };
+        let content_type = text(header::CONTENT_TYPE).unwrap_or_default();
+        let content_type = content_type.split(';').next().unwrap_or_default().trim().to_owned();
+        let location = text(header::LOCATION);
+        let mut body = Vec::new();
+        let mut frames = response.into_body();
+        while body.len() < self.body_limit {
+            let Some(frame) = frames.frame().await else { break };
+            if let Ok(data) = frame?.into_data() {
+                let free_bytes = self.body_limit - body.len();
+                body.extend_from_slice(&data[..data.len().min(free_bytes)]);
+            }
+        }
+        Ok(HttpResponse {
+            status: status.as_u16(),
+            reason: status.canonical_reason().unwrap_or_default().to_owned(),
+            content_type,
+            location,
+            body: String::from_utf8_lossy(&body).into_owned(),
+        })
+    }
+}
+
+/// `host:port`, with brackets around an IPv6 address.
+fn authority(host: &str, port: u16) -> String {
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
+
+#[cfg(test)]
+mod tests;
