@@ -59,7 +59,7 @@ pub(crate) struct ConsoleConfig {
     /// The master to which the cluster console's forms send operator actions; `None` on the application console.
     pub(crate) master: Option<crate::master::MasterHandle>,
     /// Decides whether the start pages show a warning that the cluster is open to everybody.
-    pub(crate) exposure: crate::auth::Exposure,
+    pub(crate) exposure: web::auth::Exposure,
 }
 
 impl std::fmt::Debug for ConsoleConfig {
@@ -84,7 +84,7 @@ fn storage_problem(no_space: Option<coordination::NoSpace>) -> (bool, Option<Str
 
 /// The masters to list on the pages; empty for a single-master cluster.
 pub(crate) fn masters(cluster: Option<&coordination::Cluster>) -> Vec<wire::members::Member> {
-    cluster.map(crate::members::describe).filter(|masters| masters.len() > 1).unwrap_or_default()
+    cluster.map(driver::members::describe).filter(|masters| masters.len() > 1).unwrap_or_default()
 }
 
 /// Data source of a console, available to its pages through the Leptos context.

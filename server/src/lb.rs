@@ -30,8 +30,7 @@ use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::info;
-
-use crate::web::AllowedHost;
+use web::AllowedHost;
 
 pub(crate) use self::addresses::addresses;
 use self::admin::{Admin, Status};
@@ -44,9 +43,8 @@ use self::feed::Feed;
 use self::haproxy::Haproxy;
 pub(crate) use self::plan::Settings;
 use host::shutdown;
-
-use crate::auth::Login;
-use crate::web::{Access, Site, listen};
+use web::auth::Login;
+use web::{Access, Site, listen};
 
 /// How the load balancer is set up.
 #[derive(Debug)]

@@ -20,11 +20,11 @@ use std::time::Duration;
 use anyhow::Context as _;
 use host::shutdown;
 use tokio::sync::mpsc;
+use web::auth::Login;
 
 use self::control::{Action, Request};
 use self::data::DataFolder;
 use self::node::{Ended, Kind, Node, Plan};
-use crate::auth::Login;
 use crate::flags::{LocalCommand, LocalFlags};
 
 /// Maximum time from startup until the cluster's consoles respond.

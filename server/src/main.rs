@@ -5,25 +5,17 @@
 #![forbid(unsafe_code)]
 
 mod agent;
-mod audit;
-mod auth;
-mod build_info;
 mod cli;
 mod console;
 mod dns;
-mod driver;
 mod flags;
 mod history;
 mod lb;
-mod leader;
 mod local;
 mod marathon;
 mod master;
-mod members;
 mod memory;
 mod nodes;
-mod operator;
-mod web;
 mod zookeeper;
 
 use std::ffi::OsString;
@@ -58,7 +50,7 @@ enum Task {
 include!(concat!(env!("OUT_DIR"), "/bundle.rs"));
 
 fn main() -> ExitCode {
-    build_info::Build::parse(
+    web::build_info::Build::parse(
         env!("EKIDEN_BUILT_MS"),
         env!("EKIDEN_BUILT_BY"),
         env!("EKIDEN_GIT_SHA"),

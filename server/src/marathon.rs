@@ -34,9 +34,9 @@ pub(crate) use event_stream::{EventStream, Events};
 pub(crate) use handle::{AskError, Handle};
 pub(crate) use webhooks::{CallbackUrl, WebhookConfig};
 
+use driver::members::Backups;
 use host::clock::Clock;
 
-use crate::members::Backups;
 use handle::Replies;
 use leading::Candidate;
 

@@ -135,7 +135,7 @@ pub(crate) fn start(
         publish,
         id: election::new_id(),
     };
-    tracker.spawn(crate::leader::campaign(candidate, session, shared.stop.clone()));
+    tracker.spawn(driver::leader::campaign(candidate, session, shared.stop.clone()));
     let handle = MasterHandle { shared: Arc::downgrade(&shared), published };
     Service { router: http::router(shared, extra_routes), handle }
 }

@@ -28,9 +28,8 @@ pub(crate) use self::dns::dns;
 pub(crate) use self::marathon::marathon;
 pub(crate) use self::master::master;
 use host::{readiness, shutdown};
-
-use crate::auth::Gate;
-use crate::web::{Site, listen};
+use web::auth::Gate;
+use web::{Site, listen};
 
 /// State shared by all services of a process.
 struct Process {

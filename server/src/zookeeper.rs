@@ -33,7 +33,7 @@ pub(crate) fn start(
     stop: CancellationToken,
 ) -> io::Result<()> {
     let address = process.address;
-    let listener = match crate::web::listen::open(address).and_then(TcpListener::into_std) {
+    let listener = match web::listen::open(address).and_then(TcpListener::into_std) {
         Ok(listener) => listener,
         Err(error) => {
             warn!(

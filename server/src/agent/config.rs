@@ -11,9 +11,9 @@ use host::address::ZkUrl;
 use host::cluster_secret::ClusterSecret;
 use model::{Attributes, Resources};
 use proto::mesos::v1::DomainInfo;
+use web::auth::{Login, MasterCheck};
 
 use super::reconfiguration::Policy;
-use crate::auth::{Login, MasterCheck};
 
 /// Configuration of an agent.
 #[derive(Debug, Clone)]

@@ -70,8 +70,7 @@ impl Driver {
                 self.publisher.send_replace(Arc::new(snapshot));
                 effects.into_iter().for_each(|effect| self.runner.release(effect));
             }
-            let received =
-                crate::driver::receive(&mut self.pipeline, &mut self.commands, || clock.read());
+            let received = driver::receive(&mut self.pipeline, &mut self.commands, || clock.read());
             if self.stop.run_until_cancelled(received).await != Some(true) {
                 break;
             }

@@ -27,18 +27,18 @@ use host::duration::FlagDuration;
 use model::Timestamp;
 use percent_encoding::percent_decode_str;
 use tokio::sync::{Mutex, Semaphore, watch};
+use web::auth::Caller;
+use web::build_info::Build;
+use web::operator::transport::Rejection;
+use web::operator::{help, logging, system};
+use web::query::Query;
+use web::{files, json};
 use wire::mesos::v0;
 
 use self::endpoint::Endpoint;
 use self::usage::Sampler;
 use super::activity::Activity;
 use super::config::{AgentConfig, Retention};
-use crate::auth::Caller;
-use crate::build_info::Build;
-use crate::operator::transport::Rejection;
-use crate::operator::{help, logging, system};
-use crate::web::query::Query;
-use crate::web::{files, json};
 
 /// Maximum number of clients that may wait for a container or follow its output; further clients are refused.
 const MAX_FOLLOWING: usize = 256;

@@ -29,9 +29,9 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
+use web::auth::{Login, MasterCheck, Notice, WANTS_NOTICES};
 
 use super::AgentConfig;
-use crate::auth::{Login, MasterCheck, Notice, WANTS_NOTICES};
 
 /// Capacity of the link task's command queue and of the outgoing frame queue. If either overflows, the connection is
 /// dropped, and the next registration reports everything again.

@@ -6,9 +6,9 @@ use model::v1::{attributes_to_v1, resources_to_v1};
 use model::{Ranges, Resources, Scalar};
 use proto::link::AgentDescription;
 use proto::mesos::v1::{self, agent_info};
+use web::build_info::MESOS_VERSION;
 
 use super::config::AgentConfig;
-use crate::build_info::MESOS_VERSION;
 
 /// The ports to offer if none are given.
 const PORTS: (u64, u64) = (31_000, 32_000);

@@ -102,7 +102,7 @@ fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
         limits_cpu: false,
         credentials: Default::default(),
         login: Default::default(),
-        callers: crate::auth::MasterCheck::new(folder.path()),
+        callers: web::auth::MasterCheck::new(folder.path()),
         output_limits: [None; 2],
         remove_delay: Settings::REMOVE_DELAY,
         kill_grace: Settings::KILL_GRACE,

@@ -16,8 +16,7 @@ use net::{client, tls};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
-
-use crate::auth::Login;
+use web::auth::Login;
 
 /// How long to wait for one server before asking the next.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);

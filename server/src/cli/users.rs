@@ -6,9 +6,9 @@ use std::io::{IsTerminal as _, stdin};
 use anyhow::{Result, ensure};
 use console_data::escape;
 use http::Method;
+use web::auth::Redacted;
+use web::auth::users::{NewPassword, NewRole, NewToken, NewUser, PATH, User, Users};
 
-use crate::auth::Redacted;
-use crate::auth::users::{NewPassword, NewRole, NewToken, NewUser, PATH, User, Users};
 use crate::cli::Client;
 use crate::cli::flags::UserCommand;
 

@@ -97,7 +97,7 @@ pub(crate) struct AppsConsole {
     output: output::LastLines,
     /// Set only if the caller has the deployer role.
     scope: Option<Scope>,
-    caller: crate::auth::Caller,
+    caller: web::auth::Caller,
 }
 
 impl std::fmt::Debug for AppsConsole {

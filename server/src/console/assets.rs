@@ -11,8 +11,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
-
-use crate::web::accepts;
+use web::accepts;
 
 /// The style sheets, in cascade order.
 const STYLES: [&str; 7] = [

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Request;
 use axum::middleware::map_request;
+use web::auth::Caller;
 
 use super::Backend;
 use super::files::Download;
-use crate::auth::Caller;
 
 /// A backend whose responses depend on the caller's permissions.
 pub(crate) trait ForCaller {

@@ -23,12 +23,13 @@ use model::AgentId;
 use tokio::sync::watch;
 
 pub(crate) use self::rows::{amount_of, task_row};
+use web::auth::policy::Action;
+use web::auth::{Caller, Exposure, Login};
+
 use super::ForCaller;
 use super::events::ChangeFeed;
 use super::files::{AgentHttp, Download, DownloadRequest};
 use super::lists::page_of;
-use crate::auth::policy::Action;
-use crate::auth::{Caller, Exposure, Login};
 use crate::history::EarlierTasks;
 
 /// Snapshots that the master publishes; `None` while this process is not the leader.

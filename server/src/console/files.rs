@@ -30,8 +30,7 @@ use hyper_util::rt::TokioExecutor;
 use kit::backend::{BackendFuture, ConsoleError};
 use net::tls::{Connector, Role, with_causes};
 use serde::de::DeserializeOwned;
-
-use crate::auth::Login;
+use web::auth::Login;
 
 /// How long an agent may take to start responding.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);

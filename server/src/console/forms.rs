@@ -27,9 +27,9 @@ use kit::boot::{Boot, Refused};
 use model::{AppId, Timestamp};
 use subtle::ConstantTimeEq;
 use tower::ServiceExt as _;
+use web::audit::{self, Note};
 
 use super::{Site, api, pages, request};
-use crate::audit::{self, Note};
 
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 /// Maximum size of a form body, large enough for a URL-encoded app definition.
@@ -296,7 +296,7 @@ async fn exchange(
     if let Some(peer) = head.extensions.get::<ConnectInfo<std::net::SocketAddr>>() {
         request.extensions_mut().insert(*peer);
     }
-    if let Some(caller) = head.extensions.get::<crate::auth::Caller>() {
+    if let Some(caller) = head.extensions.get::<web::auth::Caller>() {
         request.extensions_mut().insert(caller.clone());
     }
     let response = marathon.oneshot(request).await.unwrap_or_else(|never| match never {});

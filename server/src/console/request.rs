@@ -8,10 +8,10 @@ use console_data::query_pairs;
 use kit::boot::{Boot, ConsoleKind, Lang, Theme};
 use kit::viewer::User;
 use net::tls;
+use web::auth::Caller;
+use web::forwarded;
 
 use super::Site;
-use crate::auth::Caller;
-use crate::web::forwarded;
 
 /// The context available to a page before any data is loaded.
 pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {

@@ -321,7 +321,7 @@ impl Download for SampleCluster {
 }
 
 impl super::ForCaller for SampleCluster {
-    fn for_caller(self: Arc<Self>, _: &crate::auth::Caller) -> Arc<Self> {
+    fn for_caller(self: Arc<Self>, _: &web::auth::Caller) -> Arc<Self> {
         self
     }
 }

@@ -26,7 +26,7 @@ pub(super) fn config() -> ConsoleConfig {
         stop: CancellationToken::new(),
         marathon: None,
         master: None,
-        exposure: crate::auth::Exposure::default(),
+        exposure: web::auth::Exposure::default(),
     }
 }
 

@@ -20,13 +20,13 @@ use tokio::net::lookup_host;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
+use web::auth::Login;
 use wire::directory::{Key, PATH, Update};
 use wire::members::{self, Member, Members, Role};
 
 use super::Server;
 use super::names::{Data, Records};
 use super::zone::Zone;
-use crate::auth::Login;
 
 const RETRY: Duration = Duration::from_millis(250);
 /// Time limit for connecting, fetching the list of masters, or resolving a host.

@@ -13,13 +13,13 @@ use host::duration::FlagDuration;
 use host::log::MesosLevel;
 use model::{Attributes, Resources};
 use proto::mesos::v1::DomainInfo;
+use web::auth::{Acls, Credential, Credentials};
+use web::{AllowedHost, AllowedOrigin};
 
 use super::declare::flags;
 use super::value::{FromText, List, WithText, json};
 use super::{FlagBytes, FlagContainerDns, FlagImageGc, Isolation};
 use crate::agent::{Engine, Policy};
-use crate::auth::{Acls, Credential, Credentials};
-use crate::web::{AllowedHost, AllowedOrigin};
 
 pub(super) use unsupported::UNSUPPORTED;
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use host::settings_file;
+use web::auth::{Acls, Credential, Credentials, Login, Redacted, Rules, Service};
 
 use super::value::{FlagValue, FromText, WithText, json};
 use super::{AgentFlags, MarathonFlags, MasterFlags};
-use crate::auth::{Acls, Credential, Credentials, Login, Redacted, Rules, Service};
 
 impl FlagValue for Credentials {
     fn parse(text: &str) -> Result<Self, String> {

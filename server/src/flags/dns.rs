@@ -5,12 +5,12 @@ use std::path::PathBuf;
 
 use host::address::MasterAddress;
 use host::duration::FlagDuration;
+use web::AllowedHost;
 
 use super::declare::flags;
 use super::value::{FlagValue, List};
 use super::{FlagSet as _, Group, Program, Read, Sources, Stop, TlsFlags, tls};
 use crate::dns::{Domain, Resolver};
-use crate::web::AllowedHost;
 
 /// `ekiden dns`.
 pub(super) static DNS: Program = Program {

@@ -13,15 +13,15 @@ use host::address::ZkUrl;
 use host::duration::FlagDuration;
 use host::log::MesosLevel;
 use model::Role;
+use web::AllowedHost;
+use web::auth::{Acls, Credentials};
 
 use self::allocation::Rate;
 use super::FlagBytes;
 use super::declare::flags;
 use super::services::Services;
 use super::value::{List, WithText};
-use crate::auth::{Acls, Credentials};
 use crate::history::Bounds;
-use crate::web::AllowedHost;
 
 pub(super) use unsupported::UNSUPPORTED;
 

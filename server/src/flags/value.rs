@@ -245,8 +245,9 @@ pub(super) fn json(text: &str) -> Result<String, String> {
 
 #[cfg(test)]
 mod tests {
+    use web::AllowedHost;
+
     use super::*;
-    use crate::web::AllowedHost;
 
     #[test]
     fn the_error_for_an_invalid_value_says_what_was_expected() {

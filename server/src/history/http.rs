@@ -8,10 +8,9 @@ use axum::http::Extensions;
 use axum::response::Response;
 use axum::routing::get;
 use store::{History, TaskFilter, TaskRecord};
+use web::auth::Caller;
+use web::history::{Refusal, answer, ms, number, parse};
 use wire::history::EndedTask;
-
-use crate::auth::Caller;
-use crate::web::history::{Refusal, answer, ms, number, parse};
 
 /// Routes on the port of the Mesos master.
 pub(crate) fn cluster_routes(history: History) -> Router {

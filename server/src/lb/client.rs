@@ -12,8 +12,7 @@ use http::{HeaderMap, Method, Request, StatusCode};
 use http_body_util::BodyExt as _;
 use net::tls::{self, Role, Stream};
 use tokio::time::timeout;
-
-use crate::auth::Login;
+use web::auth::Login;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout for response headers. It is longer than a long poll, but short enough that this balancer can try another

@@ -10,11 +10,11 @@ use anyhow::{Result, bail};
 use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
+use web::listen;
 use wire::routes::Routes;
 
 use super::haproxy::Haproxy;
 use super::plan::{Plan, Service, Settings};
-use crate::web::listen;
 
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);

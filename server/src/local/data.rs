@@ -81,7 +81,7 @@ impl DataFolder {
 
     /// Path of the operator token file, which the first master writes at startup.
     pub(super) fn operator_token(&self) -> PathBuf {
-        self.work_dir("master-1").join(crate::auth::OPERATOR_TOKEN_FILE)
+        self.work_dir("master-1").join(web::auth::OPERATOR_TOKEN_FILE)
     }
 
     /// The file with the secret that the nodes share.

@@ -10,14 +10,14 @@ use http::Method;
 use net::client;
 use net::tls::{self, Role};
 use tokio::net::TcpStream;
+use web::auth::Login;
+use web::listen;
 use wire::members::Member;
 
 use super::node::{DNS_API_PORT, Kind, Plan};
-use crate::auth::Login;
 use crate::cli::flags::MemberCommand;
 use crate::cli::{Client, members};
 use crate::flags::LocalFlags;
-use crate::web::listen;
 
 const POLL: Duration = Duration::from_millis(50);
 

@@ -5,8 +5,8 @@ use marathon_core::document::Collection;
 use marathon_core::effect::Reply;
 use marathon_core::{Command, Snapshot};
 use model::RequestId;
+use web::audit::{Note, note};
 
-use crate::audit::{Note, note};
 use crate::marathon::{AskError, Handle};
 
 /// Like [`Handle::ask`], but also adds the command and the resulting change to the audit entry.

@@ -6,10 +6,10 @@ use bytes::Bytes;
 use net::certificate::seal::Seal;
 use net::discovery::Latch;
 use tokio::sync::watch;
+use web::AllowedOrigin;
+use web::auth::Login;
 
 use super::WebhookConfig;
-use crate::auth::Login;
-use crate::web::AllowedOrigin;
 
 /// Marathon's configuration. The defaults match the flag defaults of the original Marathon.
 #[derive(Debug, Clone)]

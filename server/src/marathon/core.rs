@@ -12,7 +12,6 @@ use super::handle::Replies;
 use super::log::log;
 use super::metrics::Metrics;
 use super::scheduler::Calls;
-use crate::driver;
 
 /// Passes each effect to the component that performs it.
 #[derive(Debug)]

@@ -12,8 +12,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::TaskTracker;
 use tracing::warn;
-
-use crate::auth::Login;
+use web::auth::Login;
 
 /// A cheap request for finding the leader: the leader answers the request, and the other masters redirect it.
 /// `/redirect` is unsuitable, because even the leader answers it with a redirect. Following the leader's redirect would

@@ -15,7 +15,6 @@ use tokio::sync::{oneshot, watch};
 
 use super::config::MarathonConfig;
 use super::event_stream::{EventStream, Events};
-use crate::driver;
 
 /// How long a change waits for a suspended leader to get its lease back.
 const LEASE_WAIT: Duration = Duration::from_millis(2_500);

@@ -63,12 +63,12 @@ pub(crate) use backend::Backend;
 
 use host::log::{self, Levels};
 use net::certificate::seal::Seal;
+use web::full_disk::{self, StoringApi};
+use web::query;
 
 use self::abdication::Abdication;
 use self::error::ApiError;
 use super::metrics::Metrics;
-use crate::web::full_disk::{self, StoringApi};
-use crate::web::query;
 
 /// How long a request waits for this process to become ready.
 const LEADER_WAIT: Duration = Duration::from_millis(2_500);
@@ -202,7 +202,10 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/deployments/{id}/promote", progress::control(Control::Promote))
         .route("/ekiden/v1/strategies/{*rest}", any(strategies::member))
         // Routes that store changes must be added above this line, so that the full-disk check covers them.
-        .route_layer(middleware::from_fn_with_state(api.clone(), full_disk::refuse::<Api>))
+        .route_layer(middleware::from_fn_with_state(
+            Arc::new(api.clone()),
+            full_disk::refuse::<Api>,
+        ))
         .route("/ekiden/v1/changes", any(change_records::collection))
         .route("/ekiden/v1/changes/{version}", any(change_records::member))
         .route("/ekiden/v1/deployments", any(progress::collection))

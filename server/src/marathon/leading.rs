@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use coordination::{Election, Leadership, Session};
+use driver::{Fenced, leader};
 use host::clock::Clock;
 use marathon_core::{Command, Marathon, Start, records};
 use tokio::sync::{Notify, mpsc, watch};
@@ -21,8 +22,6 @@ use super::handle::Replies;
 use super::metrics::Metrics;
 use super::scheduler::{self, Scheduler};
 use super::{prober, webhooks};
-use crate::driver::{self, Fenced};
-use crate::leader;
 
 /// Capacity of the core's command queue. Senders wait while it is full.
 const INBOX: usize = 4_096;

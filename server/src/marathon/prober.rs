@@ -15,8 +15,6 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::UnboundedReceiverStream;
 
-use crate::driver;
-
 /// How much of a response body is kept for the readiness results, in bytes.
 const BODY_LIMIT: usize = 16 * 1_024;
 

@@ -34,7 +34,6 @@ use super::config::MarathonConfig;
 use super::event_stream::Events;
 use super::metrics::Metrics;
 use super::secrets;
-use crate::driver;
 
 /// Pause after a failed subscription, doubling up to [`MAX_PAUSE`].
 const FIRST_PAUSE: Duration = Duration::from_millis(20);

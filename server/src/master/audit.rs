@@ -1,8 +1,7 @@
 //! Audit notes for scheduler API and operator API calls.
 
 use proto::mesos::v1::{master, scheduler};
-
-use crate::audit::{Note, note};
+use web::audit::{Note, note};
 
 /// Adds a scheduler API call to the audit entry. Routine calls are skipped.
 pub(crate) fn scheduler_call(call: &scheduler::Call) {
@@ -40,9 +39,9 @@ mod tests {
     use axum::body::Body;
     use http::Request;
     use tower::ServiceExt as _;
+    use web::audit::samples::Recorder;
 
     use super::*;
-    use crate::audit::samples::Recorder;
 
     #[tokio::test]
     async fn only_calls_that_change_something_are_recorded() {

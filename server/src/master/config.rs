@@ -8,9 +8,8 @@ use host::cluster_secret::ClusterSecret;
 use model::{Epoch, MasterId};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::{MasterInfo, master_info};
-
-use crate::auth::Accounts;
-use crate::build_info::{Build, MESOS_VERSION};
+use web::auth::Accounts;
+use web::build_info::{Build, MESOS_VERSION};
 
 /// Settings of the Mesos master.
 #[derive(Debug, Clone)]

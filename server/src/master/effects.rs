@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use driver::EffectHandlers;
 use master_core::{Command, Effect};
 use prost::Message as _;
 
 use super::leading::Leading;
 use super::streams::Sent;
-use crate::driver::EffectHandlers;
 
 /// Performs the core's effects during one leadership term.
 pub(crate) struct EffectRunner {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use coordination::{Election, Leadership, Session};
+use driver::{Ended, Fenced, Journal, leader};
 use master_core::{Master, Recovery, Snapshot, record};
 use model::MasterId;
 use tokio::sync::watch;
@@ -15,8 +16,6 @@ use super::Shared;
 use super::effects::EffectRunner;
 use super::leading::Leading;
 use super::meters::{FETCH, TimedJournal, TimedMaster};
-use crate::driver::{self, Ended, Fenced, Journal};
-use crate::leader;
 
 /// Maximum number of commands waiting for the driver.
 const INBOX: usize = 16_384;

@@ -37,8 +37,9 @@ use tower_http::set_header::SetResponseHeaderLayer;
 pub(super) use self::leader::route as leader_route;
 use self::paths::Endpoint;
 pub(crate) use self::visibility::visible;
+use web::full_disk::{self, StoringApi};
+
 use super::Shared;
-use crate::web::full_disk::{self, StoringApi};
 
 /// The catch-all route for the endpoints that the `paths` module resolves.
 const MESOS_PATHS: &str = "/{*path}";
@@ -51,7 +52,7 @@ pub(crate) fn router(shared: Arc<Shared>, extra_routes: Router) -> Router {
     let server = HeaderValue::from_static(concat!("ekiden/", env!("CARGO_PKG_VERSION")));
     Router::new()
         .route(MESOS_PATHS, any(dispatch))
-        .route_layer(from_fn_with_state(Arc::clone(&shared), full_disk::refuse::<Arc<Shared>>))
+        .route_layer(from_fn_with_state(Arc::clone(&shared), full_disk::refuse::<Shared>))
         .route(VERSION_PATH, get(classic::own_version))
         .route(wire::directory::PATH, get(directory::stream))
         .route(proto::link::PATH, get(link::open))
@@ -66,7 +67,7 @@ pub(super) fn is_recovering(shared: &Shared) -> bool {
     matches!(responses::leader(shared), responses::Leader::Recovering)
 }
 
-impl StoringApi for Arc<Shared> {
+impl StoringApi for Shared {
     const MAX_BODY: usize = scheduler::MAX_CALL;
 
     fn no_space(&self) -> Option<NoSpace> {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordination::Storage;
+use driver::{Busy, Handle};
 use master_core::{Command, Reply, Snapshot};
 use model::RequestId;
 use tokio_util::sync::CancellationToken;
@@ -14,7 +15,6 @@ use super::meters::TimedMaster;
 use super::replies::Replies;
 use super::state_cache::StateCache;
 use super::streams::Streams;
-use crate::driver::{Busy, Handle};
 
 /// How long a call waits for space in the core's inbox.
 const INBOX_TIMEOUT: Duration = Duration::from_secs(5);

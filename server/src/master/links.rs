@@ -21,10 +21,10 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 use tracing::{debug, warn};
+use web::auth::Notices;
 
 use super::leading::Leading;
 use super::streams::Sent;
-use crate::auth::Notices;
 
 /// Maximum number of outgoing frames queued for a slow agent.
 const QUEUE: usize = 8_192;

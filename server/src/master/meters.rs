@@ -5,14 +5,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use coordination::{Lease, Member, Role, Session, WriteError, Zxid};
+use driver::Journal;
 use futures_util::future::BoxFuture;
 use host::clock::Clock;
 use master_core::{Command, Effect, Master, Snapshot, Timer, record};
 use model::{Instant, RecordWrite};
 use runtime::{Core, Now, Output};
 use tokio::sync::watch;
-
-use crate::driver::Journal;
 
 /// Timer metric for loading the records after an election.
 pub(super) const FETCH: &str = "registrar/state_fetch_ms";
@@ -71,7 +70,7 @@ impl Meters {
         let mut all = BTreeMap::from(gauges.map(|(name, value)| (name.to_owned(), value as f64)));
         let timers = self.timers().clone();
         for (name, samples) in timers {
-            all.extend(crate::operator::timer::metrics(name, samples.into()));
+            all.extend(web::operator::timer::metrics(name, samples.into()));
         }
         all
     }

@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use master_core::Snapshot;
 use master_core::view::{Cache, Facts};
-
-use crate::web::fragments::Fragment;
+use web::fragments::Fragment;
 
 /// Interval between sweeps. A sweep clears the cache if it has not been used since the previous sweep. Monitoring tools
 /// usually poll at least once a minute, which is often enough to keep the cache.

@@ -8,12 +8,13 @@ use master_core::{Command, InvalidSwitch, Refusal, Reply, Switch};
 use proto::mesos::v1::MachineId;
 
 pub(crate) use self::agent_list::agent_list;
+use driver::Busy;
+use web::ApiError;
+use web::audit::Note;
+use web::auth::Caller;
+use web::auth::policy::{Action, Forbidden};
+
 use super::{MasterHandle, Shared};
-use crate::audit::Note;
-use crate::auth::Caller;
-use crate::auth::policy::{Action, Forbidden};
-use crate::driver::Busy;
-use crate::web::ApiError;
 
 impl MasterHandle {
     /// Applies an operator action on behalf of `caller`, and returns once the change has been stored.

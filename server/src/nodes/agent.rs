@@ -7,13 +7,13 @@ use std::sync::Arc;
 use containerizer::CredentialFiles;
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
+use web::auth::{Gate, Login, MasterCheck, Source};
+use web::{Access, Site, listen};
 
 use super::address::{self, Address, AddressFlags, ThisMachine};
 use super::{Process, warn_if_loopback_only, warn_when_open};
 use crate::agent::{self, AgentConfig, Retention};
-use crate::auth::{Gate, Login, MasterCheck, Source};
 use crate::flags::{self, AgentFlags};
-use crate::web::{Access, Site, listen};
 
 /// Reads the cluster secret from the file that the agent's flags name. Fails immediately if there is no secret and
 /// `--master` names another machine. If the agent discovers other masters later, it repeats this check when it connects

@@ -7,13 +7,13 @@ use anyhow::Context as _;
 use net::detector::Detector;
 use tokio::net::UdpSocket;
 use tracing::{info, warn};
+use web::auth::Login;
+use web::{Access, Site, listen};
 
 use super::Process;
 use super::address::{Address, AddressFlags, ThisMachine};
-use crate::auth::Login;
 use crate::dns::{Server, Settings, follow, http, sockets};
 use crate::flags::DnsFlags;
-use crate::web::{Access, Site, listen};
 
 /// Runs the name server until it is told to stop.
 pub(crate) async fn dns(flags: DnsFlags) -> anyhow::Result<()> {

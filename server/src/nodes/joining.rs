@@ -18,11 +18,11 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
+use web::{Access, Site, listen};
 
 use super::address::Address;
 use super::position::Position;
 use crate::flags::MasterNode;
-use crate::web::{Access, Site, listen};
 
 /// Binds the peer port, which is optional in a cluster with only one master.
 pub(super) async fn bind(

@@ -12,15 +12,15 @@ use net::discovery::{Latch, ZooKeeper};
 use net::tls::{self, Endpoint};
 use tokio::sync::watch;
 use tracing::warn;
+use web::auth::Login;
+use web::{Access, listen};
 
 use super::address::{Address, AddressFlags, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
 use super::{Process, joining};
-use crate::auth::Login;
 use crate::flags::{MarathonFlags, MarathonNode};
 use crate::history::Bounds;
 use crate::marathon::{MarathonConfig, detect};
-use crate::web::{Access, listen};
 
 /// Retention limits for the history, equal to a master's defaults.
 const HISTORY: Bounds =

@@ -8,15 +8,15 @@ use host::address::Server;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tracing::warn;
+use web::auth::Rules;
+use web::{Access, listen};
 
 use super::address::{self, Address, AddressFlags, System as _, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
 use super::position::Position;
 use super::{Process, client_port, joining, peer_discovery, warn_if_loopback_only};
-use crate::auth::Rules;
 use crate::flags::MasterNode;
 use crate::marathon::MarathonConfig;
-use crate::web::{Access, listen};
 use crate::zookeeper;
 
 /// Runs a master node until it is told to stop.

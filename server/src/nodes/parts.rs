@@ -8,6 +8,8 @@ use std::time::Duration;
 use axum::{Extension, Router};
 use console_data::Topic;
 use coordination::{Election, Node};
+use driver::leader::{self, Forwarder};
+use driver::members::{self, Backups};
 use host::address::{ZkUrl, authority};
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
@@ -15,22 +17,20 @@ use net::discovery::ZooKeeper;
 use store::History;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use web::audit::Trail;
+use web::auth::{self, Accounts, Exposure, Gate, Login, Rules, Source};
+use web::build_info::{Build, MESOS_VERSION};
+use web::{Access, Site};
 
 use super::address::Address;
 use super::{Process, warn_when_open};
-use crate::audit::Trail;
-use crate::auth::{self, Accounts, Exposure, Gate, Login, Rules, Source};
-use crate::build_info::{Build, MESOS_VERSION};
 use crate::console::apps::{AppsConsole, MasterFiles};
 use crate::console::cluster::{ClusterConsole, HistoryView, ProcessFacts};
 use crate::console::{self, ChangeFeed, Changes, ConsoleConfig};
 use crate::flags::{self, MasterFlags};
 use crate::history::{self, Bounds};
-use crate::leader::{self, Forwarder};
 use crate::marathon::{self, MarathonConfig};
 use crate::master::{self, MasterConfig};
-use crate::members::{self, Backups};
-use crate::web::{Access, Site};
 
 /// How long to wait for a page's data before sending the page anyway.
 const PAGE_DEADLINE: Duration = Duration::from_millis(300);

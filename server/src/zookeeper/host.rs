@@ -8,9 +8,8 @@ use std::{env, fs};
 
 use host::clock::Clock;
 use model::Instant;
+use web::build_info::Build;
 use zookeeper_core::sessions::Host;
-
-use crate::build_info::Build;
 
 /// The ZooKeeper version that we report. Clients use it to decide which features are available.
 const ZOOKEEPER_VERSION: &str = "3.8.0";

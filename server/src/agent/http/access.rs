@@ -11,12 +11,12 @@ use model::users::user_of;
 use proto::mesos::v1::ContainerId;
 use proto::mesos::v1::agent::Call;
 use proto::mesos::v1::agent::call::Type;
+use web::auth::Caller;
+use web::auth::policy::{Action, Forbidden};
+use web::files;
+use web::query::Query;
 
 use super::Endpoint;
-use crate::auth::Caller;
-use crate::auth::policy::{Action, Forbidden};
-use crate::web::files;
-use crate::web::query::Query;
 
 /// Permissions needed to see a task in the agent's state, which nests tasks under their executor and framework.
 const STATE: &[Action] = &[Action::ViewFramework, Action::ViewExecutor, Action::ViewTask];

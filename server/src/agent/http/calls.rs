@@ -13,12 +13,12 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use proto::mesos::v1::agent::call::Type;
 use proto::mesos::v1::agent::{self, Call, response};
+use web::auth::Caller;
+use web::files;
+use web::operator::logging;
+use web::operator::transport::{self, Media, Rejection};
 
 use super::{Api, access, metrics, usage};
-use crate::auth::Caller;
-use crate::operator::logging;
-use crate::operator::transport::{self, Media, Rejection};
-use crate::web::files;
 
 /// Maximum size of a call in bytes.
 const MAX_CALL: usize = 1 << 20;

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use agent_core::{Phase, Snapshot};
 use model::{Resources, TaskState};
 use proto::mesos::v1::ResourceStatistics;
+use web::operator::prometheus::Kind::{self, Counter, Gauge};
+use web::operator::prometheus::{self, Exposition};
+use web::operator::{system, timer};
 
 use super::state::{live_tasks, resources_of, sum};
 use super::usage::{self, Sample};
 use super::{Api, Shared};
 use crate::agent::sandboxes;
-use crate::operator::prometheus::Kind::{self, Counter, Gauge};
-use crate::operator::prometheus::{self, Exposition};
-use crate::operator::{system, timer};
 
 /// Mesos counters that are always zero here:
 /// - Framework messages: no executor exchanges messages with its framework.

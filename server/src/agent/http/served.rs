@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use agent_core::Snapshot;
+use web::files::{Limits, Sandboxes, Source};
 
 use super::Api;
-use crate::web::files::{Limits, Sandboxes, Source};
 
 /// The path under which the agent's log is served.
 const LOG: &str = "/slave/log";

@@ -9,15 +9,15 @@ use model::v1::{resources_from_v1, resources_to_v1};
 use model::{FrameworkId, Quantity, Resources, Scalar};
 use proto::mesos::v1;
 use serde_json::Value;
+use web::auth::Caller;
+use web::auth::policy::Action;
+use web::build_info::Build;
 use wire::mesos::v0::{
     self, AgentExecutor, AgentFramework, AgentState, ContainerId, ContainerStatus, IpAddress,
     Label, NetworkInfo, OtherQuantity, QueuedTask, ResourceSummary, TaskStatus,
 };
 
 use super::Api;
-use crate::auth::Caller;
-use crate::auth::policy::Action;
-use crate::build_info::Build;
 
 /// Resources of an executor, in addition to those of its tasks: 0.1 CPUs and 32 MB.
 const EXECUTOR_CPUS_THOUSANDTHS: i64 = 100;

@@ -15,12 +15,12 @@ use containerizer::{Meter, Usage};
 use proto::mesos::v1;
 use proto::mesos::v1::agent::response::{GetContainers, get_containers};
 use tokio::time::Instant;
+use web::json;
+use web::query::Query;
 use wire::mesos::v0::ExecutorUsage;
 
 use super::Api;
 use super::state::{executor_name, live_tasks, resources_of};
-use crate::web::json;
-use crate::web::query::Query;
 
 /// How long a sample is reused.
 const MAX_SAMPLE_AGE: Duration = Duration::from_millis(500);

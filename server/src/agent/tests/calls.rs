@@ -15,10 +15,10 @@ use proto::recordio;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tower::ServiceExt as _;
+use web::operator::transport::Media;
 
 use super::master::{Connection, Master, docker_task};
 use super::{Engine, Running, config};
-use crate::operator::transport::Media;
 
 const SANDBOX: &str = "/frameworks/F-0000/executors/web/runs/latest";
 

@@ -5,14 +5,12 @@ use proto::mesos::v1::TaskState;
 use serde_json::json;
 use tempfile::TempDir;
 use tower::ServiceExt as _;
+use web::auth::policy::Action;
+use web::auth::policy::samples::{OTHER, SHOP, bare_call, denied, deployer, matrix, request, user};
+use web::auth::{Caller, Role};
 
 use super::master::{Master, docker_task};
 use super::{Engine, Running, config};
-use crate::auth::policy::Action;
-use crate::auth::policy::samples::{
-    OTHER, SHOP, bare_call, denied, deployer, matrix, request, user,
-};
-use crate::auth::{Caller, Role};
 
 /// Sends a request as `caller`. `target` is a URL path, an operator API call in JSON, or the name of a call.
 async fn send_as(agent: &Running, caller: &Caller, target: &str) -> (u16, String) {

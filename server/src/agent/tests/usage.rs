@@ -5,12 +5,12 @@ use std::time::Duration;
 use proto::mesos::v1::TaskState;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use web::operator::transport::Media;
 
 use super::commands::{World, shell_task};
 use super::docker::Image;
 use super::master::{Master, docker_task};
 use super::{Engine, Running, config};
-use crate::operator::transport::Media;
 
 /// Holds 4 MiB and burns CPU time until the file `stop` appears or the sandbox is removed.
 const BUSY: &str = "a=x; while [ ${#a} -lt 4000000 ]; do a=$a$a; done; \

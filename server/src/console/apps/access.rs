@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use kit::backend::{BackendFuture, ConsoleError};
 use model::TaskId;
+use web::auth::Caller;
 
 use super::{AppsConsole, MasterFiles};
-use crate::auth::Caller;
 use crate::console::ForCaller;
 use crate::marathon::http::scope_of;
 

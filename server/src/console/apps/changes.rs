@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use console_data::Topic;
+use driver::Handle;
 use marathon_core::{Marathon, Snapshot};
 use tokio::sync::watch;
 
 use crate::console::ChangeFeed;
-use crate::driver::Handle;
 
 /// All topics. A leader change affects every one of them.
 const ALL: [Topic; 5] = [Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Leader];

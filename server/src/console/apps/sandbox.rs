@@ -8,8 +8,8 @@ use console_data::{
     SearchQuery, escape,
 };
 use kit::backend::{BackendFuture, ConsoleError};
+use web::auth::Login;
 
-use crate::auth::Login;
 use crate::console::files::{AgentHttp, DownloadRequest};
 
 /// Returns the address of the leading master as `host:port`, if there is one.

@@ -7,9 +7,8 @@ use kit::backend::ConsoleError;
 use master_core::{Snapshot, Task};
 use model::TaskId;
 use model::users::user_of;
-
-use crate::auth::Caller;
-use crate::auth::policy::{Action, Forbidden};
+use web::auth::Caller;
+use web::auth::policy::{Action, Forbidden};
 
 /// Filters the snapshot down to the parts that the caller may see.
 pub(super) fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot> {
@@ -57,10 +56,10 @@ mod tests {
     use console_data::{ListQuery, TaskScope, ZnodeQuery};
     use kit::backend::ClusterBackend as _;
     use tokio::sync::watch;
+    use web::auth::Role;
+    use web::auth::policy::samples::{denied, deployer, user};
 
     use super::*;
-    use crate::auth::Role;
-    use crate::auth::policy::samples::{denied, deployer, user};
     use crate::console::ForCaller as _;
     use crate::console::cluster::tests::master;
     use crate::console::cluster::{ClusterConsole, ProcessFacts};

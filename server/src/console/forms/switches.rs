@@ -16,13 +16,13 @@ use proto::mesos::v1::{
     DrainConfig, DurationInfo, MachineId, TimeInfo, Unavailability, WeightInfo,
 };
 use serde_json::json;
+use web::ApiError;
+use web::auth::Caller;
 
 use super::{Fields, refuse};
-use crate::auth::Caller;
 use crate::console::Site;
 use crate::master::MasterHandle;
 use crate::master::switches::note;
-use crate::web::ApiError;
 
 /// Handles a form whose origin has already been checked. If JavaScript submitted the form, the response is JSON instead
 /// of a page.

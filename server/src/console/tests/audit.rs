@@ -2,10 +2,10 @@
 
 use axum::Extension;
 use store::{AuditRecord, Record};
+use web::audit::samples::Recorder;
+use web::auth::{Caller, Identity, Role};
 
 use super::*;
-use crate::audit::samples::Recorder;
-use crate::auth::{Caller, Identity, Role};
 
 async fn site(role: Role) -> (Router, Recorder) {
     let recorder = Recorder::start(tempfile::tempdir().unwrap());

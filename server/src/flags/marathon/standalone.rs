@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 
+use web::AllowedHost;
+
 use crate::flags::declare::flags;
 use crate::flags::value::List;
-use crate::web::AllowedHost;
 
 flags! {
     /// Process-level flags of `ekiden marathon`.

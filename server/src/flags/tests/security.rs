@@ -95,7 +95,7 @@ fn a_security_variable_not_loaded_by_the_service_manager_prevents_startup() {
 
 #[test]
 fn each_authentication_flag_locks_its_own_realm() {
-    let locks = |rules: crate::auth::Rules| {
+    let locks = |rules: web::auth::Rules| {
         [rules.locks_reads, rules.locks_writes, rules.locks_frameworks, rules.acls.is_some()]
     };
     for (arg, expected, is_for_agents) in [

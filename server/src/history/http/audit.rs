@@ -10,13 +10,12 @@ use axum::{Extension, Json, Router};
 use cluster_pages::api::audit::AuditBackend;
 use kit::backend::{BackendFuture, ConsoleError};
 use store::{AuditFilter, AuditRecord, History, Page};
+use web::ApiError;
+use web::auth::Caller;
+use web::auth::policy::Action;
+use web::history::{Refusal, ms, number, parse};
 use wire::audit::{CONSOLE_PATH, Entry, Outcome, PATH};
 use wire::history::HistoryPage;
-
-use crate::auth::Caller;
-use crate::auth::policy::Action;
-use crate::web::ApiError;
-use crate::web::history::{Refusal, ms, number, parse};
 
 /// The routes that read this master's copy of the trail.
 pub(crate) fn routes(history: History) -> Router {

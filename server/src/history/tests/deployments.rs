@@ -38,7 +38,7 @@ impl Platform {
             &process.tracker,
             stop.clone(),
             past,
-            crate::members::Backups::new(node.cluster(), folder),
+            driver::members::Backups::new(node.cluster(), folder),
         );
         let follow = follow_changes(service.handle.clone(), process.history.clone(), Clock);
         process.tracker.spawn(async move {

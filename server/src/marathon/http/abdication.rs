@@ -5,12 +5,12 @@ use std::sync::Arc;
 use axum::Json;
 use axum::http::Uri;
 use axum::response::{IntoResponse as _, Response};
+use driver::members::Backups;
 use serde_json::json;
 use tokio::sync::Notify;
+use web::query::Query;
 
 use super::{Api, ApiError};
-use crate::members::Backups;
-use crate::web::query::Query;
 
 /// The state needed to step down.
 #[derive(Clone)]

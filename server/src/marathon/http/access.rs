@@ -17,11 +17,11 @@ use marathon_core::edit::Preview;
 use marathon_core::effect::{Refusal, Reply};
 use marathon_core::{Command, Snapshot};
 use model::PathId;
+use web::auth::{Caller, Role};
 
 use super::Api;
 use super::backend::MakeCommand;
 use super::error::ApiError;
-use crate::auth::{Caller, Role};
 use crate::marathon::AskError;
 
 /// Routes that users of every role may read. Users with the deployer role may also use these routes to change the

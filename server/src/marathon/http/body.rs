@@ -11,7 +11,6 @@ use serde_json::Value;
 
 use super::error::ApiError;
 use super::query::Query;
-use crate::web;
 
 /// Largest accepted body in bytes, enough for some forty thousand apps.
 pub(super) const MAX_BODY: usize = 40 << 20;

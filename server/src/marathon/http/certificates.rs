@@ -22,7 +22,6 @@ use super::change::unexpected;
 use super::error::ApiError;
 use super::query::Query;
 use super::{Api, body};
-use crate::web;
 
 /// `/ekiden/v1/certificates`.
 pub(super) async fn collection(api: Api, method: Method) -> Result<Response, ApiError> {

@@ -1,5 +1,7 @@
 //! Sends changes to the core and renders the outcome.
 
+use std::net::SocketAddr;
+
 use axum::Json;
 use axum::extract::ConnectInfo;
 use axum::http::header::{self, HeaderMap, HeaderValue};
@@ -9,13 +11,11 @@ use marathon_core::command::{AppChange, Caller, ChangeApps, ChangeGroup, Command
 use marathon_core::effect::{Deploying, Refusal, Reply};
 use marathon_core::render;
 use model::{AppId, PathId};
-use std::net::SocketAddr;
+use web::{auth, forwarded};
 
 use super::Api;
 use super::backend::MakeCommand;
 use super::error::ApiError;
-use crate::auth;
-use crate::web::forwarded;
 
 /// Maximum number of characters of the request path that are stored with a change.
 const MAX_URI: usize = 1_000;

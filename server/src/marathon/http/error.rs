@@ -5,11 +5,11 @@ use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use marathon_core::effect;
 use marathon_core::run_spec;
+use web::BodyError;
+use web::query::NotBoolean;
 use wire::marathon::{DeploymentRef, ErrorBody, ErrorDetails};
 
 use crate::marathon::AskError;
-use crate::web::BodyError;
-use crate::web::query::NotBoolean;
 
 /// An error that is returned to the client as an HTTP response.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -7,9 +7,8 @@ use axum::routing::get;
 use marathon_core::access::Scope;
 use model::Timestamp;
 use store::{DeploymentFilter, DeploymentRecord, History, Outcome, VersionFilter, VersionRecord};
+use web::history::{Refusal, answer, ms, number, parse};
 use wire::history::{AppVersion, PastDeployment};
-
-use crate::web::history::{Refusal, answer, ms, number, parse};
 
 pub(crate) fn routes(history: History) -> Router {
     Router::new()

@@ -23,7 +23,6 @@ use super::change::{Outcome, add_deployment_id, caller};
 use super::error::ApiError;
 use super::query::Query;
 use crate::marathon::secrets::StoredSecret;
-use crate::web;
 
 /// `/ekiden/v1/secrets`.
 pub(super) async fn collection(api: Api, method: Method) -> Result<Response, ApiError> {

@@ -1,9 +1,9 @@
 //! Renders metrics in the original Marathon's formats: Dropwizard JSON, or Prometheus text.
 
 use serde_json::{Value, json};
+use web::operator::prometheus::{Exposition, Kind};
 
 use super::statistics::Reading;
-use crate::operator::prometheus::{Exposition, Kind};
 
 /// All metrics at one moment, by name.
 #[derive(Debug)]

@@ -13,8 +13,7 @@ use net::tls::{self, Connector, Role};
 use prost::Message as _;
 use proto::mesos::v1::scheduler::{Call, Event};
 use proto::recordio;
-
-use crate::auth::Login;
+use web::auth::Login;
 
 /// Media type of the messages.
 const PROTOBUF: &str = "application/x-protobuf";

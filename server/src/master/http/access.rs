@@ -10,13 +10,13 @@ use master_core::Snapshot;
 use model::FrameworkId;
 use proto::mesos::v1::master::Call;
 use proto::mesos::v1::master::call::Type;
+use web::ApiError;
+use web::auth::policy::{Action, Forbidden};
+use web::auth::{CHECK_PATH, Caller};
+use web::operator::transport::Rejection;
 
 use super::paths::{self, Classic, Control, Endpoint, Files};
 use super::{MESOS_PATHS, VERSION_PATH};
-use crate::auth::policy::{Action, Forbidden};
-use crate::auth::{CHECK_PATH, Caller};
-use crate::operator::transport::Rejection;
-use crate::web::ApiError;
 
 /// Answers 403 unless the caller may use the route.
 pub(super) async fn admit(route: MatchedPath, request: Request, next: Next) -> Response {

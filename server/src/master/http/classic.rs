@@ -9,16 +9,16 @@ use axum::response::{IntoResponse as _, Response};
 use master_core::Snapshot;
 use master_core::view::{self, Facts, TaskQuery};
 use percent_encoding::percent_decode_str;
+use web::auth::Caller;
+use web::build_info::MESOS_VERSION;
+use web::fragments;
+use web::operator::{help, logging, prometheus, system};
 
 use super::super::Shared;
 use super::super::state_cache::Document;
 use super::paths::Classic;
 use super::responses::{self, Leader, Query};
 use super::{files, metrics, visible};
-use crate::auth::Caller;
-use crate::build_info::MESOS_VERSION;
-use crate::operator::{help, logging, prometheus, system};
-use crate::web::fragments;
 
 /// Answers a request that changes nothing in the cluster.
 pub(super) async fn answer(shared: &Arc<Shared>, endpoint: Classic, request: &Parts) -> Response {

@@ -13,10 +13,10 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::stream::unfold;
 use master_core::{Snapshot, view};
+use web::auth::Caller;
 
 use super::super::Shared;
 use super::{responses, visible};
-use crate::auth::Caller;
 
 /// Interval between the lines of the directory stream. A line that contains no changes is a heartbeat; it shows that
 /// this master is still the leader.

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
+use web::files::{self, Source};
 
 use super::paths::Files;
 use super::responses::{Query, json};
 use crate::master::MasterConfig;
-use crate::web::files::{self, Source};
 
 const LOG: &str = "/master/log";
 

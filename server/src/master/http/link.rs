@@ -16,10 +16,10 @@ use host::cluster_secret::{ClusterSecret, Nonce, Nonces, PROOF_BYTES, Proof, Sid
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tracing::{debug, warn};
+use web::auth::{Notices, WANTS_NOTICES};
 
 use super::super::{Shared, links};
 use super::responses;
-use crate::auth::{Notices, WANTS_NOTICES};
 
 /// How long an agent may take to send its proof.
 const PROOF_TIMEOUT: Duration = Duration::from_secs(10);

@@ -7,12 +7,12 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use host::duration::FlagDuration;
 use master_core::view;
+use web::auth::Caller;
+use web::operator::system;
 
 use super::super::Shared;
 use super::responses::{self, Query};
 use super::visible;
-use crate::auth::Caller;
-use crate::operator::system;
 
 /// Answers `/metrics/snapshot`.
 pub(super) fn snapshot(shared: &Shared, caller: &Caller, query: &Query) -> Response {

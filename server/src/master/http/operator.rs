@@ -15,14 +15,14 @@ use master_core::{Command, Reply};
 use model::RequestId;
 use proto::mesos::v1::master::call::Type;
 use proto::mesos::v1::master::{Call, response};
+use web::auth::Caller;
+use web::files;
+use web::operator::logging;
+use web::operator::transport::{self, Media, Rejection};
 
 use super::{access, responses, scheduler, switches};
-use crate::auth::Caller;
 use crate::master::Shared;
 use crate::master::leading::Leading;
-use crate::operator::logging;
-use crate::operator::transport::{self, Media, Rejection};
-use crate::web::files;
 
 /// Answers one call.
 pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {

@@ -3,11 +3,11 @@
 use axum::http::header::{self, HeaderValue};
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
+use driver::Busy;
 
 use super::super::Shared;
-use crate::driver::Busy;
-pub(super) use crate::web::json;
-pub(super) use crate::web::query::Query;
+pub(super) use web::json;
+pub(super) use web::query::Query;
 
 /// Plain text, the format of errors in Mesos.
 pub(super) fn text(status: StatusCode, text: impl Into<String>) -> Response {

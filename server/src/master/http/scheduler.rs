@@ -16,14 +16,14 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::{Bytes, BytesMut};
 use master_core::{Command, Refusal, Reply, StreamId, validation};
 use proto::mesos::v1::scheduler::{self, Call, Event, call, event};
+use web::auth::Caller;
+use web::operator::transport::{self, Media, Rejection};
 
 use super::super::Shared;
 use super::super::leading::Leading;
 use super::responses;
 use super::stream::{self, Encoder};
-use crate::auth::Caller;
 use crate::master::streams::{Queues, Streams};
-use crate::operator::transport::{self, Media, Rejection};
 
 /// Header that identifies the subscription stream to which a call belongs.
 pub(super) const STREAM_ID: HeaderName = HeaderName::from_static("mesos-stream-id");

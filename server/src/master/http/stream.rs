@@ -8,14 +8,14 @@ use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::Response;
 use bytes::{Bytes, BytesMut};
+use driver::Busy;
 use futures_util::stream;
 use master_core::{Command, StreamId};
 use tokio::time::{Interval, MissedTickBehavior, interval};
+use web::operator::transport::Media;
 
-use crate::driver::Busy;
 use crate::master::leading::Leading;
 use crate::master::streams::{Events, Queues, Streams};
-use crate::operator::transport::Media;
 
 /// Maximum number of events in one chunk.
 const CHUNK: usize = 256;

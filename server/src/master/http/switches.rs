@@ -12,13 +12,13 @@ use proto::mesos::v1::maintenance::Schedule;
 use proto::mesos::v1::master::call::ReactivateAgent;
 use serde::de::{Error as _, IgnoredAny};
 use serde_json::from_slice;
+use web::auth::Caller;
+use web::full_disk;
 
 use super::paths::Control;
 use super::responses::{self, Query};
-use crate::auth::Caller;
 use crate::master::Shared;
 use crate::master::switches::{agent_list, note};
-use crate::web::full_disk;
 
 /// Maximum body size in bytes; enough for the largest maintenance schedule that can be stored.
 const MAX_BODY: usize = 4 * 1_024 * 1_024;

@@ -6,12 +6,11 @@ use axum::extract::Request;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use master_core::{Command, Reply};
+use web::auth::Caller;
 
 use super::super::Shared;
 use super::access;
 use super::responses::{self, Query};
-use crate::auth::Caller;
-use crate::web;
 
 /// Maximum size of the body in bytes; it holds a single id.
 const MAX_BODY: usize = 64 * 1_024;
@@ -37,7 +36,7 @@ pub(super) async fn teardown(shared: Arc<Shared>, request: Request) -> Response 
         let problem = "Missing 'frameworkId' query parameter in the request body";
         return responses::text(StatusCode::BAD_REQUEST, problem);
     };
-    crate::audit::note(crate::audit::Note::new("TEARDOWN").with_subject(framework));
+    web::audit::note(web::audit::Note::new("TEARDOWN").with_subject(framework));
     if let Err(forbidden) = access::check_teardown(&caller, framework, &leading.snapshot()) {
         return responses::text(StatusCode::FORBIDDEN, forbidden.to_string());
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::http::{Method, StatusCode, header, request};
+use driver::Journal;
 use host::clock::Clock;
 use http_body_util::BodyExt as _;
 use master_core::{Recovery, Snapshot};
@@ -20,10 +21,9 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
+use web::build_info::Build;
 
 use super::*;
-use crate::build_info::Build;
-use crate::driver::Journal;
 use crate::master::{MasterConfig, election, links};
 
 mod cached;

@@ -6,9 +6,8 @@ use std::sync::Arc;
 use master_core::{Change, InitialState, Snapshot};
 use model::users::user_of;
 use proto::mesos::v1::{FrameworkInfo, Task};
-
-use crate::auth::Caller;
-use crate::auth::policy::Action;
+use web::auth::Caller;
+use web::auth::policy::Action;
 
 /// The part of `snapshot` that the caller may see; the same `Arc` if nothing is hidden.
 ///

@@ -18,11 +18,11 @@ use proto::mesos::v1::agent::process_io::{self, Control, Data, control, data};
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
 use tokio::time::{Instant, sleep};
+use web::files;
+use web::operator::transport::{Media, Rejection};
 
 use super::waiting::Watch;
 use crate::agent::http::Api;
-use crate::operator::transport::{Media, Rejection};
-use crate::web::files;
 
 const RECORDIO: &str = "application/recordio";
 const HEARTBEAT_SECONDS: u32 = 30;

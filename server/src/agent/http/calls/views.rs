@@ -10,9 +10,9 @@ use proto::mesos::v1::agent::response::{
     GetAgent, GetExecutors, GetFlags, GetFrameworks, GetMetrics, GetState, GetTasks, GetVersion,
     get_executors, get_frameworks,
 };
+use web::build_info::Build;
 
 use crate::agent::http::state::{executor_allowance, executor_name};
-use crate::build_info::Build;
 
 pub(super) fn flags(flags: &BTreeMap<String, String>) -> GetFlags {
     let flags = flags

@@ -7,9 +7,9 @@ use axum::http::StatusCode;
 use proto::mesos::v1;
 use proto::mesos::v1::agent::response::WaitContainer;
 use tokio::sync::{OwnedSemaphorePermit, watch};
+use web::operator::transport::Rejection;
 
 use crate::agent::http::{Api, MAX_FOLLOWING};
-use crate::operator::transport::Rejection;
 
 /// Tracks the state of one container on behalf of one client.
 pub(super) struct Watch {

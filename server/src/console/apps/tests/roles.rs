@@ -1,9 +1,9 @@
 //! What a deployer sees in the console.
 
 use axum::Extension;
+use web::auth::{self, Caller, Identity};
 
 use super::*;
-use crate::auth::{self, Caller, Identity};
 
 #[tokio::test]
 async fn a_deployer_sees_only_its_own_apps_and_sandboxes() {

@@ -7,9 +7,9 @@ use axum::http::{Request, StatusCode, Uri};
 use axum::{Extension, Json, Router, routing};
 use serde_json::json;
 use tower::ServiceExt as _;
+use web::auth::{Caller, Identity, Role};
 
 use super::waiting_and_running;
-use crate::auth::{Caller, Identity, Role};
 use crate::console::tests::{assert_has, cluster, config, get};
 use crate::console::{ChangeFeed, ConsoleConfig, apps_router};
 

@@ -3,11 +3,11 @@
 use axum::{Extension, Router};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
+use web::auth::{Caller, Identity, Role};
 
 use super::description::{document, example_path, routes};
 use super::streams::open;
 use super::{Cluster, accepted, get, send};
-use crate::auth::{Caller, Identity, Role};
 use crate::marathon::http::{Api, Backend as _, router};
 
 fn with_role(api: &Router, role: Role) -> Router {

@@ -6,9 +6,9 @@ use model::AgentId;
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::master::call::Type;
 use proto::mesos::v1::master::{Call, Duration};
+use web::operator::transport::Rejection;
 
 use super::required;
-use crate::operator::transport::Rejection;
 
 /// Extracts the operator action (`Switch`) that the call requests; `None` for other kinds of call.
 pub(super) fn take_switch(call: &mut Call) -> Result<Option<Switch>, Rejection> {

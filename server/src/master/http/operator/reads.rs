@@ -7,11 +7,11 @@ use master_core::view::v1 as view;
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::master::call::Type;
 use proto::mesos::v1::master::{Response, response};
+use web::auth::Caller;
+use web::operator::logging;
 
-use crate::auth::Caller;
 use crate::master::Shared;
 use crate::master::http::{metrics, visible};
-use crate::operator::logging;
 
 /// Returns an empty response whose type matches the call type `kind`.
 pub(super) fn empty(kind: Type) -> Response {

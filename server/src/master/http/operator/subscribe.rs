@@ -6,14 +6,14 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::BytesMut;
 use master_core::{Change, Command, view};
 use proto::mesos::v1::master::{Event, event};
+use web::auth::Caller;
+use web::operator::transport::Media;
 
-use crate::auth::Caller;
 use crate::master::http::responses;
 use crate::master::http::stream::{self, Encoder};
 use crate::master::http::visibility::visible_change;
 use crate::master::leading::Leading;
 use crate::master::streams::{Queues, Streams};
-use crate::operator::transport::Media;
 
 /// Opens an event stream.
 pub(super) async fn subscribe(leading: Arc<Leading>, caller: Caller, media: Media) -> Response {

@@ -7,9 +7,8 @@ use model::FrameworkId;
 use model::users::launch_users;
 use proto::mesos::v1::FrameworkInfo;
 use proto::mesos::v1::scheduler::Call;
-
-use crate::auth::policy::Action;
-use crate::auth::{Caller, Identity};
+use web::auth::policy::Action;
+use web::auth::{Caller, Identity};
 
 /// Checks the roles that a SUBSCRIBE or UPDATE_FRAMEWORK asks for.
 pub(super) fn check_roles(caller: &Caller, call: &Call) -> Result<(), String> {

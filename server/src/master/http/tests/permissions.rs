@@ -1,13 +1,13 @@
 //! Roles and ACLs on the master's port.
 
 use proto::mesos::v1::master as api;
-
-use super::*;
-use crate::auth::policy::Action;
-use crate::auth::policy::samples::{
+use web::auth::policy::Action;
+use web::auth::policy::samples::{
     self, OTHER, SHOP, bare_call, denied, deployer, matrix, under, user,
 };
-use crate::auth::{Caller, Identity, Role};
+use web::auth::{Caller, Identity, Role};
+
+use super::*;
 
 async fn request_as(cluster: &Cluster, caller: &Caller, target: &str) -> Response {
     cluster.router.clone().oneshot(samples::request(caller, target)).await.unwrap()

@@ -1,11 +1,11 @@
 //! The endpoints for weights, maintenance and drains, and who may use them.
 
 use coordination::{NoSpace, Storage};
+use web::audit::Note;
+use web::auth::{Caller, Identity, Role};
 
 use super::operator::{machines, run_task, sample, window};
 use super::*;
-use crate::audit::Note;
-use crate::auth::{Caller, Identity, Role};
 
 const SCHEDULE: &str = "/maintenance/schedule";
 const ADD: &str = "/ekiden/v1/maintenance/add";

@@ -1,0 +1,89 @@
+//! The life cycle that both elected services (the Mesos master and Marathon) share: campaign, load, run, resign.
+
+mod announce;
+mod forward;
+mod unreadable;
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use coordination::{Election, Leadership, Session, SessionError};
+use tokio_util::sync::CancellationToken;
+use tracing::{error, info, warn};
+
+pub use self::announce::announce;
+pub use self::forward::Forwarder;
+use self::unreadable::Unreadable;
+
+/// How long a master waits before it campaigns for leadership again. If the master could not read the stored state, it
+/// uses a separate back-off instead.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// A service that runs on the one master that wins its election.
+pub trait Candidate: Send + Sync {
+    /// Name of the service in log messages.
+    const NAME: &str;
+    const ELECTION: Election;
+    /// The service's state, as loaded from its records.
+    type Core: Send;
+
+    /// Begins a campaign, and returns the data of its election node.
+    fn announce(&mut self) -> Bytes;
+
+    /// Loads what earlier leaders have stored.
+    fn recover(&self, leadership: &Leadership) -> anyhow::Result<Self::Core>;
+
+    /// Runs the service until the leadership is lost, a write fails or the process stops.
+    fn lead(&self, core: Self::Core, leadership: &Leadership) -> impl Future<Output = ()> + Send;
+}
+
+/// Repeatedly campaigns for leadership and runs the service when elected, until `stop` is cancelled.
+pub async fn campaign<C: Candidate>(mut candidate: C, session: Session, stop: CancellationToken) {
+    let (name, mut unreadable) = (C::NAME, Unreadable::default());
+    loop {
+        let campaign = session.campaign(C::ELECTION, candidate.announce());
+        let pause = match stop.run_until_cancelled(campaign).await {
+            None => return,
+            Some(Ok(leadership)) => {
+                let pause = lead(&candidate, &leadership, &mut unreadable).await;
+                stop.run_until_cancelled(leadership.resign()).await;
+                pause
+            }
+            Some(Err(error @ (SessionError::Superseded | SessionError::Stopped))) => {
+                error!("{name} has stopped campaigning for leadership: {error}");
+                return;
+            }
+            Some(Err(error)) => {
+                warn!("{name} cannot campaign for leadership, retrying: {error}");
+                PAUSE
+            }
+        };
+        stop.run_until_cancelled(tokio::time::sleep(pause)).await;
+    }
+}
+
+/// Leads until the leadership is over. Returns how long to wait before the next campaign.
+async fn lead<C: Candidate>(
+    candidate: &C,
+    leadership: &Leadership,
+    unreadable: &mut Unreadable,
+) -> Duration {
+    let name = C::NAME;
+    let leading = match candidate.recover(leadership) {
+        Ok(core) => Box::pin(candidate.lead(core, leadership)),
+        Err(error) => {
+            let reason = format!("{error:#}");
+            if unreadable.note(&reason) {
+                error!(
+                    "{name} cannot recover its stored state and is resigning as leader: {reason}; it will keep trying without logging this again"
+                );
+            }
+            return unreadable.pause();
+        }
+    };
+    *unreadable = Unreadable::default();
+    info!(epoch = leadership.epoch.0, "{name} is now the leader");
+    leading.await;
+    info!("{name} is no longer the leader");
+    PAUSE
+}

@@ -1,0 +1,41 @@
+//! Authentication and authorization.
+//!
+//! Each port's [`Gate`] attaches a [`Caller`] to every request that it admits. Masters check credentials against their
+//! replica of the [`Accounts`]; agents ask the leading master to check them. [`Login`] holds the credentials that a
+//! client sends.
+
+mod accounts;
+mod agents;
+mod credentials;
+mod exposure;
+mod gate;
+mod login;
+mod passwords;
+pub mod policy;
+mod realms;
+mod records;
+mod sessions;
+#[cfg(test)]
+mod tests;
+mod throttle;
+pub mod users;
+
+use http::StatusCode;
+
+pub use self::accounts::{Accounts, OPERATOR_TOKEN_FILE};
+pub use self::agents::{CHECK_PATH, MasterCheck, Notice, Notices, WANTS_NOTICES, check_route};
+pub use self::credentials::{Credential, Credentials, Redacted};
+pub use self::exposure::Exposure;
+pub(crate) use self::gate::identify;
+pub use self::gate::{Gate, Source};
+pub use self::login::Login;
+pub use self::policy::{Acls, Caller, Identity, Role};
+pub(crate) use self::realms::is_below_endpoint;
+pub use self::realms::{Rules, Service};
+pub use self::sessions::routes as session_routes;
+pub use self::users::routes as user_routes;
+use crate::ApiError;
+
+fn failure(status: StatusCode, message: impl Into<String>) -> ApiError {
+    ApiError { status, message: message.into() }
+}

@@ -1,0 +1,226 @@
+//! A master's replica of the accounts.
+//!
+//! A master catches up with the replicated log before it finishes starting. An empty replica therefore always means
+//! that there are no accounts, never that they are still loading.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use coordination::{Election, Fence, Namespace, Session};
+use host::clock::Clock;
+use host::cluster_secret::ClusterSecret;
+use host::durable;
+use http::{HeaderName, StatusCode};
+use tokio::sync::{Mutex, watch};
+use tokio::time::{sleep, timeout};
+use tracing::warn;
+
+use super::credentials::Presented;
+use super::gate::Denied;
+use super::passwords::Passwords;
+use super::records::{Basis, Checked, PREFIX, Records, Writes};
+use super::throttle::Throttle;
+use super::{Credential, Credentials, Identity, Redacted, failure};
+use crate::ApiError;
+
+/// The name of the file that holds a full-access token. The file is in a master's work directory.
+pub const OPERATOR_TOKEN_FILE: &str = "operator_token";
+/// Response header that carries the revision of an account change. Before a master relays such a response, it waits
+/// until its own copy of the accounts has reached that revision.
+pub(super) const REVISION: HeaderName = HeaderName::from_static("ekiden-accounts-revision");
+const STORE_TIMEOUT: Duration = Duration::from_secs(10);
+const RETRY: Duration = Duration::from_secs(1);
+
+/// The response header that is returned once a change to the accounts has been stored. It carries the new revision of
+/// the accounts.
+pub(super) type Stored = [(HeaderName, String); 1];
+
+/// Checks credentials and stores changes; cheap to clone.
+#[derive(Clone)]
+pub struct Accounts(Arc<Shared>);
+
+struct Shared {
+    session: Session,
+    masters_key: Arc<ClusterSecret>,
+    records: watch::Sender<Arc<Records>>,
+    /// A change to the accounts holds this lock from when it reads the records until it commits. Account changes are
+    /// rare, so a simple lock is enough.
+    writing: Arc<Mutex<()>>,
+    passwords: Passwords,
+    throttle: Throttle,
+}
+
+impl fmt::Debug for Accounts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Accounts").finish_non_exhaustive()
+    }
+}
+
+impl Accounts {
+    pub fn new(session: Session, masters_key: Arc<ClusterSecret>) -> Self {
+        Self(Arc::new(Shared {
+            records: watch::Sender::new(load(&session)),
+            session,
+            masters_key,
+            writing: Arc::default(),
+            passwords: Passwords::new(),
+            throttle: Throttle::default(),
+        }))
+    }
+
+    /// Keeps this node's copy of the account records up to date. If this process is the leader of `election`, it also
+    /// creates the cluster's signing key.
+    pub async fn run(self, election: Election, work_dir: PathBuf) {
+        let follow = async {
+            let mut changes = self.0.session.subscribe(Namespace::Platform, PREFIX);
+            while changes.next().await.is_some() {
+                self.0.records.send_replace(load(&self.0.session));
+            }
+        };
+        tokio::join!(follow, self.create_key(election), self.save_token(work_dir));
+    }
+
+    async fn create_key(&self, election: Election) {
+        let mut leader = self.0.session.election(election);
+        while self.records().key.is_none() {
+            // This fails on all masters but the leader.
+            let _ = self
+                .change(election, |records| Ok(records.set_missing_key(Redacted::random())))
+                .await;
+            tokio::select! {
+                Ok(()) = leader.changed() => {}
+                () = sleep(RETRY) => {}
+            }
+        }
+    }
+
+    async fn save_token(&self, work_dir: PathBuf) {
+        self.until(|records| records.key.is_some()).await;
+        let Some(Redacted(token)) = self.operator_token() else { return };
+        let path = work_dir.join(OPERATOR_TOKEN_FILE);
+        let _ = tokio::task::spawn_blocking(move || {
+            if let Err(error) = durable::replace(&path, token.as_bytes(), durable::PRIVATE) {
+                warn!("cannot write {}: {error}", path.display());
+            }
+        })
+        .await;
+    }
+
+    pub(super) fn records(&self) -> Arc<Records> {
+        Arc::clone(&self.0.records.borrow())
+    }
+
+    pub(super) async fn until(&self, is_met: impl Fn(&Records) -> bool) {
+        let _ = self.0.records.subscribe().wait_for(|records| is_met(records)).await;
+    }
+
+    pub(super) fn passwords(&self) -> &Passwords {
+        &self.0.passwords
+    }
+
+    /// Signs `text` with a combination of the stored signing key and the cluster secret. Neither would be safe alone:
+    /// the key is included in backups, and every agent knows the secret.
+    pub(super) fn sign(&self, text: &str) -> Option<Redacted> {
+        let key = self.records().key.clone()?;
+        Some(Redacted(
+            self.0.masters_key.sign(&[b"accounts", key.0.as_bytes(), text.as_bytes()]).to_string(),
+        ))
+    }
+
+    pub(super) fn is_signed(&self, text: &str, signature: &Redacted) -> bool {
+        self.sign(text).is_some_and(|expected| expected.is(signature))
+    }
+
+    pub(super) fn operator_token(&self) -> Option<Redacted> {
+        self.sign("operator")
+    }
+
+    pub(super) fn identity(&self, basis: &Basis) -> Option<Identity> {
+        self.records().identity(basis, Clock.wall().as_millis())
+    }
+
+    /// Checks credentials against the accounts, and against `principals` if no account has that name.
+    pub(super) async fn check(
+        &self,
+        presented: &Presented,
+        principals: &Credentials,
+        client: IpAddr,
+    ) -> Result<(Identity, Basis), Denied> {
+        let basis = match presented {
+            Presented::Token(token) if self.is_signed("operator", token) => {
+                Basis::Fixed(Identity::Cluster)
+            }
+            Presented::Token(token) => Basis::Token(token.digest()),
+            Presented::Session(cookie) => Basis::Session(cookie.digest()),
+            Presented::Password(given) => {
+                self.0.throttle.attempt(client, given, Clock.now())?;
+                let basis = self.check_password(given, principals).await?;
+                self.0.throttle.refund(client, given);
+                basis
+            }
+        };
+        Ok((self.identity(&basis).ok_or(Denied::Wrong)?, basis))
+    }
+
+    async fn check_password(
+        &self,
+        given: &Credential,
+        principals: &Credentials,
+    ) -> Result<Basis, Denied> {
+        let name = given.principal.clone();
+        let hash = self.records().users.get(&name).map(|account| account.hash.clone());
+        if hash.is_none() && principals.contains(given) {
+            return Ok(Basis::Fixed(Identity::Principal(name)));
+        }
+        let is_correct = self.0.passwords.verify(given, hash.clone()).await?;
+        let hash = hash.filter(|_| is_correct).ok_or(Denied::Wrong)?;
+        Ok(Basis::Password(Checked { name, hash }))
+    }
+
+    /// Runs `plan` on the latest records and commits the writes it returns. Fails unless this process leads `election`.
+    pub(super) async fn change(
+        &self,
+        election: Election,
+        plan: impl FnOnce(&Records) -> Writes,
+    ) -> Result<Stored, ApiError> {
+        let unavailable = |message: &str| failure(StatusCode::SERVICE_UNAVAILABLE, message);
+        let writing = timeout(STORE_TIMEOUT, Arc::clone(&self.0.writing).lock_owned()).await;
+        let writing =
+            writing.map_err(|_| unavailable("an earlier change is still pending; try again"))?;
+        let fence =
+            self.fence(election).ok_or_else(|| unavailable("there is no leader; try again"))?;
+        let records = load(&self.0.session);
+        let writes = plan(&records)?;
+        if writes.is_empty() {
+            return Ok([(REVISION, self.records().revision.to_string())]);
+        }
+        // Write in a separate task that owns the lock guard. That way, the lock is held until the write finishes, even
+        // if the client disconnects and this request is cancelled.
+        let session = self.0.session.clone();
+        let write = tokio::spawn(async move {
+            let _writing = writing;
+            session.write(&fence, writes).await
+        });
+        match timeout(STORE_TIMEOUT, write).await {
+            Ok(Ok(Ok(zxid))) => Ok([(REVISION, zxid.as_u64().to_string())]),
+            Ok(Ok(Err(error))) => Err(unavailable(&format!("cannot store the change: {error}"))),
+            Ok(Err(_)) | Err(_) => {
+                Err(unavailable("the change was not confirmed; check whether it was stored"))
+            }
+        }
+    }
+
+    fn fence(&self, election: Election) -> Option<Fence> {
+        let leader = self.0.session.election(election).borrow().clone()?;
+        let session = leader.session.filter(|id| *id == self.0.session.id())?;
+        Some(Fence { session, node: leader.node, epoch: leader.epoch })
+    }
+}
+
+fn load(session: &Session) -> Arc<Records> {
+    let loaded = session.load(PREFIX);
+    Arc::new(Records::read(loaded.zxid().as_u64(), loaded.iter()))
+}

@@ -1,0 +1,266 @@
+//! Authentication on agents, which store no accounts.
+//!
+//! The master tells each agent, over the agent link, whether any accounts exist. The agent records this in its work
+//! directory, and asks the master to verify each caller. While no master is reachable, the agent admits no users.
+
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwapOption;
+use axum::extract::State;
+use axum::routing::post;
+use axum::{Json, Router};
+use futures_util::FutureExt as _;
+use host::clock::Clock;
+use host::durable;
+use http::request::Parts;
+use http::{Method, Uri};
+use net::{client, tls};
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tracing::error;
+
+use super::credentials::Presented;
+use super::gate::{self, Admitted, Denied};
+use super::throttle::Throttle;
+use super::{Accounts, Credentials, Identity, Redacted, Role};
+
+/// Header that an agent sends to indicate that it supports [`Notice`] messages.
+pub const WANTS_NOTICES: &str = "ekiden-account-notices";
+pub const CHECK_PATH: &str = "/ekiden/v1/check-caller";
+const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
+/// How often the credentials of an open stream are revalidated.
+const RECHECK: Duration = Duration::from_secs(5);
+const TICKET_MS: i64 = 30_000;
+
+/// A message from the master that tells an agent whether accounts exist.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Notice {
+    has_accounts: bool,
+    /// A token that the agent must present when it asks the master to verify a caller's credentials.
+    pass: Redacted,
+}
+
+impl Notice {
+    /// The first byte of an encoded notice. No protobuf message starts with this byte, so a notice cannot be mistaken
+    /// for a regular protobuf frame.
+    const MARK: u8 = 0;
+
+    /// Decodes a record received on the agent link; `None` if it is not a notice.
+    pub fn decode(record: &[u8]) -> Option<Self> {
+        serde_json::from_slice(record.strip_prefix(&[Self::MARK])?).ok()
+    }
+}
+
+/// Produces the notices that tell one connected agent whether accounts exist. `Notices::default()` never produces a
+/// notice.
+#[derive(Debug, Default)]
+pub struct Notices {
+    accounts: Option<Accounts>,
+    last_sent: Option<bool>,
+}
+
+impl Notices {
+    pub fn new(accounts: Option<Accounts>) -> Self {
+        Self { accounts, last_sent: None }
+    }
+
+    /// Waits until the agent has to be told whether any accounts exist, either for the first time or because the answer
+    /// has changed. Returns the encoded notice. Cancel-safe.
+    pub async fn changed(&mut self) -> Vec<u8> {
+        let Some(accounts) = &self.accounts else { return std::future::pending().await };
+        let last_sent = self.last_sent;
+        accounts
+            .until(|records| records.key.is_some() && last_sent != Some(records.has_accounts()))
+            .await;
+        let has_accounts = accounts.records().has_accounts();
+        self.last_sent = Some(has_accounts);
+        let notice = Notice { has_accounts, pass: accounts.sign("agent").unwrap_or_default() };
+        let mut record = vec![Notice::MARK];
+        serde_json::to_writer(&mut record, &notice).expect("a notice always serialises to JSON");
+        record
+    }
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+struct IdentityQuery {
+    presented: Presented,
+    client: IpAddr,
+    /// Method, path and query of the request.
+    request: String,
+}
+
+#[derive(Serialize, Deserialize)]
+enum Verdict {
+    User { name: String, role: Role },
+    Cluster,
+    Denied(Denied),
+}
+
+/// The master's route for verifying credentials on behalf of agents.
+pub fn check_route(accounts: Accounts, locks_reads: bool) -> Router {
+    Router::new().route(CHECK_PATH, post(answer)).with_state((accounts, locks_reads))
+}
+
+async fn answer(
+    State((accounts, locks_reads)): State<(Accounts, bool)>,
+    Json((pass, query)): Json<(Redacted, IdentityQuery)>,
+) -> Json<Verdict> {
+    if !accounts.is_signed("agent", &pass) {
+        return Json(Verdict::Denied(Denied::Unavailable));
+    }
+    // A ticket shows that the master's console is reading from an agent on a user's behalf. Accept a ticket only if the
+    // master itself requires authentication for reads. Otherwise anyone could use the console to bypass the agent's
+    // authentication.
+    if (locks_reads || accounts.records().has_accounts()) && has_ticket(&accounts, &query) {
+        return Json(Verdict::Cluster);
+    }
+    let outcome = accounts.check(&query.presented, &Credentials::default(), query.client).await;
+    Json(match outcome {
+        Ok((Identity::User { name, role }, _)) => Verdict::User { name, role },
+        Ok((Identity::Cluster, _)) => Verdict::Cluster,
+        Ok(_) => Verdict::Denied(Denied::Wrong),
+        Err(denied) => Verdict::Denied(denied),
+    })
+}
+
+/// Creates a ticket: a short-lived token that allows reading `uri` from an agent.
+pub(super) fn ticket(accounts: &Accounts, uri: &Uri) -> Option<String> {
+    let expiry = Clock.wall().as_millis() + TICKET_MS;
+    let signature =
+        accounts.sign(&format!("ticket {expiry} {}", request_line(&Method::GET, uri)))?;
+    Some(format!("{expiry}.{}", signature.0))
+}
+
+fn has_ticket(accounts: &Accounts, query: &IdentityQuery) -> bool {
+    let Presented::Token(token) = &query.presented else { return false };
+    let Some((expiry, signature)) = token.0.split_once('.') else { return false };
+    expiry.parse::<i64>().is_ok_and(|expiry| Clock.wall().as_millis() < expiry)
+        && accounts.is_signed(
+            &format!("ticket {expiry} {}", query.request),
+            &Redacted(signature.to_owned()),
+        )
+}
+
+fn request_line(method: &Method, uri: &Uri) -> String {
+    format!("{method} {}?{}", uri.path(), uri.query().unwrap_or_default())
+}
+
+/// Lets an agent authenticate callers by asking the master; cheap to clone.
+#[derive(Debug, Clone)]
+pub struct MasterCheck(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    /// This file exists while the cluster has accounts.
+    marker: PathBuf,
+    has_accounts: watch::Sender<bool>,
+    /// The master's address and the token from the most recent notice that a master sent to this agent.
+    master: ArcSwapOption<(String, Redacted)>,
+    throttle: Throttle,
+}
+
+impl MasterCheck {
+    pub fn new(work_dir: &Path) -> Self {
+        let marker = work_dir.join("meta").join("has-accounts");
+        Self(Arc::new(Shared {
+            has_accounts: watch::Sender::new(marker.try_exists().unwrap_or(true)),
+            marker,
+            master: ArcSwapOption::empty(),
+            throttle: Throttle::default(),
+        }))
+    }
+
+    /// Applies a notice from the master at `address`.
+    pub async fn learn(&self, address: &str, Notice { has_accounts, pass }: Notice) {
+        self.0.master.store(Some(Arc::new((address.to_owned(), pass))));
+        self.0.has_accounts.send_replace(has_accounts);
+        let marker = self.0.marker.clone();
+        let _ = tokio::task::spawn_blocking(move || {
+            let outcome = match (has_accounts, marker.exists()) {
+                (true, false) => durable::replace(&marker, b"", durable::PRIVATE).map(drop),
+                (false, true) => durable::remove_if_exists(&marker),
+                _ => Ok(()),
+            };
+            if let Err(error) = outcome {
+                error!("cannot update the file {}, which records whether the cluster has accounts: {error}", marker.display());
+            }
+        })
+        .await;
+    }
+
+    /// Waits for the first notice from a master since this agent started. The notice tells the agent whether any
+    /// accounts exist.
+    pub async fn wait_for_first_notice(&self) {
+        let _ = self.0.has_accounts.subscribe().wait_for(|_| self.0.master.load().is_some()).await;
+    }
+
+    pub(super) fn has_accounts(&self) -> bool {
+        *self.0.has_accounts.borrow()
+    }
+
+    pub(super) async fn wait_for_accounts(&self, exist: bool) {
+        let _ = self.0.has_accounts.subscribe().wait_for(|current| *current == exist).await;
+    }
+
+    pub(super) async fn check(
+        &self,
+        presented: Presented,
+        principals: &Credentials,
+        head: &Parts,
+    ) -> Result<Admitted, Denied> {
+        let client = gate::client(head);
+        let query =
+            IdentityQuery { presented, client, request: request_line(&head.method, &head.uri) };
+        let identity = if let Presented::Password(given) = &query.presented {
+            self.0.throttle.attempt(client, given, Clock.now())?;
+            let identity = if principals.contains(given) {
+                Identity::Principal(given.principal.clone())
+            } else if self.has_accounts() {
+                self.ask(&query).await?
+            } else {
+                return Err(Denied::Wrong);
+            };
+            self.0.throttle.refund(client, given);
+            identity
+        } else {
+            self.ask(&query).await?
+        };
+        if !matches!(identity, Identity::User { .. }) {
+            return Ok((identity, std::future::pending().boxed()));
+        }
+        let (this, admitted) = (self.clone(), identity.clone());
+        let revoked = async move {
+            sleep(RECHECK).await;
+            while this
+                .ask(&query)
+                .await
+                .map_or_else(|denied| denied != Denied::Wrong, |current| current == admitted)
+            {
+                sleep(RECHECK).await;
+            }
+        };
+        Ok((identity, revoked.boxed()))
+    }
+
+    async fn ask(&self, query: &IdentityQuery) -> Result<Identity, Denied> {
+        let verdict = async {
+            let master = self.0.master.load_full()?;
+            let (address, pass) = &*master;
+            let json = serde_json::to_vec(&(pass, query)).ok()?;
+            let stream = tls::connect(address).await.ok()?;
+            let (_, body) =
+                client::call(stream, Method::POST, CHECK_PATH, json.into()).await.ok()?;
+            serde_json::from_slice::<Verdict>(&body).ok()
+        };
+        match timeout(CHECK_TIMEOUT, Box::pin(verdict)).await.ok().flatten() {
+            Some(Verdict::User { name, role }) => Ok(Identity::User { name, role }),
+            Some(Verdict::Cluster) => Ok(Identity::Cluster),
+            Some(Verdict::Denied(denied)) => Err(denied),
+            None => Err(Denied::Unavailable),
+        }
+    }
+}

@@ -1,0 +1,229 @@
+//! Middleware that identifies the sender of a request. It rejects a request that needs credentials if the credentials
+//! are missing or wrong.
+//!
+//! A request that is forwarded to the leader keeps its credentials, and the leader checks them again.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::{Body, HttpBody as _};
+use axum::extract::{ConnectInfo, Request, State};
+use axum::middleware::Next;
+use axum::response::{IntoResponse as _, Response};
+use futures_util::future::BoxFuture;
+use futures_util::{FutureExt as _, StreamExt as _};
+use host::clock::Clock;
+use http::header::{ACCEPT, RETRY_AFTER, WWW_AUTHENTICATE};
+use http::request::Parts;
+use http::{HeaderValue, StatusCode};
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+use wire::audit::Outcome;
+
+use super::accounts::REVISION;
+use super::credentials::Presented;
+use super::realms::Realm;
+use super::records::{Basis, Records};
+use super::{Accounts, Caller, Identity, MasterCheck, Rules, Service, failure, sessions, throttle};
+use crate::ApiError;
+use crate::audit::{self, Note};
+
+/// How long the response to an account change may be delayed while this master's replica catches up.
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
+/// How often to check whether the session of an open stream has expired.
+const EXPIRY_CHECK: Duration = Duration::from_secs(60);
+
+/// Authentication for one port.
+#[derive(Debug)]
+pub struct Gate {
+    pub rules: Rules,
+    pub source: Source,
+}
+
+/// Where a server gets its account information.
+#[derive(Debug)]
+pub enum Source {
+    Replica(Accounts),
+    Master(MasterCheck),
+}
+
+/// Why a request failed authentication.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Denied {
+    #[error("this request needs credentials")]
+    Missing,
+    #[error("the credentials are wrong or no longer valid")]
+    Wrong,
+    #[error("too many wrong passwords have come from this address; wait for a minute")]
+    Throttled,
+    #[error("credentials cannot be checked right now; try again")]
+    Unavailable,
+}
+
+impl From<Denied> for ApiError {
+    fn from(denied: Denied) -> Self {
+        let status = match denied {
+            Denied::Missing | Denied::Wrong => StatusCode::UNAUTHORIZED,
+            Denied::Throttled => StatusCode::TOO_MANY_REQUESTS,
+            Denied::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+        };
+        failure(status, denied.to_string())
+    }
+}
+
+/// The caller's identity, and a future that resolves when the caller's access ends.
+pub(super) type Admitted = (Identity, BoxFuture<'static, ()>);
+
+impl Gate {
+    pub(crate) fn has_accounts(&self) -> bool {
+        match &self.source {
+            Source::Replica(accounts) => accounts.records().has_accounts(),
+            Source::Master(master) => master.has_accounts(),
+        }
+    }
+
+    /// Whether anybody can make changes or start tasks without credentials.
+    pub fn is_open(&self) -> bool {
+        let is_open = |realm| !self.rules.is_locked(realm, self.has_accounts());
+        is_open(Realm::Write)
+            || (self.rules.service == Service::Master && is_open(Realm::Frameworks))
+    }
+
+    /// Waits until at least one account exists. If `exist` is false, waits until no account exists.
+    pub async fn wait_for_accounts(&self, exist: bool) {
+        match &self.source {
+            Source::Replica(accounts) => {
+                accounts.until(|records| records.has_accounts() == exist).await
+            }
+            Source::Master(master) => master.wait_for_accounts(exist).await,
+        }
+    }
+
+    async fn admit(self: &Arc<Self>, realm: Realm, head: &Parts) -> Result<Admitted, Denied> {
+        let is_locked = self.rules.is_locked(realm, self.has_accounts());
+        let presented = Presented::of(&head.headers);
+        let principals = &self.rules.principals;
+        let outcome = match &self.source {
+            Source::Replica(accounts) => {
+                // Compat: as in Mesos, ignore the password if the request does not need one. Some clients send a
+                // password with every request.
+                let presented = presented
+                    .filter(|it| is_locked || matches!(it, Presented::Token(_)))
+                    .or_else(|| sessions::cookie(head, realm).map(Presented::Session));
+                match presented {
+                    Some(presented) => accounts
+                        .check(&presented, principals, client(head))
+                        .await
+                        .map(|(identity, basis)| {
+                            (identity.clone(), revoked(accounts.clone(), basis, identity).boxed())
+                        }),
+                    None => Err(Denied::Missing),
+                }
+            }
+            Source::Master(master) => match presented.filter(|_| is_locked) {
+                Some(presented) => Box::pin(master.check(presented, principals, head)).await,
+                None => Err(Denied::Missing),
+            },
+        };
+        if is_locked || outcome.is_ok() {
+            return outcome;
+        }
+        let gate = Arc::clone(self);
+        Ok((Identity::Anonymous, async move { gate.wait_for_accounts(true).await }.boxed()))
+    }
+
+    fn refuse(&self, denied: Denied, realm: Realm, head: &Parts) -> Response {
+        audit::note(Note::default().ended(Outcome::Refused));
+        let mut response = ApiError::from(denied).into_response();
+        if denied == Denied::Throttled {
+            response.headers_mut().insert(RETRY_AFTER, throttle::WINDOW.as_secs().into());
+        }
+        if response.status() != StatusCode::UNAUTHORIZED {
+            return response;
+        }
+        if self.rules.service != Service::Agent && self.has_accounts() {
+            let is_console = head.uri.path() == "/" || head.uri.path().starts_with("/ui");
+            let accepted = head.headers.get(ACCEPT).and_then(|kinds| kinds.to_str().ok());
+            if is_console && accepted.is_some_and(|kinds| kinds.contains("text/html")) {
+                return sessions::redirect_to_sign_in(head);
+            }
+            // A `WWW-Authenticate` challenge would make the browser open its own password dialog over the console.
+            if crate::is_same_origin(&head.headers) {
+                return response;
+            }
+        }
+        if let Ok(challenge) =
+            HeaderValue::try_from(format!("Basic realm={:?}", self.rules.name(realm)))
+        {
+            response.headers_mut().insert(WWW_AUTHENTICATE, challenge);
+        }
+        response
+    }
+
+    /// Waits until this master's replica of the accounts has reached `revision`, so that the client's next request sees
+    /// the change that the client has just made.
+    async fn catch_up(&self, revision: Option<u64>) {
+        if let (Source::Replica(accounts), Some(revision)) = (&self.source, revision) {
+            let _ = timeout(
+                REPLICATION_TIMEOUT,
+                accounts.until(|records| records.revision >= revision),
+            )
+            .await;
+        }
+    }
+}
+
+/// Resolves when the credentials become invalid or the user's role changes. A role change must end any open streams,
+/// because they still filter by the old role.
+async fn revoked(accounts: Accounts, basis: Basis, admitted: Identity) {
+    let is_revoked = |records: &Records| {
+        records.identity(&basis, Clock.wall().as_millis()).as_ref() != Some(&admitted)
+    };
+    while timeout(EXPIRY_CHECK, accounts.until(is_revoked)).await.is_err() {}
+}
+
+pub(super) fn client(head: &Parts) -> IpAddr {
+    let peer = head.extensions.get::<ConnectInfo<SocketAddr>>();
+    peer.map_or(Ipv4Addr::UNSPECIFIED.into(), |peer| peer.0.ip())
+}
+
+/// Puts a [`Caller`] into the request, or refuses it. On a port without a gate, everybody is anonymous.
+pub(crate) async fn identify(
+    State(gate): State<Option<Arc<Gate>>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let (mut head, body) = request.into_parts();
+    audit::arrived(&mut head);
+    let Some(gate) = gate else {
+        audit::admitted(&head.extensions.get_or_insert_default::<Caller>().identity);
+        return next.run(Request::from_parts(head, body)).await;
+    };
+    let realm = gate.rules.realm(&head.method, head.uri.path());
+    let (identity, revoked) = match gate.admit(realm, &head).await {
+        Ok(admitted) => admitted,
+        Err(denied) => return gate.refuse(denied, realm, &head),
+    };
+    audit::admitted(&identity);
+    let caller = Caller { identity, acls: gate.rules.acls.clone() };
+    if realm == Realm::Administration
+        && let Err(forbidden) = caller.check_administrator(gate.has_accounts())
+    {
+        return ApiError::from(forbidden).into_response();
+    }
+    let protection = sessions::Protection::of(&head);
+    head.extensions.insert(caller);
+    let mut response = next.run(Request::from_parts(head, body)).await;
+    protection.apply(response.headers_mut());
+    let revision = response.headers().get(REVISION).and_then(|it| it.to_str().ok()?.parse().ok());
+    gate.catch_up(revision).await;
+    // A streamed response is cut off when the caller's access is revoked. The response to an account change is exempt,
+    // and is recognised by its revision header. That response must arrive in full even if the change revoked the
+    // caller's own access.
+    let is_stream = revision.is_none() && response.body().size_hint().exact().is_none();
+    if !is_stream || matches!(realm, Realm::Public | Realm::Agents) {
+        return response;
+    }
+    response.map(|body| Body::from_stream(body.into_data_stream().take_until(revoked)))
+}

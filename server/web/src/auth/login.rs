@@ -1,0 +1,89 @@
+//! The credentials that our own clients send.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use http::header::AUTHORIZATION;
+use http::{HeaderValue, Request, Uri};
+use tracing::warn;
+
+use super::{Accounts, Credential};
+
+/// The source of the `Authorization` header that a client sends.
+#[derive(Debug, Clone, Default)]
+pub enum Login {
+    #[default]
+    None,
+    Fixed(HeaderValue),
+    /// A file that holds the credentials. It is read for each request, so the credentials can be replaced without a
+    /// restart.
+    File(PathBuf),
+    /// The credentials that a master uses to call another master.
+    Master(Accounts),
+    /// The credentials that a master uses to read from an agent. The master sends a ticket, which is a short-lived
+    /// token that the agent cannot reuse for a different request.
+    Ticket(Accounts),
+}
+
+impl Login {
+    pub fn password(name: &str, password: &str) -> Self {
+        let pair = STANDARD.encode(format!("{name}:{password}"));
+        Self::Fixed(header("Basic", &pair).expect("base64 is valid in a header"))
+    }
+
+    pub fn token(token: &str) -> Option<Self> {
+        let is_token = !token.is_empty() && !token.starts_with('{');
+        header("Bearer", token).filter(|_| is_token).map(Self::Fixed)
+    }
+
+    /// Reads a file that contains either a token, or a name and a password.
+    pub fn read(path: &Path) -> anyhow::Result<Self> {
+        let text = std::fs::read_to_string(path)
+            .with_context(|| format!("cannot read the credentials in {}", path.display()))?;
+        let password = Credential::parse(text.trim()).as_ref().map(Self::from);
+        password
+            .or_else(|| Self::token(text.trim()))
+            .with_context(|| format!("{} must contain a token or `NAME:PASSWORD`", path.display()))
+    }
+
+    /// Creates a login that reads its credentials from `--credentials_file`. The file need not exist yet.
+    pub fn following(path: Option<&Path>) -> Self {
+        let Some(path) = path else { return Self::None };
+        if let Err(error) = Self::read(path) {
+            warn!("sending requests without credentials for now: {error:#}");
+        }
+        Self::File(path.to_owned())
+    }
+
+    /// Adds the credentials to a request.
+    pub fn sign<B>(&self, mut request: Request<B>) -> Request<B> {
+        if let Some(value) = self.value(request.uri()) {
+            request.headers_mut().insert(AUTHORIZATION, value);
+        }
+        request
+    }
+
+    fn value(&self, uri: &Uri) -> Option<HeaderValue> {
+        match self {
+            Self::None => None,
+            Self::Fixed(value) => Some(value.clone()),
+            Self::File(path) => Self::read(path).ok()?.value(uri),
+            Self::Master(accounts) => header("Bearer", &accounts.operator_token()?.0),
+            Self::Ticket(accounts) => header("Bearer", &super::agents::ticket(accounts, uri)?),
+        }
+    }
+}
+
+impl From<&Credential> for Login {
+    fn from(credential: &Credential) -> Self {
+        Self::password(&credential.principal, &credential.secret.0)
+    }
+}
+
+fn header(scheme: &str, value: &str) -> Option<HeaderValue> {
+    let mut value = HeaderValue::try_from(format!("{scheme} {value}")).ok()?;
+    value.set_sensitive(true);
+    Some(value)
+}

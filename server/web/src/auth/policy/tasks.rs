@@ -1,0 +1,75 @@
+//! Authorizes access to tasks and their sandboxes. Shared by masters, agents and consoles.
+
+use std::path::Path;
+
+use model::TaskId;
+use model::identity::{app_of, instance_of};
+
+use super::{Action, Caller, Forbidden, Role};
+
+/// The part of a path that names a sandbox.
+#[derive(Debug, Clone, Copy)]
+pub struct Sandbox<'a> {
+    pub framework: &'a str,
+    pub task: &'a str,
+    /// `None` stands for the task's latest run.
+    pub container: Option<&'a str>,
+}
+
+impl Caller {
+    /// Whether the action is allowed on every task.
+    pub fn may_on_all_tasks(&self, action: Action) -> bool {
+        !matches!(self.role(), Some(Role::Deployer { .. })) && self.may_on_all(action)
+    }
+
+    /// Checks whether the caller may perform `action` on a task that runs as `user`. If `user` is `None`, the ACLs must
+    /// allow the action for all users.
+    pub fn check_task(
+        &self,
+        action: Action,
+        task: &str,
+        user: Option<&str>,
+    ) -> Result<(), Forbidden> {
+        if let Some(role @ Role::Deployer { .. }) = self.role() {
+            let app = instance_of(&TaskId::from(task)).and_then(|(instance, _)| app_of(&instance));
+            if !app.is_some_and(|app| self.may_see(&app)) {
+                return Err(Forbidden::ForeignTask { role: role.clone(), task: task.to_owned() });
+            }
+        }
+        match user {
+            Some(_) => self.check(action, user),
+            None => self.check_on_all(action),
+        }
+    }
+
+    /// Whether the caller may see a task in the history. The check is made without an OS user, because the history does
+    /// not record which user the task ran as.
+    pub fn may_see_recorded_task(&self, task: &str) -> bool {
+        self.may_on_all(Action::ViewFramework)
+            && self.check_task(Action::ViewTask, task, None).is_ok()
+    }
+
+    /// Checks access to a path on an agent. `user_of` returns the OS user of a sandbox, if it is known.
+    ///
+    /// The path may match the sandbox layout in several places. Only the agent can tell which match is the real
+    /// sandbox, because only the agent knows its work directory. The caller therefore needs access to every sandbox
+    /// that matches. The agent ensures that the rest of the path stays inside the sandbox.
+    pub fn check_file<'a>(
+        &self,
+        path: &str,
+        user_of: impl Fn(Sandbox<'_>) -> Option<&'a str>,
+    ) -> Result<(), Forbidden> {
+        let parts: Vec<&str> = Path::new(path).iter().filter_map(|part| part.to_str()).collect();
+        let mut is_in_sandbox = false;
+        for window in parts.windows(6) {
+            if let ["frameworks", framework, "executors", task, "runs", run] = *window {
+                let container = (run != "latest").then_some(run);
+                let user = user_of(Sandbox { framework, task, container });
+                self.check_task(Action::AccessSandbox, task, user)?;
+                is_in_sandbox = true;
+            }
+        }
+        // The log is the only other file that an agent serves.
+        if is_in_sandbox { Ok(()) } else { self.check(Action::AccessLog, None) }
+    }
+}

@@ -1,0 +1,138 @@
+//! Decides which requests need credentials. A path is public only if it is listed here.
+
+use std::sync::Arc;
+
+use http::Method;
+use percent_encoding::percent_decode_str;
+use wire::audit;
+use wire::members::{self, BACKUP_PATH, LEADER_PATH};
+
+use super::{Acls, Credentials, agents, sessions, users};
+
+/// The kind of service that listens on a port.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Service {
+    #[default]
+    Master,
+    Agent,
+    Marathon {
+        realm: String,
+    },
+}
+
+/// A class of requests that share the same authentication requirements.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Realm {
+    Public,
+    Read,
+    Write,
+    Frameworks,
+    Agents,
+    /// Requests for the audit trail, and requests to the endpoints that give full control of the cluster: accounts,
+    /// backups and membership.
+    Administration,
+}
+
+/// The access rules, as configured by the server's flags.
+#[derive(Debug, Clone, Default)]
+pub struct Rules {
+    pub service: Service,
+    pub principals: Credentials,
+    pub acls: Option<Arc<Acls>>,
+    pub locks_reads: bool,
+    pub locks_writes: bool,
+    pub locks_frameworks: bool,
+    pub locks_agents: bool,
+    pub locks_administration: bool,
+}
+
+impl Rules {
+    pub(super) fn realm(&self, method: &Method, path: &str) -> Realm {
+        if self.is_public(method, path) {
+            return Realm::Public;
+        }
+        if self.service == Service::Master {
+            if path == proto::link::PATH {
+                return Realm::Agents;
+            }
+            if is_below_endpoint(path, "api/v1/scheduler") {
+                return Realm::Frameworks;
+            }
+        }
+        if path.starts_with(users::PATH)
+            || (path.starts_with(members::PATH) && !method.is_safe())
+            || [BACKUP_PATH, audit::PATH, audit::PAGE_PATH, audit::CONSOLE_PATH]
+                .contains(&path.trim_end_matches('/'))
+        {
+            return Realm::Administration;
+        }
+        // Compat: Mesos changes the log level with a GET.
+        let is_toggle = !matches!(self.service, Service::Marathon { .. })
+            && !path.starts_with("/ui/")
+            && percent_decode_str(path).decode_utf8_lossy().contains("logging/toggle");
+        if method.is_safe() && !is_toggle { Realm::Read } else { Realm::Write }
+    }
+
+    fn is_public(&self, method: &Method, path: &str) -> bool {
+        let has_console = self.service != Service::Agent;
+        if !method.is_safe() {
+            // These handlers check credentials themselves.
+            return has_console
+                && [sessions::SIGN_IN, sessions::SIGN_OUT, agents::CHECK_PATH].contains(&path);
+        }
+        let service_paths: &[&str] = match self.service {
+            Service::Master => &[
+                "/health",
+                "/master/health",
+                "/version",
+                "/ekiden/v1/version",
+                "/redirect",
+                "/master/redirect",
+                LEADER_PATH,
+            ],
+            Service::Agent => &["/health", "/slave(1)/health", "/version"],
+            Service::Marathon { .. } => &["/ping", "/v2/leader"],
+        };
+        let is_asset = path
+            .strip_prefix("/ui/assets/")
+            .is_some_and(|file| !file.is_empty() && !file.contains('/'));
+        service_paths.contains(&path)
+            || (has_console && (is_asset || [sessions::PAGE, "/ui/preferences"].contains(&path)))
+    }
+
+    pub(super) fn is_locked(&self, realm: Realm, has_accounts: bool) -> bool {
+        match realm {
+            Realm::Public => false,
+            // Agents have no accounts; they prove that they know the cluster secret.
+            Realm::Agents => self.locks_agents,
+            _ if has_accounts => true,
+            Realm::Read => self.locks_reads,
+            // A POST can also read data, so it needs credentials whenever reads do.
+            Realm::Write => self.locks_writes || self.locks_reads,
+            Realm::Frameworks => self.locks_frameworks,
+            Realm::Administration => {
+                self.locks_administration || self.locks_reads || self.locks_writes
+            }
+        }
+    }
+
+    /// The name of a realm in `WWW-Authenticate`.
+    pub(super) fn name(&self, realm: Realm) -> &str {
+        match (&self.service, realm) {
+            (Service::Marathon { realm }, _) => realm,
+            (Service::Master, Realm::Read) => "mesos-master-readonly",
+            (Service::Master, Realm::Frameworks) => "mesos-master-scheduler",
+            (Service::Master, _) => "mesos-master-readwrite",
+            (Service::Agent, Realm::Read) => "mesos-agent-readonly",
+            (Service::Agent, _) => "mesos-agent-readwrite",
+        }
+    }
+}
+
+/// Whether `path` is `endpoint` or lies below it, in any of the spellings that the master accepts.
+pub(crate) fn is_below_endpoint(path: &str, endpoint: &str) -> bool {
+    let path = percent_decode_str(path).decode_utf8_lossy();
+    let path = path.trim_matches('/');
+    let rest = path.strip_prefix("master/").unwrap_or(path).strip_prefix(endpoint);
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}

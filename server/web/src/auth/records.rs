@@ -1,0 +1,267 @@
+//! The stored accounts, and the rules for changing them.
+//!
+//! Invariant: if any accounts exist, at least one is an operator. Passwords, tokens and cookies are stored as hashes.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use http::StatusCode;
+use model::RecordWrite;
+use serde::{Deserialize, Serialize};
+use tracing::error;
+
+use super::{Identity, Redacted, Role, failure};
+use crate::ApiError;
+
+pub(super) const PREFIX: &str = "/accounts";
+pub(super) const SESSION_SECONDS: i64 = 12 * 60 * 60;
+const MAX_USERS: usize = 1_000;
+/// Maximum number of tokens per user. The same limit applies separately to sessions.
+const MAX_PER_USER: usize = 32;
+
+pub(super) type Writes = Result<Vec<RecordWrite>, ApiError>;
+
+/// A stored record. Never change an existing variant, or records that are already stored become unreadable.
+#[derive(Serialize, Deserialize)]
+enum Record {
+    Key(Redacted),
+    User(Account),
+    Session(SignIn),
+}
+
+impl Record {
+    fn at(&self, path: &str) -> RecordWrite {
+        let json = serde_json::to_vec(self).expect("a record always serialises to JSON");
+        RecordWrite::put(format!("{PREFIX}/{path}"), json)
+    }
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Account {
+    pub(super) role: Role,
+    /// The argon2 hash of the password.
+    pub(super) hash: Redacted,
+    /// The digest of each token, by its label.
+    pub(super) tokens: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct SignIn {
+    password: Checked,
+    expires_ms: i64,
+}
+
+/// Proof of a successful password check. It is valid as long as the account still has this password hash. Hashes are
+/// salted, so setting the password again or recreating the account invalidates the proof, even if the password is the
+/// same.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Checked {
+    pub(super) name: String,
+    pub(super) hash: Redacted,
+}
+
+/// How a caller was authenticated, in a form that is cheap to revalidate.
+#[derive(Debug, Clone)]
+pub(super) enum Basis {
+    /// An identity that does not depend on an account.
+    Fixed(Identity),
+    Password(Checked),
+    /// The digest of a token.
+    Token(String),
+    /// The digest of a cookie.
+    Session(String),
+}
+
+/// All account records stored under [`PREFIX`].
+#[derive(Debug, Default)]
+pub(super) struct Records {
+    /// The zxid at which the records were read.
+    pub(super) revision: u64,
+    pub(super) key: Option<Redacted>,
+    pub(super) users: BTreeMap<String, Account>,
+    sessions: BTreeMap<String, SignIn>,
+    /// The owner of each token, by its digest.
+    owners: BTreeMap<String, String>,
+    has_unreadable: bool,
+}
+
+impl Records {
+    pub(super) fn read<'a>(revision: u64, all: impl Iterator<Item = (&'a str, &'a Bytes)>) -> Self {
+        let mut records = Self { revision, ..Self::default() };
+        for (path, value) in all {
+            let name = path.rsplit('/').next().unwrap_or_default().to_owned();
+            match serde_json::from_slice(value) {
+                Ok(Record::Key(key)) => records.key = Some(key),
+                Ok(Record::User(account)) => {
+                    records.owners.extend(
+                        account.tokens.values().map(|digest| (digest.clone(), name.clone())),
+                    );
+                    records.users.insert(name, account);
+                }
+                Ok(Record::Session(session)) => {
+                    records.sessions.insert(name, session);
+                }
+                Err(_) => {
+                    error!(
+                        "this version cannot read the record {path}; start the version that wrote it"
+                    );
+                    records.has_unreadable = true;
+                }
+            }
+        }
+        records
+    }
+
+    /// Whether any account exists. To be safe, an unreadable record counts as an account.
+    pub(super) fn has_accounts(&self) -> bool {
+        self.has_unreadable || !self.users.is_empty()
+    }
+
+    /// The identity that `basis` authenticates; `None` if the credential was revoked or has expired.
+    pub(super) fn identity(&self, basis: &Basis, now_ms: i64) -> Option<Identity> {
+        let name = match basis {
+            Basis::Fixed(identity) => return Some(identity.clone()),
+            Basis::Password(password) => self.is_current(password).then_some(&password.name)?,
+            Basis::Token(digest) => self.owners.get(digest)?,
+            Basis::Session(digest) => {
+                &self
+                    .sessions
+                    .get(digest)
+                    .filter(|session| self.is_live(session, now_ms))?
+                    .password
+                    .name
+            }
+        };
+        Some(Identity::User { name: name.clone(), role: self.users.get(name)?.role.clone() })
+    }
+
+    pub(super) fn is_current(&self, password: &Checked) -> bool {
+        self.users.get(&password.name).is_some_and(|account| account.hash.0 == password.hash.0)
+    }
+
+    fn is_live(&self, session: &SignIn, now_ms: i64) -> bool {
+        now_ms < session.expires_ms && self.is_current(&session.password)
+    }
+
+    pub(super) fn set_missing_key(&self, key: Redacted) -> Vec<RecordWrite> {
+        if self.key.is_some() { Vec::new() } else { vec![Record::Key(key).at("key")] }
+    }
+
+    pub(super) fn add(&self, name: &str, role: Role, hash: Redacted) -> Writes {
+        check_name(name)?;
+        if self.users.contains_key(name) {
+            return conflict(format!("the user `{name}` already exists"));
+        }
+        if self.users.is_empty() && role != Role::Operator {
+            return conflict(
+                "the first user must be an operator, or nobody could manage the cluster",
+            );
+        }
+        if self.users.len() >= MAX_USERS {
+            return conflict(format!("there can be at most {MAX_USERS} users; remove one first"));
+        }
+        Ok(store(name, Account { role, hash, tokens: BTreeMap::new() }))
+    }
+
+    pub(super) fn remove(&self, name: &str, may_open_cluster: bool) -> Writes {
+        self.account(name)?;
+        if self.has_operator_besides(name) || (may_open_cluster && self.users.len() == 1) {
+            return Ok(vec![RecordWrite::delete(format!("{PREFIX}/users/{name}"))]);
+        }
+        conflict(format!(
+            "`{name}` is the last operator; add another one first, or, to open the cluster to everybody, remove all other users and then use --open_cluster"
+        ))
+    }
+
+    pub(super) fn set_role(&self, name: &str, role: Role) -> Writes {
+        let account = self.account(name)?;
+        if role != Role::Operator && !self.has_operator_besides(name) {
+            return conflict(format!("`{name}` is the last operator; add another one first"));
+        }
+        Ok(store(name, Account { role, ..account }))
+    }
+
+    fn has_operator_besides(&self, name: &str) -> bool {
+        self.users.iter().any(|(other, account)| other != name && account.role == Role::Operator)
+    }
+
+    pub(super) fn set_password(&self, name: &str, hash: Redacted) -> Writes {
+        Ok(store(name, Account { hash, ..self.account(name)? }))
+    }
+
+    pub(super) fn add_token(&self, name: &str, label: &str, token: &Redacted) -> Writes {
+        check_name(label)?;
+        let mut account = self.account(name)?;
+        if account.tokens.insert(label.to_owned(), token.digest()).is_some() {
+            return conflict(format!(
+                "`{name}` already has a token `{label}`; revoke it, or choose another label"
+            ));
+        }
+        if account.tokens.len() > MAX_PER_USER {
+            return conflict(format!(
+                "a user can have at most {MAX_PER_USER} tokens; revoke one first"
+            ));
+        }
+        Ok(store(name, account))
+    }
+
+    pub(super) fn revoke_token(&self, name: &str, label: &str) -> Writes {
+        let mut account = self.account(name)?;
+        let unknown = || failure(StatusCode::NOT_FOUND, format!("`{name}` has no token `{label}`"));
+        account.tokens.remove(label).ok_or_else(unknown)?;
+        Ok(store(name, account))
+    }
+
+    /// Stores a new session. Also deletes all ended sessions, and the user's oldest session if they have too many.
+    pub(super) fn sign_in(
+        &self,
+        password: Checked,
+        cookie: &Redacted,
+        now_ms: i64,
+    ) -> Vec<RecordWrite> {
+        let (mut live, ended): (Vec<_>, Vec<_>) =
+            self.sessions.iter().partition(|(_, session)| self.is_live(session, now_ms));
+        live.retain(|(_, session)| session.password.name == password.name);
+        live.sort_by_key(|(_, session)| session.expires_ms);
+        let surplus = live.into_iter().rev().skip(MAX_PER_USER - 1);
+        let session = SignIn { password, expires_ms: now_ms + SESSION_SECONDS * 1_000 };
+        let stored = Record::Session(session).at(&format!("sessions/{}", cookie.digest()));
+        surplus
+            .chain(ended)
+            .filter_map(|(digest, _)| self.sign_out(digest))
+            .chain([stored])
+            .collect()
+    }
+
+    pub(super) fn sign_out(&self, digest: &str) -> Option<RecordWrite> {
+        self.sessions
+            .contains_key(digest)
+            .then(|| RecordWrite::delete(format!("{PREFIX}/sessions/{digest}")))
+    }
+
+    pub(super) fn account(&self, name: &str) -> Result<Account, ApiError> {
+        let unknown = || failure(StatusCode::NOT_FOUND, format!("there is no user `{name}`"));
+        self.users.get(name).cloned().ok_or_else(unknown)
+    }
+}
+
+fn store(name: &str, account: Account) -> Vec<RecordWrite> {
+    vec![Record::User(account).at(&format!("users/{name}"))]
+}
+
+fn conflict(message: impl Into<String>) -> Writes {
+    Err(failure(StatusCode::CONFLICT, message))
+}
+
+fn check_name(name: &str) -> Result<(), ApiError> {
+    if name.len() <= 64
+        && name.starts_with(|first: char| first.is_ascii_alphanumeric())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._@-".contains(&byte))
+    {
+        return Ok(());
+    }
+    let message = format!(
+        "`{name}` is not a valid name: use up to 64 ASCII letters, digits and `._@-`, starting with a letter or digit"
+    );
+    Err(failure(StatusCode::UNPROCESSABLE_ENTITY, message))
+}

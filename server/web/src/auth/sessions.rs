@@ -1,0 +1,189 @@
+//! Signing in and out, and the session cookie.
+//!
+//! Browsers send a cookie to every port of the cookie's host, and `SameSite` ignores ports. A page served from another
+//! port could therefore send requests with the user's cookie. So if a request comes from another origin, we accept the
+//! cookie only if the request is a read and the browser will hide the response from the requesting page.
+
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse as _, Redirect, Response};
+use axum::routing::{get, post};
+use axum::{Extension, Json, Router};
+use console_data::escape;
+use coordination::Election;
+use host::clock::Clock;
+use http::header::{COOKIE, ORIGIN, SET_COOKIE};
+use http::request::Parts;
+use http::{HeaderMap, HeaderValue};
+use serde_json::{Value, json};
+use wire::audit::Outcome;
+
+use super::credentials::Presented;
+use super::gate::{Denied, client};
+use super::realms::Realm;
+use super::records::{Basis, SESSION_SECONDS};
+use super::{Accounts, Caller, Credential, Credentials, Identity, Redacted, failure};
+use crate::audit::{self, Note};
+use crate::listen::Encrypted;
+use crate::query::Query;
+use crate::relay::Relayed;
+use crate::{ApiError, is_same_origin};
+
+pub(super) const PAGE: &str = wire::accounts::SIGN_IN_PAGE;
+pub(super) const SIGN_IN: &str = "/ui/do/sign-in";
+pub(super) const SIGN_OUT: &str = "/ui/do/sign-out";
+const HOME: &str = "/ui/";
+const COOKIE_PREFIX: &str = "ekiden_session=";
+const MAX_FORM: usize = 16 << 10;
+
+/// The accounts, and the election whose leader stores the changes.
+pub(super) type Server = State<(Accounts, Election)>;
+
+/// The session routes, which both consoles use. Requests to these routes must be forwarded to the leader of `election`.
+pub fn routes(accounts: Accounts, election: Election) -> Router {
+    Router::new()
+        .route(SIGN_IN, post(sign_in))
+        .route(SIGN_OUT, post(sign_out))
+        .route("/ekiden/v1/whoami", get(whoami))
+        .with_state((accounts, election))
+}
+
+async fn whoami(Extension(caller): Extension<Caller>) -> Json<Value> {
+    let mut body = caller.role().map_or_else(|| json!({}), |role| json!(role));
+    body["name"] = json!(caller.name());
+    body["kind"] = Value::from(match caller.identity {
+        Identity::Anonymous => "anonymous",
+        Identity::Principal(_) => "principal",
+        Identity::User { .. } => "user",
+        Identity::Cluster => "cluster",
+    });
+    Json(body)
+}
+
+async fn sign_in(
+    State((accounts, election)): Server,
+    request: Request,
+) -> Result<Response, ApiError> {
+    let (head, body) = request.into_parts();
+    let body = crate::read(body, MAX_FORM)
+        .await
+        .map_err(|error| failure(error.status(), error.to_string()))?;
+    let form = Query::parse(&String::from_utf8_lossy(&body));
+    let next = form.get("next").filter(|next| is_local(next)).unwrap_or(HOME);
+    let back_to_form = |problem: &str| {
+        let outcome = if problem == "unavailable" { Outcome::Failed } else { Outcome::Refused };
+        audit::note(Note::default().ended(outcome));
+        Redirect::to(&format!("{PAGE}?next={}&problem={problem}", escape(next))).into_response()
+    };
+    let given = Credential::new(
+        form.get("name").unwrap_or_default(),
+        form.get("password").unwrap_or_default(),
+    );
+    // Record the name in the audit trail only if it belongs to a known user: an unknown name may be a password typed
+    // into the wrong field.
+    let known = accounts.records().users.contains_key(&given.principal).then_some(&given.principal);
+    audit::note(Note::new("SIGN_IN").with_subjects(known));
+    let password = match accounts
+        .check(&Presented::Password(given), &Credentials::default(), client(&head))
+        .await
+    {
+        Ok((identity, Basis::Password(password))) => {
+            audit::admitted(&identity);
+            password
+        }
+        Ok(_) | Err(Denied::Missing | Denied::Wrong) => return Ok(back_to_form("wrong")),
+        Err(Denied::Throttled) => return Ok(back_to_form("throttled")),
+        Err(Denied::Unavailable) => return Ok(back_to_form("unavailable")),
+    };
+    let (cookie, now_ms) = (Redacted::random(), Clock.wall().as_millis());
+    let stored =
+        accounts.change(election, |records| Ok(records.sign_in(password, &cookie, now_ms))).await;
+    let Ok(stored) = stored else { return Ok(back_to_form("unavailable")) };
+    Ok((stored, [(SET_COOKIE, set_cookie(&cookie.0, SESSION_SECONDS))], Redirect::to(next))
+        .into_response())
+}
+
+async fn sign_out(State((accounts, election)): Server, head: Parts) -> Result<Response, ApiError> {
+    let digest = sent_cookie(&head.headers).unwrap_or_default().digest();
+    let owner = accounts.identity(&Basis::Session(digest.clone()));
+    match &owner {
+        Some(owner) => audit::admitted(owner),
+        None => audit::note(Note::default().ended(Outcome::Failed)),
+    }
+    audit::note(Note::new("SIGN_OUT"));
+    let stored =
+        accounts.change(election, |records| Ok(Vec::from_iter(records.sign_out(&digest)))).await?;
+    Ok((stored, [(SET_COOKIE, set_cookie("", 0))], Redirect::to(PAGE)).into_response())
+}
+
+/// Whether a redirect to `target` keeps the browser on this server.
+fn is_local(target: &str) -> bool {
+    target.starts_with('/')
+        && !target.starts_with("//")
+        && target.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\')
+}
+
+fn set_cookie(value: &str, seconds: i64) -> String {
+    format!("{COOKIE_PREFIX}{value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax")
+}
+
+/// Redirects a browser to the sign-in page, which later redirects back to the requested page.
+pub(super) fn redirect_to_sign_in(head: &Parts) -> Response {
+    let requested = head.uri.path_and_query().filter(|_| head.method.is_safe());
+    let next = requested.map_or(HOME, |requested| requested.as_str());
+    let problem = if head.method.is_safe() { "" } else { "&problem=unsaved" };
+    Redirect::to(&format!("{PAGE}?next={}{problem}", escape(next))).into_response()
+}
+
+/// The session cookie, if it may be used to authenticate this request.
+pub(super) fn cookie(head: &Parts, realm: Realm) -> Option<Redacted> {
+    let cookie = sent_cookie(&head.headers)?;
+    let is_hidden_read = head.method.is_safe()
+        && realm != Realm::Write
+        && !head.headers.contains_key(ORIGIN)
+        && Query::of(&head.uri).get("jsonp").is_none();
+    (is_hidden_read || is_same_origin(&head.headers)).then_some(cookie)
+}
+
+fn sent_cookie(headers: &HeaderMap) -> Option<Redacted> {
+    // Parse the header as bytes, because other programs on this host may set cookies that are not valid text.
+    let mut pairs = headers
+        .get_all(COOKIE)
+        .into_iter()
+        .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    let value = pairs.find_map(|pair| pair.trim_ascii().strip_prefix(COOKIE_PREFIX.as_bytes()))?;
+    Some(Redacted(String::from_utf8_lossy(value).into_owned()))
+}
+
+/// The facts about a request that determine which security headers the response needs in order to protect the user's
+/// session.
+pub(super) struct Protection {
+    has_cookie: bool,
+    /// Whether the browser uses HTTPS, directly or through a proxy. Always false if another master relayed the request,
+    /// because that master marks the cookie `Secure` itself.
+    is_encrypted: bool,
+}
+
+impl Protection {
+    pub(super) fn of(head: &Parts) -> Self {
+        let is_https = head.extensions.get::<Encrypted>().is_some()
+            || crate::forwarded(&head.headers).0 == "https";
+        Self {
+            has_cookie: sent_cookie(&head.headers).is_some(),
+            is_encrypted: is_https && head.extensions.get::<Relayed>().is_none(),
+        }
+    }
+
+    pub(super) fn apply(self, headers: &mut HeaderMap) {
+        if self.has_cookie {
+            // Prevents other origins from loading the response as a script or an image.
+            headers.insert("cross-origin-resource-policy", HeaderValue::from_static("same-origin"));
+        }
+        if self.is_encrypted
+            && let Some(cookie) = headers.get_mut(SET_COOKIE)
+            && cookie.as_bytes().starts_with(COOKIE_PREFIX.as_bytes())
+            && let Ok(secure) = HeaderValue::from_bytes(&[cookie.as_bytes(), b"; Secure"].concat())
+        {
+            *cookie = secure;
+        }
+    }
+}

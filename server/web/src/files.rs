@@ -1,0 +1,302 @@
+//! `/files/browse`, `/files/list`, `/files/read`, `/files/search` and `/files/download`. They serve sandboxes and the
+//! agent's log, and no other files of this machine.
+//!
+//! `sandbox_file` validates and opens paths; all reads use the handles it returns.
+
+mod download;
+mod listing;
+pub mod names;
+mod sandbox_file;
+mod search;
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use console_data::ListQuery;
+use proto::mesos::v1::agent::response::ListFiles;
+use tokio::fs::File;
+use tokio::io::{AsyncReadExt, AsyncSeekExt, SeekFrom};
+use tokio::sync::Semaphore;
+use wire::mesos::v0::FileChunk;
+
+use self::listing::PageRequest;
+use self::sandbox_file::SandboxFile;
+use super::json;
+use crate::operator::transport::Rejection;
+use crate::query::Query;
+
+/// Maximum number of bytes that one `/files/read` returns: sixteen 4 KiB pages.
+pub const MAX_READ: u64 = 16 * 4_096;
+/// Maximum number of requests that may wait for a file to grow; further requests are answered immediately.
+const MAX_WAITING: usize = 256;
+/// Maximum number of file searches that may run at once. Further searches wait for their turn.
+const MAX_SEARCHING: usize = 2;
+
+/// Tells the file endpoints which files to serve. The endpoints are not only for the agent: the master uses them to
+/// serve its log.
+pub trait Source: Sync {
+    /// Returns the location on disk of a served file that is outside the sandboxes. The log is the only such file, so
+    /// the result is `None` for any other `path`.
+    fn file(&self, path: &str) -> Option<String>;
+
+    /// The work directory and the agent id, which together locate the sandboxes to serve.
+    fn sandboxes(&self) -> Option<(PathBuf, Option<String>)> {
+        None
+    }
+}
+
+/// A source whose files can also be followed and searched.
+pub trait Sandboxes: Source {
+    /// The limits that all requests share.
+    fn limits(&self) -> &Limits;
+
+    /// Whether the process is about to stop, so that nobody should wait for a file any longer.
+    fn is_stopping(&self) -> bool;
+}
+
+/// Limits how many requests wait for a file to grow, and how many search one.
+#[derive(Debug)]
+pub struct Limits {
+    waiting: Semaphore,
+    searching: Arc<Semaphore>,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Self {
+            waiting: Semaphore::new(MAX_WAITING),
+            searching: Arc::new(Semaphore::new(MAX_SEARCHING)),
+        }
+    }
+}
+
+/// Why a file is not served.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    #[error("{0}")]
+    Invalid(String),
+    #[error("{0}")]
+    Forbidden(String),
+    #[error("'{0}' not found")]
+    NotFound(String),
+    #[error("{0}")]
+    Broken(String),
+    #[error("{0}")]
+    Busy(String),
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        Rejection::from(self).into_response()
+    }
+}
+
+impl From<Refusal> for Rejection {
+    fn from(refusal: Refusal) -> Self {
+        let status = match refusal {
+            Refusal::Invalid(_) => StatusCode::BAD_REQUEST,
+            Refusal::Forbidden(_) => StatusCode::FORBIDDEN,
+            Refusal::NotFound(_) => StatusCode::NOT_FOUND,
+            Refusal::Broken(_) => StatusCode::INTERNAL_SERVER_ERROR,
+            Refusal::Busy(_) => StatusCode::SERVICE_UNAVAILABLE,
+        };
+        Self::new(status, refusal.to_string())
+    }
+}
+
+fn refused(path: &str, error: &std::io::Error) -> Refusal {
+    match error.kind() {
+        ErrorKind::NotFound | ErrorKind::NotADirectory => Refusal::NotFound(path.to_owned()),
+        ErrorKind::PermissionDenied => Refusal::Forbidden(format!("'{path}' is not readable")),
+        _ => Refusal::Broken(format!("Failed to read '{path}': {error}")),
+    }
+}
+
+pub async fn browse(api: &impl Source, query: &Query) -> Response {
+    match blocking(api, path_in(query), |path, sandbox_file| listing::entries(path, &sandbox_file))
+        .await
+    {
+        Ok(entries) => json(query, &entries),
+        Err(refusal) => refusal.into_response(),
+    }
+}
+
+/// Lists a folder of any size, page by page. Mesos does not have this endpoint. The parameters and the response format
+/// are the same as for the console's lists. `offset` and `limit` override `page` and `size`.
+pub async fn list(api: &impl Sandboxes, query: &Query, text: &str) -> Response {
+    let page = async {
+        let count = |name: &str| match number(query, name)? {
+            Some(value) => {
+                let value = usize::try_from(value)
+                    .map_err(|_| Refusal::Invalid(format!("Negative {name} provided: {value}.")))?;
+                Ok(Some(value))
+            }
+            None => Ok(None),
+        };
+        let mut request =
+            PageRequest { list: ListQuery::from_query(text, ""), offset: count("offset")? };
+        if let Some(limit) = count("limit")? {
+            request.list.size = u32::try_from(limit).unwrap_or(u32::MAX);
+        }
+        blocking(api, path_in(query), move |path, sandbox_file| {
+            listing::page(path, &sandbox_file, &request)
+        })
+        .await
+    };
+    match page.await {
+        Ok(page) => json(query, &page),
+        Err(refusal) => refusal.into_response(),
+    }
+}
+
+pub async fn read(api: &impl Source, query: &Query) -> Response {
+    match chunk(api, query).await {
+        Ok(chunk) => json(query, &chunk),
+        Err(refusal) => refusal.into_response(),
+    }
+}
+
+pub async fn search(api: &impl Sandboxes, query: &Query) -> Response {
+    match search::next_match(api, query).await {
+        Ok(found) => json(query, &found),
+        Err(refusal) => refusal.into_response(),
+    }
+}
+
+pub async fn download(api: &impl Sandboxes, query: &Query, headers: &HeaderMap) -> Response {
+    match download::respond(api, query, headers).await {
+        Ok(response) => response,
+        Err(refusal) => refusal.into_response(),
+    }
+}
+
+/// Like [`download()`], but never waits for the file to grow.
+pub async fn download_now(
+    api: &impl Source,
+    query: &Query,
+    headers: &HeaderMap,
+) -> Result<Response, Refusal> {
+    let opened = open(api, path_in(query), "Cannot download a directory.").await?;
+    download::send(opened, query, headers).await
+}
+
+/// LIST_FILES.
+pub async fn list_v1(api: &impl Source, path: &str) -> Result<ListFiles, Refusal> {
+    let file_infos =
+        blocking(api, path, |path, sandbox_file| listing::infos(path, &sandbox_file)).await?;
+    Ok(ListFiles { file_infos })
+}
+
+/// Resolves the requested path to a file, and runs `work` on that file. Both steps run on a thread where blocking is
+/// allowed.
+async fn blocking<T: Send + 'static>(
+    api: &impl Source,
+    path: &str,
+    work: impl FnOnce(&str, SandboxFile) -> Result<T, Refusal> + Send + 'static,
+) -> Result<T, Refusal> {
+    if path.is_empty() {
+        return Err(Refusal::Invalid("Expecting 'path=value' in query.".to_owned()));
+    }
+    let (file, sandboxes, path) = (api.file(path), api.sandboxes(), path.to_owned());
+    let done = tokio::task::spawn_blocking(move || {
+        let sandbox_file = match (file, sandboxes) {
+            (Some(file), _) => SandboxFile::of_file(Path::new(&file), &path)?,
+            (None, Some((work_dir, agent))) => {
+                SandboxFile::find(&work_dir, agent.as_deref(), &path)?
+            }
+            (None, None) => return Err(Refusal::NotFound(path)),
+        };
+        work(&path, sandbox_file)
+    });
+    done.await.map_err(|error| Refusal::Broken(error.to_string()))?
+}
+
+async fn chunk(api: &impl Source, query: &Query) -> Result<FileChunk, Refusal> {
+    let offset = number(query, "offset")?.unwrap_or(-1);
+    let length = number(query, "length")?.unwrap_or(-1);
+    let negative =
+        |name: &str, value: i64| Refusal::Invalid(format!("Negative {name} provided: {value}."));
+    if offset < -1 {
+        return Err(negative("offset", offset));
+    }
+    if length < -1 {
+        return Err(negative("length", length));
+    }
+    let (offset, length) = (u64::try_from(offset).ok(), u64::try_from(length).ok());
+    let (size, data) = part(api, path_in(query), offset.unwrap_or(u64::MAX), length).await?;
+    Ok(FileChunk {
+        offset: offset.unwrap_or(size),
+        data: String::from_utf8_lossy(&data).into_owned(),
+    })
+}
+
+/// Returns a file's size, and up to [`MAX_READ`] bytes of its content.
+pub async fn part(
+    api: &impl Source,
+    path: &str,
+    offset: u64,
+    length: Option<u64>,
+) -> Result<(u64, Vec<u8>), Refusal> {
+    let (mut file, size) = open(api, path, "Cannot read a directory.").await?;
+    let offset = offset.min(size);
+    let count = length.unwrap_or(u64::MAX).min(MAX_READ).min(size - offset);
+    let mut data = Vec::with_capacity(usize::try_from(count).unwrap_or(0));
+    file.seek(SeekFrom::Start(offset)).await.map_err(|error| refused(path, &error))?;
+    file.take(count).read_to_end(&mut data).await.map_err(|error| refused(path, &error))?;
+    Ok((size, data))
+}
+
+/// A file and its size; `None` if it does not exist.
+pub async fn open_if_present(
+    api: &impl Sandboxes,
+    path: &str,
+) -> Result<Option<(File, u64)>, Refusal> {
+    match open(api, path, "Cannot read a directory.").await {
+        Err(Refusal::NotFound(_)) => Ok(None),
+        opened => opened.map(Some),
+    }
+}
+
+pub fn path_in(query: &Query) -> &str {
+    query.get("path").unwrap_or_default()
+}
+
+fn number(query: &Query, name: &str) -> Result<Option<i64>, Refusal> {
+    let parse = |text: &str| {
+        text.parse().map_err(|_| Refusal::Invalid(format!("Failed to parse {name}: '{text}'.")))
+    };
+    query.get(name).map(parse).transpose()
+}
+
+async fn open(
+    api: &impl Source,
+    path: &str,
+    directory_error: &'static str,
+) -> Result<(File, u64), Refusal> {
+    let found = blocking(api, path, move |path, sandbox_file| {
+        let metadata = sandbox_file
+            .open_for_metadata(path)?
+            .metadata()
+            .map_err(|error| refused(path, &error))?;
+        if metadata.is_dir() {
+            return Err(Refusal::Invalid(directory_error.to_owned()));
+        }
+        // Check the file type before opening, so that a device or a pipe is not opened. Check it again after opening,
+        // because the file may have been replaced in between.
+        let not_regular = || Refusal::Invalid(format!("'{path}' is not a regular file"));
+        if !metadata.is_file() {
+            return Err(not_regular());
+        }
+        let file = sandbox_file.open(path)?;
+        let metadata = file.metadata().map_err(|error| refused(path, &error))?;
+        if metadata.is_file() { Ok((file, metadata.len())) } else { Err(not_regular()) }
+    });
+    let (file, size) = found.await?;
+    Ok((File::from_std(file), size))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,39 @@
+//! Code shared by the three HTTP servers (master, Marathon and agent).
+//!
+//! A [`Site`] is everything served on one port. It wraps the routes in cross-site request protection, request body
+//! limits and compression. [`listen::serve`] accepts only a `Site`, so no route can bypass these layers.
+#![forbid(unsafe_code)]
+
+pub mod audit;
+pub mod auth;
+mod body;
+pub mod build_info;
+mod bulk;
+mod error;
+pub mod files;
+pub mod fragments;
+pub mod full_disk;
+mod guard;
+pub mod history;
+mod jsonp;
+pub mod listen;
+mod names;
+pub mod operator;
+mod origin;
+pub mod query;
+pub mod relay;
+mod site;
+#[cfg(test)]
+mod tests;
+#[cfg(test)]
+mod tls_tests;
+mod workers;
+
+pub use body::{BodyError, read};
+pub use error::ApiError;
+pub(crate) use guard::is_same_origin;
+pub use guard::{Access, forwarded};
+pub use jsonp::json;
+pub use names::AllowedHost;
+pub use origin::AllowedOrigin;
+pub use site::{Site, accepts};
