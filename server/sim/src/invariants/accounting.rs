@@ -1,6 +1,6 @@
 //! In the master's published state, the resources of every agent add up: offered + used + free = total.
 //!
-//! Source: the invariants in `server/master/src/lib.rs`.
+//! Source: the invariants in `server/master/core/src/lib.rs`.
 
 use master_core::Snapshot;
 use model::Resources;

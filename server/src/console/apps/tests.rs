@@ -29,8 +29,8 @@ use super::{AppsConsole, Marathon, MasterFiles};
 use crate::console::tests::{assert_has, config, get};
 use crate::console::{ChangeFeed, apps_router};
 
-const NGINX: &[u8] = include_bytes!("../../../marathon/tests/fixtures/nginx.json");
-const TOMCAT: &[u8] = include_bytes!("../../../marathon/tests/fixtures/tomcat.json");
+const NGINX: &[u8] = include_bytes!("../../../marathon/core/tests/fixtures/nginx.json");
+const TOMCAT: &[u8] = include_bytes!("../../../marathon/core/tests/fixtures/tomcat.json");
 
 /// A leading Marathon core without a driver or a master.
 pub(super) struct Core(Mutex<(marathon_core::Marathon, Instant)>);

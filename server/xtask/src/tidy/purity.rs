@@ -8,9 +8,9 @@ const PURE: [&str; 7] = [
     "server/runtime",
     "server/model",
     "server/allocator",
-    "server/master",
-    "server/agent",
-    "server/marathon",
+    "server/master/core",
+    "server/agent/core",
+    "server/marathon/core",
     "server/zookeeper",
 ];
 
@@ -174,7 +174,7 @@ mod tests {
             "async fn go() {}",
         ] {
             assert_eq!(
-                violations(source(&file("server/master/src/a.rs", line))).len(),
+                violations(source(&file("server/master/core/src/a.rs", line))).len(),
                 1,
                 "{line}"
             );
@@ -199,7 +199,7 @@ mod tests {
             "use model::Instant;",
             "use std::net::Ipv4Addr;",
         ] {
-            assert_eq!(source(&file("server/master/src/a.rs", line)), [], "{line}");
+            assert_eq!(source(&file("server/master/core/src/a.rs", line)), [], "{line}");
         }
     }
 }
