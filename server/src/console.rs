@@ -57,7 +57,7 @@ pub(crate) struct ConsoleConfig {
     /// Marathon's public API, called by the application console's forms; `None` on the cluster console.
     pub(crate) marathon: Option<Router>,
     /// The master to which the cluster console's forms send operator actions; `None` on the application console.
-    pub(crate) master: Option<crate::master::MasterHandle>,
+    pub(crate) master: Option<master_service::MasterHandle>,
     /// Decides whether the start pages show a warning that the cluster is open to everybody.
     pub(crate) exposure: web::auth::Exposure,
 }

@@ -4,16 +4,11 @@
 //! services of a master node or an agent, and `local.rs` runs a whole cluster.
 #![forbid(unsafe_code)]
 
-mod agent;
 mod cli;
 mod console;
-mod dns;
 mod flags;
 mod history;
-mod lb;
 mod local;
-mod marathon;
-mod master;
 mod memory;
 mod nodes;
 mod zookeeper;
@@ -201,7 +196,7 @@ fn run(task: Task) -> ExitCode {
     runtime.shutdown_background();
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) if error.is::<agent::ShutDownByMaster>() => {
+        Err(error) if error.is::<agent_service::ShutDownByMaster>() => {
             tracing::warn!("{error}");
             ExitCode::from(DISMISSED)
         }

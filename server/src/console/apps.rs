@@ -34,12 +34,12 @@ use coordination::NoSpace;
 use kit::backend::{AppsBackend, BackendFuture, ConsoleError, FilesBackend, LogLocation};
 use marathon_core::access::Scope;
 use marathon_core::{Settings, Snapshot};
+use marathon_service::Handle;
 use model::{AppId, Instant, TaskId};
 use store::{History, PageQuery, TaskFilter, TaskRecord};
 use wire::marathon::ErrorBody;
 
 use super::files::{Download, DownloadRequest};
-use crate::marathon::Handle;
 
 pub(crate) use changes::mark_changes;
 pub(super) use logs::routes as log_routes;

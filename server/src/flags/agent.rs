@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use agent_service::{Engine, Policy};
 use containerizer::OutputLimit;
 use host::address::MasterAddress;
 use host::duration::FlagDuration;
@@ -19,7 +20,6 @@ use web::{AllowedHost, AllowedOrigin};
 use super::declare::flags;
 use super::value::{FromText, List, WithText, json};
 use super::{FlagBytes, FlagContainerDns, FlagImageGc, Isolation};
-use crate::agent::{Engine, Policy};
 
 pub(super) use unsupported::UNSUPPORTED;
 
@@ -191,7 +191,7 @@ impl FromText for Containerizers {
 
 impl FromText for Policy {
     fn from_text(text: &str) -> Result<Self, String> {
-        text.parse().map_err(|error: crate::agent::UnknownPolicy| error.to_string())
+        text.parse().map_err(|error: agent_service::UnknownPolicy| error.to_string())
     }
 }
 

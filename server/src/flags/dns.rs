@@ -3,6 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
+use dns::{Domain, Resolver};
 use host::address::MasterAddress;
 use host::duration::FlagDuration;
 use web::AllowedHost;
@@ -10,7 +11,6 @@ use web::AllowedHost;
 use super::declare::flags;
 use super::value::{FlagValue, List};
 use super::{FlagSet as _, Group, Program, Read, Sources, Stop, TlsFlags, tls};
-use crate::dns::{Domain, Resolver};
 
 /// `ekiden dns`.
 pub(super) static DNS: Program = Program {

@@ -7,9 +7,8 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use agent_service::ImageGc;
 use serde::Deserialize;
-
-use crate::agent::ImageGc;
 
 /// Value that disables the removal of images.
 const OFF: &str = "off";

@@ -5,13 +5,13 @@ use std::io;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use lb::client::Client;
+use lb::{CertificateConfig, Config, Settings};
 use web::AllowedHost;
 
 use super::declare::flags;
 use super::value::{FlagValue, List};
 use super::{FlagSet, Group, Program, Read, Sources, Stop, TlsFlags, tls};
-use crate::lb::client::Client;
-use crate::lb::{CertificateConfig, Config, Settings};
 
 /// `ekiden lb`.
 pub(crate) static LB: Program = Program {

@@ -11,12 +11,12 @@ use std::time::Duration;
 use host::address::{MasterAddress, ZkUrl};
 use host::log::MarathonLevel;
 use marathon_core::{OLD_APP_FORM, Settings};
+use marathon_service::{CallbackUrl, MarathonConfig, WebhookConfig};
 use web::AllowedOrigin;
 use web::auth::{Credential, Redacted};
 
 use super::declare::flags;
 use super::value::{FlagValue, List};
-use crate::marathon::{CallbackUrl, MarathonConfig, WebhookConfig};
 
 pub(crate) use standalone::ProcessFlags;
 pub(super) use unsupported::UNSUPPORTED;

@@ -16,12 +16,11 @@ use imbl::OrdMap;
 use marathon_core::effect::Refusal;
 use marathon_core::run_spec::VersionedRunSpec;
 use marathon_core::{Snapshot, render};
+use marathon_service::Handle;
 use model::{AppId, Timestamp};
 use store::{Caller, DeploymentRecord, History, Outcome, Record, VersionRecord};
 use tracing::{error, warn};
 use wire::marathon::{ApiPost, DeploymentPlan, Event};
-
-use crate::marathon::Handle;
 
 /// How long a new leader waits for the history file before starting without it.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);

@@ -10,7 +10,6 @@ use anyhow::Context as _;
 use containerizer::{Containerizer as _, Docker, DockerConfig};
 
 use super::data::DataFolder;
-use crate::agent;
 
 /// Label on every container. Its value is the cluster that the container belongs to.
 const CLUSTER: &str = "ekiden.cluster";
@@ -61,7 +60,7 @@ pub(super) async fn kill_commands(work_dir: &Path) -> anyhow::Result<usize> {
     if !work_dir.join("meta/commands").exists() {
         return Ok(0);
     }
-    let processes = agent::processes(work_dir, identity.trim())?;
+    let processes = agent_service::processes(work_dir, identity.trim())?;
     processes
         .kill_all()
         .await

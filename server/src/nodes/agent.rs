@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
+use agent_service::{AgentConfig, Retention};
 use containerizer::CredentialFiles;
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
@@ -12,7 +13,6 @@ use web::{Access, Site, listen};
 
 use super::address::{self, Address, AddressFlags, ThisMachine};
 use super::{Process, warn_if_loopback_only, warn_when_open};
-use crate::agent::{self, AgentConfig, Retention};
 use crate::flags::{self, AgentFlags};
 
 /// Reads the cluster secret from the file that the agent's flags name. Fails immediately if there is no secret and
@@ -58,7 +58,7 @@ fn agent_address(flags: &AgentFlags) -> anyhow::Result<Address> {
         hostname_lookup: flags.hostname_lookup,
     };
     let address = Address::choose(&address_flags, &ThisMachine);
-    let admitted = agent::admitted_ip(&flags.work_dir);
+    let admitted = agent_service::admitted_ip(&flags.work_dir);
     if let Some(ip) = address.lost_address(admitted, &address_flags, &ThisMachine) {
         anyhow::bail!(
             "this agent previously registered with the address {ip}, but no host name of this machine resolves to that address now; fix the name resolution, or set --ip"
@@ -90,7 +90,7 @@ fn agent_config(
         domain: flags.domain.as_ref().map(|domain| domain.value.clone()),
         reconfiguration: flags.reconfiguration_policy.value,
         engine: flags.containerizers.value.engine,
-        commands: agent::Commands {
+        commands: agent_service::Commands {
             is_enabled: flags.containerizers.value.runs_commands,
             switch_user: flags.switch_user,
             max_processes: Some(flags.max_processes_per_task).filter(|max| *max > 0),
@@ -102,7 +102,7 @@ fn agent_config(
         },
         docker_socket: flags.docker_socket.clone(),
         engine_timeout: flags.executor_registration_timeout.0,
-        fetching: agent::FetchConfig {
+        fetching: agent_service::FetchConfig {
             cache_dir: flags.fetcher_cache_dir.clone(),
             cache_size: flags.fetcher_cache_size.0,
             stall_timeout: flags.fetcher_stall_timeout.0,
@@ -152,7 +152,7 @@ pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
     // with write access to ZooKeeper can announce an arbitrary host name.
     let access = config.masters.iter().fold(access, |access, master| access.with_member(master));
     let service =
-        agent::start(config, Clock, process.tracker.clone(), process.stop.clone()).await?;
+        agent_service::start(config, Clock, process.tracker.clone(), process.stop.clone()).await?;
     let outcome = process.serve(vec![(listener, Site::new(service.router, access))]).await;
     service
         .shutdown_reason

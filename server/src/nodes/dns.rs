@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use dns::{Server, Settings, follow, http, sockets};
 use net::detector::Detector;
 use tokio::net::UdpSocket;
 use tracing::{info, warn};
@@ -12,7 +13,6 @@ use web::{Access, Site, listen};
 
 use super::Process;
 use super::address::{Address, AddressFlags, ThisMachine};
-use crate::dns::{Server, Settings, follow, http, sockets};
 use crate::flags::DnsFlags;
 
 /// Runs the name server until it is told to stop.

@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use coordination::{Config, NodeId};
 use host::clock::Clock;
+use marathon_service::{MarathonConfig, detect};
 use net::discovery::{Latch, ZooKeeper};
 use net::tls::{self, Endpoint};
 use tokio::sync::watch;
@@ -20,7 +21,6 @@ use super::parts::{self, ConsolePorts, Parts};
 use super::{Process, joining};
 use crate::flags::{MarathonFlags, MarathonNode};
 use crate::history::Bounds;
-use crate::marathon::{MarathonConfig, detect};
 
 /// Retention limits for the history, equal to a master's defaults.
 const HISTORY: Bounds =

@@ -5,6 +5,7 @@ use std::iter;
 use std::net::SocketAddr;
 
 use host::address::Server;
+use marathon_service::MarathonConfig;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tracing::warn;
@@ -16,7 +17,6 @@ use super::parts::{self, ConsolePorts, Parts};
 use super::position::Position;
 use super::{Process, client_port, joining, peer_discovery, warn_if_loopback_only};
 use crate::flags::MasterNode;
-use crate::marathon::MarathonConfig;
 use crate::zookeeper;
 
 /// Runs a master node until it is told to stop.

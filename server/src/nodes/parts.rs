@@ -13,6 +13,8 @@ use driver::members::{self, Backups};
 use host::address::{ZkUrl, authority};
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
+use marathon_service::MarathonConfig;
+use master_service::MasterConfig;
 use net::discovery::ZooKeeper;
 use store::History;
 use tokio::net::TcpListener;
@@ -29,8 +31,6 @@ use crate::console::cluster::{ClusterConsole, HistoryView, ProcessFacts};
 use crate::console::{self, ChangeFeed, Changes, ConsoleConfig};
 use crate::flags::{self, MasterFlags};
 use crate::history::{self, Bounds};
-use crate::marathon::{self, MarathonConfig};
-use crate::master::{self, MasterConfig};
 
 /// How long to wait for a page's data before sending the page anyway.
 const PAGE_DEADLINE: Duration = Duration::from_millis(300);
@@ -166,8 +166,15 @@ impl<'a> Parts<'a> {
         let members = node.cluster().members();
         let extra_routes =
             extra_routes.merge(auth::check_route(self.accounts.clone(), locks_reads));
-        let service =
-            master::start(node.session(), members, config, Clock, tracker, stop, extra_routes);
+        let service = master_service::start(
+            node.session(),
+            members,
+            config,
+            Clock,
+            tracker,
+            stop,
+            extra_routes,
+        );
         let published = service.handle.subscribe();
         let (feed, changes) = self.change_feed();
         let history_view = self.record_tasks(&published, &feed);
@@ -226,7 +233,7 @@ impl<'a> Parts<'a> {
             config.login = login.clone();
         }
         let backups = Backups::new(node.cluster(), self.work_dir);
-        let marathon::Service { router, handle } = marathon::start(
+        let marathon_service::Service { router, handle } = marathon_service::start(
             node.session(),
             config,
             Clock,

@@ -6,12 +6,12 @@
 use std::sync::Arc;
 
 use kit::backend::{BackendFuture, ConsoleError};
+use marathon_service::http::scope_of;
 use model::TaskId;
 use web::auth::Caller;
 
 use super::{AppsConsole, MasterFiles};
 use crate::console::ForCaller;
-use crate::marathon::http::scope_of;
 
 impl ForCaller for AppsConsole {
     fn for_caller(self: Arc<Self>, caller: &Caller) -> Arc<Self> {

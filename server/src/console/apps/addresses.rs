@@ -10,8 +10,8 @@ use model::AppId;
 pub(super) fn of(snapshot: &Snapshot, id: &AppId, framework: &str) -> Option<Addresses> {
     let routes = render::app_routes(snapshot, id)?;
     Some(Addresses {
-        dns_name: crate::dns::app_name(id, framework),
+        dns_name: dns::app_name(id, framework),
         balancers: snapshot.documents_in(Collection::Balancers).count(),
-        ..crate::lb::addresses(&routes)
+        ..lb::addresses(&routes)
     })
 }

@@ -12,7 +12,7 @@ use web::auth::policy::{Action, Forbidden};
 
 /// Filters the snapshot down to the parts that the caller may see.
 pub(super) fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot> {
-    let mut shown = crate::master::visible(caller, snapshot);
+    let mut shown = master_service::visible(caller, snapshot);
     // Pages show the maintenance schedule and status together, so check both permissions.
     let actions = [Action::GetMaintenanceSchedule, Action::GetMaintenanceStatus];
     if !actions.into_iter().all(|action| caller.may_on_all(action)) {

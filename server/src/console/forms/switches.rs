@@ -10,6 +10,8 @@ use axum::{Extension, Json};
 use console_data::{MachineName, escape};
 use kit::boot::{Boot, Refused};
 use master_core::Switch;
+use master_service::MasterHandle;
+use master_service::switches::note;
 use model::{AgentId, Timestamp};
 use proto::mesos::v1::maintenance::Window;
 use proto::mesos::v1::{
@@ -21,8 +23,6 @@ use web::auth::Caller;
 
 use super::{Fields, refuse};
 use crate::console::Site;
-use crate::master::MasterHandle;
-use crate::master::switches::note;
 
 /// Handles a form whose origin has already been checked. If JavaScript submitted the form, the response is JSON instead
 /// of a page.

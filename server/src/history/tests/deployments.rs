@@ -5,10 +5,10 @@ use std::net::SocketAddr;
 
 use axum::extract::ConnectInfo;
 use coordination::{Config, Node, NodeId};
+use marathon_service::MarathonConfig;
 use serde_json::json;
 
 use super::*;
-use crate::marathon::{self, MarathonConfig};
 
 /// Marathon in one process, with its history.
 struct Platform {
@@ -31,7 +31,7 @@ impl Platform {
         // Keep only a few change records. A change record keeps its app versions in Marathon's state, but these tests
         // need versions that exist only in the history database.
         config.core.kept_changes = 5;
-        let service = marathon::start(
+        let service = marathon_service::start(
             node.session(),
             config,
             Clock,

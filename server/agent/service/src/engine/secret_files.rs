@@ -1,0 +1,75 @@
+//! The files that back secret volumes.
+//!
+//! Secret files are stored outside the sandboxes and mounted only inside their container, so the file API cannot read
+//! them. Folder permissions keep other users out. The files themselves are world-readable, because an image may run as
+//! any user.
+
+use std::fs::{self, DirBuilder, Permissions};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
+use std::path::Path;
+use std::sync::Arc;
+
+use agent_core::secrets::{FOLDER, SecretFile};
+use agent_core::{LaunchFailure, Phase, Snapshot};
+use tracing::warn;
+
+/// The folder that holds the secret files of all containers.
+#[derive(Debug, Clone)]
+pub(crate) struct SecretFolder(Arc<Path>);
+
+impl SecretFolder {
+    /// Opens the secrets folder. If an earlier agent process left behind the secret files of ended tasks, removes those
+    /// files.
+    pub(crate) fn open(work_dir: &Path, state: &Snapshot) -> Self {
+        let folder = work_dir.join(FOLDER);
+        for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
+            let name = entry.file_name();
+            let mut live = state.tasks.values().filter(|task| task.phase != Phase::Ended);
+            if !live.any(|task| name == task.container_name.as_str()) {
+                log_failure(&entry.path(), fs::remove_dir_all(entry.path()));
+            }
+        }
+        Self(folder.into())
+    }
+
+    /// Removes the files of a container, if it has any.
+    pub(super) async fn remove(&self, container: &str) {
+        let folder = self.0.join(container);
+        log_failure(&folder, tokio::fs::remove_dir_all(&folder).await);
+    }
+}
+
+/// Writes the secret files for a task launch. Call this only after reporting `ImageReady` to the agent's core. The
+/// files are deleted when the container is removed, and the core is guaranteed to request that removal only once it has
+/// received `ImageReady`. Files written earlier could therefore be left behind.
+pub(super) async fn write(files: &[SecretFile]) -> Result<(), LaunchFailure> {
+    for file in files {
+        let copy = file.clone();
+        let written = tokio::task::spawn_blocking(move || write_one(&copy)).await;
+        written.unwrap_or_else(|join_error| Err(join_error.into())).map_err(|error| {
+            LaunchFailure::Failed(format!(
+                "could not write the secret file `{}`: {error}",
+                file.path
+            ))
+        })?;
+    }
+    Ok(())
+}
+
+fn write_one(file: &SecretFile) -> io::Result<()> {
+    let path = Path::new(&file.path);
+    if let Some(folder) = path.parent() {
+        DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    }
+    fs::write(path, &file.content)?;
+    fs::set_permissions(path, Permissions::from_mode(0o644))
+}
+
+fn log_failure(folder: &Path, removed: io::Result<()>) {
+    if let Err(error) = removed
+        && error.kind() != ErrorKind::NotFound
+    {
+        warn!("could not remove the secret files in `{}`: {error}", folder.display());
+    }
+}

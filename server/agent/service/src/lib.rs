@@ -1,0 +1,353 @@
+//! The Mesos agent: the driver of `agent-core`, the link to the master, the work directory and the HTTP API on port
+//! 5051.
+//!
+//! [`start`] recovers the agent from its work directory and starts all background tasks; the caller binds the socket
+//! and serves the router. Containers outlive this process: they keep running when it stops, and the next start finds
+//! them again.
+#![forbid(unsafe_code)]
+
+mod activity;
+mod config;
+mod driver;
+mod effects;
+mod engine;
+mod full_disk;
+mod http;
+mod images;
+mod journal;
+mod link;
+mod machine;
+mod prober;
+mod reconfiguration;
+mod sandboxes;
+mod work_dir;
+
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+
+use agent_core::{Agent, Settings};
+use bytes::Bytes;
+use containerizer::{
+    Containerizer, Docker, DockerConfig, Engines, Fetcher, FetcherConfig, Meter, NoOp, Process,
+    ProcessConfig, TaskAccess, TaskAccessByKind,
+};
+use tokio::sync::{mpsc, watch};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{error, info, warn};
+
+pub use self::config::{AgentConfig, Commands, Engine, FetchConfig, ImageGc, Retention};
+pub use self::reconfiguration::{Policy, UnknownPolicy};
+pub use self::work_dir::admitted_ip;
+
+use host::clock::Clock;
+
+use self::activity::Activity;
+use self::driver::Driver;
+use self::effects::EffectRunner;
+use self::engine::{Containers, LaunchServices};
+use self::http::{Api, Instruments};
+use self::images::Images;
+use self::link::Link;
+use self::prober::Prober;
+use self::reconfiguration::Offered;
+use self::work_dir::WorkDir;
+
+/// Capacity of the driver's command queue; senders wait while it is full.
+const INBOX: usize = 4_096;
+
+/// Why the agent could not start.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error(transparent)]
+    WorkDir(#[from] work_dir::Error),
+    #[error(transparent)]
+    Journal(#[from] journal::Error),
+    #[error("this version cannot read the journal `{path}`; start the version that wrote it")]
+    Unreadable {
+        path: String,
+        #[source]
+        source: agent_core::UnreadableRecord,
+    },
+    #[error(transparent)]
+    Machine(#[from] machine::Error),
+    #[error("this agent cannot run commands: {0}")]
+    Commands(#[source] containerizer::Error),
+    #[error("cannot use the fetcher cache in `{path}`: {source}")]
+    Fetcher { path: String, source: std::io::Error },
+}
+
+/// The master has shut this agent down, for example because an operator marked it gone.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("the master has shut this agent down: {0}")]
+pub struct ShutDownByMaster(String);
+
+/// A running agent.
+#[derive(Debug)]
+pub struct Service {
+    /// Routes to serve on the agent's port.
+    pub router: axum::Router,
+    /// Set before the agent stops, if the master ordered the shutdown.
+    pub shutdown_reason: Arc<OnceLock<ShutDownByMaster>>,
+}
+
+/// Recovers the agent and starts its driver and its link to the master; both run until `stop` is cancelled.
+///
+/// The agent itself cancels `stop` when the master orders it to shut down, and after a fatal error such as an
+/// unwritable journal. A full disk is not fatal: the driver waits until there is space.
+pub async fn start(
+    config: AgentConfig,
+    clock: Clock,
+    tracker: TaskTracker,
+    stop: CancellationToken,
+) -> Result<Service, StartError> {
+    let started = clock.wall();
+    let (activity, recovery_start) = (Activity::default(), tokio::time::Instant::now());
+    let mut work_dir = WorkDir::open(&config)?;
+    let records = work_dir.read_journal(&config).await?;
+    let resources = machine::resources(&config.resources, work_dir.path())?;
+    work_dir.offer(Offered::new(&resources, &config.attributes));
+    let settings = settings(&config, &work_dir, &resources);
+    let core = Agent::recover(settings, rand::random(), records).map_err(|source| {
+        StartError::Unreadable { path: work_dir.journal().display().to_string(), source }
+    })?;
+    if let Some(id) = core.id() {
+        work_dir.reconcile(id.as_str(), config.reconfiguration)?;
+    }
+    let (journal, first_records) =
+        full_disk::begin_journal(&work_dir, &core, config.retention, clock, &activity).await?;
+    match core.id() {
+        Some(id) => {
+            info!(agent.id = %id, "agent `{id}` recovered its state from {}", work_dir.path().display())
+        }
+        None => info!(
+            "started a new agent in {}; registering with {}",
+            work_dir.path().display(),
+            config.zk.as_ref().map_or_else(|| config.masters.join(", "), ToString::to_string)
+        ),
+    }
+
+    let process = commands(&config, &work_dir)?;
+    let task_access = task_access(&config, process.clone());
+    let docker = (config.engine == Engine::Docker).then(|| plain_docker(&config));
+    let meter = Meter::new(docker, process.clone());
+    let engines = engines(&config, &work_dir, process, &tracker, stop.clone());
+    let (inbox, commands) = mpsc::channel(INBOX);
+    let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
+    let link = Link::spawn(&config, inbox.clone(), &tracker, stop.clone());
+    let prober = Prober::new(task_access, inbox.clone(), tracker.clone(), stop.clone());
+    let fetcher = Arc::new(fetcher(&config, &work_dir)?);
+    let images = images(&config, &work_dir);
+    if let Some((images, gc)) = images.clone().zip(config.image_gc.clone()) {
+        tracker.spawn(until_stopped(async move { images.collect(gc).await }, stop.clone()));
+    }
+    let secrets = engine::SecretFolder::open(work_dir.path(), &core.snapshot());
+    let services = LaunchServices {
+        fetcher: Arc::clone(&fetcher),
+        images,
+        activity: activity.clone(),
+        secrets,
+    };
+    let containers = Containers::new(engines, services, inbox, tracker.clone(), stop.clone());
+    let label = ("ekiden.agent-dir", work_dir.identity().to_owned());
+    let shutdown_reason = Arc::default();
+    let runner = EffectRunner::new(
+        link,
+        containers,
+        prober,
+        label,
+        Arc::clone(&shutdown_reason),
+        stop.clone(),
+    );
+    tracker.spawn(until_stopped(
+        sandboxes::collect(
+            work_dir.path().to_owned(),
+            config.retention,
+            clock,
+            snapshot.clone(),
+            activity.clone(),
+        ),
+        stop.clone(),
+    ));
+    tracker.spawn(activity.clone().time_recovery(recovery_start, snapshot.clone()));
+    let instruments = Instruments { meter, fetcher, activity };
+    let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot, instruments);
+    let mut driver = Driver {
+        pipeline: runtime::Pipeline::new(core),
+        clock,
+        journal,
+        work_dir,
+        runner,
+        commands,
+        publisher,
+        stop: stop.clone(),
+        first_records,
+        has_space: true,
+    };
+    tracker.spawn(async move {
+        if let Err(error) = driver.run().await {
+            error!(
+                "the agent is stopping after a fatal error; its containers keep running: {error}"
+            );
+            driver.stop.cancel();
+        }
+    });
+    Ok(Service { router: http::router(api), shutdown_reason })
+}
+
+fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resources) -> Settings {
+    Settings {
+        description: machine::description(config, resources),
+        ip: config.ip.to_string(),
+        work_dir: work_dir.path().display().to_string(),
+        cluster: config.cluster.clone(),
+        directory_id: work_dir.identity().to_owned(),
+        nonce: Bytes::copy_from_slice(work_dir.nonce()),
+        runs_docker: config.engine != Engine::None,
+        runs_processes: config.commands.is_enabled || config.engine == Engine::NoOp,
+        switches_user: config.commands.switch_user && rustix::process::geteuid().is_root(),
+        limits_cpu: config.limits_cpu,
+        max_processes: config.commands.max_processes,
+        executor_environment: config.commands.environment.clone(),
+        sandbox_mount: config.sandbox_mount.clone(),
+        kill_grace: config.kill_grace,
+        docker_stop_timeout: config.docker_stop_timeout,
+        container_dns: config.container_dns.clone(),
+        remove_delay: config.remove_delay,
+        max_completed_tasks: config.max_completed_tasks,
+    }
+}
+
+/// Returns the process containerizer for the agent that uses this work directory.
+pub fn processes(work_dir: &Path, identity: &str) -> Result<Process, containerizer::Error> {
+    Process::open(&ProcessConfig {
+        folder: work_dir.join("meta").join("commands"),
+        cgroup: format!("commands-{identity}"),
+    })
+}
+
+/// The fetcher that downloads files into sandboxes. Each agent has its own cache.
+fn fetcher(config: &AgentConfig, work_dir: &WorkDir) -> Result<Fetcher, StartError> {
+    let fetching = &config.fetching;
+    let cache_dir = match &fetching.cache_dir {
+        Some(shared) => shared.join(work_dir.identity()),
+        None => work_dir.path().join("fetched"),
+    };
+    let path = cache_dir.display().to_string();
+    Fetcher::new(FetcherConfig {
+        cache_dir,
+        cache_size: fetching.cache_size,
+        stall_timeout: fetching.stall_timeout,
+        frameworks_home: fetching.frameworks_home.clone(),
+        limit: fetching.size_limit,
+    })
+    .map_err(|source| StartError::Fetcher { path, source })
+}
+
+/// The process containerizer, if the configuration enables commands.
+fn commands(config: &AgentConfig, work_dir: &WorkDir) -> Result<Option<Process>, StartError> {
+    if !config.commands.is_enabled {
+        return Ok(None);
+    }
+    if config.commands.switch_user && !rustix::process::geteuid().is_root() {
+        warn!(
+            "commands run as the agent's own user, because only root can switch users (--switch_user)"
+        );
+    }
+    let process = processes(work_dir.path(), work_dir.identity());
+    process.map(Some).map_err(StartError::Commands)
+}
+
+/// Creates the containerizers that the configuration enables. If the Docker Engine is unreachable, the error is only
+/// logged, and each container launch tries the engine again.
+fn engines(
+    config: &AgentConfig,
+    work_dir: &WorkDir,
+    process: Option<Process>,
+    tracker: &TaskTracker,
+    stop: CancellationToken,
+) -> Engines {
+    let process = process.map(|process| Arc::new(process) as Arc<dyn Containerizer>);
+    let mut engines = Engines { docker: None, process };
+    match config.engine {
+        Engine::Docker => {
+            let docker = Docker::new(DockerConfig {
+                socket: config.docker_socket.clone(),
+                call_timeout: config.engine_timeout,
+                cgroup: Some(format!("agent-{}", work_dir.identity())),
+                credentials: config.credentials.clone(),
+                stdout_limit: config.output_limits[0],
+                stderr_limit: config.output_limits[1],
+                ..DockerConfig::default()
+            });
+            let probed = docker.clone();
+            // Probe the engine in the background, so that a hung engine cannot delay registration with the master.
+            tracker.spawn(until_stopped(async move { probe(&probed).await }, stop));
+            engines.docker = Some(Arc::new(docker));
+        }
+        Engine::NoOp => {
+            warn!(
+                "the `noop` containerizer only pretends to run containers; use it for benchmarks only"
+            );
+            let noop: Arc<dyn Containerizer> = Arc::new(NoOp::new());
+            engines = Engines { docker: Some(Arc::clone(&noop)), process: Some(noop) };
+        }
+        Engine::None if !config.commands.is_enabled => {
+            warn!(
+                "this agent cannot run tasks, because no containerizer is enabled (--containerizers)"
+            );
+        }
+        Engine::None => {}
+    }
+    engines
+}
+
+/// A Docker client with default settings, used for images, checks and resource usage. The defaults are sufficient,
+/// because the agent's Docker settings matter only when containers are created.
+fn plain_docker(config: &AgentConfig) -> Docker {
+    let socket = config.docker_socket.clone();
+    Docker::new(DockerConfig { socket, ..DockerConfig::default() })
+}
+
+/// Opens the record of the images that this agent has pulled. Returns `None` if the agent does not use Docker.
+fn images(config: &AgentConfig, work_dir: &WorkDir) -> Option<Images> {
+    let meta = work_dir.path().join("meta");
+    (config.engine == Engine::Docker)
+        .then(|| Images::open(plain_docker(config), meta.join("pulled-images.json")))
+}
+
+/// Creates the backend through which checks run commands in a task and reach the task's network.
+fn task_access(config: &AgentConfig, process: Option<Process>) -> Arc<dyn TaskAccess> {
+    let process = process.map(|process| Arc::new(process) as Arc<dyn TaskAccess>);
+    match config.engine {
+        Engine::Docker => {
+            Arc::new(TaskAccessByKind { docker: Some(Arc::new(plain_docker(config))), process })
+        }
+        Engine::NoOp => Arc::new(NoOp::new()),
+        Engine::None => Arc::new(TaskAccessByKind { docker: None, process }),
+    }
+}
+
+/// Runs `work` until it ends or `stop` is cancelled.
+async fn until_stopped(work: impl Future<Output = ()>, stop: CancellationToken) {
+    tokio::select! {
+        () = stop.cancelled() => {}
+        () = work => {}
+    }
+}
+
+async fn probe(docker: &Docker) {
+    match docker.probe().await {
+        Ok(engine) => {
+            info!("connected to Docker Engine {} (API {})", engine.version, engine.api_version)
+        }
+        Err(error) => {
+            warn!(
+                "the Docker Engine is not answering; containers cannot start until it answers: {error}"
+            );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,130 @@
+//! What the agent tells the master about its machine: resources, address and boot id.
+
+use std::path::Path;
+
+use model::v1::{attributes_to_v1, resources_to_v1};
+use model::{Ranges, Resources, Scalar};
+use proto::link::AgentDescription;
+use proto::mesos::v1::{self, agent_info};
+use web::build_info::MESOS_VERSION;
+
+use super::config::AgentConfig;
+
+/// The ports to offer if none are given.
+const PORTS: (u64, u64) = (31_000, 32_000);
+
+const MIB: u64 = 1 << 20;
+
+/// Why the machine's resources could not be detected.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("could not determine the amount of memory: {0}")]
+    Memory(#[from] sysinfo::Error),
+    #[error("could not determine the size of the file system of `{path}`")]
+    FileSystem {
+        path: String,
+        #[source]
+        source: std::io::Error,
+    },
+}
+
+/// The resources to offer: those that the operator specified, plus auto-detected values for the rest.
+///
+/// Compat: as in Mesos, some resources are left for the operating system: 1 GB of memory and 5 GB of disk. If the
+/// machine has less than 2 GB of memory or 10 GB of disk, half of that resource is left instead.
+pub(crate) fn resources(specified: &Resources, work_dir: &Path) -> Result<Resources, Error> {
+    let mut all = specified.clone();
+    if !specified.has("cpus") {
+        let cpus = std::thread::available_parallelism()
+            .map_or(1, |cpus| u32::try_from(cpus.get()).unwrap_or(1));
+        all = all.with_scalar("cpus", Scalar::from_units(cpus));
+    }
+    if !specified.has("mem") {
+        let mut system = sysinfo::System::new()?;
+        system.refresh_memory();
+        all = all.with_scalar("mem", mebibytes(minus_reserve(system.total_memory() / MIB, 1_024)));
+    }
+    if !specified.has("disk") {
+        let space = rustix::fs::statvfs(work_dir).map_err(|source| Error::FileSystem {
+            path: work_dir.display().to_string(),
+            source: source.into(),
+        })?;
+        all = all.with_scalar(
+            "disk",
+            mebibytes(minus_reserve(space.f_blocks * space.f_frsize / MIB, 5_120)),
+        );
+    }
+    if !specified.has("ports") {
+        all = all.with_ports(Ranges::from_pairs([PORTS]));
+    }
+    Ok(all)
+}
+
+/// `total` minus the system's `reserve`, but at least half of `total`.
+fn minus_reserve(total: u64, reserve: u64) -> u64 {
+    if total < 2 * reserve { total / 2 } else { total - reserve }
+}
+
+fn mebibytes(amount: u64) -> Scalar {
+    Scalar::from_units(u32::try_from(amount).unwrap_or(u32::MAX))
+}
+
+/// Identifies this boot of the machine. Containers do not survive a reboot.
+fn boot_id() -> Option<String> {
+    let text = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    Some(text.trim().to_owned())
+}
+
+/// The description that the agent sends to the master.
+pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentDescription {
+    let capability = |capability: agent_info::capability::Type| agent_info::Capability {
+        r#type: Some(capability as i32),
+    };
+    AgentDescription {
+        info: v1::AgentInfo {
+            hostname: config.hostname.clone(),
+            port: Some(config.port.into()),
+            resources: resources_to_v1(resources, None),
+            attributes: attributes_to_v1(&config.attributes),
+            domain: config.domain.clone(),
+            ..v1::AgentInfo::default()
+        },
+        address: v1::Address {
+            hostname: Some(config.hostname.clone()),
+            ip: Some(config.advertised_ip.to_string()),
+            port: config.port.into(),
+        },
+        version: MESOS_VERSION.to_owned(),
+        capabilities: vec![
+            capability(agent_info::capability::Type::MultiRole),
+            capability(agent_info::capability::Type::HierarchicalRole),
+            capability(agent_info::capability::Type::AgentDraining),
+            capability(agent_info::capability::Type::TaskResourceLimits),
+        ],
+        boot_id: boot_id(),
+        incarnation: Some(uuid::Uuid::new_v4().to_string()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn specified_resources_are_offered_and_the_rest_are_detected() {
+        let specified = Resources::parse("cpus:3;ports:[4000-4001]").unwrap();
+        let all = resources(&specified, Path::new("/")).unwrap();
+        assert_eq!(all.cpus(), Scalar::from_units(3));
+        assert_eq!(all.ports().len(), 2);
+        assert!(all.mem() > Scalar::ZERO && all.disk() > Scalar::ZERO);
+        let reserved = Resources::parse("cpus(web):1;mem:512").unwrap();
+        let all = resources(&reserved, Path::new("/")).unwrap();
+        assert_eq!(all.cpus(), Scalar::from_units(1), "a reserved amount counts as given");
+    }
+
+    #[test]
+    fn a_small_machine_reserves_half_for_the_system() {
+        assert_eq!(minus_reserve(1_500, 1_024), 750);
+        assert_eq!(minus_reserve(8_192, 1_024), 7_168);
+    }
+}

@@ -1,0 +1,128 @@
+//! The certificates that this balancer serves: its own files, and those in Marathon's replicated state.
+//!
+//! `follower` syncs a folder of PEM files with both sources, `acme` orders missing certificates, and `policy` decides
+//! what to serve, share and order. There is no leader among the balancers: any of them may order a certificate, and all
+//! of them answer ACME challenges.
+
+mod acme;
+mod certificate_file;
+mod folder;
+mod follower;
+mod policy;
+mod store;
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use axum::Router;
+use axum::extract::{self, Path};
+use axum::routing::get;
+use host::cluster_secret::ClusterSecret;
+use http::StatusCode;
+use net::certificate::seal::Seal;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+use tracing::info;
+use wire::certificates::State;
+
+use self::acme::{Authority, Orderer};
+use self::follower::Follower;
+use self::store::Store;
+use super::client::Client;
+
+/// How long this balancer delays its response to an ACME challenge if it does not know the challenge's token yet. The
+/// CA may send the challenge before this balancer has read the certificate order that contains the token.
+const CHALLENGE_WAIT: Duration = Duration::from_secs(4);
+
+/// Where certificates come from.
+#[derive(Debug, Clone, Default)]
+pub struct Config {
+    /// `--ssl_certs`.
+    pub files: Vec<PathBuf>,
+    /// `--acme_directory`; ACME is off without it.
+    pub acme_directory: Option<String>,
+    /// `--acme_email`.
+    pub acme_email: Option<String>,
+    /// `--acme_ca_file`.
+    pub acme_ca_file: Option<PathBuf>,
+    /// `--cluster_secret_file`; without it, certificates are not shared between balancers.
+    pub cluster_secret_file: Option<PathBuf>,
+    /// Where the files for HAProxy are kept.
+    pub folder: PathBuf,
+}
+
+/// Handle of the tasks that keep the certificates current.
+#[derive(Debug, Clone)]
+pub(crate) struct Certificates {
+    files: watch::Receiver<Vec<PathBuf>>,
+    state: watch::Receiver<Arc<State>>,
+    vhosts: watch::Sender<BTreeSet<String>>,
+}
+
+impl Certificates {
+    /// Loads the configured certificates and the cached ones, and follows changes until `stop` is cancelled.
+    ///
+    /// # Errors
+    /// If a flag, a file or the folder cannot be used. It is not an error if Marathon or the certificate authority is
+    /// unreachable.
+    pub(crate) async fn start(
+        config: Config,
+        marathon: Client,
+        stop: CancellationToken,
+    ) -> anyhow::Result<Self> {
+        let authority = Authority::of(&config)?;
+        let secret = config.cluster_secret_file.as_deref().map(ClusterSecret::read).transpose()?;
+        let store = secret.map(|secret| Store { marathon, seal: Seal::new(&secret) });
+        let follower = Follower::load(&config, store.clone()).await?;
+        let (files, state) = follower.subscribe();
+        let vhosts = watch::Sender::default();
+        if let Some(authority) = authority {
+            let store = store.context(
+                "--acme_directory needs --cluster_secret_file with a copy of the masters' secret, which protects the shared keys",
+            )?;
+            let orders = Orderer { authority, store }.run(state.clone(), vhosts.subscribe());
+            tokio::spawn(stop.clone().run_until_cancelled_owned(Box::pin(orders)));
+        } else if store.is_none() {
+            info!(
+                "without --cluster_secret_file, this balancer neither shares its certificates nor serves those stored in the cluster"
+            );
+        }
+        tokio::spawn(stop.run_until_cancelled_owned(Box::pin(follower.run(vhosts.subscribe()))));
+        Ok(Self { files, state, vhosts })
+    }
+
+    /// PEM files for HAProxy's `crt`, with names derived from their content. The first is the default certificate.
+    pub(crate) fn files(&self) -> watch::Receiver<Vec<PathBuf>> {
+        self.files.clone()
+    }
+
+    /// Sets the hosts that need a certificate, and triggers a check for changes in the replicated state.
+    pub(crate) fn routes_changed(&self, vhosts: BTreeSet<String>) {
+        self.vhosts.send_replace(vhosts.into_iter().map(|vhost| policy::host_of(&vhost)).collect());
+    }
+
+    /// Answers HTTP-01 challenges, whichever balancer placed the order.
+    pub(crate) fn challenges(&self) -> Router {
+        Router::new()
+            .route("/.well-known/acme-challenge/{token}", get(challenge))
+            .with_state(self.state.clone())
+    }
+}
+
+/// Answers an HTTP-01 challenge. Never queries Marathon, so that public requests cannot put load on it.
+async fn challenge(
+    extract::State(mut state): extract::State<watch::Receiver<Arc<State>>>,
+    Path(token): Path<String>,
+) -> Result<String, StatusCode> {
+    let answer = |state: &State| {
+        state.orders.values().find_map(|order| order.challenges.get(&token)).cloned()
+    };
+    let known = async {
+        let found = state.wait_for(|state| answer(state).is_some()).await.ok()?;
+        answer(&found)
+    };
+    tokio::time::timeout(CHALLENGE_WAIT, known).await.ok().flatten().ok_or(StatusCode::NOT_FOUND)
+}

@@ -1,0 +1,112 @@
+//! Sends requests to Marathon through any of several masters, starting with the master that responded most recently.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, anyhow, ensure};
+use bytes::Bytes;
+use host::address::Server;
+use http::header::{CONTENT_TYPE, HeaderValue};
+use http::{HeaderMap, Method, Request, StatusCode};
+use http_body_util::BodyExt as _;
+use net::tls::{self, Role, Stream};
+use tokio::time::timeout;
+use web::auth::Login;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Timeout for response headers. It is longer than a long poll, but short enough that this balancer can try another
+/// master before Marathon considers the balancer dead.
+const HEAD_TIMEOUT: Duration = Duration::from_secs(7);
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Marathon's API; cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Client {
+    /// `HOST:PORT` of each master.
+    masters: Arc<[String]>,
+    preferred: Arc<AtomicUsize>,
+    login: Login,
+}
+
+impl Client {
+    /// A client for URLs of the form `http://HOST:PORT` or `https://HOST:PORT`.
+    pub fn new(urls: &[String]) -> Result<Self> {
+        ensure!(!urls.is_empty(), "expected at least one URL such as http://10.0.0.1:8080");
+        let masters = urls.iter().zip(1..).map(|(url, number)| {
+            let port = if url.starts_with("https://") { 443 } else { 80 };
+            let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
+            let server = rest.and_then(|rest| Server::parse(rest.trim_end_matches('/'), port).ok());
+            // Keep the URL out of the error message, because it may contain a password.
+            server.map(|server| server.to_string()).with_context(|| {
+                format!(
+                    "URL {number} must have the form http://HOST:PORT or https://HOST:PORT, without a user or a path"
+                )
+            })
+        });
+        Ok(Self {
+            masters: masters.collect::<Result<_>>()?,
+            preferred: Arc::default(),
+            login: Login::None,
+        })
+    }
+
+    /// Sends these credentials with every request.
+    pub fn with_login(self, login: Login) -> Self {
+        Self { login, ..self }
+    }
+
+    /// Tries each master in turn until the request reaches the leader. If all fail, returns the last outcome.
+    ///
+    /// A request that may already have reached Marathon is retried only if its method is idempotent.
+    pub async fn send(
+        &self,
+        method: Method,
+        path: &str,
+        mut headers: HeaderMap,
+        json: Option<Bytes>,
+    ) -> Result<(StatusCode, Bytes)> {
+        if json.is_some() {
+            headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+        }
+        let mut request =
+            Request::builder().method(method).uri(path).body(json.unwrap_or_default())?;
+        *request.headers_mut() = headers;
+        let request = self.login.sign(request);
+        let first = self.preferred.load(Ordering::Relaxed);
+        let mut outcome = Err(anyhow!("no master is known"));
+        for index in (first..self.masters.len()).chain(0..first) {
+            let master = &self.masters[index];
+            let stream = match connect(master).await {
+                Ok(stream) => stream,
+                Err(error) => {
+                    outcome = Err(error.context(format!("cannot connect to Marathon at {master}")));
+                    continue;
+                }
+            };
+            outcome = exchange(stream, request.clone())
+                .await
+                .with_context(|| format!("Marathon at {master} did not answer"));
+            if outcome.as_ref().is_ok_and(|(status, _)| !matches!(status.as_u16(), 502 | 503)) {
+                self.preferred.store(index, Ordering::Relaxed);
+                break;
+            }
+            if !request.method().is_idempotent() {
+                break;
+            }
+        }
+        outcome
+    }
+}
+
+async fn connect(master: &str) -> Result<Stream> {
+    // Accept a server that presents an agent's certificate, because a standalone Marathon may not have a master's
+    // certificate.
+    Ok(timeout(CONNECT_TIMEOUT, tls::connect_with(tls::cluster(), master, Role::Agent)).await??)
+}
+
+async fn exchange(stream: Stream, request: Request<Bytes>) -> Result<(StatusCode, Bytes)> {
+    let (head, body) =
+        timeout(HEAD_TIMEOUT, net::client::send(stream, request)).await??.into_parts();
+    Ok((head.status, timeout(BODY_TIMEOUT, body.collect()).await??.to_bytes()))
+}

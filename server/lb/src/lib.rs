@@ -1,0 +1,128 @@
+//! `ekiden lb`: a load balancer that keeps HAProxy in sync with Marathon's apps.
+//!
+//! `feed` fetches routes from Marathon and sends reports to it. `labels`, `plan`, `config` and `servers` do no I/O:
+//! they turn routes into a configuration, or into commands for the running HAProxy worker. `balancer` applies the
+//! configuration or the commands through `haproxy`.
+//!
+//! Invariant: a task is reported as drained only if no worker has a connection to it or would choose it for a request.
+#![forbid(unsafe_code)]
+
+mod addresses;
+mod admin;
+mod balancer;
+mod certificates;
+pub mod client;
+mod config;
+mod control;
+mod feed;
+mod haproxy;
+mod labels;
+mod machine;
+mod plan;
+mod servers;
+#[cfg(test)]
+mod tests;
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use tokio::sync::{Notify, watch};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::info;
+use web::AllowedHost;
+
+pub use self::addresses::addresses;
+use self::admin::{Admin, Status};
+use self::balancer::{Balancer, Channels};
+use self::certificates::Certificates;
+pub use self::certificates::Config as CertificateConfig;
+use self::client::Client;
+use self::control::Control;
+use self::feed::Feed;
+use self::haproxy::Haproxy;
+pub use self::plan::Settings;
+use host::shutdown;
+use web::auth::Login;
+use web::{Access, Site, listen};
+
+/// How the load balancer is set up.
+#[derive(Debug)]
+pub struct Config {
+    /// URLs of Marathon.
+    pub marathon: Vec<String>,
+    pub credentials_file: Option<PathBuf>,
+    /// An absolute path.
+    pub work_dir: PathBuf,
+    /// The HAProxy program.
+    pub haproxy: PathBuf,
+    pub settings: Settings,
+    pub certificates: CertificateConfig,
+    /// Further names under which the admin port is reached.
+    pub allowed_hosts: Vec<AllowedHost>,
+    /// Whether to stop when standard input closes.
+    pub follow_stdin: bool,
+}
+
+/// Runs the load balancer until the process is told to stop.
+pub async fn run(config: Config) -> anyhow::Result<()> {
+    let (tracker, stop) = (TaskTracker::new(), CancellationToken::new());
+    let folder = config.work_dir;
+    let control = Control::open(&folder)?;
+    let login = Login::following(config.credentials_file.as_deref());
+    let client = Client::new(&config.marathon)?.with_login(login);
+    let uses_acme = config.certificates.acme_directory.is_some();
+    let certificates =
+        Box::pin(Certificates::start(config.certificates, client.clone(), stop.clone())).await?;
+    let mut settings =
+        Settings { ips: plan::without_overlap(&config.settings.ips), ..config.settings };
+    if uses_acme {
+        // Serve ACME challenges on their own listener, so that requests forwarded from the public port cannot reach the
+        // admin paths.
+        let listener = listen::bind((Ipv4Addr::LOCALHOST, 0).into()).await?;
+        settings.challenges = Some(listener.local_addr()?);
+        let site = Site::new(certificates.challenges(), Access::default());
+        tracker.spawn(listen::serve(listener, site, tracker.clone(), stop.clone()));
+    }
+
+    let settings = Arc::new(settings);
+    let (status, reload) = (watch::Sender::new(Status::default()), Arc::new(Notify::new()));
+    let admin = Admin {
+        settings: Arc::clone(&settings),
+        status: status.subscribe(),
+        control: control.clone(),
+        reload: Arc::clone(&reload),
+    };
+    // If `::` is listed, bind only that address. Unlike HAProxy's sockets, an admin socket bound to `::` also accepts
+    // IPv4 connections, so it needs no IPv4 address of its own.
+    let wildcard = [IpAddr::from(Ipv6Addr::UNSPECIFIED)];
+    let ips: &[IpAddr] =
+        if settings.ips.contains(&wildcard[0]) { &wildcard } else { &settings.ips };
+    for &ip in ips {
+        // Test that HAProxy's ports can be bound. This gives a specific error, whereas HAProxy would only report that
+        // it cannot start.
+        for port in [settings.http_port, settings.app_id_port] {
+            listen::bind(SocketAddr::new(ip, port)).await?;
+        }
+        let listener = listen::bind(SocketAddr::new(ip, settings.admin_port)).await?;
+        let access = Access::new(ip, config.allowed_hosts.clone(), Vec::new());
+        let site = Site::new(admin.clone().router(), access);
+        tracker.spawn(listen::serve(listener, site, tracker.clone(), stop.clone()));
+    }
+
+    let (routes, drained) = Feed::new(client, &folder, status.clone()).start(&tracker, &stop);
+    let haproxy = Haproxy::new(std::path::absolute(&config.haproxy)?, folder, control);
+    let mut balancer = Balancer::new(settings, haproxy, certificates);
+    let outcome = tokio::select! {
+        outcome = Box::pin(balancer.run(Channels { routes, drained, status, reload })) => outcome,
+        cause = shutdown::requested(config.follow_stdin) => {
+            cause.map(|cause| info!("the load balancer is stopping because of {cause}")).map_err(Into::into)
+        }
+    };
+    // Stop HAProxy before this balancer deregisters from Marathon. That way, Marathon keeps delaying task kills for
+    // this balancer until HAProxy has finished its last request.
+    balancer.stop().await;
+    shutdown::drain(&stop, &tracker).await;
+    outcome
+}

@@ -1,0 +1,321 @@
+//! Decides which ports of which apps are served, on which addresses, and by which backend servers. Does no I/O.
+//!
+//! A port with an invalid label is not served at all, because that label may have been meant to restrict access.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use serde::Serialize;
+use wire::routes::{App, Routes};
+
+use super::labels::{self, Options};
+
+/// The settings that come from flags.
+#[derive(Debug, Clone)]
+pub struct Settings {
+    pub groups: Vec<String>,
+    pub ips: Vec<IpAddr>,
+    pub http_port: u16,
+    pub https_port: u16,
+    pub admin_port: u16,
+    pub app_id_port: u16,
+    pub allows_raw_labels: bool,
+    /// The server that answers ACME challenges.
+    pub challenges: Option<SocketAddr>,
+}
+
+impl Settings {
+    pub(super) fn addresses(&self, port: u16) -> Vec<SocketAddr> {
+        self.ips.iter().map(|ip| SocketAddr::new(*ip, port)).collect()
+    }
+
+    /// Whether this port of the app is in one of this balancer's groups.
+    pub(super) fn serves(&self, app: &App, index: usize) -> bool {
+        let groups = groups(app, index);
+        self.groups
+            .iter()
+            .any(|ours| ours == "*" || groups.split(',').any(|group| group.trim() == ours))
+    }
+}
+
+/// Returns the comma-separated load balancer groups of the app's port at `index`.
+pub(super) fn groups(app: &App, index: usize) -> &str {
+    let own = app.labels.get(&format!("HAPROXY_{index}_GROUP"));
+    own.or_else(|| app.labels.get("HAPROXY_GROUP")).map_or("", String::as_str)
+}
+
+/// Removes each address that a wildcard address already covers, so that the remaining addresses can all be bound. If
+/// the list contains the IPv6 wildcard `::`, the IPv4 wildcard `0.0.0.0` is added as well.
+pub(super) fn without_overlap(ips: &[IpAddr]) -> Vec<IpAddr> {
+    let mut all: BTreeSet<IpAddr> = ips.iter().copied().collect();
+    if all.contains(&Ipv6Addr::UNSPECIFIED.into()) {
+        all.insert(Ipv4Addr::UNSPECIFIED.into());
+    }
+    all.iter()
+        .copied()
+        .filter(|ip| !all.iter().any(|other| other != ip && covers(*other, *ip)))
+        .collect()
+}
+
+fn covers(wide: IpAddr, ip: IpAddr) -> bool {
+    wide == ip || (wide.is_unspecified() && wide.is_ipv4() == ip.is_ipv4())
+}
+
+/// An app's port that this balancer serves.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Service {
+    pub(super) app: String,
+    pub(super) backend: String,
+    pub(super) port: u16,
+    /// Addresses to bind for the service port; empty if the port is already in use.
+    pub(super) binds: Vec<SocketAddr>,
+    pub(super) is_http: bool,
+    pub(super) is_checked: bool,
+    pub(super) options: Options,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Server {
+    pub(super) address: SocketAddr,
+    pub(super) weight: u16,
+}
+
+/// Servers, keyed by backend name and then by server name.
+pub(super) type Servers = BTreeMap<String, BTreeMap<String, Server>>;
+
+/// A warning that something is not served as requested.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub(super) struct Warning {
+    /// The id of an app, or `https`.
+    pub(super) subject: String,
+    pub(super) message: String,
+}
+
+/// Everything that HAProxy should do.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Plan {
+    pub(super) services: Vec<Service>,
+    pub(super) servers: Servers,
+    /// Paths of the certificates of the virtual hosts.
+    pub(super) certificates: Vec<String>,
+    pub(super) warnings: BTreeSet<Warning>,
+}
+
+impl Plan {
+    /// Builds the plan. `hosts` maps the host name of each target to its IP address.
+    pub(super) fn new(
+        settings: &Settings,
+        routes: &Routes,
+        hosts: &BTreeMap<String, IpAddr>,
+    ) -> Self {
+        let mut plan = Self::default();
+        for app in &routes.apps {
+            let served: Vec<_> =
+                (0..app.ports.len()).filter(|index| settings.serves(app, *index)).collect();
+            if !served.is_empty() {
+                plan.warn_about_stray_labels(app);
+            }
+            for index in served {
+                match plan.service(settings, app, index) {
+                    Ok(Some(service)) => plan.add(service, app, index, hosts),
+                    Ok(None) => {}
+                    Err(reason) => {
+                        plan.warn(&app.id, format!("port {index} is not served: {reason}"))
+                    }
+                }
+            }
+        }
+        plan.assign_ports(settings);
+        plan.warn_about_shadowed_rules();
+        plan
+    }
+
+    pub(super) fn warn(&mut self, subject: &str, message: String) {
+        self.warnings.insert(Warning { subject: subject.to_owned(), message });
+    }
+
+    /// Closes the service port of the service at index `at`. Its virtual hosts keep working.
+    pub(super) fn close_port(&mut self, at: usize, reason: &str) {
+        let service = &mut self.services[at];
+        service.binds.clear();
+        let message = format!("service port {} is not open: {reason}", service.port);
+        self.warnings.insert(Warning { subject: service.app.clone(), message });
+    }
+
+    /// The virtual host rules, in the order in which they are tried. Each rule is a host, a path prefix and a service.
+    pub(super) fn rules(&self) -> Vec<(&str, &str, &Service)> {
+        let mut rules = Vec::new();
+        for service in &self.services {
+            let Options { vhosts, paths, .. } = &service.options;
+            for host in vhosts {
+                let paths = paths.iter().map(String::as_str).chain(paths.is_empty().then_some(""));
+                rules.extend(paths.map(|path| (host.as_str(), path, service)));
+            }
+        }
+        rules.sort_by_key(|&(host, path, service)| {
+            // Compat: in marathon-lb, the default weight is 1 for a rule that has a path, and 0 otherwise.
+            let weight = service.options.weight.unwrap_or(i32::from(!path.is_empty()));
+            (host, Reverse(weight), Reverse(path.len()))
+        });
+        rules
+    }
+
+    /// The backend of each app's first HTTP port.
+    pub(super) fn by_app_id(&self) -> BTreeMap<&str, &str> {
+        let mut backends = BTreeMap::new();
+        for service in self.services.iter().filter(|service| service.is_http) {
+            backends.entry(service.app.as_str()).or_insert(service.backend.as_str());
+        }
+        backends
+    }
+
+    pub(super) fn warn_about_stray_labels(&mut self, app: &App) {
+        for label in app.labels.keys().filter(|label| *label != "HAPROXY_GROUP") {
+            let reason = match labels::split(label) {
+                Some((index, _)) if index < app.ports.len() => continue,
+                Some((index, _)) => {
+                    format!("the app has no port {index}; ports are counted from 0")
+                }
+                None if label.starts_with("HAPROXY_DEPLOYMENT_") => {
+                    "use the blue/green strategy instead".to_owned()
+                }
+                None => "this label is not supported".to_owned(),
+            };
+            self.warn(&app.id, format!("{} has no effect: {reason}", label.escape_debug()));
+        }
+    }
+
+    pub(super) fn service(
+        &mut self,
+        settings: &Settings,
+        app: &App,
+        index: usize,
+    ) -> Result<Option<Service>, String> {
+        let declared = &app.ports[index];
+        let mut options = Options::default();
+        for (label, value) in &app.labels {
+            let Some((_, name)) = labels::split(label).filter(|(at, _)| *at == index) else {
+                continue;
+            };
+            let is_known = options.take(name, value, settings.allows_raw_labels);
+            if !is_known.map_err(|reason| format!("{label} {reason}"))? {
+                self.warn(
+                    &app.id,
+                    format!("{} has no effect: this label is not supported", label.escape_debug()),
+                );
+            }
+        }
+        if options.is_disabled {
+            return Ok(None);
+        }
+        let prefix = format!("HAPROXY_{index}_");
+        if !declared.is_tcp {
+            return Err(format!("HAProxy does not balance UDP; set {prefix}ENABLED to false"));
+        }
+        for (name, other) in options.incomplete() {
+            self.warn(&app.id, format!("{prefix}{name} has no effect without {prefix}{other}"));
+        }
+        let is_http = match (options.is_http, options.needing_http()) {
+            (Some(false), Some(name)) => {
+                return Err(format!("{prefix}{name} needs HTTP, but {prefix}MODE is tcp"));
+            }
+            (Some(is_http), _) => is_http,
+            (None, Some(_)) => true,
+            (None, None) => matches!(declared.health_check.as_deref(), Some("HTTP" | "MESOS_HTTP")),
+        };
+        let port = options.port.unwrap_or(declared.service_port);
+        let binds = match options.bind_address {
+            None => settings.addresses(port),
+            Some(ip) if settings.ips.iter().any(|ours| covers(*ours, ip)) => {
+                vec![SocketAddr::new(ip, port)]
+            }
+            Some(ip) => {
+                return Err(format!(
+                    "{prefix}BIND_ADDR must be an address of the balancer's `--ip`, not {ip}"
+                ));
+            }
+        };
+        let backend = format!("{}_{port}", identifier(app.id.trim_start_matches('/')));
+        if port == 0 || self.servers.contains_key(&backend) {
+            return Err(format!(
+                "it needs a service port of its own, not {port}; set {prefix}PORT"
+            ));
+        }
+        let is_checked = declared.health_check.is_some();
+        options.port.take_if(|port| *port == declared.service_port);
+        Ok(Some(Service {
+            app: app.id.clone(),
+            backend,
+            port,
+            binds,
+            is_http,
+            is_checked,
+            options,
+        }))
+    }
+
+    fn add(&mut self, service: Service, app: &App, index: usize, hosts: &BTreeMap<String, IpAddr>) {
+        let mut servers = BTreeMap::new();
+        for target in &app.ports[index].targets {
+            let Some(ip) = hosts.get(&target.host) else {
+                self.warn(
+                    &app.id,
+                    format!(
+                        "the tasks on {:?} get no requests: this machine cannot resolve that name",
+                        target.host
+                    ),
+                );
+                continue;
+            };
+            let server =
+                Server { address: SocketAddr::new(*ip, target.port), weight: target.weight };
+            servers.insert(identifier(&target.task), server);
+        }
+        self.servers.insert(service.backend.clone(), servers);
+        self.services.push(service);
+    }
+
+    /// Assigns each listen address to one service. A port assigned by Marathon wins over a port requested by a label.
+    fn assign_ports(&mut self, settings: &Settings) {
+        let own =
+            [settings.http_port, settings.https_port, settings.admin_port, settings.app_id_port];
+        let mut order: Vec<_> = (0..self.services.len()).collect();
+        order.sort_by_key(|at| self.services[*at].options.port.is_some());
+        let mut owners: BTreeMap<u16, Vec<(IpAddr, usize)>> = BTreeMap::new();
+        for at in order {
+            let Service { port, binds, .. } = &self.services[at];
+            let owners = owners.entry(*port).or_default();
+            let overlaps =
+                |ip| binds.iter().any(|bind| covers(ip, bind.ip()) || covers(bind.ip(), ip));
+            if own.contains(port) {
+                self.close_port(at, "the balancer itself uses it; choose another port");
+            } else if let Some(&(_, owner)) = owners.iter().find(|(ip, _)| overlaps(*ip)) {
+                let reason = format!("{} uses it; choose another port", self.services[owner].app);
+                self.close_port(at, &reason);
+            } else {
+                owners.extend(binds.iter().map(|bind| (bind.ip(), at)));
+            }
+        }
+    }
+
+    fn warn_about_shadowed_rules(&mut self) {
+        let (mut owners, mut warnings) = (BTreeMap::new(), Vec::new());
+        for (host, path, service) in self.rules() {
+            let owner = *owners.entry((host, path)).or_insert(service);
+            if owner.backend != service.backend {
+                let message = format!(
+                    "requests for {host}{path} go to {}, which claims the same route",
+                    owner.app
+                );
+                warnings.push(Warning { subject: service.app.clone(), message });
+            }
+        }
+        self.warnings.extend(warnings);
+    }
+}
+
+/// Converts an app or task id to a valid HAProxy identifier.
+pub(super) fn identifier(id: &str) -> String {
+    id.replace(|c: char| !c.is_ascii_alphanumeric() && !"-.".contains(c), "_")
+}

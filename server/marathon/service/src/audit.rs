@@ -1,0 +1,90 @@
+//! Audit notes for the commands that HTTP handlers send to Marathon.
+
+use marathon_core::command::{AppChange, Control, GroupChange, TaskSelection};
+use marathon_core::document::Collection;
+use marathon_core::effect::Reply;
+use marathon_core::{Command, Snapshot};
+use model::RequestId;
+use web::audit::{Note, note};
+
+use crate::{AskError, Handle};
+
+/// Like [`Handle::ask`], but also adds the command and the resulting change to the audit entry.
+pub(crate) async fn ask(
+    marathon: &Handle,
+    make_command: impl FnOnce(RequestId) -> Command + Send,
+) -> Result<Reply, AskError> {
+    let make_and_note = |request| {
+        let command = make_command(request);
+        note(command_note(&command));
+        command
+    };
+    let reply = marathon.ask(make_and_note).await?;
+    note(marathon.snapshot().and_then(|state| change_note(&reply, &state)).unwrap_or_default());
+    Ok(reply)
+}
+
+fn command_note(command: &Command) -> Note {
+    match command {
+        Command::ChangeApps(it) => Note::new(match it.changes.as_slice() {
+            [AppChange::Create(_)] => "CREATE_APP",
+            [AppChange::Put { .. }] => "UPDATE_APP",
+            [AppChange::Scale { .. }] => "SCALE_APP",
+            [AppChange::Restart(_)] => "RESTART_APP",
+            [AppChange::Delete(_)] => "DELETE_APP",
+            _ => "UPDATE_APPS",
+        })
+        .with_subjects(it.changes.iter().map(AppChange::app)),
+        Command::ChangeGroup(it) => Note::new(match it.change {
+            GroupChange::Create(_) => "CREATE_GROUP",
+            GroupChange::Update(_) => "UPDATE_GROUP",
+            GroupChange::ScaleBy(_) => "SCALE_GROUP",
+            GroupChange::Delete => "DELETE_GROUP",
+            GroupChange::Version(_) | GroupChange::Rollback(_) => "ROLL_BACK",
+        })
+        .with_subject(&it.id),
+        Command::ControlDeployment { deployment, control, .. } => Note::new(match control {
+            Control::Pause => "PAUSE_DEPLOYMENT",
+            Control::Resume => "RESUME_DEPLOYMENT",
+            Control::Promote => "PROMOTE_DEPLOYMENT",
+        })
+        .with_subject(deployment),
+        Command::CancelDeployment { deployment, .. } => {
+            Note::new("CANCEL_DEPLOYMENT").with_subject(deployment)
+        }
+        Command::KillTasks(it) => match &it.tasks {
+            TaskSelection::OfApp { app, .. } => Note::new("KILL_TASKS").with_subject(app),
+            TaskSelection::One { app, task } => {
+                Note::new("KILL_TASKS").with_subject(app).with_subject(task)
+            }
+            TaskSelection::Named(tasks) => Note::new("KILL_TASKS").with_subjects(tasks),
+        },
+        Command::SetStrategy { app, .. } => Note::new("SET_STRATEGY").with_subject(app),
+        Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").with_subject(app),
+        Command::PutDocument(it) => {
+            let verb = if it.value.is_some() { "SET" } else { "REMOVE" };
+            match it.key.collection {
+                Collection::Secrets => {
+                    Note::new(format!("{verb}_SECRET")).with_subject(&it.key.name)
+                }
+                Collection::Certificates => {
+                    Note::new(format!("{verb}_CERTIFICATE")).with_subject(&it.key.name)
+                }
+                // Omit the webhook's name: it is a URL, any part of which may be secret.
+                Collection::Subscriptions => Note::new(format!("{verb}_WEBHOOK")),
+                Collection::Acme | Collection::Balancers => Note::default(),
+            }
+        }
+        _ => Note::default(),
+    }
+}
+
+fn change_note(reply: &Reply, state: &Snapshot) -> Option<Note> {
+    let (Reply::Deploying(started) | Reply::Killing { deployment: Some(started), .. }) = reply
+    else {
+        return None;
+    };
+    let change = state.changes.get(&started.version)?;
+    let note = Note::default().with_change(change.version.to_rfc3339_millis());
+    Some(note.with_subjects(change.apps.keys()))
+}

@@ -1,0 +1,147 @@
+//! Decides which roles may use a route. For users with the deployer role, restricts the [`Api`] to their app groups.
+//!
+//! Invariant: routes not listed here are for operators only. Handlers of listed routes must use the `Api` extractor,
+//! because `State<Api>` is not restricted to the caller's groups.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::extract::{FromRequestParts, MatchedPath, Request};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use axum::middleware::Next;
+use axum::response::Response;
+use marathon_core::access::Scope;
+use marathon_core::command::GroupChange;
+use marathon_core::edit::Preview;
+use marathon_core::effect::{Refusal, Reply};
+use marathon_core::{Command, Snapshot};
+use model::PathId;
+use web::auth::{Caller, Role};
+
+use super::Api;
+use super::backend::MakeCommand;
+use super::error::ApiError;
+use crate::AskError;
+
+/// Routes that users of every role may read. Users with the deployer role may also use these routes to change the
+/// groups that are assigned to them.
+const DEPLOYABLE: &[&str] = &[
+    "/v2/apps",
+    "/v2/apps/{*rest}",
+    "/v2/groups",
+    "/v2/groups/{*rest}",
+    "/v2/tasks/delete",
+    "/v2/deployments/{id}",
+    "/v2/queue/{*rest}",
+    "/ekiden/v1/changes/{version}/rollback",
+    "/ekiden/v1/deployments/{id}/pause",
+    "/ekiden/v1/deployments/{id}/resume",
+    "/ekiden/v1/deployments/{id}/promote",
+    "/ekiden/v1/secrets/{*path}",
+    "/ekiden/v1/strategies/{*rest}",
+];
+
+/// Routes that every role may read.
+const READABLE: &[&str] = &[
+    "/v2/tasks",
+    "/v2/deployments",
+    "/v2/queue",
+    "/v2/events",
+    "/v2/info",
+    "/v2/leader",
+    "/v2/plugins",
+    "/v2/schemas",
+    "/v2/schemas/{name}",
+    "/ekiden/v1/changes",
+    "/ekiden/v1/changes/{version}",
+    "/ekiden/v1/deployments",
+    "/ekiden/v1/deployments/{id}",
+    "/ekiden/v1/deployments/{id}/rollback",
+    "/ekiden/v1/history/deployments",
+    "/ekiden/v1/history/versions",
+    "/ekiden/v1/openapi.json",
+    wire::routes::ROUTES_PATH,
+    wire::secrets::PATH,
+    "/help",
+    "/metrics",
+    "/metrics/prometheus",
+    "/ping",
+];
+
+/// The groups of a deployer; `None` for callers who see everything.
+pub fn scope_of(caller: &Caller) -> Option<Scope> {
+    let Role::Deployer { groups } = caller.role()? else { return None };
+    Some(groups.iter().filter_map(|group| PathId::parse(group).ok()).collect())
+}
+
+/// Rejects requests that the caller's role does not allow, and adds a deployer's [`Scope`] to the request.
+pub(super) async fn check(mut request: Request, next: Next) -> Result<Response, ApiError> {
+    if let Some(caller) = request.extensions().get::<Caller>()
+        && let Err(forbidden) = caller.check_operator()
+    {
+        let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
+        let (scope, is_read) = (scope_of(caller), request.method().is_safe());
+        let refuse = |message: String| Err(ApiError::new(StatusCode::FORBIDDEN, message));
+        let is_listed = DEPLOYABLE.contains(&route) || (is_read && READABLE.contains(&route));
+        if !is_listed {
+            return refuse(forbidden.to_string());
+        }
+        if let Some(scope) = scope {
+            request.extensions_mut().insert(scope);
+        } else if !is_read {
+            let name = caller.name().unwrap_or_default();
+            return refuse(format!("`{name}` is a viewer, and may not change anything"));
+        }
+    }
+    Ok(next.run(request).await)
+}
+
+impl FromRequestParts<Self> for Api {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(head: &mut Parts, shared: &Self) -> Result<Self, Infallible> {
+        let is_trusted = shared.backend.config().core.trusts_deployers;
+        let scope = head.extensions.get::<Scope>().cloned();
+        Ok(Self { scope: scope.map(|scope| scope.with_agent_access(is_trusted)), ..shared.clone() })
+    }
+}
+
+impl Api {
+    /// The latest stored state, filtered to the parts that the caller may see.
+    pub(super) async fn snapshot(&self) -> Result<Arc<Snapshot>, ApiError> {
+        let unfiltered = self.unfiltered_snapshot().await?;
+        Ok(match &self.scope {
+            Some(scope) => Arc::new(scope.view(&unfiltered)),
+            None => unfiltered,
+        })
+    }
+
+    /// Sends a command with the caller's rights, and waits until its outcome is stored.
+    pub(super) async fn ask(&self, make: MakeCommand) -> Result<Reply, AskError> {
+        let Some(scope) = self.scope.clone() else { return self.backend.ask(make).await };
+        let limited =
+            move |request| Command::Within { request, scope, command: Box::new(make(request)) };
+        self.backend.ask(Box::new(limited)).await
+    }
+
+    /// Previews a change. Fails if the caller would not be allowed to make the change, even with `force`.
+    pub(super) async fn preview(
+        &self,
+        id: &PathId,
+        change: GroupChange,
+    ) -> Result<Preview, ApiError> {
+        let unfiltered = self.unfiltered_snapshot().await?;
+        if let Some(scope) = &self.scope {
+            scope.check_group(&unfiltered, id, &change, true)?;
+        }
+        Ok(unfiltered.preview(id, change)?)
+    }
+
+    /// Checks that the caller may change `id`. Marathon's state machine makes the same check later, but some handlers
+    /// look up the resource before that. Without this early check, those handlers would report a resource outside the
+    /// caller's groups as missing rather than forbidden.
+    pub(super) fn check_id(&self, id: &PathId) -> Result<(), Refusal> {
+        self.scope.as_ref().map_or(Ok(()), |scope| scope.check_id(id))
+    }
+}

@@ -1,0 +1,165 @@
+//! API errors, with the same status codes and bodies as in the original Marathon.
+
+use axum::Json;
+use axum::http::{Method, StatusCode, Uri};
+use axum::response::{IntoResponse, Response};
+use marathon_core::effect;
+use marathon_core::run_spec;
+use web::BodyError;
+use web::query::NotBoolean;
+use wire::marathon::{DeploymentRef, ErrorBody, ErrorDetails};
+
+use crate::AskError;
+
+/// An error that is returned to the client as an HTTP response.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct ApiError {
+    status: StatusCode,
+    body: ErrorBody,
+}
+
+impl ApiError {
+    pub(super) fn new(status: StatusCode, message: impl Into<String>) -> Self {
+        Self { status, body: ErrorBody { message: message.into(), ..ErrorBody::default() } }
+    }
+
+    /// Puts `context` in front of the message.
+    pub(super) fn context(mut self, context: &str) -> Self {
+        self.body.message = format!("{context}: {}", self.body.message);
+        self
+    }
+
+    /// 400.
+    pub(super) fn bad_request(message: impl Into<String>) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, message)
+    }
+
+    /// 422.
+    pub(super) fn unprocessable(message: impl Into<String>) -> Self {
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, message)
+    }
+
+    /// 404 for a write request.
+    pub(super) fn not_found(message: impl Into<String>) -> Self {
+        Self::new(StatusCode::NOT_FOUND, message)
+    }
+
+    /// 404 for a read request. The response body includes an empty `details` list.
+    pub(super) fn missing(message: impl Into<String>) -> Self {
+        let mut error = Self::not_found(message);
+        error.body.details = Some(ErrorDetails::Violations(Vec::new()));
+        error
+    }
+
+    /// 404 for reading an app that does not exist.
+    pub(super) fn missing_app(id: impl std::fmt::Display) -> Self {
+        Self::missing(format!("App '{id}' does not exist"))
+    }
+
+    /// 404 for a task that does not exist.
+    pub(super) fn missing_task(id: &str) -> Self {
+        Self::missing(format!("Task '{id}' does not exist"))
+    }
+
+    /// An error whose message is the status code's reason phrase, as used for 405 and 415.
+    pub(super) fn plain(status: StatusCode) -> Self {
+        Self::new(status, status.canonical_reason().unwrap_or("Error"))
+    }
+
+    /// 405.
+    pub(super) fn method_not_allowed() -> Self {
+        Self::plain(StatusCode::METHOD_NOT_ALLOWED)
+    }
+
+    /// 501: the original supports this and Ekiden does not yet.
+    pub(super) fn not_implemented(method: &Method, uri: &Uri) -> Self {
+        let message = format!("{method} {} is not supported yet", uri.path());
+        Self::new(StatusCode::NOT_IMPLEMENTED, message)
+    }
+
+    /// 404 for a path that is unknown to both Ekiden and the original Marathon.
+    pub(super) fn unknown_uri(uri: &Uri) -> Self {
+        Self::not_found(format!("URI not found: {}", uri.path()))
+    }
+
+    /// 503 while no Marathon is the leader.
+    pub(super) fn not_leading() -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, "Could not determine the current leader")
+    }
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        (self.status, Json(self.body)).into_response()
+    }
+}
+
+impl From<BodyError> for ApiError {
+    fn from(error: BodyError) -> Self {
+        Self::new(error.status(), error.to_string())
+    }
+}
+
+impl From<NotBoolean> for ApiError {
+    fn from(error: NotBoolean) -> Self {
+        Self::unprocessable(error.to_string())
+    }
+}
+
+impl From<run_spec::Refusal> for ApiError {
+    fn from(refusal: run_spec::Refusal) -> Self {
+        let status =
+            StatusCode::from_u16(refusal.status()).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY);
+        Self { status, body: refusal.body() }
+    }
+}
+
+impl From<AskError> for ApiError {
+    fn from(error: AskError) -> Self {
+        match error {
+            AskError::NotLeading => Self::not_leading(),
+            AskError::LeadershipLost => {
+                Self::new(StatusCode::SERVICE_UNAVAILABLE, error.to_string())
+            }
+        }
+    }
+}
+
+impl From<effect::Refusal> for ApiError {
+    fn from(refusal: effect::Refusal) -> Self {
+        use effect::Refusal as R;
+        let (message, validation_message) = (refusal.to_string(), refusal.message());
+        match refusal {
+            R::AppExists(_)
+            | R::Outdated(_)
+            | R::GroupCreated(_)
+            | R::NothingToPromote(_)
+            | R::SecretInUse(..)
+            | R::DocumentChanged(_) => Self::new(StatusCode::CONFLICT, message),
+            R::AppUnknown(_) | R::NotQueued(_) | R::GroupUnknown(_) | R::ChangeUnknown(_) => {
+                Self::not_found(message)
+            }
+            R::TaskUnknown(_) | R::DeploymentUnknown(_) => Self::missing(message),
+            R::Locked(deployments) => {
+                let mut error = Self::new(StatusCode::CONFLICT, message);
+                let reference =
+                    |id: marathon_core::DeploymentId| DeploymentRef { id: id.to_string() };
+                error.body.deployments = Some(deployments.into_iter().map(reference).collect());
+                error
+            }
+            R::TooManyDeployments(_) | R::Forbidden(_) => Self::new(StatusCode::FORBIDDEN, message),
+            R::GroupVersionUnknown(..) | R::TooManyDocuments(_) => Self::unprocessable(message),
+            R::SecretUnknown(..) => run_spec::Refusal::rule("/secrets", validation_message).into(),
+            R::TooManyInstances(_) | R::SingleInstance(_) => {
+                run_spec::Refusal::rule("/scaleBy", validation_message).into()
+            }
+            R::GroupExists(_)
+            | R::GroupIsApp(_)
+            | R::BelowApp(_)
+            | R::CyclicDependencies
+            | R::ServicePortsExhausted { .. }
+            | R::TooLarge { .. }
+            | R::TooManyKills { .. } => run_spec::Refusal::rule("/", validation_message).into(),
+        }
+    }
+}

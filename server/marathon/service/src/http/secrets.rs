@@ -1,0 +1,130 @@
+//! Sets, lists and deletes secrets.
+//!
+//! Invariant: a secret's value is encrypted before it reaches the core, and no response contains the value.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::Json;
+use axum::extract::Request;
+use axum::http::{Method, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use bytes::Bytes;
+use marathon_core::command::{AppChange, PutDocument};
+use marathon_core::document::{Collection, Expected};
+use marathon_core::effect::Refusal;
+use marathon_core::secret::SecretPath;
+use marathon_core::{Command, Snapshot};
+use model::{AppId, Timestamp};
+use percent_encoding::percent_decode_str;
+use wire::secrets::{List, MAX_BYTES, PATH, Summary};
+
+use super::Api;
+use super::change::{Outcome, add_deployment_id, caller};
+use super::error::ApiError;
+use super::query::Query;
+use crate::secrets::StoredSecret;
+
+/// `/ekiden/v1/secrets`.
+pub(super) async fn collection(api: Api, method: Method) -> Result<Response, ApiError> {
+    if !matches!(method, Method::GET | Method::HEAD) {
+        return Err(ApiError::method_not_allowed());
+    }
+    let state = api.snapshot().await?;
+    let users = state.secret_users();
+    let stored = state.documents_in(Collection::Secrets);
+    let secrets = stored.map(|(path, _)| summary(&api, &state, &users, path)).collect();
+    Ok(Json(List { secrets }).into_response())
+}
+
+/// `/ekiden/v1/secrets/{path}`.
+pub(super) async fn member(api: Api, request: Request) -> Result<Response, ApiError> {
+    let text = request.uri().path().strip_prefix(PATH).unwrap_or_default().trim_start_matches('/');
+    let path = SecretPath::parse(&percent_decode_str(text).decode_utf8_lossy())
+        .map_err(|invalid| ApiError::unprocessable(invalid.to_string()))?;
+    let method = request.method().clone();
+    if !method.is_safe() {
+        api.check_id(path.scope())?;
+    }
+    match method {
+        Method::GET | Method::HEAD => Ok(Json(describe(&api, &path).await?).into_response()),
+        Method::PUT => set(&api, &path, request).await,
+        Method::DELETE => {
+            describe(&api, &path).await?;
+            write(&api, &path, None).await?;
+            Ok(StatusCode::NO_CONTENT.into_response())
+        }
+        _ => Err(ApiError::method_not_allowed()),
+    }
+}
+
+/// Stores the request body as the secret's value. Any content type is accepted. This does not allow cross-site request
+/// forgery, because browsers always send a CORS preflight before a cross-origin PUT.
+async fn set(api: &Api, path: &SecretPath, request: Request) -> Result<Response, ApiError> {
+    let query = Query::of(request.uri());
+    let (restart, force) = (query.bool("restart", false)?, query.bool("force", false)?);
+    let caller = caller(request.extensions(), request.uri());
+    let value = web::read(request.into_body(), MAX_BYTES).await?;
+    if value.is_empty() {
+        return Err(ApiError::unprocessable(format!(
+            "the value of the secret '{path}' is empty; send it as the request body"
+        )));
+    }
+    let state = api.snapshot().await?;
+    let restarts = if restart { restarts(&state, path, force)? } else { Vec::new() };
+    let sealed = StoredSecret::close(api.seal()?, path, &value, api.backend.wall());
+    write(api, path, Some(sealed)).await?;
+    let mut response = Json(describe(api, path).await?).into_response();
+    if !restarts.is_empty() {
+        let outcome = api.change(restarts, force, caller).await;
+        let context = "the new value is stored, but its apps could not be restarted";
+        if let Outcome::Deploying(deploying) = outcome.map_err(|error| error.context(context))? {
+            add_deployment_id(response.headers_mut(), &deploying);
+        }
+    }
+    Ok(response)
+}
+
+/// Builds the changes that restart every app that uses the secret. Unless `force` is set, fails if a deployment has
+/// locked any of those apps. This check comes before the secret is written, so that a conflict leaves the secret
+/// unchanged.
+fn restarts(state: &Snapshot, path: &SecretPath, force: bool) -> Result<Vec<AppChange>, Refusal> {
+    let specs = state.apps.values().map(|app| &app.definition.spec);
+    let users = specs.filter(|spec| spec.secrets().paths().any(|used| used == path));
+    let users: Vec<AppId> = users.map(|spec| spec.id().clone()).collect();
+    let locks: BTreeSet<_> = users.iter().filter_map(|app| state.locks.get(app).cloned()).collect();
+    if !force && !locks.is_empty() {
+        return Err(Refusal::Locked(locks.into_iter().collect()));
+    }
+    Ok(users.into_iter().map(AppChange::Restart).collect())
+}
+
+async fn write(api: &Api, path: &SecretPath, value: Option<Bytes>) -> Result<(), ApiError> {
+    let (key, expected) = (path.key(), Expected::Any);
+    let command =
+        move |request| Command::PutDocument(PutDocument { request, key, value, expected });
+    api.perform(Box::new(command)).await
+}
+
+async fn describe(api: &Api, path: &SecretPath) -> Result<Summary, ApiError> {
+    let (state, key) = (api.snapshot().await?, path.key());
+    if !state.documents.contains_key(&key) {
+        return Err(ApiError::not_found(format!("Secret '{path}' does not exist")));
+    }
+    Ok(summary(api, &state, &state.secret_users(), &key.name))
+}
+
+fn summary(
+    api: &Api,
+    state: &Snapshot,
+    users: &BTreeMap<String, BTreeSet<AppId>>,
+    path: &str,
+) -> Summary {
+    let stored = StoredSecret::open(api.seal().ok(), state, path);
+    let error = "it was encrypted with a cluster secret that this master does not have; restore that file, or set the value again";
+    Summary {
+        path: path.to_owned(),
+        error: stored.is_none().then(|| error.to_owned()),
+        changed_at: stored.map(|it| Timestamp::from_millis(it.changed_ms).to_rfc3339_millis()),
+        used_by: users.get(path).into_iter().flatten().map(ToString::to_string).collect(),
+    }
+}

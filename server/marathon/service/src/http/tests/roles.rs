@@ -1,0 +1,168 @@
+//! What viewers, deployers and operators may see and change.
+
+use axum::{Extension, Router};
+use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
+use web::auth::{Caller, Identity, Role};
+
+use super::description::{document, example_path, routes};
+use super::streams::open;
+use super::{Cluster, accepted, get, send};
+use crate::http::{Api, Backend as _, router};
+
+fn with_role(api: &Router, role: Role) -> Router {
+    let identity = Identity::User { name: "dana".to_owned(), role };
+    api.clone().layer(Extension(Caller { identity, acls: None }))
+}
+
+fn deployer(group: &str) -> Role {
+    Role::Deployer { groups: vec![group.to_owned()] }
+}
+
+fn app(id: &str) -> Value {
+    json!({"id": id, "cpus": 0.1, "container": {"type": "DOCKER", "docker": {"image": "nginx"}}})
+}
+
+/// Sends a request such as `GET /ping`; a null body is left out.
+async fn expect(api: &Router, request: &str, body: Value, status: u16) -> String {
+    let (method, path) = request.split_once(' ').unwrap();
+    let answer = send(api, method, path, Some(body).filter(|body| !body.is_null())).await;
+    assert_eq!(answer.status, status, "{request}: {}", answer.text);
+    answer.text
+}
+
+#[tokio::test]
+async fn every_described_operation_respects_every_role() {
+    let document = document().await;
+    for role in [Role::Viewer, deployer("/other"), deployer("/shop"), Role::Operator] {
+        let unlimited = routes().await;
+        let before = get(&unlimited, "/v2/groups").await.text;
+        let api = with_role(&unlimited, role.clone());
+        for (template, operations) in document["paths"].as_object().unwrap() {
+            for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
+                let Some(operation) = operations.get(method.to_lowercase()) else { continue };
+                let body = operation["requestBody"]["content"]["application/json"].get("example");
+                let path = example_path(&document, template);
+                let answer = send(&api, method, &path, body.cloned()).await;
+                let context = format!("{role}: {method} {path}: {} {}", answer.status, answer.text);
+
+                let reserved = ["logging", "eventSubscriptions", "certificate", "balancers"];
+                let is_reserved = reserved.iter().any(|word| template.contains(word))
+                    || (template == "/v2/leader" && method != "GET");
+                let is_ruled_out = match role {
+                    Role::Viewer => is_reserved || method != "GET",
+                    Role::Deployer { .. } => is_reserved,
+                    Role::Operator => false,
+                };
+                let is_refused = answer.status == 403 && answer.text.contains("`dana` is a");
+                assert_eq!(is_refused, is_ruled_out, "{context}");
+                if role == deployer("/other") && answer.status == 200 {
+                    let is_documentation =
+                        ["openapi", "schemas", "help"].iter().any(|word| path.contains(word));
+                    assert!(is_documentation || !answer.text.contains("shop"), "{context}");
+                }
+                if !role.may_deploy("/shop") {
+                    assert_eq!(get(&unlimited, "/v2/groups").await.text, before, "{context}");
+                }
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_unlisted_route_is_for_operators_only() {
+    let new = Router::new().route("/new", axum::routing::get(|| async { "new" }));
+    let api = router(Api::new(Cluster::leading().0, CancellationToken::new()), new);
+    for (role, status) in [(Role::Viewer, 403), (deployer("/"), 403), (Role::Operator, 200)] {
+        expect(&with_role(&api, role), "GET /new", Value::Null, status).await;
+    }
+}
+
+#[tokio::test]
+async fn a_deployer_neither_sees_nor_changes_the_rest_of_a_shared_deployment() {
+    let (cluster, api) = Cluster::leading();
+    let both = json!([app("/shop/web"), app("/bank/vault")]);
+    let started = accepted(&api, "PUT", "/v2/apps", Some(both.clone())).await;
+    let [id, version] = ["deploymentId", "version"].map(|name| started[name].as_str().unwrap());
+    let dana = with_role(&api, deployer("/shop"));
+    let sees_its_part = async |path: &str| {
+        let text = get(&dana, path).await.text;
+        assert!(text.contains("/shop/web") && !text.contains("bank"), "{path}: {text}");
+    };
+    for path in ["/v2/apps", "/v2/groups", "/v2/queue", "/v2/deployments", "/ekiden/v1/changes"] {
+        sees_its_part(path).await;
+    }
+    sees_its_part(&format!("/v2/groups/versions/{version}")).await;
+    let tasks: Vec<_> = cluster.offer("S1").iter().map(ToString::to_string).collect();
+    for (request, body) in [
+        ("POST /v2/apps", app("/shopping")),
+        ("PUT /v2/apps?force=true", both),
+        ("PUT /v2/apps/shop/web?force=true", json!({"instances": 2})),
+        ("DELETE /v2/apps/shop/web/tasks?scale=true&force=true", Value::Null),
+        ("POST /v2/tasks/delete", json!({"ids": tasks})),
+        ("PUT /v2/groups?force=true", json!({"groups": [{"id": "shop"}]})),
+        ("PUT /v2/groups?dryRun=true", json!({"scaleBy": 2})),
+        ("POST /v2/groups", json!({"id": "/empty"})),
+        ("DELETE /v2/queue/bank/vault/delay", Value::Null),
+        ("DELETE /ekiden/v1/strategies/bank/vault", Value::Null),
+        ("PUT /ekiden/v1/secrets/shop", json!("belongs to the root group")),
+    ] {
+        expect(&dana, request, body, 403).await;
+    }
+    for request in [
+        format!("DELETE /v2/deployments/{id}"),
+        format!("DELETE /v2/deployments/{id}?force=true"),
+        format!("POST /ekiden/v1/deployments/{id}/pause"),
+        format!("POST /ekiden/v1/changes/{version}/rollback?scope=/&to=before&force=true"),
+    ] {
+        assert!(!expect(&dana, &request, Value::Null, 403).await.contains("bank"));
+    }
+    let state = cluster.snapshot().unwrap();
+    assert_eq!((state.changes.len(), state.deployments.len(), cluster.killed().len()), (1, 1, 0));
+}
+
+#[tokio::test]
+async fn a_deployer_works_in_its_group_under_its_name_and_gets_its_events() {
+    let (_, api) = Cluster::leading();
+    let dana = with_role(&api, deployer("/eu/shop"));
+    let mut events = open(&dana, "/v2/events").await;
+    expect(&api, "POST /v2/apps", app("/bank/vault"), 201).await;
+    let started = accepted(&dana, "PUT", "/v2/apps/eu/shop/web", Some(app("/eu/shop/web"))).await;
+    assert_eq!(events.next().await.unwrap().0, "event_stream_attached");
+    assert_eq!(events.next().await.unwrap().1["groupId"], "/eu/shop");
+    assert_eq!(get(&dana, "/ekiden/v1/changes").await.json()["changes"][0]["user"], "dana");
+    let cancel = format!("DELETE /v2/deployments/{}", started["deploymentId"].as_str().unwrap());
+    expect(&dana, &cancel, Value::Null, 200).await;
+    expect(&dana, "PUT /ekiden/v1/secrets/eu/shop/db", json!("value"), 200).await;
+}
+
+#[tokio::test]
+async fn only_operators_may_define_apps_with_access_to_the_agent_host() {
+    let volumes = json!([{"hostPath": "/data", "containerPath": "/data", "mode": "RO"}]);
+    let parameters = json!([{"key": "pid", "value": "host"}]);
+    for (reason, definition) in [
+        ("outside Docker", json!({"cmd": "x"})),
+        ("privileged", json!({"container": {"docker": {"image": "x", "privileged": true}}})),
+        ("`/data`", json!({"container": {"docker": {"image": "x"}, "volumes": volumes}})),
+        ("`pid`", json!({"container": {"docker": {"image": "x", "parameters": parameters}}})),
+        ("`fetch`", json!({"container": {"docker": {"image": "x"}}, "uris": ["/data/a"]})),
+    ] {
+        let (_, api) = Cluster::leading();
+        let (dana, put) = (with_role(&api, deployer("/shop")), "PUT /v2/apps/shop/web?force=true");
+        assert!(expect(&dana, put, definition.clone(), 403).await.contains(reason), "{reason}");
+        expect(&api, put, definition, 201).await;
+        expect(&dana, put, json!({"cmd": "y"}), 403).await;
+        expect(&dana, put, json!({"instances": 2}), 200).await;
+        expect(&dana, "POST /v2/apps/shop/web/restart?force=true", Value::Null, 200).await;
+        expect(&dana, "DELETE /v2/apps/shop/web", Value::Null, 200).await;
+    }
+}
+
+#[tokio::test]
+async fn a_trusted_deployer_runs_commands_but_only_in_its_groups() {
+    let settings = marathon_core::Settings { trusts_deployers: true, ..Default::default() };
+    let (_, api) = Cluster::start_with(settings, true, CancellationToken::new());
+    let dana = with_role(&api, deployer("/shop"));
+    expect(&dana, "PUT /v2/apps/shop/web", json!({"cmd": "x"}), 201).await;
+    expect(&dana, "PUT /v2/apps/bank/web", json!({"cmd": "x"}), 403).await;
+}

@@ -1,0 +1,100 @@
+//! The queue of calls that Marathon's core makes to the Mesos master.
+//!
+//! No call is dropped. Even so, the queue cannot grow indefinitely, because the core makes only as many calls as its
+//! app instances need. In addition, Marathon stops reading events from the master while many calls are waiting. This
+//! slows the arrival of new calls, because most calls are triggered by such events.
+
+use marathon_core::effect::Call;
+use tokio::sync::{mpsc, watch};
+
+/// Number of waiting calls at which the event reader pauses.
+const BACKLOG_LIMIT: usize = 1_024;
+
+/// The sending end, which the core uses.
+#[derive(Debug)]
+pub(crate) struct Calls {
+    calls: mpsc::UnboundedSender<Call>,
+    waiting: watch::Sender<usize>,
+}
+
+/// The receiving end, used by the client that sends the calls to the master.
+#[derive(Debug)]
+pub(crate) struct Outgoing {
+    calls: mpsc::UnboundedReceiver<Call>,
+    waiting: watch::Sender<usize>,
+    has_call_in_flight: bool,
+}
+
+/// Tracks how many calls are waiting to be sent.
+#[derive(Debug, Clone)]
+pub(super) struct Backlog(watch::Receiver<usize>);
+
+/// Creates a queue of calls.
+pub(crate) fn calls() -> (Calls, Outgoing) {
+    let (sender, receiver) = mpsc::unbounded_channel();
+    let (waiting, _) = watch::channel(0);
+    (
+        Calls { calls: sender, waiting: waiting.clone() },
+        Outgoing { calls: receiver, waiting, has_call_in_flight: false },
+    )
+}
+
+impl Calls {
+    /// Queues a call.
+    pub(crate) fn push(&self, call: Call) {
+        self.waiting.send_modify(|waiting| *waiting += 1);
+        // This fails only after the leadership has ended.
+        let _ = self.calls.send(call);
+    }
+}
+
+impl Outgoing {
+    /// Returns the next call, or `None` when the core has ended. The returned call still counts towards the backlog
+    /// until this method is invoked again.
+    pub(super) async fn next(&mut self) -> Option<Call> {
+        if std::mem::take(&mut self.has_call_in_flight) {
+            self.waiting.send_modify(|waiting| *waiting = waiting.saturating_sub(1));
+        }
+        let call = self.calls.recv().await;
+        self.has_call_in_flight = call.is_some();
+        call
+    }
+
+    pub(super) fn backlog(&self) -> Backlog {
+        Backlog(self.waiting.subscribe())
+    }
+}
+
+impl Backlog {
+    /// Waits until fewer than `BACKLOG_LIMIT` calls are waiting.
+    pub(super) async fn wait_for_room(&mut self) {
+        // An error means that the queue was dropped, so no calls are waiting.
+        let _ = self.0.wait_for(|waiting| *waiting < BACKLOG_LIMIT).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_long_backlog_pauses_events_and_no_call_is_dropped() {
+        let (calls, mut outgoing) = calls();
+        let mut backlog = outgoing.backlog();
+        for _ in 0..50_000 {
+            calls.push(Call::Revive);
+        }
+        for taken in 0..50_000 {
+            // A call that has been taken from the queue still counts as waiting until `next` is called again.
+            let waiting = 50_001_usize.saturating_sub(taken.max(1));
+            let is_short =
+                tokio::task::unconstrained(backlog.wait_for_room()).now_or_never().is_some();
+            assert_eq!(is_short, waiting < BACKLOG_LIMIT, "{waiting} calls are waiting");
+            assert!(outgoing.next().await.is_some());
+        }
+        drop(calls);
+        assert!(outgoing.next().await.is_none());
+    }
+}

@@ -1,0 +1,182 @@
+//! `POST /api/v1/scheduler`: handles calls from frameworks and serves their event streams.
+//!
+//! The checks run in the same order as in Mesos. Checks that need the master's state run in the core.
+
+mod acls;
+mod principal;
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use bytes::{Bytes, BytesMut};
+use master_core::{Command, Refusal, Reply, StreamId, validation};
+use proto::mesos::v1::scheduler::{self, Call, Event, call, event};
+use web::auth::Caller;
+use web::operator::transport::{self, Media, Rejection};
+
+use super::super::Shared;
+use super::super::leading::Leading;
+use super::responses;
+use super::stream::{self, Encoder};
+use crate::streams::{Queues, Streams};
+
+/// Header that identifies the subscription stream to which a call belongs.
+pub(super) const STREAM_ID: HeaderName = HeaderName::from_static("mesos-stream-id");
+
+/// Maximum size of a call in bytes; enough for an ACCEPT with thousands of tasks.
+pub(super) const MAX_CALL: usize = 16 << 20;
+
+/// Answers one call.
+pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
+    let Some(leading) = shared.leading() else {
+        let uri = request.uri();
+        let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
+        return responses::not_leading(&shared, path);
+    };
+    let (parts, body) = request.into_parts();
+    let mut call: Call = match transport::read_call(&parts, body, MAX_CALL).await {
+        Ok(call) => call,
+        Err(rejection) => return rejection.into_response(),
+    };
+    crate::audit::scheduler_call(&call);
+    if let Err(problem) = validation::call(&call) {
+        let problem = format!("Failed to validate scheduler::Call: {problem}");
+        return responses::text(StatusCode::BAD_REQUEST, problem);
+    }
+    let caller = Caller::of(&parts.extensions);
+    if let Some(name) = caller.name()
+        && let Err(problem) = principal::bind(&mut call, name, &leading.snapshot())
+    {
+        return responses::text(StatusCode::BAD_REQUEST, problem);
+    }
+    if let Err(message) = acls::check_roles(&caller, &call)
+        .and_then(|()| acls::check_takeover(&caller, &call, &leading.snapshot()))
+    {
+        return not_authorized(call.r#type(), &parts.headers, message);
+    }
+    if call.r#type() == call::Type::Subscribe {
+        return subscribe(leading, &parts.headers, call).await;
+    }
+    if call.r#type() == call::Type::Unknown {
+        return responses::text(StatusCode::NOT_IMPLEMENTED, "");
+    }
+    let Some(accepted) = Media::accepted(&parts.headers)
+        .or_else(|| (call.r#type() != call::Type::ReconcileOperations).then_some(Media::Json))
+    else {
+        return Rejection::not_acceptable().into_response();
+    };
+    let stream = stream_id(&parts.headers);
+    let allowed_users = acls::allowed_users(&caller, &call, &leading.snapshot());
+    let call = Box::new(call);
+    let reply =
+        leading.call(|request| Command::Call { request, stream, call, allowed_users }).await;
+    match reply {
+        Ok(Reply::Accepted) => StatusCode::ACCEPTED.into_response(),
+        Ok(Reply::Done) => StatusCode::OK.into_response(),
+        Ok(Reply::Operations(operation_statuses)) => accepted.response(&scheduler::Response {
+            r#type: Some(scheduler::response::Type::ReconcileOperations.into()),
+            reconcile_operations: Some(scheduler::response::ReconcileOperations {
+                operation_statuses,
+            }),
+        }),
+        Ok(Reply::Refused(refusal)) => responses::text(status(&refusal), refusal.to_string()),
+        Err(busy) => responses::unavailable(busy),
+    }
+}
+
+/// Whether the call must be persisted before the response is sent.
+pub(super) fn is_stored(headers: &HeaderMap, body: &Bytes) -> bool {
+    let call = Media::of_content(headers).and_then(|media| media.decode::<Call>(body)).ok();
+    matches!(
+        call.as_ref().map(Call::r#type),
+        Some(call::Type::Subscribe | call::Type::Teardown | call::Type::UpdateFramework)
+    )
+}
+
+/// Compat: Mesos answers an unauthorized SUBSCRIBE with a stream containing one ERROR event, and other calls with 403.
+fn not_authorized(kind: call::Type, headers: &HeaderMap, message: String) -> Response {
+    let Some(media) = Media::accepted(headers).filter(|_| kind == call::Type::Subscribe) else {
+        return responses::text(StatusCode::FORBIDDEN, message);
+    };
+    let (r#type, error) = (Some(event::Type::Error.into()), Some(event::Error { message }));
+    let mut record = BytesMut::new();
+    media.write(&Event { r#type, error, ..Event::default() }, &mut record);
+    // Clients expect a stream id and a chunked body before they read any event.
+    let id = [(STREAM_ID, uuid::Uuid::new_v4().to_string())];
+    let chunks = futures_util::stream::iter([Ok::<_, Infallible>(record.freeze())]);
+    (id, [(CONTENT_TYPE, media.content_type())], Body::from_stream(chunks)).into_response()
+}
+
+fn stream_id(headers: &HeaderMap) -> Option<StreamId> {
+    headers.get(STREAM_ID).and_then(|value| value.to_str().ok()).map(StreamId::new)
+}
+
+async fn subscribe(leading: Arc<Leading>, headers: &HeaderMap, call: Call) -> Response {
+    let Some(media) = Media::accepted(headers) else {
+        return Rejection::not_acceptable().into_response();
+    };
+    if headers.contains_key(STREAM_ID) {
+        let problem = "Subscribe calls should not include the 'Mesos-Stream-Id' header";
+        return responses::text(StatusCode::BAD_REQUEST, problem);
+    }
+    let subscribe = Box::new(call.subscribe.unwrap_or_default());
+    let command = |stream| Command::Subscribe { stream, subscribe };
+    match stream::open(leading, Framework(media), command).await {
+        Ok((id, mut response)) => {
+            if let Ok(id) = HeaderValue::try_from(id.as_str()) {
+                response.headers_mut().insert(STREAM_ID, id);
+            }
+            response
+        }
+        Err(busy) => responses::unavailable(busy),
+    }
+}
+
+/// Encodes the event stream of a subscribed framework.
+#[derive(Clone)]
+struct Framework(Media);
+
+impl Encoder for Framework {
+    type Event = Event;
+
+    fn queues(streams: &Streams) -> &Queues<Event> {
+        &streams.frameworks
+    }
+
+    fn media(&self) -> Media {
+        self.0
+    }
+
+    fn is_subscribed(event: &Event) -> bool {
+        event.subscribed.is_some()
+    }
+
+    fn write(&self, event: &Event, chunk: &mut BytesMut) {
+        self.0.write(event, chunk);
+    }
+
+    fn write_heartbeat(&self, chunk: &mut BytesMut) {
+        let r#type = Some(event::Type::Heartbeat.into());
+        self.0.write(&Event { r#type, ..Event::default() }, chunk);
+    }
+}
+
+/// Returns the HTTP status for a refusal.
+pub(super) fn status(refusal: &Refusal) -> StatusCode {
+    match refusal {
+        Refusal::Switch(master_core::InvalidSwitch::AgentNotFound(_)) => StatusCode::NOT_FOUND,
+        Refusal::FrameworkUnknown
+        | Refusal::Switch(_)
+        | Refusal::NoStream
+        | Refusal::WrongStream { .. }
+        | Refusal::Invalid(_)
+        | Refusal::NoSuchFramework => StatusCode::BAD_REQUEST,
+        Refusal::NotSubscribed => StatusCode::FORBIDDEN,
+        Refusal::NotImplemented(_) => StatusCode::NOT_IMPLEMENTED,
+    }
+}

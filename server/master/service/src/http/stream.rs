@@ -1,0 +1,146 @@
+//! Event streams for frameworks and operators: RecordIO records in a chunked HTTP response, with heartbeats.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::Response;
+use bytes::{Bytes, BytesMut};
+use driver::Busy;
+use futures_util::stream;
+use master_core::{Command, StreamId};
+use tokio::time::{Interval, MissedTickBehavior, interval};
+use web::operator::transport::Media;
+
+use crate::leading::Leading;
+use crate::streams::{Events, Queues, Streams};
+
+/// Maximum number of events in one chunk.
+const CHUNK: usize = 256;
+
+/// Encodes the queued events of one API (scheduler or operator) as RecordIO records for one client.
+pub(super) trait Encoder: Clone + Send + Sync + 'static {
+    /// The type of event that the core queues.
+    type Event: Send + Sync + 'static;
+
+    /// Returns the queues of this API.
+    fn queues(streams: &Streams) -> &Queues<Self::Event>;
+    /// Returns the encoding that the client asked for.
+    fn media(&self) -> Media;
+    /// Whether the event is SUBSCRIBED, after which the heartbeats start.
+    fn is_subscribed(event: &Self::Event) -> bool;
+    /// Appends the encoded event to `chunk`. An implementation can hide an event from the client by appending nothing.
+    fn write(&self, event: &Self::Event, chunk: &mut BytesMut);
+    /// Appends a heartbeat.
+    fn write_heartbeat(&self, chunk: &mut BytesMut);
+}
+
+/// A stream that is being read. Dropping it closes the stream and notifies the core.
+struct OpenStream<E: Encoder> {
+    leading: Arc<Leading>,
+    id: StreamId,
+    encoder: E,
+    events: Events<E::Event>,
+    /// The heartbeat timer; `None` until SUBSCRIBED has been sent.
+    heartbeats: Option<Interval>,
+}
+
+impl<E: Encoder> Drop for OpenStream<E> {
+    fn drop(&mut self) {
+        self.leading.streams.close(&self.id);
+        self.leading.send_in_background(Command::StreamClosed { stream: self.id.clone() });
+    }
+}
+
+/// Opens a stream, and sends `command` to tell the core about the new stream. Returns the stream id and the streaming
+/// response.
+pub(super) async fn open<E: Encoder>(
+    leading: Arc<Leading>,
+    encoder: E,
+    command: impl FnOnce(StreamId) -> Command,
+) -> Result<(StreamId, Response), Busy> {
+    let id = StreamId::new(uuid::Uuid::new_v4().to_string());
+    let media = encoder.media();
+    let events = E::queues(&leading.streams).open(id.clone());
+    let open_stream = OpenStream { leading, id: id.clone(), encoder, events, heartbeats: None };
+    open_stream.leading.send(command(id.clone())).await?;
+    let mut response = Response::new(open_stream.into_body());
+    response.headers_mut().insert(CONTENT_TYPE, media.content_type());
+    Ok((id, response))
+}
+
+impl<E: Encoder> OpenStream<E> {
+    fn into_body(self) -> Body {
+        Body::from_stream(stream::unfold(self, |mut open_stream| async move {
+            let chunk = open_stream.next().await?;
+            Some((Ok::<_, Infallible>(chunk), open_stream))
+        }))
+    }
+
+    /// Returns the next chunk, or `None` at the end of the stream.
+    async fn next(&mut self) -> Option<Bytes> {
+        let mut chunk = BytesMut::new();
+        while chunk.is_empty() {
+            let events = tokio::select! {
+                biased;
+                () = self.leading.ended.cancelled() => return None,
+                () = next_heartbeat(&mut self.heartbeats) => None,
+                events = self.events.next(CHUNK) => Some(events),
+            };
+            match events {
+                None => self.encoder.write_heartbeat(&mut chunk),
+                Some(events) if events.is_empty() => return None,
+                Some(events) => chunk = self.encode(events).await?,
+            }
+        }
+        // The leader may send events only while it holds its lease. This also applies to events that are already
+        // queued.
+        tokio::select! {
+            biased;
+            () = self.leading.ended.cancelled() => None,
+            () = self.leading.handle.lease().held() => Some(chunk.freeze()),
+        }
+    }
+
+    async fn encode(&mut self, events: Vec<Arc<E::Event>>) -> Option<BytesMut> {
+        let encoder = self.encoder.clone();
+        let has_subscribed = events.iter().any(|event| E::is_subscribed(event));
+        let encode = move || {
+            let mut chunk = BytesMut::new();
+            for event in events {
+                encoder.write(&event, &mut chunk);
+                if E::is_subscribed(&event) {
+                    encoder.write_heartbeat(&mut chunk);
+                }
+            }
+            chunk
+        };
+        if !has_subscribed {
+            return Some(encode());
+        }
+        self.heartbeats = Some(heartbeats(self.leading.snapshot().config.heartbeat_interval));
+        // An operator's SUBSCRIBED event contains the whole state. Encode on a blocking thread to
+        // avoid stalling the agent links.
+        tokio::task::spawn_blocking(encode).await.ok()
+    }
+}
+
+/// Returns an interval that first ticks after `period`.
+fn heartbeats(period: Duration) -> Interval {
+    let period = period.max(Duration::from_millis(1));
+    let mut interval = interval(period);
+    interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    interval.reset();
+    interval
+}
+
+async fn next_heartbeat(heartbeats: &mut Option<Interval>) {
+    match heartbeats {
+        Some(heartbeats) => {
+            heartbeats.tick().await;
+        }
+        None => std::future::pending().await,
+    }
+}

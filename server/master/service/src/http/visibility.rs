@@ -1,0 +1,60 @@
+//! Filters the master's state by the caller's permissions, so that the rendering code needs no access checks.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use master_core::{Change, InitialState, Snapshot};
+use model::users::user_of;
+use proto::mesos::v1::{FrameworkInfo, Task};
+use web::auth::Caller;
+use web::auth::policy::Action;
+
+/// The part of `snapshot` that the caller may see; the same `Arc` if nothing is hidden.
+///
+/// Filtering scans every task, so call this from a thread that may block.
+pub fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot> {
+    let mut shown = Arc::clone(snapshot);
+    if !caller.may_on_all(Action::ViewFramework) {
+        Arc::make_mut(&mut shown).retain_frameworks(|info| sees_framework(caller, info));
+    }
+    if !caller.may_on_all_tasks(Action::ViewTask) {
+        Arc::make_mut(&mut shown).retain_tasks(|info, task| sees_task(caller, info, task));
+    }
+    if !caller.may_on_all(Action::ViewRole) {
+        Arc::make_mut(&mut shown)
+            .retain_roles(|role| caller.check(Action::ViewRole, Some(role)).is_ok());
+    }
+    if !caller.may_on_all(Action::ViewFlags) {
+        Arc::make_mut(&mut shown).hides_flags = true;
+    }
+    shown
+}
+
+/// Filters a change by the caller's permissions; `None` if the whole change is hidden.
+pub(super) fn visible_change<'a>(caller: &Caller, change: &'a Change) -> Option<Cow<'a, Change>> {
+    let is_visible = match change {
+        Change::Subscribed(InitialState(state)) => {
+            return Some(Cow::Owned(Change::Subscribed(InitialState(visible(caller, state)))));
+        }
+        Change::TaskAdded { framework, task } => sees_task(caller, framework, &task.description),
+        Change::TaskUpdated { framework, description, .. } => {
+            sees_task(caller, framework, description)
+        }
+        Change::FrameworkAdded(framework) | Change::FrameworkUpdated(framework) => {
+            sees_framework(caller, &framework.framework_info)
+        }
+        Change::FrameworkRemoved(info) => sees_framework(caller, info),
+        Change::AgentAdded(_) | Change::AgentRemoved(_) => true,
+    };
+    is_visible.then_some(Cow::Borrowed(change))
+}
+
+fn sees_framework(caller: &Caller, info: &FrameworkInfo) -> bool {
+    caller.check(Action::ViewFramework, Some(user_of(None, info))).is_ok()
+}
+
+fn sees_task(caller: &Caller, framework: &FrameworkInfo, task: &Task) -> bool {
+    let user = user_of(task.user.as_deref(), framework);
+    sees_framework(caller, framework)
+        && caller.check_task(Action::ViewTask, &task.task_id.value, Some(user)).is_ok()
+}
