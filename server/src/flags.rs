@@ -55,10 +55,9 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
+use cli::flags::{CaFlags, ClusterCommand, ZkFlags};
 use host::address::MasterAddress;
 use tracing::{info, warn};
-
-use crate::cli::flags::{CaFlags, ClusterCommand, ZkFlags};
 
 /// Mesos, ZooKeeper and Marathon in one program.
 #[derive(Debug, Parser)]

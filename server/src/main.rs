@@ -4,10 +4,7 @@
 //! services of a master node or an agent, and `local.rs` runs a whole cluster.
 #![forbid(unsafe_code)]
 
-mod cli;
-mod console;
 mod flags;
-mod history;
 mod local;
 mod memory;
 mod nodes;

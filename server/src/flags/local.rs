@@ -5,8 +5,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::{Args, Subcommand};
-
-use crate::cli::flags::whole_number;
+use cli::flags::whole_number;
 
 /// Flags of the whole cluster on one machine.
 #[derive(Debug, Clone, Args)]

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use allocator::{MinimumAllocatable, Weight};
+use console::history::Bounds;
 use host::address::ZkUrl;
 use host::duration::FlagDuration;
 use host::log::MesosLevel;
@@ -21,7 +22,6 @@ use super::FlagBytes;
 use super::declare::flags;
 use super::services::Services;
 use super::value::{List, WithText};
-use crate::history::Bounds;
 
 pub(super) use unsupported::UNSUPPORTED;
 

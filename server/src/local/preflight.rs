@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bytes::Bytes;
+use cli::flags::MemberCommand;
+use cli::{Client, members};
 use host::address::MasterAddress;
 use http::Method;
 use net::client;
@@ -15,8 +17,6 @@ use web::listen;
 use wire::members::Member;
 
 use super::node::{DNS_API_PORT, Kind, Plan};
-use crate::cli::flags::MemberCommand;
-use crate::cli::{Client, members};
 use crate::flags::LocalFlags;
 
 const POLL: Duration = Duration::from_millis(50);

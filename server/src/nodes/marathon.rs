@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use console::history::Bounds;
 use coordination::{Config, NodeId};
 use host::clock::Clock;
 use marathon_service::{MarathonConfig, detect};
@@ -20,7 +21,6 @@ use super::address::{Address, AddressFlags, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
 use super::{Process, joining};
 use crate::flags::{MarathonFlags, MarathonNode};
-use crate::history::Bounds;
 
 /// Retention limits for the history, equal to a master's defaults.
 const HISTORY: Bounds =

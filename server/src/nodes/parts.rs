@@ -6,6 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::{Extension, Router};
+use console::apps::{AppsConsole, MasterFiles};
+use console::cluster::{ClusterConsole, HistoryView, ProcessFacts};
+use console::history::{self, Bounds};
+use console::{ChangeFeed, Changes, ConsoleConfig};
 use console_data::Topic;
 use coordination::{Election, Node};
 use driver::leader::{self, Forwarder};
@@ -26,11 +30,7 @@ use web::{Access, Site};
 
 use super::address::Address;
 use super::{Process, warn_when_open};
-use crate::console::apps::{AppsConsole, MasterFiles};
-use crate::console::cluster::{ClusterConsole, HistoryView, ProcessFacts};
-use crate::console::{self, ChangeFeed, Changes, ConsoleConfig};
 use crate::flags::{self, MasterFlags};
-use crate::history::{self, Bounds};
 
 /// How long to wait for a page's data before sending the page anyway.
 const PAGE_DEADLINE: Duration = Duration::from_millis(300);

@@ -1,0 +1,32 @@
+//! The arguments of the commands.
+
+mod ca;
+mod cluster;
+mod secret;
+mod switches;
+mod user;
+mod zk;
+
+use std::fmt;
+use std::ops::RangeInclusive;
+use std::str::FromStr;
+
+pub use self::ca::CaFlags;
+pub(crate) use self::ca::ClientTls;
+pub use self::cluster::{ClusterCommand, MemberCommand};
+pub(crate) use self::secret::{SecretCommand, SecretFlags};
+pub(crate) use self::switches::{AgentsCommand, MaintenanceCommand, RolesCommand, SwitchCommand};
+pub(crate) use self::user::UserCommand;
+pub use self::zk::ZkFlags;
+pub(crate) use self::zk::{ZkCommand, ZkCreate, ZkEnsemble};
+
+/// Parses a whole number in a subcommand's arguments. This is used instead of clap's own parsers, whose error messages
+/// do not say what was expected.
+pub fn whole_number<T>(text: &str, range: RangeInclusive<T>) -> Result<T, String>
+where
+    T: FromStr + PartialOrd + fmt::Display,
+{
+    let number = text.parse::<T>().ok().filter(|number| range.contains(number));
+    number
+        .ok_or_else(|| format!("expected a whole number from {} to {}", range.start(), range.end()))
+}

@@ -1,0 +1,108 @@
+//! Flags of the commands that manage the cluster of masters.
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, Subcommand};
+use host::address::MasterAddress;
+use host::settings_file;
+
+use super::ClientTls;
+use crate::flags::whole_number;
+
+/// Commands that manage the cluster of masters.
+#[derive(Debug, Subcommand)]
+#[command(rename_all = "snake_case")]
+pub enum ClusterCommand {
+    /// Lists, adds, replaces and removes masters.
+    Member {
+        #[command(subcommand)]
+        command: MemberCommand,
+        #[command(flatten)]
+        target: Target,
+    },
+    #[command(flatten)]
+    Switch(super::SwitchCommand),
+    /// Manages users, their passwords and their tokens.
+    User {
+        #[command(subcommand)]
+        command: super::UserCommand,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Sets, lists and removes the secrets of apps.
+    Secret(super::SecretFlags),
+    /// Saves the state of a running cluster in a file.
+    Backup {
+        /// The file to write. It contains the apps' environment variables, so only its owner may read it.
+        file: PathBuf,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Prepares the first master of a new cluster from a backup.
+    Restore {
+        /// The file that `ekiden backup` wrote.
+        file: PathBuf,
+        /// The master's work directory, which must not hold data yet.
+        #[arg(long, default_value = "/var/lib/ekiden/master")]
+        work_dir: PathBuf,
+        /// The master's number.
+        #[arg(long, default_value_t = 1, value_parser = master_number)]
+        myid: u8,
+    },
+}
+
+/// What to do with the masters.
+#[derive(Debug, Subcommand)]
+pub enum MemberCommand {
+    /// Shows each master with its role, lag and version.
+    List,
+    /// Allows a new master to join. It becomes a voter once it has copied the data.
+    Add {
+        /// Its number: `myid`, or its position in `--zk`.
+        #[arg(value_parser = master_number)]
+        id: u8,
+        /// `HOST`, or `HOST:PORT` if its peer port is not 2888.
+        address: String,
+    },
+    /// Lets a master that has lost its data join again.
+    Replace {
+        /// Its number.
+        #[arg(value_parser = master_number)]
+        id: u8,
+        /// Its new `HOST` or `HOST:PORT`, if it has moved.
+        address: Option<String>,
+    },
+    /// Removes a master from the cluster. If that master is running, it shuts down.
+    Remove {
+        /// Its number.
+        #[arg(value_parser = master_number)]
+        id: u8,
+    },
+}
+
+fn master_number(text: &str) -> Result<u8, String> {
+    whole_number(text, 1..=u8::MAX)
+}
+
+// The cluster that a command is for. Not a doc comment, because clap would show it as the command's help.
+#[derive(Debug, Args)]
+pub struct Target {
+    /// Masters to ask: `HOST:PORT,…` or `zk://…`. Defaults to the masters in /etc/mesos/zk, or else to 127.0.0.1:5050.
+    #[arg(long, global = true, env = "MESOS_MASTER", hide_env_values = true, value_parser = MasterAddress::parse)]
+    master: Option<MasterAddress>,
+    #[command(flatten)]
+    tls: ClientTls,
+}
+
+impl Target {
+    /// The masters to ask. Also turns TLS on, if the flags call for it.
+    pub fn masters(self) -> anyhow::Result<MasterAddress> {
+        self.tls.install(self.master.as_ref().is_some_and(MasterAddress::is_https))?;
+        if let Some(masters) = self.master {
+            return Ok(masters);
+        }
+        let text = settings_file::text(Path::new("/etc/mesos/zk")).unwrap_or_default();
+        MasterAddress::parse(settings_file::settings(&text).next().unwrap_or("127.0.0.1"))
+            .map_err(|problem| anyhow::anyhow!("/etc/mesos/zk: {problem}"))
+    }
+}

@@ -1,0 +1,52 @@
+//! Flags of `ekiden secret`. The secret's value cannot be passed in a flag, because other users can read a program's
+//! arguments.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use marathon_core::secret::SecretPath;
+
+use super::cluster::Target;
+use crate::flags::whole_number;
+
+// Not a doc comment, because clap would show it as the command's help.
+#[derive(Debug, Args)]
+#[command(rename_all = "snake_case")]
+pub struct SecretFlags {
+    #[command(subcommand)]
+    pub command: SecretCommand,
+    #[command(flatten)]
+    pub target: Target,
+    /// Marathon's port on the masters.
+    #[arg(long, global = true, default_value_t = 8080)]
+    #[arg(value_parser = |text: &str| whole_number(text, 1..=u16::MAX))]
+    pub http_port: u16,
+}
+
+/// What to do with the secrets.
+#[derive(Debug, Subcommand)]
+pub enum SecretCommand {
+    /// Stores a value. Prompts for the value, or reads it from standard input and drops the final newline.
+    Set {
+        /// The secret's path, such as `/team/db`. Apps in `/team` may use that secret.
+        #[arg(value_parser = SecretPath::parse)]
+        path: SecretPath,
+        /// Take the exact content of this file as the value.
+        #[arg(long)]
+        file: Option<PathBuf>,
+        /// Restart the apps that use the secret. Otherwise only new instances get the value.
+        #[arg(long)]
+        restart: bool,
+        /// Restart them even if they are being deployed.
+        #[arg(long, requires = "restart")]
+        force: bool,
+    },
+    /// Shows when each secret was changed and which apps use it.
+    List,
+    /// Deletes a secret that no app uses.
+    Remove {
+        /// Its path.
+        #[arg(value_parser = SecretPath::parse)]
+        path: SecretPath,
+    },
+}

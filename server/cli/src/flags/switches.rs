@@ -1,0 +1,125 @@
+//! Flags of `ekiden agents`, `ekiden maintenance` and `ekiden roles`.
+
+use clap::{Args, Subcommand};
+use host::duration::FlagDuration;
+
+use super::cluster::Target;
+
+// This enum and the `Args` structs below have no doc comments, because clap would show such comments as the help text
+// of the parent command.
+#[derive(Debug, Subcommand)]
+pub enum SwitchCommand {
+    /// Lists, drains, deactivates and removes agents.
+    Agents {
+        #[command(subcommand)]
+        command: AgentsCommand,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Plans maintenance windows, and takes machines down and up.
+    Maintenance {
+        #[command(subcommand)]
+        command: MaintenanceCommand,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Lists the roles of frameworks, and sets their weights.
+    Roles {
+        #[command(subcommand)]
+        command: RolesCommand,
+        #[command(flatten)]
+        target: Target,
+    },
+}
+
+/// What to do with the agents.
+#[derive(Debug, Subcommand)]
+pub enum AgentsCommand {
+    /// Shows every agent with its state.
+    List,
+    /// Stops offering an agent's resources, moves Marathon's instances off the agent, and kills its other tasks.
+    Drain {
+        #[command(flatten)]
+        name: AgentName,
+        /// Limits how long each task may take to stop, such as `30secs`.
+        #[arg(long = "max_grace_period", value_name = "DURATION")]
+        max_grace_period: Option<FlagDuration>,
+        /// Marks the agent gone once it is empty. That cannot be undone.
+        #[arg(long = "mark_gone")]
+        mark_gone: bool,
+        /// Waits until the agent is empty.
+        #[arg(long)]
+        wait: bool,
+    },
+    /// Ends a drain and offers the agent's resources again. Tasks that have left do not move back.
+    CancelDrain(AgentName),
+    /// Stops offering an agent. Its tasks keep running.
+    Deactivate(AgentName),
+    /// Offers a deactivated or drained agent again.
+    Reactivate(AgentName),
+    /// Declares that an agent will never return. That cannot be undone.
+    Gone {
+        #[command(flatten)]
+        name: AgentName,
+        /// Shuts the agent down even if it is connected and runs tasks.
+        #[arg(long)]
+        force: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct AgentName {
+    /// The agent's id, host name or IP address.
+    pub agent: String,
+}
+
+/// What to do with the maintenance schedule.
+#[derive(Debug, Subcommand)]
+pub enum MaintenanceCommand {
+    /// Shows every machine that has a maintenance window.
+    List,
+    /// Adds a maintenance window, and asks frameworks to vacate the machines before the window starts.
+    Add {
+        #[command(flatten)]
+        names: MachineNames,
+        /// `now`, a delay such as `+2hrs`, or a time with its offset from UTC such as `2030-01-12 22:00+01:00`.
+        #[arg(long, value_name = "TIME")]
+        start: String,
+        /// How long the window lasts, such as `90mins`. By default it has no end.
+        #[arg(long)]
+        duration: Option<FlagDuration>,
+    },
+    /// Removes machines from the schedule. The machines must not be down.
+    Cancel(MachineNames),
+    /// Shuts down the agents on scheduled machines and keeps those agents out of the cluster. This kills their tasks.
+    Down(MachineNames),
+    /// Lets the agents on the given machines rejoin the cluster, and removes the machines from the schedule.
+    Up(MachineNames),
+}
+
+#[derive(Debug, Args)]
+pub struct MachineNames {
+    /// A host name, an IP address, `HOST/IP`, or the id of an agent.
+    #[arg(required = true, value_name = "MACHINE")]
+    pub machines: Vec<String>,
+}
+
+/// What to do with the roles.
+#[derive(Debug, Subcommand)]
+pub enum RolesCommand {
+    /// Shows every role, its weight, and the resources that it uses or is offered.
+    List,
+    /// Sets a role's share of the cluster relative to other roles.
+    Weight {
+        /// The role's name.
+        role: String,
+        /// A positive number. Roles start with 1.
+        #[arg(allow_negative_numbers = true, value_parser = positive_number)]
+        weight: f64,
+    },
+}
+
+fn positive_number(text: &str) -> Result<f64, String> {
+    let number = text.parse::<f64>().ok().filter(|number| number.is_finite() && *number > 0.0);
+    number.ok_or_else(|| "expected a positive number, such as 2 or 0.5".to_owned())
+}

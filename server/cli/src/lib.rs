@@ -1,0 +1,16 @@
+//! The commands that people type to manage a running cluster, its certificates and any ZooKeeper.
+//!
+//! Invariant: a command reaches the cluster only through its public ports.
+#![forbid(unsafe_code)]
+
+pub mod ca;
+mod client;
+pub mod flags;
+pub mod members;
+mod secrets;
+mod switches;
+mod users;
+pub mod zk;
+
+pub use self::client::Client;
+pub use self::members::run as manage;

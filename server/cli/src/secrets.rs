@@ -1,0 +1,73 @@
+//! `ekiden secret`: sets, lists and removes secrets through Marathon's API.
+
+use std::fs::File;
+use std::io::{IsTerminal as _, Read, stdin};
+use std::path::Path;
+
+use anyhow::{Context as _, Result, ensure};
+use host::address::authority;
+use http::Method;
+use wire::secrets::{List, MAX_BYTES, PATH, Summary};
+
+use crate::Client;
+use crate::flags::{SecretCommand, SecretFlags};
+
+/// Runs the command and returns what to print.
+pub(crate) async fn run(SecretFlags { command, target, http_port }: SecretFlags) -> Result<String> {
+    let masters = target.masters()?;
+    let client = Client::marathon(
+        masters.servers().iter().map(|it| authority(&it.host, http_port)).collect(),
+    )?;
+    match command {
+        SecretCommand::Set { path, file, restart, force } => {
+            let url = format!("{PATH}{path}?restart={restart}&force={force}");
+            let value = value(file.as_deref())?;
+            let stored: Summary =
+                serde_json::from_slice(&client.call(Method::PUT, &url, value).await?)?;
+            Ok(match (stored.used_by.join(", ").as_str(), restart) {
+                ("", _) => format!("Stored {path}.\n"),
+                (apps, true) => format!("Stored {path}. Restarting {apps}.\n"),
+                (apps, false) => format!(
+                    "Stored {path}. Running instances of {apps} keep the old value until they are restarted.\n"
+                ),
+            })
+        }
+        SecretCommand::List => Ok(table(&client.get::<List>(PATH).await?.secrets)),
+        SecretCommand::Remove { path } => {
+            client.call(Method::DELETE, &format!("{PATH}{path}"), Vec::new()).await?;
+            Ok(format!("Removed {path}.\n"))
+        }
+    }
+}
+
+fn value(file: Option<&Path>) -> Result<Vec<u8>> {
+    if let Some(file) = file {
+        return read(File::open(file).with_context(|| format!("cannot open {}", file.display()))?);
+    }
+    if stdin().is_terminal() {
+        return Ok(rpassword::prompt_password("Value: ")
+            .context("cannot prompt for the secret's value")?
+            .into_bytes());
+    }
+    let piped = read(stdin())?;
+    Ok(piped.strip_suffix(b"\n").unwrap_or(&piped).to_vec())
+}
+
+fn read(source: impl Read) -> Result<Vec<u8>> {
+    let mut value = Vec::new();
+    source.take(MAX_BYTES as u64 + 1).read_to_end(&mut value).context("cannot read the value")?;
+    ensure!(value.len() <= MAX_BYTES, "the value is longer than the limit of {MAX_BYTES} bytes");
+    Ok(value)
+}
+
+fn table(secrets: &[Summary]) -> String {
+    let width = secrets.iter().map(|secret| secret.path.len()).fold("PATH".len(), usize::max);
+    let row =
+        |path: &str, changed: &str, apps: &str| format!("{path:width$}  {changed:24}  {apps}\n");
+    let mut text = row("PATH", "CHANGED", "USED BY");
+    for Summary { path, changed_at, used_by, error } in secrets {
+        text += &row(path, changed_at.as_deref().unwrap_or("unknown"), &used_by.join(", "));
+        text.extend(error.iter().map(|error| format!("  error: {error}\n")));
+    }
+    text
+}

@@ -1,0 +1,90 @@
+//! `ekiden user`. Passwords are read from the terminal or standard input, because other users can see a command's
+//! arguments.
+
+use std::io::{IsTerminal as _, stdin};
+
+use anyhow::{Result, ensure};
+use console_data::escape;
+use http::Method;
+use web::auth::Redacted;
+use web::auth::users::{NewPassword, NewRole, NewToken, NewUser, PATH, User, Users};
+
+use crate::Client;
+use crate::flags::UserCommand;
+
+/// Runs a command, and returns what to print.
+pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String> {
+    match command {
+        UserCommand::List => Ok(table(&client.get::<Users>(PATH).await?.users)),
+        UserCommand::Show { name } => {
+            Ok(table(&[client.get::<User>(&format!("{PATH}/{}", escape(&name))).await?]))
+        }
+        UserCommand::Role { name, role, groups } => {
+            let path = format!("{PATH}/{}/role", escape(&name));
+            client.send(Method::PUT, &path, &NewRole { role, groups }).await?;
+            Ok(format!("changed the role of {name}\n"))
+        }
+        UserCommand::Add { name, role, groups } => {
+            let is_first = client.get::<Users>(PATH).await?.users.is_empty();
+            let user = NewUser { password: new_password(&name)?, name: name.clone(), role, groups };
+            client.send(Method::POST, PATH, &user).await?;
+            Ok(if is_first {
+                format!(
+                    "added {name}; the cluster now requires credentials, so set EKIDEN_USER={name} for further commands\n"
+                )
+            } else {
+                format!("added {name}\n")
+            })
+        }
+        UserCommand::Remove { name, open_cluster } => {
+            let path = format!("{PATH}/{}?open_cluster={open_cluster}", escape(&name));
+            client.call(Method::DELETE, &path, Vec::new()).await?;
+            Ok(format!("removed {name}\n"))
+        }
+        UserCommand::Password { name } => {
+            let caller: serde_json::Value = client.get("/ekiden/v1/whoami").await?;
+            let is_own = caller["kind"] == "user" && caller["name"] == name;
+            let old_password = is_own.then(|| read_password("Old password: ")).transpose()?;
+            let body = NewPassword { password: new_password(&name)?, old_password };
+            client.send(Method::PUT, &format!("{PATH}/{}/password", escape(&name)), &body).await?;
+            Ok(format!("changed the password of {name} and signed them out; tokens stay valid\n"))
+        }
+        UserCommand::Token { name, label, revoke } => {
+            let path = format!("{PATH}/{}/tokens/{}", escape(&name), escape(&label));
+            if revoke {
+                client.call(Method::DELETE, &path, Vec::new()).await?;
+                return Ok(format!("revoked the token {label} of {name}\n"));
+            }
+            let body = client.call(Method::POST, &path, Vec::new()).await?;
+            Ok(serde_json::from_slice::<NewToken>(&body)?.token.0 + "\n")
+        }
+    }
+}
+
+fn read_password(prompt: &str) -> Result<Redacted> {
+    if !stdin().is_terminal() {
+        return Ok(Redacted(stdin().lines().next().transpose()?.unwrap_or_default()));
+    }
+    Ok(Redacted(rpassword::prompt_password(prompt)?))
+}
+
+fn new_password(name: &str) -> Result<Redacted> {
+    let password = read_password(&format!("New password for {name}: "))?;
+    if stdin().is_terminal() {
+        ensure!(password.is(&read_password("Repeat it: ")?), "the passwords differ");
+    }
+    Ok(password)
+}
+
+fn table(users: &[User]) -> String {
+    let rows =
+        users.iter().map(|user| [user.name.clone(), user.role.to_string(), user.tokens.join(",")]);
+    let rows: Vec<_> =
+        std::iter::once(["NAME", "ROLE", "TOKENS"].map(str::to_owned)).chain(rows).collect();
+    let [names, roles] =
+        [0, 1].map(|at: usize| rows.iter().map(|row| row[at].len()).max().unwrap_or(0));
+    let line = |[name, role, tokens]: &[String; 3]| {
+        format!("{name:names$}  {role:roles$}  {tokens}").trim_end().to_owned() + "\n"
+    };
+    rows.iter().map(line).collect()
+}

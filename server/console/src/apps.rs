@@ -1,0 +1,327 @@
+//! Supplies the data for the application console. Rows are built from Marathon's snapshot, and sandboxes are read
+//! through the leading master.
+
+mod access;
+mod addresses;
+mod changes;
+mod deployments;
+mod detail;
+mod difference;
+mod instances;
+mod list;
+mod logs;
+mod output;
+mod preview;
+mod records;
+mod review;
+mod rows;
+mod sandbox;
+#[cfg(test)]
+mod tests;
+mod timeline;
+mod trouble;
+mod waits;
+
+use std::sync::Arc;
+
+use axum::response::Response;
+use console_data::{
+    AppDetail, AppList, AppPart, AppQuery, AppRow, AppsQuery, ChangeList, ChangesQuery,
+    DeploymentList, DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, ListQuery,
+    MAX_RESULTS, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail, TroubleKind,
+};
+use coordination::NoSpace;
+use kit::backend::{AppsBackend, BackendFuture, ConsoleError, FilesBackend, LogLocation};
+use marathon_core::access::Scope;
+use marathon_core::{Settings, Snapshot};
+use marathon_service::Handle;
+use model::{AppId, Instant, TaskId};
+use store::{History, PageQuery, TaskFilter, TaskRecord};
+use wire::marathon::ErrorBody;
+
+use super::files::{Download, DownloadRequest};
+
+pub use changes::mark_changes;
+pub(super) use logs::routes as log_routes;
+pub use sandbox::MasterFiles;
+
+/// Source of Marathon's current state.
+pub trait Marathon: Send + Sync + 'static {
+    /// Latest stored state; `None` while this process is not the leader.
+    fn snapshot(&self) -> Option<Arc<Snapshot>>;
+    /// Current monotonic time, read from the same clock that snapshots use.
+    fn now(&self) -> Instant;
+    /// Marathon's settings.
+    fn settings(&self) -> Settings {
+        Settings::default()
+    }
+    /// `--framework_name`, which is part of DNS names.
+    fn framework_name(&self) -> String {
+        "marathon".to_owned()
+    }
+    /// Why changes cannot be stored; `None` while they can.
+    fn no_space(&self) -> Option<NoSpace> {
+        None
+    }
+}
+
+impl Marathon for Handle {
+    fn snapshot(&self) -> Option<Arc<Snapshot>> {
+        Self::snapshot(self)
+    }
+
+    fn now(&self) -> Instant {
+        Self::now(self)
+    }
+
+    fn settings(&self) -> Settings {
+        self.config().core.clone()
+    }
+
+    fn framework_name(&self) -> String {
+        self.config().framework_name.clone()
+    }
+
+    fn no_space(&self) -> Option<NoSpace> {
+        Self::no_space(self)
+    }
+}
+
+/// Backend of the application console; it has data only while this process is the leader.
+#[derive(Clone)]
+pub struct AppsConsole {
+    marathon: Arc<dyn Marathon>,
+    files: MasterFiles,
+    history: Option<History>,
+    masters: Option<coordination::Cluster>,
+    output: output::LastLines,
+    /// Set only if the caller has the deployer role.
+    scope: Option<Scope>,
+    caller: web::auth::Caller,
+}
+
+impl std::fmt::Debug for AppsConsole {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("AppsConsole").finish_non_exhaustive()
+    }
+}
+
+impl AppsConsole {
+    /// Creates a console backed by `marathon`. It uses `files` to read sandboxes through the leading master.
+    pub fn new(marathon: Arc<dyn Marathon>, files: MasterFiles) -> Self {
+        Self {
+            marathon,
+            files,
+            history: None,
+            masters: None,
+            output: output::LastLines::default(),
+            scope: None,
+            caller: Default::default(),
+        }
+    }
+
+    /// Adds the history, so that the console also shows deployments and tasks that have ended.
+    pub fn with_history(self, history: History) -> Self {
+        Self { history: Some(history), ..self }
+    }
+
+    /// Adds the coordination cluster, so that the console also lists the masters.
+    pub fn with_masters(self, cluster: coordination::Cluster) -> Self {
+        Self { masters: Some(cluster), ..self }
+    }
+
+    /// Returns the latest snapshot, filtered by the caller's permissions, and the current time.
+    fn state(&self) -> Result<(Arc<Snapshot>, Instant), ConsoleError> {
+        let snapshot = self.marathon.snapshot().ok_or_else(|| ConsoleError::Unavailable {
+            reason: "Could not determine the current leader".to_owned(),
+        })?;
+        let view = self.scope.as_ref().map(|scope| Arc::new(scope.view(&snapshot)));
+        Ok((view.unwrap_or(snapshot), self.marathon.now()))
+    }
+
+    /// For each application whose row reports a failed task, adds that task's last output to the row.
+    async fn add_output(&self, snapshot: &Snapshot, rows: &mut [AppRow]) {
+        let mut places = Vec::new();
+        let mut troubles = Vec::new();
+        for row in rows {
+            let app = AppId::parse(&row.id).ok().and_then(|id| snapshot.apps.get(&id));
+            let failure = app.and_then(|app| app.last_failure.as_ref());
+            let trouble = row.trouble.as_mut().filter(|it| it.kind == TroubleKind::Failed);
+            let Some((trouble, failure)) = trouble.zip(failure) else { continue };
+            if let Some(place) = logs::location_of_failure(snapshot, failure) {
+                places.push(place);
+                troubles.push(trouble);
+            }
+        }
+        let output = self.output.of(&self.files, &places).await;
+        for (trouble, output) in troubles.into_iter().zip(output) {
+            trouble.output = output;
+        }
+    }
+
+    /// Looks up the history record of a task that has ended.
+    async fn ended_task_record(&self, snapshot: &Snapshot, task: &TaskId) -> Option<TaskRecord> {
+        if self.scope.as_ref().is_some_and(|scope| !scope.shows_task(task)) {
+            return None;
+        }
+        let filter = TaskFilter {
+            framework: Some(snapshot.framework.as_ref()?.to_string()),
+            task: Some(task.to_string()),
+            ..TaskFilter::default()
+        };
+        let page = PageQuery { limit: Some(1), cursor: None };
+        // Ignore history read errors here; the deployment list reports them.
+        self.history.as_ref()?.tasks(&filter, &page).await.ok()?.rows.pop()
+    }
+
+    /// Details of one run of an instance, whether it is still running or has ended.
+    async fn task(&self, snapshot: &Snapshot, app: &AppId, task: &TaskId) -> Option<TaskDetail> {
+        let app = snapshot.apps.get(app)?;
+        let failure = app.last_failure.as_ref().filter(|failure| failure.task == *task);
+        let mut detail = match instances::present(snapshot, app, task) {
+            Some(present) => present,
+            None => match (self.ended_task_record(snapshot, task).await, failure) {
+                (Some(record), _) => instances::from_record(record),
+                (None, Some(failure)) => instances::failed(failure),
+                (None, None) => return None,
+            },
+        };
+        if let Some(place) = failure.and_then(|it| logs::location_of_failure(snapshot, it)) {
+            detail.output = self.output.of(&self.files, &[place]).await.pop().flatten();
+        }
+        Some(detail)
+    }
+}
+
+impl AppsBackend for AppsConsole {
+    fn find(&self, text: String) -> BackendFuture<'_, FindResults> {
+        Box::pin(async move {
+            let (snapshot, now) = self.state()?;
+            let by_name = ListQuery { q: text.clone(), size: MAX_RESULTS, ..ListQuery::default() };
+            let query = AppsQuery { list: by_name, ..AppsQuery::default() };
+            let found = list::apps(&snapshot, now, &query).page.rows;
+            let apps = found.into_iter().map(|app| app.id).collect();
+            // If there is no Mesos leader, the search still finds applications, but it finds no agents.
+            let agents = self.files.agents_named(&text).await.unwrap_or_default();
+            Ok(FindResults { apps, agents })
+        })
+    }
+
+    fn apps(&self, query: AppsQuery) -> BackendFuture<'_, AppList> {
+        let (disk_full, log_problem) = super::storage_problem(self.marathon.no_space());
+        Box::pin(async move {
+            let (snapshot, now) = self.state()?;
+            let mut list = list::apps(&snapshot, now, &query);
+            self.add_output(&snapshot, &mut list.page.rows).await;
+            Ok(AppList {
+                disk_full,
+                log_problem,
+                masters: super::masters(self.masters.as_ref()),
+                ..list
+            })
+        })
+    }
+
+    fn app(&self, query: AppQuery) -> BackendFuture<'_, Option<AppDetail>> {
+        Box::pin(async move {
+            let (snapshot, now) = self.state()?;
+            let Ok(id) = AppId::parse(&query.id) else { return Ok(None) };
+            let Some(mut detail) = detail::app(&snapshot, now, &id, &query) else {
+                return Ok(None);
+            };
+            if matches!(query.part, AppPart::All | AppPart::Instances) {
+                detail.addresses = addresses::of(&snapshot, &id, &self.marathon.framework_name());
+            }
+            self.add_output(&snapshot, std::slice::from_mut(&mut detail.row)).await;
+            if query.part == AppPart::Timeline {
+                detail.timeline = timeline::of_app(&snapshot, self.history.as_ref(), &id).await;
+            }
+            if let AppPart::Task(task) = &query.part {
+                detail.task = self.task(&snapshot, &id, &TaskId::new(task.as_str())).await;
+            }
+            Ok(Some(detail))
+        })
+    }
+
+    fn deployments(&self, query: DeploymentsQuery) -> BackendFuture<'_, DeploymentList> {
+        Box::pin(async move {
+            let (snapshot, now) = self.state()?;
+            let mut list = deployments::running(&snapshot, now, &query);
+            let wants_ended = query.with_ended || !query.id.is_empty();
+            if let Some(history) = self.history.as_ref().filter(|_| wants_ended) {
+                deployments::add_ended(&mut list, &snapshot, history, &query, self.scope.as_ref())
+                    .await;
+            }
+            Ok(list)
+        })
+    }
+
+    fn changes(&self, query: ChangesQuery) -> BackendFuture<'_, ChangeList> {
+        Box::pin(async move { records::changes(&self.state()?.0, &query) })
+    }
+
+    fn review(
+        &self,
+        id: String,
+        update: Vec<u8>,
+        is_whole: bool,
+    ) -> BackendFuture<'_, Result<Review, (u16, ErrorBody)>> {
+        let settings = self.marathon.settings();
+        Box::pin(async move {
+            let (snapshot, _) = self.state()?;
+            Ok(review::review(&snapshot, &settings, &id, &update, is_whole))
+        })
+    }
+
+    fn log_location(&self, task: String) -> BackendFuture<'_, LogLocation> {
+        Box::pin(async move {
+            let (snapshot, _) = self.state()?;
+            let id = TaskId::new(task.as_str());
+            if let Some(place) = logs::place(&snapshot, &id) {
+                return Ok(place);
+            }
+            let record = self.ended_task_record(&snapshot, &id).await;
+            let place = record.map(|record| LogLocation {
+                agent: record.agent_id,
+                framework: record.framework_id,
+                executor: record.executor_id,
+            });
+            place.ok_or_else(|| ConsoleError::NotFound { what: format!("Task '{task}'") })
+        })
+    }
+}
+
+impl Download for AppsConsole {
+    fn download(&self, request: DownloadRequest) -> BackendFuture<'_, Response> {
+        self.files_if(self.may_read(&request.path), |files| files.download(request))
+    }
+}
+
+impl FilesBackend for AppsConsole {
+    fn browse(&self, agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
+        self.files_if(self.may_read(&path), |files| files.browse(agent, path))
+    }
+
+    fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
+        self.files_if(self.may_read(&path), |files| files.folder(agent, path, query))
+    }
+
+    fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
+        self.files_if(self.may_read(&query.path), |files| files.read(query))
+    }
+
+    fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
+        self.files_if(self.may_read(&query.path), |files| files.search(query))
+    }
+
+    fn sandbox(
+        &self,
+        agent: String,
+        framework: String,
+        executor: String,
+    ) -> BackendFuture<'_, SandboxPath> {
+        self.files_if(self.may_open(&framework, &executor), |files| {
+            files.sandbox(agent, framework, executor)
+        })
+    }
+}

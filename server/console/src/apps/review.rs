@@ -1,0 +1,167 @@
+//! Previews an update of an application without applying it.
+
+use std::iter;
+
+use console_data::{Review, RunningTask};
+use marathon_core::run_spec::{Refusal, RunSpec, name_networks, read};
+use marathon_core::{Settings, Snapshot, render};
+use model::{AppId, TaskState};
+use wire::marathon::{ErrorBody, PostedApp};
+
+/// Returns the definitions before and after `update`, or the status and body of Marathon's error.
+///
+/// This is a dry run of `PUT /v2/apps/{id}`: it stops just before changing state.
+pub(super) fn review(
+    snapshot: &Snapshot,
+    settings: &Settings,
+    id: &str,
+    update: &[u8],
+    is_whole: bool,
+) -> Result<Review, (u16, ErrorBody)> {
+    let app = AppId::parse(id).ok().and_then(|id| snapshot.apps.get(&id));
+    let Some(app) = app else {
+        let message = format!("App '{id}' does not exist");
+        return Err((404, ErrorBody { message, ..ErrorBody::default() }));
+    };
+    let before = &app.definition.spec;
+    let after = updated(before, settings, update, is_whole)
+        .map_err(|refusal| (refusal.status(), refusal.body()))?;
+    let tasks = snapshot.instances_of(before.id()).filter_map(|instance| {
+        let task = instance.task.as_ref()?;
+        let is_running = instance.task_state() == Some(TaskState::Running);
+        is_running.then(|| RunningTask { task: task.id.to_string(), host: task.host.to_string() })
+    });
+    Ok(Review {
+        before: render::definition(before),
+        after: render::definition(&after),
+        running: tasks.collect(),
+    })
+}
+
+fn updated(
+    before: &RunSpec,
+    settings: &Settings,
+    update: &[u8],
+    is_whole: bool,
+) -> Result<RunSpec, Refusal> {
+    let mut update: PostedApp = read(update)?;
+    if let Some(name) = &settings.default_network_name {
+        name_networks(&mut update, name);
+    }
+    let after = if is_whole {
+        RunSpec::parse(PostedApp { id: Some(before.id().to_string()), ..update })?
+    } else {
+        before.merged(update)?
+    };
+    // Show 0 for new service ports, because a free port is picked only when the change is applied.
+    let unknown = iter::repeat(0);
+    let numbered =
+        after.clone().with_service_ports(Some(before), unknown, settings.service_ports.clone());
+    Ok(numbered.unwrap_or(after))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use axum::body::Body;
+    use axum::http::{Request, StatusCode};
+    use console_data::{AppDetail, Effect};
+    use http_body_util::BodyExt as _;
+    use marathon_core::Command;
+    use marathon_core::command::{AppChange, ChangeApps};
+    use model::RequestId;
+    use serde_json::{Value, json};
+    use tower::ServiceExt as _;
+
+    use super::super::Marathon as _;
+    use super::super::tests::{Core, waiting_and_running};
+    use super::*;
+    use crate::tests::{assert_has, get};
+
+    async fn post_review(core: &Arc<Core>, query: &str, update: &Value) -> (StatusCode, Value) {
+        let request = Request::post(format!("/ui/api/v1/app/review?{query}"))
+            .header("host", "127.0.0.1:8080")
+            .header("content-type", "application/json")
+            .body(Body::from(update.to_string()))
+            .unwrap();
+        let (parts, body) = core.router().oneshot(request).await.unwrap().into_parts();
+        let body = body.collect().await.unwrap().to_bytes();
+        (parts.status, serde_json::from_slice(&body).unwrap())
+    }
+
+    async fn detail(core: &Arc<Core>, app: &str) -> AppDetail {
+        let answer = get(core.router(), &format!("/ui/api/v1/app?id={app}"), &[]).await;
+        serde_json::from_str(&answer.body).unwrap()
+    }
+
+    fn put(core: &Core, app: &str, update: &Value) {
+        let snapshot = core.snapshot().unwrap();
+        let before = &snapshot.apps[&AppId::parse(app).unwrap()].definition.spec;
+        let spec = before.merged(serde_json::from_value(update.clone()).unwrap()).unwrap();
+        core.apply(Command::ChangeApps(ChangeApps {
+            request: RequestId(2),
+            changes: vec![AppChange::Put { spec: Box::new(spec), based_on: None }],
+            force: true,
+            caller: None,
+        }));
+    }
+
+    #[tokio::test]
+    async fn the_review_predicts_the_restarts_that_the_core_performs() {
+        for (update, action) in [
+            (json!({"mem": 64}), "RestartApplication"),
+            (json!({"labels": {"team": "web"}}), "RestartApplication"),
+            (json!({"upgradeStrategy": {"minimumHealthCapacity": 0.5}}), "RestartApplication"),
+            (json!({"instances": 3}), "ScaleApplication"),
+            (json!({"mem": 64, "instances": 0}), "ScaleApplication"),
+        ] {
+            let core = waiting_and_running();
+            let (status, review) = post_review(&core, "id=%2Ftomcat", &update).await;
+            assert_eq!(status, StatusCode::OK, "{review}");
+            let review: Review = serde_json::from_value(review).unwrap();
+            put(&core, "/tomcat", &update);
+            let applied = detail(&core, "/tomcat").await;
+            assert_eq!(review.after, applied.versions[0].definition, "{update}");
+            let step = &applied.deployment.expect("a deployment").steps[0][0];
+            assert_eq!(step.action, action, "{update}");
+            let hosts: Vec<&str> = review.running.iter().map(|task| task.host.as_str()).collect();
+            assert_eq!(hosts, ["host-S0"]);
+            let effect = Effect::between(&review.before, &review.after, 1);
+            assert_eq!(effect.restarted > 0, action == "RestartApplication", "{update}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_no_op_update_is_reviewed_as_unchanged() {
+        let core = waiting_and_running();
+        let (_, review) = post_review(&core, "id=%2Ftomcat", &json!({})).await;
+        assert_eq!(review["before"], review["after"]);
+        let whole = &review["before"];
+        assert_eq!(post_review(&core, "id=%2Ftomcat&whole=true", whole).await.1["after"], *whole);
+    }
+
+    #[tokio::test]
+    async fn definitions_are_sent_and_compared_without_scripts() {
+        let core = waiting_and_running();
+        let page = get(core.router(), "/ui/apps?modal=new-app&template=nginx", &[]).await;
+        assert_has(&page, &["action=\"/ui/do/create\"", "name=\"definition\"", "docker.io/nginx"]);
+        put(&core, "/tomcat", &json!({"mem": 64}));
+        let first = &detail(&core, "/tomcat").await.versions[1].version;
+        let address = format!("/ui/apps/tomcat/-/configuration?modal=apply&version={first}");
+        let page = get(core.router(), &address, &[]).await;
+        assert_has(&page, &["mem 64.0 → ", "data-testid=\"diff\"", "curl -X PUT"]);
+    }
+
+    #[tokio::test]
+    async fn a_rejected_update_returns_marathons_error() {
+        let core = waiting_and_running();
+        let (status, error) = post_review(&core, "id=%2Ftomcat", &json!({"cpus": -1})).await;
+        assert_eq!((status.as_u16(), &error["details"][0]["path"]), (422, &json!("/cpus")));
+        let (status, error) = post_review(&core, "id=%2Fnobody", &json!({})).await;
+        assert_eq!(
+            (status.as_u16(), &error["message"]),
+            (404, &json!("App '/nobody' does not exist"))
+        );
+    }
+}

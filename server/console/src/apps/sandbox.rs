@@ -1,0 +1,111 @@
+//! Sandboxes for the application console. All reads go through the leading master's HTTP API.
+
+use std::sync::Arc;
+
+use axum::response::Response;
+use console_data::{
+    AgentMatch, FileEntry, FilePart, FindResults, Folder, Found, ListQuery, PartQuery, SandboxPath,
+    SearchQuery, escape,
+};
+use kit::backend::{BackendFuture, ConsoleError};
+use web::auth::Login;
+
+use crate::files::{AgentHttp, DownloadRequest};
+
+/// Returns the address of the leading master as `host:port`, if there is one.
+pub(crate) type LeadingMaster = Arc<dyn Fn() -> Option<String> + Send + Sync>;
+
+/// Client of the leading master; cheap to clone.
+#[derive(Clone)]
+pub struct MasterFiles {
+    master: LeadingMaster,
+    client: AgentHttp,
+}
+
+impl std::fmt::Debug for MasterFiles {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("MasterFiles").finish_non_exhaustive()
+    }
+}
+
+impl MasterFiles {
+    /// Creates a client. Before each request, the client calls `master` to find the current leader.
+    pub fn new(master: LeadingMaster) -> Self {
+        Self { master, client: AgentHttp::for_role(net::tls::Role::Master) }
+    }
+
+    /// Sends these credentials with every request.
+    pub fn with_login(self, login: Login) -> Self {
+        Self { client: self.client.with_login(login), ..self }
+    }
+
+    /// Base URL of the leading master's console API, without a trailing slash.
+    fn master(&self) -> Result<String, ConsoleError> {
+        let master = (self.master)().ok_or_else(|| ConsoleError::Unavailable {
+            reason: "there is no leading Mesos master".to_owned(),
+        })?;
+        Ok(format!("{}://{master}/ui/api/v1", net::tls::scheme()))
+    }
+
+    /// URL of an agent in the leading master's console API, without a trailing slash.
+    fn agent(&self, agent: &str) -> Result<String, ConsoleError> {
+        Ok(format!("{}/agents/{}", self.master()?, escape(agent)))
+    }
+
+    fn files(&self, agent: &str) -> Result<String, ConsoleError> {
+        Ok(format!("{}/files", self.agent(agent)?))
+    }
+
+    /// Entries of a folder on an agent.
+    pub(super) fn browse(&self, agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
+        Box::pin(async move { self.client.browse(&self.files(&agent)?, &path).await })
+    }
+
+    /// One page of a folder on an agent; the master does the paging.
+    pub(super) fn folder(
+        &self,
+        agent: String,
+        path: String,
+        query: ListQuery,
+    ) -> BackendFuture<'_, Folder> {
+        Box::pin(async move {
+            let (files, path, query) = (self.files(&agent)?, escape(&path), query.to_query(""));
+            self.client.json(&format!("{files}/folder?path={path}&{query}")).await
+        })
+    }
+
+    /// Agents whose names contain `text`.
+    pub(super) async fn agents_named(&self, text: &str) -> Result<Vec<AgentMatch>, ConsoleError> {
+        let url = format!("{}/find?q={}", self.master()?, escape(text));
+        Ok(self.client.json::<FindResults>(&url).await?.agents)
+    }
+
+    /// Part of a file on an agent.
+    pub(super) fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
+        Box::pin(async move { self.client.read(&self.files(&query.agent)?, &query).await })
+    }
+
+    /// The nearest match in a file on an agent, or the offset at which to continue the search.
+    pub(super) fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
+        Box::pin(async move { self.client.search(&self.files(&query.agent)?, &query).await })
+    }
+
+    /// Downloads a file from an agent, whole or in part.
+    pub(super) fn download(&self, request: DownloadRequest) -> BackendFuture<'_, Response> {
+        Box::pin(async move { self.client.download(&self.files(&request.agent)?, &request).await })
+    }
+
+    /// Path of an executor's sandbox.
+    pub(super) fn sandbox(
+        &self,
+        agent: String,
+        framework: String,
+        executor: String,
+    ) -> BackendFuture<'_, SandboxPath> {
+        Box::pin(async move {
+            let (framework, executor) = (escape(&framework), escape(&executor));
+            let query = format!("/sandbox?framework={framework}&executor={executor}");
+            self.client.json(&format!("{}{query}", self.agent(&agent)?)).await
+        })
+    }
+}

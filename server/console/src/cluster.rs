@@ -1,0 +1,335 @@
+//! Data of the cluster console, read from the leading master's published state.
+//!
+//! Reads never block: every answer is built from one immutable snapshot. While this process is not the leader, there is
+//! nothing to show.
+
+mod access;
+mod find;
+mod rows;
+mod switches;
+#[cfg(test)]
+pub(crate) mod tests;
+
+use std::sync::Arc;
+
+use console_data::{
+    AgentDetail, AgentRow, FileEntry, FilePart, FindResults, Folder, Found, Frameworks, Home,
+    ListQuery, MaintenancePlan, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery,
+    TaskRow, TaskScope, Topic, ZnodeLookup, ZnodeQuery,
+};
+use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
+use master_core::Snapshot;
+use model::AgentId;
+use tokio::sync::watch;
+
+pub(crate) use self::rows::{amount_of, task_row};
+use web::auth::policy::Action;
+use web::auth::{Caller, Exposure, Login};
+
+use super::ForCaller;
+use super::events::ChangeFeed;
+use super::files::{AgentHttp, Download, DownloadRequest};
+use super::lists::page_of;
+use crate::history::EarlierTasks;
+
+/// Snapshots that the master publishes; `None` while this process is not the leader.
+pub type Published = watch::Receiver<Option<Arc<Snapshot>>>;
+
+/// Information about this process (not the cluster) for the home page.
+#[derive(Debug, Clone, Default)]
+pub struct ProcessFacts {
+    /// Value of `--cluster`.
+    pub cluster: Option<String>,
+    /// `host:port` of the master's listener in this process.
+    pub server: String,
+    /// Mesos version whose API this process implements.
+    pub version: String,
+    /// Build time, in milliseconds since the Unix epoch.
+    pub built_ms: Option<u64>,
+    /// The user who built the binary.
+    pub built_by: Option<String>,
+    /// Start time, in milliseconds since the Unix epoch.
+    pub started_ms: u64,
+    /// The ports of this process that other machines can reach.
+    pub exposure: Exposure,
+    /// Credentials that this process sends to agents.
+    pub login: Login,
+    /// Reports whether there is enough disk space to store changes.
+    pub storage: coordination::Storage,
+    /// The cluster of masters that this process belongs to.
+    pub masters: Option<coordination::Cluster>,
+}
+
+/// Backend of the cluster console, in a process that runs a master.
+#[derive(Debug, Clone)]
+pub struct ClusterConsole {
+    caller: Caller,
+    published: Published,
+    facts: ProcessFacts,
+    history_view: Option<HistoryView>,
+    http: AgentHttp,
+}
+
+/// The part of the history that the console shows.
+#[derive(Debug, Clone)]
+pub struct HistoryView {
+    /// Tasks that ended before the current master was elected.
+    pub earlier: EarlierTasks,
+    /// State of the history store.
+    pub status: watch::Receiver<store::Status>,
+}
+
+impl ClusterConsole {
+    /// Creates a console over the snapshots in `published`.
+    pub fn new(published: Published, facts: ProcessFacts) -> Self {
+        let http = AgentHttp::new().with_login(facts.login.clone());
+        Self { caller: Caller::default(), published, facts, history_view: None, http }
+    }
+
+    /// Adds the history, so that the console also shows tasks from before this master was elected.
+    pub fn with_history_view(self, history_view: HistoryView) -> Self {
+        Self { history_view: Some(history_view), ..self }
+    }
+
+    fn overview_of(&self, snapshot: &Snapshot) -> Overview {
+        let problem = self
+            .history_view
+            .as_ref()
+            .and_then(|history_view| history_view.status.borrow().problem.clone());
+        Overview { history_problem: problem, ..rows::overview(snapshot, &self.facts) }
+    }
+
+    /// Tasks that have ended, including those that ended while an earlier master was the leader.
+    fn completed(&self, snapshot: &Snapshot) -> Vec<TaskRow> {
+        let mut tasks = rows::tasks(snapshot, TaskScope::Completed);
+        if let Some(history_view) = &self.history_view {
+            let earlier = Arc::clone(&history_view.earlier.borrow());
+            let earlier = rows::earlier(snapshot, &earlier, &tasks).into_iter();
+            tasks.extend(earlier.filter(|task| self.caller.may_see_recorded_task(&task.id)));
+        }
+        tasks
+    }
+
+    fn tasks_of(&self, snapshot: &Snapshot, scope: TaskScope) -> Vec<TaskRow> {
+        match scope {
+            TaskScope::Completed => self.completed(snapshot),
+            TaskScope::Active | TaskScope::Unreachable => rows::tasks(snapshot, scope),
+        }
+    }
+
+    fn read<T>(
+        &self,
+        build: impl FnOnce(&Snapshot) -> Result<T, ConsoleError>,
+    ) -> BackendFuture<'_, T>
+    where
+        T: Send + 'static,
+    {
+        // Hold the borrow only while cloning, because a borrow blocks the sender.
+        let snapshot = self.published.borrow().clone();
+        let answer = match snapshot {
+            Some(snapshot) => build(&access::visible(&self.caller, &snapshot)),
+            None => Err(no_leader()),
+        };
+        Box::pin(std::future::ready(answer))
+    }
+
+    /// Base URL of an agent's file API, if the caller may read `path` there.
+    fn files_of(&self, agent: &str, path: &str) -> Result<String, ConsoleError> {
+        let snapshot = self.published.borrow().clone().ok_or_else(no_leader)?;
+        access::check_file(&self.caller, &snapshot, agent, path).map_err(access::refusal)?;
+        let known = snapshot.agents.get(&AgentId::from(agent)).ok_or_else(|| no_agent(agent))?;
+        Ok(format!(
+            "{}://{}/files",
+            net::tls::scheme(),
+            host::address::authority(known.ip(), known.port())
+        ))
+    }
+}
+
+/// Sorts ended tasks by end time, latest first, unless the query asks for another order.
+fn ordered(scope: TaskScope, mut query: ListQuery) -> ListQuery {
+    if scope == TaskScope::Completed && query.sort.is_empty() {
+        "stopped".clone_into(&mut query.sort);
+    }
+    query
+}
+
+fn no_leader() -> ConsoleError {
+    ConsoleError::Unavailable { reason: "No master is currently leading ...".to_owned() }
+}
+
+fn no_agent(id: &str) -> ConsoleError {
+    ConsoleError::NotFound { what: format!("agent `{id}`") }
+}
+
+impl ForCaller for ClusterConsole {
+    fn for_caller(self: Arc<Self>, caller: &Caller) -> Arc<Self> {
+        Arc::new(Self { caller: caller.clone(), ..Self::clone(&self) })
+    }
+}
+
+impl FilesBackend for ClusterConsole {
+    fn browse(&self, agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
+        Box::pin(async move { self.http.browse(&self.files_of(&agent, &path)?, &path).await })
+    }
+
+    fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
+        Box::pin(
+            async move { self.http.folder(&self.files_of(&agent, &path)?, &path, &query).await },
+        )
+    }
+
+    fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
+        Box::pin(
+            async move { self.http.read(&self.files_of(&query.agent, &query.path)?, &query).await },
+        )
+    }
+
+    fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
+        Box::pin(async move {
+            self.http.search(&self.files_of(&query.agent, &query.path)?, &query).await
+        })
+    }
+
+    fn sandbox(
+        &self,
+        agent: String,
+        framework: String,
+        executor: String,
+    ) -> BackendFuture<'_, SandboxPath> {
+        self.read(|snapshot| {
+            snapshot.agents.get(&AgentId::from(agent.as_str())).ok_or_else(|| no_agent(&agent))?;
+            // An agent serves each sandbox under two paths: the full path, and the short path that is used here.
+            Ok(SandboxPath {
+                path: format!("/frameworks/{framework}/executors/{executor}/runs/latest"),
+            })
+        })
+    }
+}
+
+impl Download for ClusterConsole {
+    fn download(&self, request: DownloadRequest) -> BackendFuture<'_, axum::response::Response> {
+        Box::pin(async move {
+            self.http.download(&self.files_of(&request.agent, &request.path)?, &request).await
+        })
+    }
+}
+
+impl ClusterBackend for ClusterConsole {
+    fn find(&self, text: String) -> BackendFuture<'_, FindResults> {
+        self.read(|snapshot| Ok(find::places(snapshot, &text)))
+    }
+
+    fn overview(&self) -> BackendFuture<'_, Overview> {
+        self.read(|snapshot| Ok(self.overview_of(snapshot)))
+    }
+
+    fn home(
+        &self,
+        active: ListQuery,
+        unreachable: ListQuery,
+        completed: ListQuery,
+    ) -> BackendFuture<'_, Home> {
+        self.read(|snapshot| {
+            Ok(Home {
+                overview: self.overview_of(snapshot),
+                active: page_of(rows::tasks(snapshot, TaskScope::Active), &active),
+                unreachable: page_of(rows::tasks(snapshot, TaskScope::Unreachable), &unreachable),
+                completed: page_of(
+                    self.completed(snapshot),
+                    &ordered(TaskScope::Completed, completed),
+                ),
+            })
+        })
+    }
+
+    fn tasks(&self, scope: TaskScope, query: ListQuery) -> BackendFuture<'_, Page<TaskRow>> {
+        self.read(|snapshot| Ok(page_of(self.tasks_of(snapshot, scope), &ordered(scope, query))))
+    }
+
+    fn agents(&self, query: ListQuery) -> BackendFuture<'_, Page<AgentRow>> {
+        self.read(|snapshot| Ok(page_of(rows::agents(snapshot), &query)))
+    }
+
+    fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail> {
+        self.read(|snapshot| rows::agent(snapshot, &self.facts, &id).ok_or_else(|| no_agent(&id)))
+    }
+
+    fn maintenance(&self, filter: String) -> BackendFuture<'_, MaintenancePlan> {
+        self.read(|snapshot| Ok(switches::maintenance(snapshot, &filter)))
+    }
+
+    fn roles(&self) -> BackendFuture<'_, RoleList> {
+        self.read(|snapshot| Ok(switches::roles(snapshot)))
+    }
+
+    fn znode(&self, query: ZnodeQuery) -> BackendFuture<'_, ZnodeLookup> {
+        Box::pin(async move {
+            self.caller.check(Action::Administer, None).map_err(access::refusal)?;
+            super::zookeeper::answer(self.facts.masters.as_ref(), query).await
+        })
+    }
+
+    fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks> {
+        self.read(|snapshot| {
+            let (active, inactive) =
+                rows::frameworks(snapshot).into_iter().partition(|row| row.active);
+            Ok(Frameworks {
+                active: page_of(active, &query),
+                inactive: page_of(inactive, &query),
+                completed: page_of(rows::completed_frameworks(snapshot), &query),
+            })
+        })
+    }
+}
+
+/// Compares successive snapshots and reports changed topics to `feed`, until the master stops publishing.
+pub async fn mark_changes(mut published: Published, feed: ChangeFeed) {
+    let mut last = published.borrow_and_update().clone();
+    while published.changed().await.is_ok() {
+        let now = published.borrow_and_update().clone();
+        feed.mark(&differences(last.as_deref(), now.as_deref()));
+        last = now;
+    }
+}
+
+/// Marks `Topic::Task` as changed in the console's change feed whenever `history_view` changes. Runs until the history
+/// is closed.
+pub async fn mark_history_changes(mut history_view: HistoryView, feed: ChangeFeed) {
+    loop {
+        let changed = tokio::select! {
+            changed = history_view.earlier.changed() => changed,
+            changed = history_view.status.changed() => changed,
+        };
+        if changed.is_err() {
+            return;
+        }
+        feed.mark(&[Topic::Task]);
+    }
+}
+
+fn differences(old: Option<&Snapshot>, new: Option<&Snapshot>) -> Vec<Topic> {
+    let (Some(old), Some(new)) = (old, new) else {
+        return vec![Topic::Leader, Topic::Agent, Topic::Framework, Topic::Task];
+    };
+    let mut topics = Vec::new();
+    if old.elected_at != new.elected_at {
+        topics.push(Topic::Leader);
+    }
+    let has_same_agents = old.agents.ptr_eq(&new.agents)
+        && old.unreachable_agents.ptr_eq(&new.unreachable_agents)
+        && old.recovered_agents.ptr_eq(&new.recovered_agents);
+    let has_same_switches = old.switches.deactivated.ptr_eq(&new.switches.deactivated)
+        && old.switches.weights.ptr_eq(&new.switches.weights)
+        && Arc::ptr_eq(&old.switches.maintenance, &new.switches.maintenance)
+        && old.inverse_offers.ptr_eq(&new.inverse_offers)
+        && old.inverse_offer_answers.ptr_eq(&new.inverse_offer_answers);
+    if !has_same_agents || !has_same_switches {
+        topics.push(Topic::Agent);
+    }
+    if !old.frameworks.ptr_eq(&new.frameworks) {
+        topics.push(Topic::Framework);
+        topics.push(Topic::Task);
+    }
+    topics
+}

@@ -1,0 +1,201 @@
+//! Handles the cluster console's forms. Each becomes one operator action, which the master checks like an API call.
+
+use std::time::Duration;
+
+use axum::http::StatusCode;
+use axum::http::header::ACCEPT;
+use axum::http::request::Parts;
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::{Extension, Json};
+use console_data::{MachineName, escape};
+use kit::boot::{Boot, Refused};
+use master_core::Switch;
+use master_service::MasterHandle;
+use master_service::switches::note;
+use model::{AgentId, Timestamp};
+use proto::mesos::v1::maintenance::Window;
+use proto::mesos::v1::{
+    DrainConfig, DurationInfo, MachineId, TimeInfo, Unavailability, WeightInfo,
+};
+use serde_json::json;
+use web::ApiError;
+use web::auth::Caller;
+
+use super::{Fields, refuse};
+use crate::Site;
+
+/// Handles a form whose origin has already been checked. If JavaScript submitted the form, the response is JSON instead
+/// of a page.
+pub(super) async fn post(
+    master: &MasterHandle,
+    site: Site,
+    boot: Boot,
+    head: Parts,
+    action: &str,
+    fields: &Fields,
+) -> Response {
+    let caller = head.extensions.get::<Caller>().cloned().unwrap_or_default();
+    let (note, outcome) = match switch(action, fields, boot.now_ms) {
+        Ok(switch) => (Some(Extension(note(&switch))), master.operate(&caller, switch).await),
+        Err(message) => (None, Err(ApiError { status: StatusCode::UNPROCESSABLE_ENTITY, message })),
+    };
+    let is_script = head.headers.get(ACCEPT).is_some_and(|accept| accept == "application/json");
+    let response = match outcome {
+        Ok(()) if is_script => Json(json!({})).into_response(),
+        Ok(()) => Redirect::to(&redirect_target(action, fields)).into_response(),
+        Err(ApiError { status, message }) if is_script => {
+            (status, Json(json!({ "message": message }))).into_response()
+        }
+        Err(ApiError { status, message }) => {
+            refuse(site, boot, head, status, Refused { message, again: None }).await
+        }
+    };
+    (note, response).into_response()
+}
+
+/// The URL to redirect to after a form is handled: the page that shows the result of the form's action.
+fn redirect_target(action: &str, fields: &Fields) -> String {
+    match (action, fields.get("agent")) {
+        ("weight", _) => "/ui/roles".to_owned(),
+        (_, "") => "/ui/maintenance".to_owned(),
+        (_, agent) => format!("/ui/agents/{}", escape(agent)),
+    }
+}
+
+fn switch(action: &str, fields: &Fields, now_ms: u64) -> Result<Switch, String> {
+    let agent = AgentId::from(fields.get("agent"));
+    Ok(match action {
+        "mark-gone" | "machines-down" if fields.get("confirmed") != "true" => {
+            return Err("tick the box to confirm that tasks will be killed".to_owned());
+        }
+        "drain" => {
+            let max_grace_period = duration(fields.get("grace"), "the grace period", 1.0)?;
+            let mark_gone = Some(fields.get("gone") == "true");
+            Switch::Drain(agent, DrainConfig { max_grace_period, mark_gone })
+        }
+        "cancel-drain" => Switch::CancelDrain(agent),
+        "deactivate" => Switch::Deactivate(agent),
+        "reactivate" => Switch::Reactivate(agent),
+        "mark-gone" => Switch::MarkGone(agent),
+        "add-window" => Switch::AddWindow(window(fields, now_ms)?),
+        "cancel-window" => Switch::CancelMaintenance(machines(fields)?),
+        "machines-down" => Switch::MachinesDown(machines(fields)?),
+        "machines-up" => Switch::MachinesUp(machines(fields)?),
+        "weight" => {
+            let text = fields.get("weight").trim();
+            let weight = text.parse::<f64>().ok().filter(|weight| *weight > 0.0);
+            let weight = weight
+                .ok_or_else(|| format!("the weight is `{text}`, but must be a number above 0"))?;
+            Switch::UpdateWeights(vec![WeightInfo {
+                weight,
+                role: Some(fields.get("role").to_owned()),
+            }])
+        }
+        _ => return Err(format!("this console has no form `{action}`")),
+    })
+}
+
+fn window(fields: &Fields, now_ms: u64) -> Result<Window, String> {
+    let text = fields.get("start").trim();
+    let start = Timestamp::parse(&format!("{text}:00.000Z")).ok();
+    let nanoseconds = start.and_then(|start| start.as_millis().checked_mul(1_000_000)).ok_or_else(|| {
+        format!("the start is `{text}`, but must be a time such as 2030-01-31T22:00, before the year 2262")
+    })?;
+    let duration = duration(fields.get("hours"), "the duration", 3_600.0)?;
+    let end = duration.map(|duration| nanoseconds.saturating_add(duration.nanoseconds));
+    if end.is_some_and(|end| i128::from(end / 1_000_000) < i128::from(now_ms)) {
+        return Err(format!(
+            "the window starting at {text} UTC would already be over; choose a later start"
+        ));
+    }
+    let unavailability = Unavailability { start: TimeInfo { nanoseconds }, duration };
+    Ok(Window { machine_ids: machines(fields)?, unavailability })
+}
+
+fn machines(fields: &Fields) -> Result<Vec<MachineId>, String> {
+    let present = |text: String| (!text.is_empty()).then_some(text);
+    let mut ids = Vec::new();
+    for (_, key) in fields.0.iter().filter(|(name, _)| name == "machine") {
+        let name = MachineName::from_key(key)
+            .ok_or_else(|| format!("`{key}` is not a machine such as node1@10.0.0.1"))?;
+        ids.push(MachineId { hostname: present(name.hostname), ip: present(name.ip) });
+    }
+    if ids.is_empty() { Err("select at least one machine".to_owned()) } else { Ok(ids) }
+}
+
+/// Parses an optional form field that holds a duration. `unit_seconds` is the length of the field's unit in seconds.
+/// Returns `None` if the field is empty.
+fn duration(text: &str, what: &str, unit_seconds: f64) -> Result<Option<DurationInfo>, String> {
+    let text = text.trim();
+    if text.is_empty() {
+        return Ok(None);
+    }
+    let seconds = text.parse::<f64>().ok().map(|number| number * unit_seconds);
+    let duration = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    match duration.map(|duration| i64::try_from(duration.as_nanos())) {
+        Some(Ok(nanoseconds)) => Ok(Some(DurationInfo { nanoseconds })),
+        Some(Err(_)) => {
+            Err(format!("{what} is `{text}`, which is too long; leave it empty for no limit"))
+        }
+        None => Err(format!("{what} is `{text}`, but must be a number, 0 or more")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(action: &str, body: &str) -> Result<Switch, String> {
+        switch(action, &Fields::of(body.as_bytes()), 1_795_356_131_000)
+    }
+
+    #[test]
+    fn a_form_becomes_a_switch() {
+        let max_grace_period = Some(DurationInfo { nanoseconds: 1_500_000_000 });
+        let config = DrainConfig { max_grace_period, mark_gone: Some(true) };
+        assert_eq!(
+            read("drain", "agent=S1&grace=1.5&gone=true"),
+            Ok(Switch::Drain("S1".into(), config))
+        );
+        let start = TimeInfo { nanoseconds: 1_893_456_000_000_000_000 };
+        let window = Window {
+            machine_ids: vec![MachineId { hostname: Some("a".into()), ip: Some("::1".into()) }],
+            unavailability: Unavailability { start, duration: None },
+        };
+        assert_eq!(
+            read("add-window", "start=2030-01-01T00:00&hours=&machine=a@::1"),
+            Ok(Switch::AddWindow(window))
+        );
+        let machines = vec![MachineId { hostname: Some("a".into()), ip: None }];
+        for (action, expected) in [
+            ("deactivate", Switch::Deactivate("S1".into())),
+            ("cancel-drain", Switch::CancelDrain("S1".into())),
+            ("mark-gone", Switch::MarkGone("S1".into())),
+            ("machines-down", Switch::MachinesDown(machines.clone())),
+            ("machines-up", Switch::MachinesUp(machines)),
+        ] {
+            assert_eq!(read(action, "agent=S1&machine=a@&confirmed=true"), Ok(expected));
+        }
+    }
+
+    #[test]
+    fn errors_name_the_invalid_field() {
+        for (action, body, expected) in [
+            ("drain", "agent=S1&grace=-1", "0 or more"),
+            ("drain", "agent=S1&grace=NaN", "0 or more"),
+            ("drain", "agent=S1&grace=1e12", "too long"),
+            ("mark-gone", "agent=S1", "confirm"),
+            ("machines-down", "machine=a@", "confirm"),
+            ("machines-up", "machine=a", "not a machine"),
+            ("cancel-window", "", "at least one"),
+            ("add-window", "start=2030-02-30T00:00&machine=a@", "the start"),
+            ("add-window", "start=2300-01-01T00:00&machine=a@", "the start"),
+            ("add-window", "start=2020-01-01T00:00&hours=1&machine=a@", "already be over"),
+            ("weight", "role=a&weight=0", "above 0"),
+            ("scale", "", "no form"),
+        ] {
+            let message = read(action, body).unwrap_err();
+            assert!(message.contains(expected), "{action} {body}: {message}");
+        }
+    }
+}

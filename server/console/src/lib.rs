@@ -1,0 +1,174 @@
+//! Server side of the two web consoles: pages, assets, `/ui/api/v1` and the event stream.
+//!
+//! This module builds the routers, which the master and Marathon serve on their own ports. Pages get their data through
+//! the backend traits of the `app` crate, and nothing here makes decisions about the cluster.
+#![forbid(unsafe_code)]
+
+mod api;
+pub mod apps;
+pub mod assets;
+mod caller;
+pub mod cluster;
+mod etag;
+mod events;
+pub(crate) mod files;
+mod forms;
+pub mod history;
+pub(crate) mod lists;
+mod pages;
+mod request;
+#[cfg(test)]
+mod samples;
+mod security;
+#[cfg(test)]
+mod tests;
+pub mod zookeeper;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use app::Bundle;
+use axum::Router;
+use axum::middleware;
+use axum::response::Redirect;
+use axum::routing::get;
+use kit::backend::{AppsBackend, ClusterBackend, FilesBackend};
+use kit::boot::ConsoleKind;
+use tokio_util::sync::CancellationToken;
+use tower_http::catch_panic::CatchPanicLayer;
+
+pub(crate) use caller::ForCaller;
+pub use events::{ChangeFeed, Changes};
+use files::Download;
+
+/// Configuration shared by both consoles.
+#[derive(Clone)]
+pub struct ConsoleConfig {
+    /// Port of the cluster console.
+    pub cluster_port: u16,
+    /// Port of the application console.
+    pub apps_port: u16,
+    /// How long rendering waits for data. After that, the page is sent without the data.
+    pub deadline: Duration,
+    /// The wall clock, in milliseconds since the Unix epoch.
+    pub wall_ms: Arc<dyn Fn() -> u64 + Send + Sync>,
+    /// Ends the event streams.
+    pub stop: CancellationToken,
+    /// CSRF token required in every form. All masters share it, so that an open form survives a failover.
+    pub form_token: Arc<str>,
+    /// Marathon's public API, called by the application console's forms; `None` on the cluster console.
+    pub marathon: Option<Router>,
+    /// The master to which the cluster console's forms send operator actions; `None` on the application console.
+    pub master: Option<master_service::MasterHandle>,
+    /// Decides whether the start pages show a warning that the cluster is open to everybody.
+    pub exposure: web::auth::Exposure,
+}
+
+impl std::fmt::Debug for ConsoleConfig {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ConsoleConfig")
+            .field("cluster_port", &self.cluster_port)
+            .field("apps_port", &self.apps_port)
+            .field("deadline", &self.deadline)
+            .finish_non_exhaustive()
+    }
+}
+
+/// Describes a storage problem for display. Returns whether the disk is full, and the error message if the log has
+/// failed for another reason.
+fn storage_problem(no_space: Option<coordination::NoSpace>) -> (bool, Option<String>) {
+    match no_space {
+        None => (false, None),
+        Some(coordination::NoSpace::DiskFull) => (true, None),
+        Some(failure @ coordination::NoSpace::Failed(_)) => (false, Some(failure.to_string())),
+    }
+}
+
+/// The masters to list on the pages; empty for a single-master cluster.
+pub fn masters(cluster: Option<&coordination::Cluster>) -> Vec<wire::members::Member> {
+    cluster.map(driver::members::describe).filter(|masters| masters.len() > 1).unwrap_or_default()
+}
+
+/// Data source of a console, available to its pages through the Leptos context.
+#[derive(Clone)]
+enum Backend {
+    Cluster(Arc<dyn ClusterBackend>),
+    Apps(Arc<dyn AppsBackend>),
+}
+
+impl Backend {
+    fn files(&self) -> Arc<dyn FilesBackend> {
+        match self {
+            Self::Cluster(backend) => Arc::clone(backend) as Arc<dyn FilesBackend>,
+            Self::Apps(backend) => Arc::clone(backend) as Arc<dyn FilesBackend>,
+        }
+    }
+}
+
+/// Everything that the pages of one console need.
+#[derive(Clone)]
+struct Site {
+    kind: ConsoleKind,
+    config: ConsoleConfig,
+    bundle: Bundle,
+}
+
+/// The cluster console, `/` and `/ui/…`, for port 5050.
+pub fn cluster_router<B>(backend: Arc<B>, changes: Changes, config: ConsoleConfig) -> Router
+where
+    B: ClusterBackend + Download + ForCaller,
+{
+    let api = api::cluster_routes();
+    let pages = Router::new().route("/", get(pages::page));
+    let router = router(ConsoleKind::Cluster, pages, api, changes, config);
+    caller::provide(router, backend, |backend| Backend::Cluster(backend))
+}
+
+/// The application console, `/` (a redirect) and `/ui/…`, for port 8080.
+pub fn apps_router<B>(backend: Arc<B>, changes: Changes, config: ConsoleConfig) -> Router
+where
+    B: AppsBackend + Download + ForCaller,
+{
+    let api = api::apps_routes();
+    let logs = apps::log_routes();
+    let pages = Router::new().route("/", get(|| async { Redirect::to("/ui/") }));
+    let router = router(ConsoleKind::Apps, pages, api, changes, config).merge(logs);
+    caller::provide(router, backend, |backend| Backend::Apps(backend))
+}
+
+fn router(
+    kind: ConsoleKind,
+    root: Router<Site>,
+    api: Router,
+    changes: Changes,
+    config: ConsoleConfig,
+) -> Router {
+    // Leptos spawns its tasks through this executor. The other console may have initialised it already, which is
+    // harmless.
+    let _ = any_spawner::Executor::init_tokio();
+    let stop = config.stop.clone();
+    let files = api::files_routes().merge(api::download_routes());
+    let site = Site { kind, config, bundle: assets::bundle() };
+    root.route("/ui", get(pages::page))
+        .route("/ui/", get(pages::page))
+        .route("/ui/{*path}", get(pages::page))
+        .route(
+            "/ui/agents/{agent}/frameworks/{framework}/executors/{executor}/browse",
+            get(pages::executor_sandbox),
+        )
+        .route(
+            "/ui/agents/{agent}/frameworks/{framework}/executors/{executor}/tasks/{task}/browse",
+            get(pages::task_sandbox),
+        )
+        .route("/ui/do/{action}", get(pages::page).post(forms::post))
+        .route("/ui/preferences", get(request::preferences))
+        .route("/ui/assets/{file}", get(assets::file))
+        .with_state(site)
+        .nest(
+            "/ui/api/v1",
+            api.merge(files).merge(events::routes(changes, stop)).fallback(api::unknown),
+        )
+        .route("/ui/api/{*path}", axum::routing::any(api::unknown))
+        .layer(CatchPanicLayer::new())
+        .layer(middleware::map_response(security::harden))
+}
