@@ -76,7 +76,7 @@ async fn admit_agents(session: &Session) -> Result<()> {
 }
 
 fn agent_id(agent: usize) -> AgentId {
-    AgentId::new(format!("S{agent}"))
+    AgentId::generate(format_args!("S{agent}"))
 }
 
 /// Id of the app with this number.
@@ -121,7 +121,7 @@ impl Cluster {
     }
 
     async fn subscribe(&mut self) -> Result<()> {
-        let framework = FrameworkId::new("stored");
+        let framework = FrameworkId::from("stored");
         self.send(Command::Subscribed { framework, master: "127.0.0.1:5050".to_owned() }).await
     }
 
@@ -167,7 +167,7 @@ impl Cluster {
     fn offer(&mut self, agent: usize) -> Offer {
         self.last_id += 1;
         Offer {
-            id: OfferId::new(format!("O{}", self.last_id)),
+            id: OfferId::generate(format_args!("O{}", self.last_id)),
             agent: agent_id(agent),
             host: format!("host{agent}").into(),
             resources: self.total.clone(),

@@ -43,9 +43,10 @@ struct Cluster {
 impl Cluster {
     fn new(agents: usize, frameworks: usize, roles: usize) -> Result<Self, Box<dyn Error>> {
         let total = Resources::parse("cpus:24;mem:65536;disk:262144;ports:[31000-32000]")?;
-        let agents: Vec<_> = (0..agents).map(|n| AgentId::from(format!("m-S{n}"))).collect();
+        let agents: Vec<_> =
+            (0..agents).map(|n| AgentId::generate(format_args!("m-S{n}"))).collect();
         let frameworks: Vec<_> =
-            (0..frameworks).map(|n| FrameworkId::from(format!("m-{n:04}"))).collect();
+            (0..frameworks).map(|n| FrameworkId::generate(format_args!("m-{n:04}"))).collect();
         let mut allocator = Allocator::new(Settings::default());
         let start = Instant::now();
         for agent in &agents {

@@ -236,8 +236,10 @@ impl AppsBackend for AppsConsole {
             if query.part == AppPart::Timeline {
                 detail.timeline = timeline::of_app(&snapshot, self.history.as_ref(), &id).await;
             }
-            if let AppPart::Task(task) = &query.part {
-                detail.task = self.task(&snapshot, &id, &TaskId::new(task.as_str())).await;
+            if let AppPart::Task(task) = &query.part
+                && let Some(task) = TaskId::named(task)
+            {
+                detail.task = self.task(&snapshot, &id, &task).await;
             }
             Ok(Some(detail))
         })
@@ -276,7 +278,8 @@ impl AppsBackend for AppsConsole {
     fn log_location(&self, task: String) -> BackendFuture<'_, LogLocation> {
         Box::pin(async move {
             let (snapshot, _) = self.state()?;
-            let id = TaskId::new(task.as_str());
+            let not_found = || ConsoleError::NotFound { what: format!("Task '{task}'") };
+            let id = TaskId::named(&task).ok_or_else(not_found)?;
             if let Some(place) = logs::place(&snapshot, &id) {
                 return Ok(place);
             }
@@ -286,7 +289,7 @@ impl AppsBackend for AppsConsole {
                 framework: record.framework_id,
                 executor: record.executor_id,
             });
-            place.ok_or_else(|| ConsoleError::NotFound { what: format!("Task '{task}'") })
+            place.ok_or_else(not_found)
         })
     }
 }

@@ -19,7 +19,6 @@ use console_data::{
 };
 use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
 use master_core::Snapshot;
-use model::AgentId;
 use tokio::sync::watch;
 
 pub(crate) use self::rows::{amount_of, task_row};
@@ -137,7 +136,7 @@ impl ClusterConsole {
     fn files_of(&self, agent: &str, path: &str) -> Result<String, ConsoleError> {
         let snapshot = self.published.borrow().clone().ok_or_else(no_leader)?;
         access::check_file(&self.caller, &snapshot, agent, path).map_err(access::refusal)?;
-        let known = snapshot.agents.get(&AgentId::from(agent)).ok_or_else(|| no_agent(agent))?;
+        let known = snapshot.agents.get(agent).ok_or_else(|| no_agent(agent))?;
         Ok(format!(
             "{}://{}/files",
             net::tls::scheme(),
@@ -198,7 +197,7 @@ impl FilesBackend for ClusterConsole {
         executor: String,
     ) -> BackendFuture<'_, SandboxPath> {
         self.read(|snapshot| {
-            snapshot.agents.get(&AgentId::from(agent.as_str())).ok_or_else(|| no_agent(&agent))?;
+            snapshot.agents.get(agent.as_str()).ok_or_else(|| no_agent(&agent))?;
             // An agent serves each sandbox under two paths: the full path, and the short path that is used here.
             Ok(SandboxPath {
                 path: format!("/frameworks/{framework}/executors/{executor}/runs/latest"),

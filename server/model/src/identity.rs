@@ -10,7 +10,7 @@ const ANONYMOUS_CONTAINER: &str = "_app";
 
 /// The id of the task that is the `incarnation`-th run of `instance`.
 pub fn task_of(instance: &InstanceId, incarnation: u64) -> TaskId {
-    TaskId::new(format!("{instance}.{ANONYMOUS_CONTAINER}.{incarnation}"))
+    TaskId::generate(format_args!("{instance}.{ANONYMOUS_CONTAINER}.{incarnation}"))
 }
 
 /// The app that the instance belongs to; `None` if the text is not an instance id.
@@ -34,7 +34,7 @@ pub fn instance_of(task: &TaskId) -> Option<(InstanceId, u64)> {
         Some(_) | None => (text, 1),
     };
     let instance =
-        InstanceId::new(rest.strip_suffix(ANONYMOUS_CONTAINER)?.strip_suffix(['.', '_'])?);
+        InstanceId::named(rest.strip_suffix(ANONYMOUS_CONTAINER)?.strip_suffix(['.', '_'])?)?;
     app_of(&instance)?;
     Some((instance, incarnation))
 }

@@ -166,7 +166,7 @@ impl World {
             Some(Type::Subscribed) => {
                 subscription.is_answered = true;
                 let id = event.subscribed.as_ref().map(|s| s.framework_id.value.as_str());
-                self.batch.framework = id.map(FrameworkId::new);
+                self.batch.framework = id.and_then(FrameworkId::named);
             }
             Some(Type::Offers) => {
                 for offer in event.offers.iter().flat_map(|offers| &offers.offers) {
@@ -189,7 +189,7 @@ impl World {
     }
 
     fn batch_offered(&mut self, message: &v1::Offer) {
-        let offer = offer_from_v1(message);
+        let Some(offer) = offer_from_v1(message) else { return };
         let resources = Resources::parse(RESOURCES).unwrap_or_default();
         let resources = offer.resources.pick(&resources);
         let Some(resources) = resources.filter(|_| self.batch.tasks.len() < self.batch.desired)
@@ -198,7 +198,7 @@ impl World {
             return self.batch_calls(&Call::Decline { offers: vec![offer.id], refuse });
         };
         self.batch.launched += 1;
-        let task = TaskId::new(format!("batch-task-{}", self.batch.launched));
+        let task = TaskId::generate(format_args!("batch-task-{}", self.batch.launched));
         let info = task_info(&task, &offer.agent, &resources, &offer.role);
         let (state, last_update_at) = (TaskState::Staging, self.now);
         let known = BatchTask { agent: offer.agent, state, last_update_at, is_killed: false };

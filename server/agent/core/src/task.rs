@@ -19,6 +19,16 @@ pub struct TaskKey {
     pub task: TaskId,
 }
 
+impl TaskKey {
+    /// The key that a message names; `None` if no task can have it.
+    pub(crate) fn named(framework: &v1::FrameworkId, task: &v1::TaskId) -> Option<Self> {
+        Some(Self {
+            framework: FrameworkId::named(&framework.value)?,
+            task: TaskId::named(&task.value)?,
+        })
+    }
+}
+
 impl std::fmt::Display for TaskKey {
     /// Writes both ids in backquotes, for messages.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

@@ -12,7 +12,7 @@ fn at(seconds: u64) -> Instant {
 }
 
 fn share(framework: &str, role: &str) -> Share {
-    Share { framework: framework.into(), role: role.into() }
+    Share { framework: framework.parse().unwrap(), role: role.into() }
 }
 
 /// Builds a cluster whose agents have 4 CPUs and 1,000 MiB each. All frameworks are active. A framework written as
@@ -20,12 +20,12 @@ fn share(framework: &str, role: &str) -> Share {
 fn cluster(agents: &[&str], frameworks: &[&str]) -> Allocator {
     let mut allocator = Allocator::new(Settings::default());
     for agent in agents {
-        allocator.add_agent((*agent).into(), resources("cpus:4;mem:1000;ports:[1-100]"));
+        allocator.add_agent((*agent).parse().unwrap(), resources("cpus:4;mem:1000;ports:[1-100]"));
     }
     for framework in frameworks {
         let (name, role) = framework.split_once('@').unwrap_or((framework, "*"));
-        allocator.set_framework(name.into(), [Role::from(role)], &BTreeSet::new(), false);
-        allocator.set_framework_active(&name.into(), true);
+        allocator.set_framework(name.parse().unwrap(), [Role::from(role)], &BTreeSet::new(), false);
+        allocator.set_framework_active(&name.parse().unwrap(), true);
     }
     allocator
 }
@@ -424,7 +424,7 @@ fn a_weight_change_applies_to_later_cycles() {
     let ids: Vec<_> = (0..12).map(|n| format!("A{n:02}")).collect();
     let mut allocator = cluster(&[], &["F@a", "G@b"]);
     for id in &ids {
-        allocator.add_agent(id.as_str().into(), resources("cpus:1"));
+        allocator.add_agent(id.parse().unwrap(), resources("cpus:1"));
     }
     let count_for_a =
         |grants: &[Grant]| grants.iter().filter(|g| g.share.role.as_str() == "a").count();
@@ -526,8 +526,8 @@ impl Harness {
     }
 
     fn step(&mut self, step: Step) {
-        let agent = |n: u8| AgentId::from(format!("A{n}"));
-        let framework = |n: u8| FrameworkId::from(format!("F{n}"));
+        let agent = |n: u8| AgentId::generate(format_args!("A{n}"));
+        let framework = |n: u8| FrameworkId::generate(format_args!("F{n}"));
         match step {
             Step::AddAgent(n, cpus) => {
                 let mut total = format!("cpus:{cpus};mem:{}", cpus * 100);

@@ -24,7 +24,7 @@ impl AppsConsole {
         self.scope.as_ref().is_none_or(|scope| {
             let ours = self.marathon.snapshot().and_then(|state| state.framework.clone());
             ours.is_some_and(|ours| ours.as_str() == framework)
-                && scope.shows_task(&TaskId::new(executor))
+                && TaskId::named(executor).is_some_and(|task| scope.shows_task(&task))
         })
     }
 

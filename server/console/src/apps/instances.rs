@@ -139,7 +139,7 @@ pub(super) fn failed(failure: &TaskFailure) -> TaskDetail {
 pub(super) fn from_record(record: TaskRecord) -> TaskDetail {
     let time = |ms: i64| u64::try_from(ms).unwrap_or(0);
     TaskDetail {
-        attempt: attempt(&TaskId::new(record.task_id.as_str())),
+        attempt: TaskId::named(&record.task_id).map_or(1, |task| attempt(&task)),
         row: InstanceRow {
             task: record.task_id,
             host: record.host.unwrap_or_default(),

@@ -45,7 +45,7 @@ impl Core {
         });
         let core = Arc::new(Self(Mutex::new((core, Instant::ZERO))));
         core.apply(Command::Subscribed {
-            framework: FrameworkId::new("F-0000"),
+            framework: FrameworkId::from("F-0000"),
             master: "127.0.0.1:5050".to_owned(),
         });
         core
@@ -89,8 +89,8 @@ impl Core {
     /// Sends the core an offer from `agent`. For every task launched on that offer, reports that the task is running.
     fn run_on(&self, agent: &str) -> Vec<TaskId> {
         let effects = self.apply(Command::Offers(vec![Offer {
-            id: OfferId::new(format!("O-{agent}")),
-            agent: AgentId::new(agent),
+            id: OfferId::generate(format_args!("O-{agent}")),
+            agent: AgentId::named(agent).unwrap(),
             host: format!("host-{agent}").into(),
             resources: Resources::parse("cpus:4;mem:4096;disk:1000;ports:[31000-32000]").unwrap(),
             attributes: Arc::default(),
@@ -143,7 +143,7 @@ impl Core {
 fn update(agent: &str, task: &TaskId, state: TaskState) -> StatusUpdate {
     StatusUpdate {
         task: task.clone(),
-        agent: Some(AgentId::new(agent)),
+        agent: Some(AgentId::named(agent).unwrap()),
         state,
         reason: None,
         message: None,

@@ -59,7 +59,8 @@ async fn recorded(
     let records = history.failed_tasks(framework.as_str(), &prefix, MAX_FAILURES).await?;
     // Another app's task ids may also begin with `prefix`, so check which app each record belongs to.
     let is_ours = |record: &TaskRecord| {
-        instance_of(&TaskId::new(record.task_id.as_str()))
+        TaskId::named(&record.task_id)
+            .and_then(|task| instance_of(&task))
             .is_some_and(|(instance, _)| app_of(&instance).as_ref() == Some(app))
     };
     let rows = records.into_iter().filter(is_ours).map(|record| FailureRow {

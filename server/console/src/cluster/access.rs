@@ -31,7 +31,7 @@ pub(super) fn check_file(
     caller.check_file(path, |sandbox| {
         let mut frameworks = snapshot.frameworks.values().chain(&snapshot.completed_frameworks);
         let framework = frameworks.find(|framework| framework.id.as_str() == sandbox.framework)?;
-        let id = TaskId::from(sandbox.task);
+        let id = TaskId::named(sandbox.task)?;
         let ended = framework.completed_tasks.iter().rev();
         let task = framework.tasks.get(&id).into_iter().chain(ended).find(|task| {
             task.id == id

@@ -223,7 +223,7 @@ pub(super) fn earlier(
     let present: BTreeSet<_> = present.iter().map(key).collect();
     let unknown = earlier.iter().filter(|row| !present.contains(&key(row)));
     let host = |row: &TaskRow| {
-        let agent = snapshot.agents.get(&AgentId::from(row.agent_id.as_str()))?;
+        let agent = snapshot.agents.get(row.agent_id.as_str())?;
         Some(agent.hostname().to_owned())
     };
     unknown.map(|row| TaskRow { host: host(row), ..row.clone() }).collect()
@@ -303,7 +303,7 @@ fn value(attribute: &Attribute) -> String {
 
 /// Details of one agent; `None` when the master does not know it.
 pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Option<AgentDetail> {
-    let id = AgentId::from(id);
+    let id = AgentId::named(id)?;
     let Some(agent) = snapshot.agents.get(&id) else { return absent_agent(snapshot, facts, &id) };
     let is_here = |task: &&Arc<Task>| task.agent == id;
     let live: Vec<&Task> = snapshot

@@ -123,7 +123,7 @@ pub(super) fn roles(snapshot: &Snapshot) -> RoleList {
             weight: role["weight"].as_f64()?,
             is_allowed: snapshot.config.allows_role(name),
             frameworks: ids
-                .filter_map(|id| framework_name(snapshot, &FrameworkId::from(id)))
+                .filter_map(|id| framework_name(snapshot, &FrameworkId::named(id)?))
                 .collect(),
             allocated,
             max_share: max_share(allocated, total),

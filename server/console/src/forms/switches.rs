@@ -63,7 +63,9 @@ fn redirect_target(action: &str, fields: &Fields) -> String {
 }
 
 fn switch(action: &str, fields: &Fields, now_ms: u64) -> Result<Switch, String> {
-    let agent = AgentId::from(fields.get("agent"));
+    let agent = || {
+        AgentId::parse(fields.get("agent")).map_err(|error| format!("this is no agent: {error}"))
+    };
     Ok(match action {
         "mark-gone" | "machines-down" if fields.get("confirmed") != "true" => {
             return Err("tick the box to confirm that tasks will be killed".to_owned());
@@ -71,12 +73,12 @@ fn switch(action: &str, fields: &Fields, now_ms: u64) -> Result<Switch, String> 
         "drain" => {
             let max_grace_period = duration(fields.get("grace"), "the grace period", 1.0)?;
             let mark_gone = Some(fields.get("gone") == "true");
-            Switch::Drain(agent, DrainConfig { max_grace_period, mark_gone })
+            Switch::Drain(agent()?, DrainConfig { max_grace_period, mark_gone })
         }
-        "cancel-drain" => Switch::CancelDrain(agent),
-        "deactivate" => Switch::Deactivate(agent),
-        "reactivate" => Switch::Reactivate(agent),
-        "mark-gone" => Switch::MarkGone(agent),
+        "cancel-drain" => Switch::CancelDrain(agent()?),
+        "deactivate" => Switch::Deactivate(agent()?),
+        "reactivate" => Switch::Reactivate(agent()?),
+        "mark-gone" => Switch::MarkGone(agent()?),
         "add-window" => Switch::AddWindow(window(fields, now_ms)?),
         "cancel-window" => Switch::CancelMaintenance(machines(fields)?),
         "machines-down" => Switch::MachinesDown(machines(fields)?),

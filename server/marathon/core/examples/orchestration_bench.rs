@@ -207,7 +207,7 @@ impl Cluster {
     }
 
     fn subscribe(&mut self) {
-        let framework = FrameworkId::new("F");
+        let framework = FrameworkId::from("F");
         self.send(Command::Subscribed { framework, master: "10.0.0.1:5050".to_owned() });
     }
 
@@ -289,8 +289,8 @@ impl Cluster {
             self.last_id += 1;
             let agent = agent % self.agents;
             Offer {
-                id: OfferId::new(format!("O{}", self.last_id)),
-                agent: AgentId::new(format!("S{agent}")),
+                id: OfferId::generate(format_args!("O{}", self.last_id)),
+                agent: AgentId::generate(format_args!("S{agent}")),
                 host: format!("host{agent}").into(),
                 resources: self.total.clone(),
                 attributes: Arc::new(Attributes::default()),

@@ -36,7 +36,7 @@ impl fmt::Display for DeploymentId {
 }
 
 pub(crate) fn new_instance_id(app: &AppId, wall: Timestamp, entropy: &mut Entropy) -> InstanceId {
-    InstanceId::new(format!("{}.instance-{}", app.safe_path(), entropy.time_uuid(wall)))
+    InstanceId::generate(format_args!("{}.instance-{}", app.safe_path(), entropy.time_uuid(wall)))
 }
 
 /// The result of checking whether a string has the format of a task id.
@@ -100,9 +100,9 @@ mod tests {
     fn task_ids_in_other_formats_have_no_instance() {
         for text in ["", "task", "nginx.f1a121be-2e79-11e8", "nginx.instance-1.web.1", "a.b._app.1"]
         {
-            assert_eq!(instance_of(&TaskId::new(text)), None, "{text}");
+            assert_eq!(TaskId::named(text).and_then(|task| instance_of(&task)), None, "{text}");
         }
-        let without_incarnation = TaskId::new("nginx.instance-c0caec0a._app");
+        let without_incarnation = TaskId::from("nginx.instance-c0caec0a._app");
         assert_eq!(instance_of(&without_incarnation).map(|(_, run)| run), Some(1));
     }
 

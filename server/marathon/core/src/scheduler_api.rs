@@ -96,7 +96,9 @@ fn agent_id(agent: &AgentId) -> v1::AgentId {
 }
 
 /// Converts an offer; resources that are not supported yet, such as volumes, are left out.
-pub fn offer_from_v1(offer: &v1::Offer) -> Offer {
+///
+/// Returns `None` if one of its ids is invalid.
+pub fn offer_from_v1(offer: &v1::Offer) -> Option<Offer> {
     let usable = offer
         .resources
         .iter()
@@ -104,22 +106,22 @@ pub fn offer_from_v1(offer: &v1::Offer) -> Offer {
     let resources =
         usable.fold(Resources::new(), |sum, resource| sum.checked_add(&resource).unwrap_or(sum));
     let role = offer.allocation_info.as_ref().and_then(|info| info.role.as_deref());
-    Offer {
-        id: OfferId::new(offer.id.value.as_str()),
-        agent: AgentId::new(offer.agent_id.value.as_str()),
+    Some(Offer {
+        id: OfferId::named(&offer.id.value)?,
+        agent: AgentId::named(&offer.agent_id.value)?,
         host: Arc::from(offer.hostname.as_str()),
         resources,
         attributes: Arc::new(attributes_from_v1(&offer.attributes)),
         role: role.map_or_else(Role::any, Role::from),
         unavailability: offer.unavailability.as_ref().map(unavailability_from_v1),
-    }
+    })
 }
 
 /// Converts inverse offers; those that name no agent are left out.
 pub fn inverse_offers_from_v1(event: &v1::scheduler::event::InverseOffers) -> Vec<InverseOffer> {
     let offers = event.inverse_offers.iter().filter_map(|offer| {
         Some(InverseOffer {
-            id: OfferId::new(offer.id.value.as_str()),
+            id: OfferId::named(&offer.id.value)?,
             agent: AgentId::parse(&offer.agent_id.as_ref()?.value).ok()?,
             unavailability: unavailability_from_v1(&offer.unavailability),
         })
@@ -141,8 +143,8 @@ pub fn status_from_v1(status: &v1::TaskStatus) -> Option<StatusUpdate> {
     let addresses = addresses.filter_map(|address| address.ip_address.as_ref()?.parse().ok());
     let unreachable = status.unreachable_time.as_ref().map(|time| time.nanoseconds / 1_000_000);
     Some(StatusUpdate {
-        task: TaskId::new(status.task_id.value.as_str()),
-        agent: status.agent_id.as_ref().map(|agent| AgentId::new(agent.value.as_str())),
+        task: TaskId::named(&status.task_id.value)?,
+        agent: status.agent_id.as_ref().and_then(|agent| AgentId::named(&agent.value)),
         state: TaskState::from_number(status.state)?,
         reason: reason.map(|reason| reason.as_str_name().to_owned()),
         message: status.message.clone(),
@@ -199,7 +201,7 @@ mod tests {
                     "ranges": {"range": [{"begin": 31000, "end": 32000}]}}]
         }))
         .unwrap();
-        let offer = offer_from_v1(&offer);
+        let offer = offer_from_v1(&offer).unwrap();
         assert_eq!(
             offer.resources,
             Resources::parse("cpus:4;cpus(db):2;ports:[31000-32000]").unwrap()
@@ -260,27 +262,30 @@ mod tests {
 
     #[test]
     fn calls_round_trip_through_the_wire_format() {
-        let framework = FrameworkId::new("M-0000");
+        let framework = FrameworkId::from("M-0000");
         let calls = [
             (Call::Revive, "REVIVE"),
             (Call::Suppress, "SUPPRESS"),
-            (Call::Reconcile(vec![(TaskId::new("t"), Some(AgentId::new("S")))]), "RECONCILE"),
-            (Call::Kill { task: TaskId::new("t"), agent: None }, "KILL"),
+            (Call::Reconcile(vec![(TaskId::from("t"), Some(AgentId::from("S")))]), "RECONCILE"),
+            (Call::Kill { task: TaskId::from("t"), agent: None }, "KILL"),
             (
-                Call::Decline { offers: vec![OfferId::new("O")], refuse: Duration::from_secs(120) },
+                Call::Decline {
+                    offers: vec![OfferId::from("O")],
+                    refuse: Duration::from_secs(120),
+                },
                 "DECLINE",
             ),
             (
                 Call::Acknowledge {
-                    agent: AgentId::new("S"),
-                    task: TaskId::new("t"),
+                    agent: AgentId::from("S"),
+                    task: TaskId::from("t"),
                     uuid: Arc::from([7_u8; 16]),
                 },
                 "ACKNOWLEDGE",
             ),
             (
                 Call::Accept {
-                    offer: OfferId::new("O"),
+                    offer: OfferId::from("O"),
                     launches: Vec::new(),
                     refuse: Duration::ZERO,
                 },

@@ -97,7 +97,7 @@ fn of_task(update: &StatusUpdate) -> Option<Line<'_>> {
         let reason = if update.message.is_empty() { "no reason given" } else { &update.message };
         format!("task {task} on {host} failed ({state}): {reason}")
     } else if state == "TASK_RUNNING" {
-        match identity::instance_of(&TaskId::new(task.as_str())) {
+        match TaskId::named(task).and_then(|task| identity::instance_of(&task)) {
             Some((_, run @ 2..)) => {
                 format!("task {task} is running on {host} and replaces run {}", run - 1)
             }

@@ -228,22 +228,24 @@ fn framework_message(message: &v1::scheduler::event::Message) -> Event {
 fn command(event: v1::scheduler::Event, address: &str) -> Result<Option<Command>, String> {
     let kind = event.r#type.and_then(|kind| Type::try_from(kind).ok()).unwrap_or(Type::Unknown);
     Ok(match kind {
-        Type::Subscribed => event.subscribed.map(|subscribed| Command::Subscribed {
-            framework: FrameworkId::new(subscribed.framework_id.value),
-            master: address.to_owned(),
+        Type::Subscribed => event
+            .subscribed
+            .and_then(|subscribed| FrameworkId::named(&subscribed.framework_id.value))
+            .map(|framework| Command::Subscribed { framework, master: address.to_owned() }),
+        Type::Offers => event.offers.map(|offers| {
+            Command::Offers(offers.offers.iter().filter_map(offer_from_v1).collect())
         }),
-        Type::Offers => event
-            .offers
-            .map(|offers| Command::Offers(offers.offers.iter().map(offer_from_v1).collect())),
         Type::Rescind => {
-            event.rescind.map(|rescind| Command::Rescinded(OfferId::new(rescind.offer_id.value)))
+            event.rescind.and_then(|it| OfferId::named(&it.offer_id.value)).map(Command::Rescinded)
         }
         Type::InverseOffers => {
             event.inverse_offers.as_ref().map(inverse_offers_from_v1).map(Command::InverseOffers)
         }
-        Type::RescindInverseOffer => event.rescind_inverse_offer.as_ref().map(|rescind| {
-            Command::InverseOfferRescinded(OfferId::new(rescind.inverse_offer_id.value.as_str()))
-        }),
+        Type::RescindInverseOffer => event
+            .rescind_inverse_offer
+            .as_ref()
+            .and_then(|it| OfferId::named(&it.inverse_offer_id.value))
+            .map(Command::InverseOfferRescinded),
         Type::Update => event
             .update
             .and_then(|update| status_from_v1(&update.status))

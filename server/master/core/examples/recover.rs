@@ -100,7 +100,7 @@ impl Cluster {
         let mut writes = Vec::new();
         for agent in 0..size.agents {
             let record = AgentRecord {
-                id: format!("m-S{agent}").into(),
+                id: model::AgentId::generate(format_args!("m-S{agent}")),
                 description: description(agent)?,
                 nonce: Bytes::from(format!("nonce-{agent}")),
                 admitted_at: wall(),
@@ -109,7 +109,7 @@ impl Cluster {
             writes.push(record.put());
         }
         for framework in 0..size.frameworks {
-            let id = framework_id(framework).value.into();
+            let id = framework_id(framework).value.parse().expect("the id is generated");
             let info = framework_info(framework);
             writes.push(FrameworkRecord { id, info, epoch: 7, registered_at: wall() }.put());
         }

@@ -20,7 +20,7 @@ impl Master {
         call: Call,
         allowed_users: Option<&BTreeSet<String>>,
     ) {
-        let id = call.framework_id.as_ref().map(|id| FrameworkId::from(id.value.as_str()));
+        let id = call.framework_id.as_ref().and_then(|id| FrameworkId::named(&id.value));
         let checked = match &id {
             Some(id) => self.check_caller(id, stream).map(|()| id),
             None => Err(Refusal::FrameworkUnknown),

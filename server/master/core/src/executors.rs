@@ -16,10 +16,10 @@ const SHUTDOWN_GRACE_NANOS: i64 = 3_000_000_000;
 impl Master {
     /// Shuts down an executor, and its task with it.
     pub(crate) fn shutdown_executor(&mut self, framework: &FrameworkId, call: &call::Shutdown) {
-        let agent = AgentId::from(call.agent_id.value.as_str());
-        let id = TaskId::from(call.executor_id.value.as_str());
+        let agent = &call.agent_id.value;
+        let Some(id) = TaskId::named(&call.executor_id.value) else { return };
         let task = self.frameworks.task(framework, &id);
-        if task.is_none_or(|task| task.agent != agent || task.state.is_terminal()) {
+        if task.is_none_or(|task| task.agent.as_str() != agent || task.state.is_terminal()) {
             debug!(task.id = %id, "agent `{agent}` has no executor `{id}` to shut down");
             return;
         }
@@ -31,7 +31,7 @@ impl Master {
     /// Counts a message to an executor. The built-in executors ignore messages.
     pub(crate) fn message_executor(&mut self, call: &call::Message) {
         self.counters.messages_framework_to_executor += 1;
-        let agent = self.agents.get(&AgentId::from(call.agent_id.value.as_str()));
+        let agent = AgentId::named(&call.agent_id.value).and_then(|id| self.agents.get(&id));
         if agent.is_some_and(|agent| agent.is_connected()) {
             self.counters.valid_framework_to_executor_messages += 1;
         } else {

@@ -173,9 +173,10 @@ impl Cluster {
         let tasks = held.iter().map(|(info, state)| {
             let framework = FrameworkId::from("m-0000");
             let mut task = crate::Task::launched(
+                TaskId::parse(&info.task_id.value).unwrap(),
                 info,
                 &framework,
-                &agent.into(),
+                &agent.parse().unwrap(),
                 &model::Role::any(),
                 Resources::new(),
             );
@@ -197,7 +198,7 @@ impl Cluster {
     /// Returns the port that the master has recorded for the agent. If the master does not know the agent, derives a
     /// port from the agent's id.
     fn port_of(&self, agent: &str) -> i32 {
-        let (id, agents) = (AgentId::from(agent), &self.master.agents);
+        let (id, agents) = (AgentId::named(agent).unwrap(), &self.master.agents);
         let registered = agents.get(&id).map(|agent| agent.port());
         let recovered = agents.recovered.get(&id).map(|record| record.description.address.port);
         let unreachable = agents.unreachable.get(&id).map(|a| a.record.description.address.port);
@@ -279,7 +280,7 @@ impl Cluster {
 
     /// Sends a status update from the agent, with a uuid derived from `n`.
     pub(crate) fn update(&mut self, agent: &str, id: &str, state: TaskState, n: u8) -> Vec<Effect> {
-        let link = self.master.agents.get(&agent.into()).unwrap().link.unwrap();
+        let link = self.master.agents.get(&agent.parse().unwrap()).unwrap().link.unwrap();
         let status = TaskStatus {
             task_id: pb::TaskId { value: id.into() },
             state: state.number(),
@@ -361,7 +362,7 @@ impl Cluster {
     }
 
     pub(crate) fn close_link(&mut self, agent: &str) -> Vec<Effect> {
-        let link = self.master.agents.get(&agent.into()).unwrap().link.unwrap();
+        let link = self.master.agents.get(&agent.parse().unwrap()).unwrap().link.unwrap();
         self.apply(Command::LinkClosed { link })
     }
 
@@ -370,12 +371,12 @@ impl Cluster {
     }
 
     pub(crate) fn get_task(&self, id: &str) -> Arc<crate::Task> {
-        let task = self.master.frameworks.task(&"m-0000".into(), &TaskId::from(id));
+        let task = self.master.frameworks.task(&"m-0000".into(), &TaskId::named(id).unwrap());
         Arc::clone(task.unwrap_or_else(|| panic!("unknown task {id}")))
     }
 
     pub(crate) fn get_agent(&self, id: &str) -> Arc<crate::Agent> {
-        let agent = self.master.agents.get(&AgentId::from(id));
+        let agent = self.master.agents.get(&AgentId::named(id).unwrap());
         Arc::clone(agent.unwrap_or_else(|| panic!("agent {id} is not registered")))
     }
 

@@ -96,7 +96,7 @@ impl Harness {
     }
 
     fn call_as_framework(&mut self, framework: &str, call: Call) -> Vec<Effect> {
-        let known = self.cluster.master.frameworks.get(&framework.into());
+        let known = self.cluster.master.frameworks.get(&framework.parse().unwrap());
         let stream = known.and_then(|framework| framework.stream().cloned());
         self.cluster.call_as(stream, framework, call)
     }
@@ -198,10 +198,10 @@ impl Harness {
         let agent = pick(&known, n.into()).unwrap_or_else(|| "nobody".to_owned());
         self.cluster.operate(match kind {
             0 => weights(&[("web", f64::from(n))]),
-            1 => Switch::MarkGone(agent.into()),
-            2 => Switch::Deactivate(agent.into()),
-            3 if n.is_multiple_of(2) => Switch::CancelDrain(agent.into()),
-            3 => Switch::Reactivate(agent.into()),
+            1 => Switch::MarkGone(agent.parse().unwrap()),
+            2 => Switch::Deactivate(agent.parse().unwrap()),
+            3 if n.is_multiple_of(2) => Switch::CancelDrain(agent.parse().unwrap()),
+            3 => Switch::Reactivate(agent.parse().unwrap()),
             4 | 5 => drain(&agent, Some(n.into()), kind == 5),
             6 | 7 => schedule(vec![node()], n.into()),
             8 => no_schedule(),
@@ -210,7 +210,7 @@ impl Harness {
         });
         // An agent that is shut down gives up its tasks and its id.
         let agents = &self.cluster.master.agents;
-        self.held.retain(|id, _| agents.description(&id.as_str().into()).is_some());
+        self.held.retain(|id, _| agents.description(&id.parse().unwrap()).is_some());
     }
 
     fn answer(&mut self, n: usize) {

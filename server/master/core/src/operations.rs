@@ -27,8 +27,8 @@ impl Master {
         &self,
         operation: &call::reconcile_operations::Operation,
     ) -> OperationState {
-        let Some(agent) = &operation.agent_id else { return OperationState::OperationUnknown };
-        let agent = AgentId::from(agent.value.as_str());
+        let agent = operation.agent_id.as_ref().and_then(|agent| AgentId::named(&agent.value));
+        let Some(agent) = agent else { return OperationState::OperationUnknown };
         if self.agents.recovered.contains_key(&agent) {
             OperationState::OperationRecovering
         } else if self.agents.unreachable.contains_key(&agent) {

@@ -118,19 +118,19 @@ impl Record {
     pub fn read(path: &str, value: &[u8]) -> Result<Self, UnreadableRecord> {
         let format = |source| UnreadableRecord::Format { path: path.to_owned(), source };
         let message = |source| UnreadableRecord::Message { path: path.to_owned(), source };
-        if let Some(id) = path.strip_prefix(AGENTS) {
+        if let Some(id) = path.strip_prefix(AGENTS).and_then(AgentId::named) {
             let StoredAgent::V1 { description, nonce, admitted_at, admission } =
                 postcard::from_bytes(value).map_err(format)?;
             let description = AgentDescription::decode(description.as_slice()).map_err(message)?;
-            let (id, nonce) = (AgentId::new(id), Bytes::from(nonce));
+            let nonce = Bytes::from(nonce);
             let record = AgentRecord { id, description, nonce, admitted_at, admission };
             return Ok(Self::Agent(Box::new(record)));
         }
-        if let Some(id) = path.strip_prefix(FRAMEWORKS) {
+        if let Some(id) = path.strip_prefix(FRAMEWORKS).and_then(FrameworkId::named) {
             let StoredFramework::V1 { info, epoch, registered_at } =
                 postcard::from_bytes(value).map_err(format)?;
             let info = FrameworkInfo::decode(info.as_slice()).map_err(message)?;
-            let record = FrameworkRecord { id: FrameworkId::new(id), info, epoch, registered_at };
+            let record = FrameworkRecord { id, info, epoch, registered_at };
             return Ok(Self::Framework(Box::new(record)));
         }
         SwitchRecord::read(path, value).map(Self::Switch)

@@ -45,6 +45,7 @@ pub struct Task {
 impl Task {
     /// Creates a task that is about to be sent to its agent.
     pub(crate) fn launched(
+        id: TaskId,
         info: &TaskInfo,
         framework: &FrameworkId,
         agent: &AgentId,
@@ -68,7 +69,7 @@ impl Task {
             ..pb::Task::default()
         };
         Self {
-            id: TaskId::from(info.task_id.value.as_str()),
+            id,
             framework: framework.clone(),
             agent: agent.clone(),
             role: role.clone(),
@@ -84,6 +85,7 @@ impl Task {
 
     /// Creates a task reported by a re-registering agent.
     pub(crate) fn reported(
+        (framework, id): (FrameworkId, TaskId),
         mut message: pb::Task,
         agent: &AgentId,
         resources: Resources,
@@ -100,8 +102,8 @@ impl Task {
             .take()
             .and_then(|uuid| Some((TaskState::from_number(message.status_update_state?)?, uuid)));
         let mut task = Self {
-            id: TaskId::from(message.task_id.value.as_str()),
-            framework: FrameworkId::from(message.framework_id.value.as_str()),
+            id,
+            framework,
             agent: agent.clone(),
             role,
             resources,

@@ -1,6 +1,6 @@
 //! Scheduler events, and task status updates that originate in the master.
 
-use model::{AgentId, TaskId, TaskState, Timestamp};
+use model::{TaskState, Timestamp};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::{TaskStatus, task_status};
 
@@ -27,8 +27,8 @@ impl MasterStatus {
     /// Builds the status. It has no uuid, so frameworks do not acknowledge it.
     pub(crate) fn status(
         self,
-        task: &TaskId,
-        agent: Option<&AgentId>,
+        task: &str,
+        agent: Option<&str>,
         is_partition_aware: bool,
         wall: Timestamp,
     ) -> TaskStatus {
@@ -40,12 +40,12 @@ impl MasterStatus {
             !is_partition_aware && self.reason == task_status::Reason::AgentRemovedByOperator;
         let reason = if is_too_new { task_status::Reason::AgentRemoved } else { self.reason };
         TaskStatus {
-            task_id: pb::TaskId { value: task.to_string() },
+            task_id: pb::TaskId { value: task.to_owned() },
             state: state.number(),
             message: Some(self.message),
             source: Some(task_status::Source::Master.into()),
             reason: Some(reason.into()),
-            agent_id: agent.map(|agent| pb::AgentId { value: agent.to_string() }),
+            agent_id: agent.map(|agent| pb::AgentId { value: agent.to_owned() }),
             timestamp: Some(wall.as_secs_f64()),
             unreachable_time: self.unreachable_since.map(time_info),
             ..TaskStatus::default()

@@ -33,7 +33,7 @@ pub(super) struct Candidate {
 
 /// Creates a master id. Each leadership term gets a new one, so ids generated in different terms never collide.
 pub(super) fn new_id() -> MasterId {
-    MasterId::new(uuid::Uuid::new_v4().to_string())
+    MasterId::generate(format_args!("{}", uuid::Uuid::new_v4()))
 }
 
 impl leader::Candidate for Candidate {

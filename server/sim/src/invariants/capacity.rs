@@ -107,7 +107,7 @@ mod tests {
             let template = instances.values().next().unwrap();
             let desired = more.apps[app].definition.spec.instances();
             for number in 0..=desired {
-                let id = InstanceId::new(format!("{}-{number}", template.id));
+                let id = InstanceId::generate(format_args!("{}-{number}", template.id));
                 let condition = Condition::Running;
                 let copy = Instance {
                     id: id.clone(),

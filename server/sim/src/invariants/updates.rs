@@ -100,8 +100,8 @@ impl World {
     pub(crate) fn note_update(&mut self, machine: usize, update: &UpdateStatus) {
         let Some(agent) = &self.machines[machine].agent else { return };
         let key = TaskKey {
-            framework: update.framework_id.value.as_str().into(),
-            task: update.status.task_id.value.as_str().into(),
+            framework: update.framework_id.value.parse().expect("the simulation uses valid ids"),
+            task: update.status.task_id.value.parse().expect("the simulation uses valid ids"),
         };
         let snapshot = agent.driver.pipeline.core().snapshot();
         let Some(task) = snapshot.tasks.get(&key) else { return };

@@ -29,7 +29,10 @@ pub(crate) struct Container {
 
 impl Container {
     pub(crate) fn task(&self) -> TaskId {
-        TaskId::new(self.spec.labels.get("ekiden.task").map_or("", String::as_str))
+        TaskId::generate(format_args!(
+            "{}",
+            self.spec.labels.get("ekiden.task").map_or("", String::as_str)
+        ))
     }
 
     pub(crate) fn is_running(&self) -> bool {
@@ -173,7 +176,8 @@ impl World {
         }
         let task = spec.labels.get("ekiden.task").cloned().unwrap_or_default();
         self.trace.note(self.now, || format!("engine {machine}: creates {} for {task}", spec.name));
-        let violation = self.check.started.created(&TaskId::new(task), &spec.name);
+        let violation =
+            self.check.started.created(&TaskId::generate(format_args!("{task}")), &spec.name);
         let container =
             Container { state: FoundState::Created, status: 0, is_unhealthy: false, run: 0, spec };
         containers.insert(container.spec.name.clone(), container);

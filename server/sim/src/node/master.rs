@@ -37,7 +37,7 @@ impl World {
     pub(crate) fn lead_mesos(&mut self, node: usize, fence: Fence, state: &Loaded) {
         self.last_id += 1;
         let leadership = self.last_id;
-        let id = MasterId::new(format!("M{leadership}"));
+        let id = MasterId::generate(format_args!("M{leadership}"));
         self.check.epochs.elected(id.as_str(), fence.epoch);
         let info = MasterInfo { id: id.to_string(), port: 5_050, ..MasterInfo::default() };
         let config = Config::new(info, fence.epoch);

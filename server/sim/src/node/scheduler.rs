@@ -244,22 +244,23 @@ fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
     let kind = event.r#type.and_then(|kind| Type::try_from(kind).ok()).unwrap_or(Type::Unknown);
     Ok(match kind {
         Type::Subscribed => event.subscribed.as_ref().map(|subscribed| Command::Subscribed {
-            framework: FrameworkId::new(subscribed.framework_id.value.as_str()),
+            framework: FrameworkId::generate(format_args!("{}", subscribed.framework_id.value)),
             master: "10.0.0.1:5050".to_owned(),
         }),
-        Type::Offers => event
-            .offers
-            .as_ref()
-            .map(|offers| Command::Offers(offers.offers.iter().map(offer_from_v1).collect())),
-        Type::Rescind => event
-            .rescind
-            .as_ref()
-            .map(|rescind| Command::Rescinded(OfferId::new(rescind.offer_id.value.as_str()))),
+        Type::Offers => event.offers.as_ref().map(|offers| {
+            Command::Offers(offers.offers.iter().filter_map(offer_from_v1).collect())
+        }),
+        Type::Rescind => event.rescind.as_ref().map(|rescind| {
+            Command::Rescinded(OfferId::generate(format_args!("{}", rescind.offer_id.value)))
+        }),
         Type::InverseOffers => {
             event.inverse_offers.as_ref().map(inverse_offers_from_v1).map(Command::InverseOffers)
         }
         Type::RescindInverseOffer => event.rescind_inverse_offer.as_ref().map(|rescind| {
-            Command::InverseOfferRescinded(OfferId::new(rescind.inverse_offer_id.value.as_str()))
+            Command::InverseOfferRescinded(OfferId::generate(format_args!(
+                "{}",
+                rescind.inverse_offer_id.value
+            )))
         }),
         Type::Update => event
             .update

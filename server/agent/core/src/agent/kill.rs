@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use model::{ContainerId, FrameworkId, Instant, TaskId, TaskState, Timestamp};
+use model::{ContainerId, FrameworkId, Instant, TaskState, Timestamp};
 use proto::link::KillTask;
 use proto::mesos::v1;
 use proto::mesos::v1::framework_info::capability::Type as Capability;
@@ -22,9 +22,8 @@ const STOP_RETRY_DELAY: Duration = Duration::from_secs(5);
 
 impl Agent {
     pub(super) fn kill_task(&mut self, now: Instant, request: &KillTask) -> Vec<Effect> {
-        let key = TaskKey {
-            framework: FrameworkId::new(request.framework_id.value.as_str()),
-            task: TaskId::new(request.task_id.value.as_str()),
+        let Some(key) = TaskKey::named(&request.framework_id, &request.task_id) else {
+            return Vec::new();
         };
         let Some(task) = self.tasks.get(&key) else {
             let text = "The agent does not know this task";

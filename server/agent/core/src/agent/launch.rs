@@ -32,16 +32,12 @@ impl Agent {
             match (FrameworkId::parse(framework), TaskId::parse(&request.task.task_id.value)) {
                 (Ok(framework), Ok(task)) => (framework, task),
                 (Err(invalid), _) | (_, Err(invalid)) => {
-                    let key = TaskKey {
-                        framework: framework.into(),
-                        task: request.task.task_id.value.as_str().into(),
-                    };
                     let change = StatusChange::from_agent(
                         TaskState::Error,
                         Reason::TaskInvalid,
                         format!("Invalid id: {invalid}"),
                     );
-                    return self.update_unknown_task(&key, change);
+                    return self.update_about(framework, &request.task.task_id.value, change);
                 }
             };
         let key = TaskKey { framework, task };
@@ -93,7 +89,7 @@ impl Agent {
         if let Some(ended) = self.completed.get_mut(&key.framework) {
             ended.retain(|task| *task != key.task);
         }
-        let container = ContainerId::new(self.uuids.next_text());
+        let container = ContainerId::generate(format_args!("{}", self.uuids.next_text()));
         let stored_info = request.task.without_secret_values();
         effects.push(Self::journal(Entry::Taken {
             framework: key.framework.clone(),

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{AgentId, Epoch, Instant};
+use model::{AgentId, Epoch, FrameworkId, Instant};
 use proto::link::{
     AgentDescription, AgentFrame, HeldTask, MasterFrame, Pong, Refused, Register, Reregister,
     Terms, agent_frame, master_frame, refused,
@@ -249,7 +249,13 @@ impl Agent {
         match frame.body {
             Some(master_frame::Body::Refused(refused)) => self.refused(now, connection, refused),
             Some(master_frame::Body::Registered(response)) => {
-                let id = AgentId::new(response.agent_id.value);
+                let Some(id) = AgentId::named(&response.agent_id.value) else {
+                    return self.close(
+                        connection,
+                        "the master assigned an invalid id".to_owned(),
+                        None,
+                    );
+                };
                 if self.id.is_some() {
                     return self.close(
                         connection,
@@ -347,7 +353,8 @@ impl Agent {
                 self.update_framework(update.framework)
             }
             Some(master_frame::Body::ShutdownFramework(request)) => {
-                self.shut_down_framework(now, &request.framework_id.value.into())
+                let framework = FrameworkId::named(&request.framework_id.value);
+                framework.map(|id| self.shut_down_framework(now, &id)).unwrap_or_default()
             }
             Some(master_frame::Body::UpdateDrain(update)) => self.update_drain(now, update),
             Some(master_frame::Body::Shutdown(request)) => {

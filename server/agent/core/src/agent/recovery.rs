@@ -149,7 +149,7 @@ impl Agent {
             Entry::Follows { epoch } => self.epoch = self.epoch.max(epoch),
             Entry::Framework { info } => {
                 let info: v1::FrameworkInfo = info.read()?;
-                let id = info.id.as_ref().map(|id| FrameworkId::new(id.value.as_str()));
+                let id = info.id.as_ref().and_then(|id| FrameworkId::named(&id.value));
                 if let Some(id) = id {
                     // In the journal, a framework record that follows that framework's shutdown record means that the
                     // framework is active again.
@@ -224,7 +224,9 @@ impl Agent {
                 "a task was accepted before the agent was registered".to_owned(),
             ));
         };
-        let key = TaskKey { framework, task: TaskId::new(info.task_id.value.as_str()) };
+        let task = TaskId::named(&info.task_id.value)
+            .ok_or_else(|| UnreadableRecord("a task has an invalid id".to_owned()))?;
+        let key = TaskKey { framework, task };
         if let Some(ended) = self.completed.get_mut(&key.framework) {
             ended.retain(|task| *task != key.task);
         }

@@ -40,7 +40,7 @@ impl Agent {
         let change = self.repeat_checks(key, StatusChange { addresses, ..change });
         let new_state = change.state;
         let is_shut_down = self.ended_frameworks.contains(&key.framework);
-        let status = self.status(key, Some(container), change);
+        let status = self.status(key.task.as_str(), Some(container), change);
         let journal = Self::journal(Entry::updated(key, &status));
         if new_state.is_terminal() {
             *self.ended.entry(new_state).or_default() += 1;
@@ -73,15 +73,29 @@ impl Agent {
         key: &TaskKey,
         change: StatusChange,
     ) -> Vec<Effect> {
+        self.update_about(key.framework.as_str(), key.task.as_str(), change)
+    }
+
+    /// Like [`Self::update_unknown_task`], for ids that may be invalid.
+    pub(super) fn update_about(
+        &mut self,
+        framework: &str,
+        task: &str,
+        change: StatusChange,
+    ) -> Vec<Effect> {
         let latest_state = change.state.number();
-        let status = self.status(key, None, change);
-        let body = UpdateStatus { framework_id: framework_id(key), status, latest_state };
+        let status = self.status(task, None, change);
+        let body = UpdateStatus {
+            framework_id: v1::FrameworkId { value: framework.to_owned() },
+            status,
+            latest_state,
+        };
         self.send(agent_frame::Body::UpdateStatus(body)).into_iter().collect()
     }
 
     fn status(
         &mut self,
-        key: &TaskKey,
+        task: &str,
         container: Option<String>,
         change: StatusChange,
     ) -> v1::TaskStatus {
@@ -92,7 +106,7 @@ impl Agent {
             change.addresses
         };
         v1::TaskStatus {
-            task_id: v1::TaskId { value: key.task.to_string() },
+            task_id: v1::TaskId { value: task.to_owned() },
             state: change.state.number(),
             message: change.message,
             source: Some(change.source as i32),
@@ -100,7 +114,7 @@ impl Agent {
             data: change.data,
             agent_id: self.id.as_ref().map(|id| v1::AgentId { value: id.to_string() }),
             // Compat: as in Mesos, the executor of a task has the task's id.
-            executor_id: Some(v1::ExecutorId { value: key.task.to_string() }),
+            executor_id: Some(v1::ExecutorId { value: task.to_owned() }),
             timestamp: Some(self.wall.as_secs_f64()),
             uuid: Some(Bytes::copy_from_slice(&self.uuids.next())),
             container_status: container.map(|value| container_status(value, addresses)),
@@ -116,10 +130,7 @@ impl Agent {
         now: Instant,
         ack: &AcknowledgeUpdate,
     ) -> Vec<Effect> {
-        let key = TaskKey {
-            framework: FrameworkId::new(ack.framework_id.value.as_str()),
-            task: ack.task_id.value.as_str().into(),
-        };
+        let Some(key) = TaskKey::named(&ack.framework_id, &ack.task_id) else { return Vec::new() };
         let Some(task) = self.task_mut(&key) else {
             return Vec::new();
         };
@@ -231,7 +242,7 @@ impl Agent {
     }
 
     pub(super) fn update_framework(&mut self, info: v1::FrameworkInfo) -> Vec<Effect> {
-        let Some(id) = info.id.as_ref().map(|id| FrameworkId::new(id.value.as_str())) else {
+        let Some(id) = info.id.as_ref().and_then(|id| FrameworkId::named(&id.value)) else {
             return Vec::new();
         };
         match self.frameworks.get(&id) {

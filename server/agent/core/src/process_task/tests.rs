@@ -6,7 +6,7 @@ use super::*;
 use crate::fixtures::{marathon, nginx_task, scalar_resource, settings, shell_task};
 
 fn spec_with(task: &TaskInfo, settings: &Settings) -> Result<ProcessSpec, Refusal> {
-    let key = TaskKey { framework: "F".into(), task: task.task_id.value.as_str().into() };
+    let key = TaskKey { framework: "F".into(), task: task.task_id.value.parse().unwrap() };
     let framework = marathon();
     process_spec(
         task,

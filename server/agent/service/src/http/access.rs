@@ -8,6 +8,7 @@ use std::sync::Arc;
 use agent_core::{Snapshot, Task, TaskKey};
 use axum::extract::Request;
 use model::users::user_of;
+use model::{FrameworkId, TaskId};
 use proto::mesos::v1::ContainerId;
 use proto::mesos::v1::agent::Call;
 use proto::mesos::v1::agent::call::Type;
@@ -149,7 +150,10 @@ fn check_task(
 
 fn check_file(caller: &Caller, path: &str, all: &Snapshot) -> Result<(), Forbidden> {
     caller.check_file(path, |sandbox| {
-        let key = TaskKey { framework: sandbox.framework.into(), task: sandbox.task.into() };
+        let key = TaskKey {
+            framework: FrameworkId::named(sandbox.framework)?,
+            task: TaskId::named(sandbox.task)?,
+        };
         let task = all.tasks.get(&key)?;
         // The sandbox may belong to an earlier task with the same id, which may have run as a different user. In that
         // case, treat the user as unknown.

@@ -9,7 +9,7 @@ use crate::tests::small_disk::SmallDisk;
 fn acknowledged(task: &str, uuid: u8) -> Record {
     Record::V1(Entry::Acknowledged {
         framework: "F".into(),
-        task: task.into(),
+        task: task.parse().unwrap(),
         uuid: vec![uuid; 16],
     })
 }

@@ -10,7 +10,7 @@ use super::*;
 fn probe(action: ProbeAction, timeout: Option<Duration>) -> Probe {
     Probe {
         task: TaskKey { framework: "F".into(), task: "t".into() },
-        container: ContainerId::new("c"),
+        container: ContainerId::from("c"),
         name: "mesos-S0.c".to_owned(),
         kind: CheckKind::Health,
         number: 3,

@@ -24,8 +24,8 @@ fn constrained(constraint: Value) -> VersionedRunSpec {
 
 fn offer(host: &str, attributes: &str) -> Offer {
     Offer {
-        id: OfferId::new("O"),
-        agent: AgentId::new(format!("S-{host}")),
+        id: OfferId::from("O"),
+        agent: AgentId::generate(format_args!("S-{host}")),
         host: host.into(),
         resources: Resources::parse("cpus:2;mem:64;ports:[31000-31001]").unwrap(),
         attributes: Arc::new(Attributes::parse(attributes).unwrap()),
@@ -36,7 +36,7 @@ fn offer(host: &str, attributes: &str) -> Offer {
 
 /// An instance that runs on the agent of `offer`.
 fn on(offer: &Offer) -> Instance {
-    let id = InstanceId::new("a.instance-1");
+    let id = InstanceId::from("a.instance-1");
     let task = Task {
         id: identity::task_of(&id, 1),
         agent: offer.agent.clone(),

@@ -71,7 +71,7 @@ impl Path {
             ["changes", version] => Self::Change(time(version)?),
             ["changes", version, part] => Self::ChangePart(time(version)?, part.parse().ok()?),
             ["strategies", app] => Self::Strategy(parse_id(app)?),
-            ["vacating", agent] => Self::Vacating(AgentId::new(agent)),
+            ["vacating", agent] => Self::Vacating(AgentId::named(agent)?),
             ["pauses", id] => Self::Pause(DeploymentId::new(id)),
             ["stages", id, app] => Self::Stage(DeploymentId::new(id), parse_id(app)?),
             ["documents", number] => Self::Document(number.parse().ok()?),

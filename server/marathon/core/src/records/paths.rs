@@ -35,7 +35,7 @@ impl Path {
             ["apps", safe, "versions", millis] => {
                 Self::Version(parse_id(safe)?, Timestamp::from_millis(millis.parse().ok()?))
             }
-            ["instances", id] => Self::Instance(InstanceId::new(*id)),
+            ["instances", id] => Self::Instance(InstanceId::named(id)?),
             ["deployments", id] => Self::Deployment(DeploymentId::new(*id)),
             ["deployments", id, part] => {
                 Self::DeploymentPart(DeploymentId::new(*id), part.parse().ok()?)

@@ -25,7 +25,7 @@ fn every_path_round_trips() {
             Path::Version(id("/web/nginx"), Timestamp::from_millis(7)),
             "/marathon/apps/web_nginx/versions/7",
         ),
-        (Path::Instance(InstanceId::new("a.instance-1")), "/marathon/instances/a.instance-1"),
+        (Path::Instance(InstanceId::from("a.instance-1")), "/marathon/instances/a.instance-1"),
         (Path::Deployment(DeploymentId::new("d")), "/marathon/deployments/d"),
         (Path::DeploymentPart(DeploymentId::new("d"), 12), "/marathon/deployments/d/12"),
     ];
@@ -40,7 +40,7 @@ fn every_path_round_trips() {
 
 #[test]
 fn an_instance_round_trips() {
-    let id = InstanceId::new("web_nginx.instance-c0caec0a");
+    let id = InstanceId::from("web_nginx.instance-c0caec0a");
     let at = Timestamp::from_millis(1_700_000_000_000);
     let instance = Instance {
         app: identity::app_of(&id).unwrap(),
@@ -50,8 +50,8 @@ fn an_instance_round_trips() {
         since: at,
         incarnation: 3,
         task: Some(Task {
-            id: TaskId::new("web_nginx.instance-c0caec0a._app.3"),
-            agent: AgentId::new("M-S0"),
+            id: TaskId::from("web_nginx.instance-c0caec0a._app.3"),
+            agent: AgentId::from("M-S0"),
             host: "10.0.0.11".into(),
             attributes: Arc::new(Attributes::parse("rack:a;level:4").unwrap()),
             role: Role::any(),
@@ -91,11 +91,11 @@ fn records_from_the_first_release_are_still_readable() {
     let root = Bytes::from_static(&[0, 128, 208, 149, 255, 188, 49]);
     assert_eq!(read("/marathon/root", &root), Ok(Timestamp::from_millis(850_000_000_000)));
     let framework = Bytes::from_static(b"\x00\x06M-0000");
-    assert_eq!(read("/marathon/framework", &framework), Ok(FrameworkId::new("M-0000")));
+    assert_eq!(read("/marathon/framework", &framework), Ok(FrameworkId::from("M-0000")));
 
     let path = "/marathon/instances/nginx.instance-1";
     let bytes = Bytes::from_static(include_bytes!("golden/instance.v1"));
-    let instance = read_instance(path, InstanceId::new("nginx.instance-1"), &bytes).unwrap();
+    let instance = read_instance(path, InstanceId::from("nginx.instance-1"), &bytes).unwrap();
     assert_eq!((instance.condition, instance.incarnation), (Condition::Provisioned, 2));
     assert_eq!(instance.task.unwrap().ports, [31_030]);
 

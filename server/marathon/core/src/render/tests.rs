@@ -39,7 +39,7 @@ fn instance(id: &str, host: &str, agent: &str, state: Option<TaskState>) -> Arc<
     let is_running = state == Some(TaskState::Running);
     let version = if is_running { "2023-11-27T08:15:02.417Z" } else { "2023-11-27T08:20:41.050Z" };
     Arc::new(Instance {
-        id: InstanceId::new(id),
+        id: InstanceId::named(id).unwrap(),
         app: AppId::parse("/nginx").unwrap(),
         version: time(version),
         goal: Goal::Running,
@@ -47,8 +47,8 @@ fn instance(id: &str, host: &str, agent: &str, state: Option<TaskState>) -> Arc<
         since: time(version),
         incarnation: 1,
         task: Some(Task {
-            id: TaskId::new(format!("{id}._app.1")),
-            agent: AgentId::new(format!("5a1c0f5e-1d3b-4c55-9a0e-7a2f6d1e0b01-{agent}")),
+            id: TaskId::generate(format_args!("{id}._app.1")),
+            agent: AgentId::generate(format_args!("5a1c0f5e-1d3b-4c55-9a0e-7a2f6d1e0b01-{agent}")),
             host: host.into(),
             attributes: Arc::default(),
             role: Role::any(),
@@ -157,11 +157,11 @@ fn embed_values_add_to_the_default_fields() {
 fn the_last_failure_is_shown_if_there_was_one() {
     let snapshot = scaling();
     let failure = TaskFailure {
-        task: TaskId::new(format!("{RUNNING}._app.1")),
+        task: TaskId::generate(format_args!("{RUNNING}._app.1")),
         state: TaskState::Failed,
         message: "Container exited with status 137".to_owned(),
         host: "10.0.0.11".to_owned(),
-        agent: Some(AgentId::new("5a1c0f5e-1d3b-4c55-9a0e-7a2f6d1e0b01-S0")),
+        agent: Some(AgentId::from("5a1c0f5e-1d3b-4c55-9a0e-7a2f6d1e0b01-S0")),
         version: time("2023-11-27T08:15:02.417Z"),
         timestamp: time("2023-11-27T09:02:11.004Z"),
     };

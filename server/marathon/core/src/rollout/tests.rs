@@ -25,7 +25,7 @@ fn instances(groups: &[(usize, Timestamp, Condition)]) -> Instances {
     for (count, version, condition) in groups {
         for _ in 0..*count {
             let number = all.len();
-            let id = InstanceId::new(format!("a.instance-{number:04}"));
+            let id = InstanceId::generate(format_args!("a.instance-{number:04}"));
             all.insert(id.clone(), Arc::new(instance(id, number, *version, *condition)));
         }
     }
@@ -36,7 +36,7 @@ fn instance(id: InstanceId, number: usize, version: Timestamp, condition: Condit
     let at = Timestamp::from_millis(10_000 + i64::try_from(number).unwrap());
     let task = Task {
         id: identity::task_of(&id, 1),
-        agent: AgentId::new("S0"),
+        agent: AgentId::from("S0"),
         host: "h".into(),
         attributes: Arc::new(Attributes::default()),
         role: Role::any(),
@@ -110,7 +110,7 @@ fn checked(groups: &[(usize, Timestamp, bool)]) -> Instances {
     for (count, version, healthy) in groups {
         for _ in 0..*count {
             let number = all.len();
-            let id = InstanceId::new(format!("a.instance-{number:04}"));
+            let id = InstanceId::generate(format_args!("a.instance-{number:04}"));
             let mut instance = instance(id.clone(), number, *version, Condition::Running);
             instance.checks.results = vec![None];
             instance.healthy = Some(*healthy);
@@ -187,7 +187,7 @@ fn scaling_down_keeps_groups_even() {
     let mut observed = instances(&[(6, NEW, Condition::Running)]);
     // Three instances run on one host and two on another; the youngest is alone on a third host.
     for (number, host) in ["a", "a", "a", "b", "b", "c"].into_iter().enumerate() {
-        let id = InstanceId::new(format!("a.instance-{number:04}"));
+        let id = InstanceId::generate(format_args!("a.instance-{number:04}"));
         let instance = Arc::make_mut(observed.get_mut(&id).unwrap());
         instance.task.as_mut().unwrap().host = host.into();
     }

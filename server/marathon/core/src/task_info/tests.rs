@@ -10,11 +10,11 @@ use crate::run_spec::VersionedRunSpec;
 
 fn launch(posted: Value, ports: &[u16]) -> Launch {
     let spec = RunSpec::parse(serde_json::from_value(posted).unwrap()).unwrap();
-    let id = InstanceId::new("web_nginx.instance-c0caec0a-863a-11e9-915b-c610fee06dff");
+    let id = InstanceId::from("web_nginx.instance-c0caec0a-863a-11e9-915b-c610fee06dff");
     let version = Timestamp::parse("2023-11-27T08:15:02.417Z").unwrap();
     let task = Task {
         id: identity::task_of(&id, 1),
-        agent: AgentId::new("M-S0"),
+        agent: AgentId::from("M-S0"),
         host: Arc::from("10.0.0.11"),
         attributes: Arc::new(Attributes::default()),
         role: Role::any(),

@@ -64,7 +64,9 @@ pub(super) async fn balancer(api: Api, request: Request) -> Result<Response, Api
     let report = match method {
         Method::PUT => {
             let Report { drained } = body::json(request).await?;
-            BalancerReport::Alive { drained: drained.into_iter().map(TaskId::new).collect() }
+            BalancerReport::Alive {
+                drained: drained.iter().filter_map(|task| TaskId::named(task)).collect(),
+            }
         }
         Method::DELETE => BalancerReport::Leaving,
         _ => return Err(ApiError::method_not_allowed()),

@@ -104,7 +104,10 @@ pub(super) async fn kill_one(
     if let TaskIdForm::NoUuid(part) = form_of(task) {
         return Err(no_uuid(part));
     }
-    let selection = TaskSelection::One { app, task: TaskId::new(task) };
+    let selection = TaskSelection::One {
+        app,
+        task: TaskId::named(task).ok_or_else(|| ApiError::missing_task(task))?,
+    };
     let (instances, deployment) = kill(api, selection, uri, caller).await?;
     if let Some(deployment) = deployment {
         return Ok(deployment);
@@ -142,7 +145,7 @@ pub(super) async fn delete_named(api: Api, request: Request) -> Result<Response,
             }
         }
     }
-    let tasks = ids.iter().map(|id| TaskId::new(id.as_str())).collect();
+    let tasks = ids.iter().filter_map(|id| TaskId::named(id)).collect();
     let (instances, deployment) = kill(&api, TaskSelection::Named(tasks), &uri, caller).await?;
     Ok(deployment.unwrap_or_else(|| Json(Tasks { tasks: instances }).into_response()))
 }

@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn subscribe_identifies_the_framework_and_requests_failover() {
     let config = MarathonConfig::new("10.0.0.1", 8080);
-    let call = subscribe_call(&config, Some(&FrameworkId::new("M-0000")));
+    let call = subscribe_call(&config, Some(&FrameworkId::from("M-0000")));
     let json = serde_json::to_value(&call).unwrap();
     assert_eq!(json["type"], "SUBSCRIBE");
     assert_eq!(json["framework_id"]["value"], "M-0000");

@@ -30,7 +30,10 @@ impl Master {
             return;
         }
         self.remove_others_at(&register.agent);
-        let id = AgentId::new(format!("{}-S{}", self.config.master.id, self.id_counters.agents));
+        let id = AgentId::generate(format_args!(
+            "{}-S{}",
+            self.config.master.id, self.id_counters.agents
+        ));
         self.id_counters.agents += 1;
         self.counters.slave_registrations += 1;
         let agent = Agent {
@@ -258,8 +261,8 @@ impl Master {
         let reported: BTreeSet<(FrameworkId, TaskId)> = held
             .iter()
             .map(|held| &held.task)
-            .map(|task| {
-                (task.framework_id.value.as_str().into(), task.task_id.value.as_str().into())
+            .filter_map(|task| {
+                FrameworkId::named(&task.framework_id.value).zip(TaskId::named(&task.task_id.value))
             })
             .collect();
         let known: Vec<_> = self

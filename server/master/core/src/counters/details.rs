@@ -79,8 +79,7 @@ impl Master {
     pub(crate) fn count_call(&mut self, framework: &FrameworkId, call: &Call) {
         let (offers, counters, kind) = (&self.offers, &mut self.counters, call.r#type());
         let outstanding = |ids: &[OfferId]| {
-            let known =
-                ids.iter().filter_map(|id| offers.get(&model::OfferId::from(id.value.as_str())));
+            let known = ids.iter().filter_map(|id| offers.get(&model::OfferId::named(&id.value)?));
             known.filter(|offer| offer.framework == *framework).count()
         };
         let mut add = |counter, count| counters.details.add(framework, counter, count);

@@ -29,8 +29,8 @@ impl Master {
             Ok(constraints) => constraints,
             Err(problem) => return self.refuse_stream(&stream, problem),
         };
-        let known_id = info.id.as_ref().filter(|id| !id.value.is_empty());
-        let id = known_id.map(|id| FrameworkId::from(id.value.as_str()));
+        // An empty id asks for a new one. Any other invalid id has been refused above.
+        let id = info.id.as_ref().and_then(|id| FrameworkId::named(&id.value));
         if id.as_ref().is_some_and(|id| self.frameworks.is_completed(id)) {
             self.refuse_stream(&stream, "Framework has been removed");
             return;
@@ -79,9 +79,9 @@ impl Master {
     }
 
     fn next_framework_id(&mut self) -> FrameworkId {
-        let id = format!("{}-{:04}", self.config.master.id, self.id_counters.frameworks);
+        let number = self.id_counters.frameworks;
         self.id_counters.frameworks += 1;
-        FrameworkId::new(id)
+        FrameworkId::generate(format_args!("{}-{number:04}", self.config.master.id))
     }
 
     /// Moves a known framework to a new stream and closes the old one.

@@ -99,7 +99,7 @@ impl Master {
     /// what the agents report, as Mesos does.
     pub(crate) fn restore_frameworks(&mut self, infos: &[FrameworkInfo]) {
         for info in infos {
-            let Some(id) = info.id.as_ref().map(|id| FrameworkId::from(id.value.as_str())) else {
+            let Some(id) = info.id.as_ref().and_then(|id| FrameworkId::named(&id.value)) else {
                 continue;
             };
             if self.frameworks.get(&id).is_some() || self.frameworks.is_completed(&id) {

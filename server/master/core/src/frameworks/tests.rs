@@ -144,7 +144,7 @@ fn an_operator_tears_down_a_framework_by_id() {
     let mut cluster = cluster().framework("F");
     let teardown = |framework: &str| Command::Teardown {
         request: model::RequestId(9),
-        framework: framework.into(),
+        framework: framework.parse().unwrap(),
     };
     let refusal = Reply::Refused(Refusal::NoSuchFramework);
     assert_eq!(reply(&cluster.apply(teardown("x"))), refusal);

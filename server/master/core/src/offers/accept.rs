@@ -77,8 +77,8 @@ impl Master {
         framework: &FrameworkId,
         ids: &[pb::OfferId],
     ) -> Result<Accepted, String> {
-        let ids: Vec<_> = ids.iter().map(|id| OfferId::from(id.value.as_str())).collect();
-        let checked = self.check_offers(framework, &ids);
+        let checked = self.check_offers(framework, ids);
+        let ids: Vec<_> = ids.iter().filter_map(|id| OfferId::named(&id.value)).collect();
         if checked.is_err() {
             for id in &ids {
                 if self.offers.get(id).is_some_and(|offer| offer.framework == *framework) {
@@ -94,14 +94,19 @@ impl Master {
     }
 
     /// Checks that the offers can be combined, and sums their resources.
-    fn check_offers(&self, framework: &FrameworkId, ids: &[OfferId]) -> Result<Accepted, String> {
+    fn check_offers(
+        &self,
+        framework: &FrameworkId,
+        ids: &[pb::OfferId],
+    ) -> Result<Accepted, String> {
         let mut seen = BTreeSet::new();
         let mut accepted: Option<Accepted> = None;
-        for id in ids {
+        for pb::OfferId { value: id } in ids {
             if !seen.insert(id) {
                 return Err(format!("Duplicate offer {id} in offer list"));
             }
-            let offer = self.offers.get(id).filter(|offer| offer.framework == *framework);
+            let offer = OfferId::named(id).and_then(|id| self.offers.get(&id));
+            let offer = offer.filter(|offer| offer.framework == *framework);
             let Some(offer) = offer else { return Err(format!("Offer {id} is no longer valid")) };
             let accepted = accepted.get_or_insert_with(|| Accepted {
                 framework: framework.clone(),
@@ -212,8 +217,8 @@ impl Master {
             None => validation::task(&info, &framework, &accepted.agent, &accepted.remaining)
                 .map_err(|problem| (Reason::TaskInvalid, problem.to_string())),
         };
-        let resources = match checked {
-            Ok(resources) => resources,
+        let (id, resources) = match checked {
+            Ok(valid) => valid,
             Err((reason, message)) => {
                 warn!(task.id = %info.task_id.value, "refused task `{}`: {message}", info.task_id.value);
                 let error = MasterStatus::new(TaskState::Error, reason, message);
@@ -234,8 +239,14 @@ impl Master {
         allocate_to(&mut info.resources, &accepted.role);
         info.require_secret_support();
         let redacted = info.without_secret_values();
-        let task =
-            Task::launched(&redacted, &framework.id, &accepted.agent, &accepted.role, resources);
+        let task = Task::launched(
+            id,
+            &redacted,
+            &framework.id,
+            &accepted.agent,
+            &accepted.role,
+            resources,
+        );
         accepted.remaining = accepted.remaining.checked_sub(&task.resources).unwrap_or_default();
         info!(task.id = %task.id, agent.id = %task.agent, "launching task `{}`", task.id);
         let launch_id = format!("{}-L{}", self.config.master.id, self.id_counters.launches);
@@ -261,9 +272,8 @@ impl Master {
         let Some(framework) = self.frameworks.get(id) else { return };
         let is_partition_aware = framework.capabilities.partition_aware;
         let Some(stream) = framework.stream().cloned() else { return };
-        let (task, agent) =
-            (info.task_id.value.as_str().into(), info.agent_id.value.as_str().into());
-        let status = status.status(&task, Some(&agent), is_partition_aware, self.wall);
+        let (task, agent) = (&info.task_id.value, &info.agent_id.value);
+        let status = status.status(task, Some(agent), is_partition_aware, self.wall);
         if let Some(state) = TaskState::from_number(status.state) {
             self.counters.task_ended(id, state);
             self.counters.details.count_reason(&status);

@@ -45,7 +45,10 @@ impl Master {
 
     /// Returns the id for a new offer or inverse offer, and starts its time-out.
     pub(crate) fn next_offer_id(&mut self) -> OfferId {
-        let id = OfferId::new(format!("{}-O{}", self.config.master.id, self.id_counters.offers));
+        let id = OfferId::generate(format_args!(
+            "{}-O{}",
+            self.config.master.id, self.id_counters.offers
+        ));
         self.id_counters.offers += 1;
         if let Some(timeout) = self.config.offer_timeout {
             self.arm(self.now + timeout, Timer::OfferDeadline { offer: id.clone() });

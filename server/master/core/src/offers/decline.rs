@@ -18,7 +18,7 @@ impl Master {
         self.counters.messages_decline_offers += 1;
         let refuse = self.filter_for_unused_offer(refusal_of(decline.filters.as_ref()));
         for offer in &decline.offer_ids {
-            let id = OfferId::from(offer.value.as_str());
+            let Some(id) = OfferId::named(&offer.value) else { continue };
             if self.offers.get(&id).is_none_or(|offer| offer.framework != *framework) {
                 debug!(offer.id = %id, "declined offer `{id}` is no longer valid");
                 continue;

@@ -162,7 +162,7 @@ fn reserved_resources_are_offered_and_used_under_their_role_only() {
     assert!(offer.resources.iter().all(|resource| resource.role() == "web"));
     let stream = cluster.master.frameworks.get(&"m-0001".into()).unwrap().stream().cloned();
     let mut launch = |id: &str, wanted: &str| {
-        let call = accept_call(&offer.id.value.as_str().into(), &[task(id, wanted)]);
+        let call = accept_call(&offer.id.value.parse().unwrap(), &[task(id, wanted)]);
         cluster.call_as(stream.clone(), "m-0001", call)
     };
     let effects = launch("t", "cpus(web):1;mem(web):100");

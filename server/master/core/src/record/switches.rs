@@ -77,6 +77,7 @@ impl SwitchRecord {
         }
         let id = path
             .strip_prefix(DEACTIVATED)
+            .and_then(AgentId::named)
             .ok_or_else(|| UnreadableRecord::Path(path.to_owned()))?;
         let StoredDeactivation::V1 { drain } = postcard::from_bytes(value).map_err(format)?;
         let drain = drain.map(|stored| Drain {
@@ -87,7 +88,7 @@ impl SwitchRecord {
             mark_gone: stored.mark_gone,
             is_drained: stored.is_drained,
         });
-        Ok(Self::Deactivated(AgentId::new(id), drain))
+        Ok(Self::Deactivated(id, drain))
     }
 
     pub(crate) fn put(&self) -> RecordWrite {

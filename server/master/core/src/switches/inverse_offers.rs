@@ -158,7 +158,7 @@ impl Master {
         is_accepted: bool,
     ) {
         for id in ids {
-            let id = OfferId::from(id.value.as_str());
+            let Some(id) = OfferId::named(&id.value) else { continue };
             let offer = self.notices.offers.get(&id).filter(|offer| offer.framework == *framework);
             let Some(offer) = offer.cloned() else { continue };
             let answer = InverseOfferAnswer { is_accepted, at: self.wall };

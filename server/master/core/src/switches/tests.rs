@@ -75,7 +75,10 @@ pub(crate) fn moves_tasks() -> pb::Labels {
 
 pub(crate) fn drain(agent: &str, max_grace_seconds: Option<i64>, mark_gone: bool) -> Switch {
     let max_grace_period = max_grace_seconds.map(|n| pb::DurationInfo { nanoseconds: n * SECOND });
-    Switch::Drain(agent.into(), pb::DrainConfig { max_grace_period, mark_gone: Some(mark_gone) })
+    Switch::Drain(
+        agent.parse().unwrap(),
+        pb::DrainConfig { max_grace_period, mark_gone: Some(mark_gone) },
+    )
 }
 
 pub(crate) fn weights(all: &[(&str, f64)]) -> Switch {

@@ -15,8 +15,12 @@ impl Master {
     /// if the task is known and none of its updates has been forwarded to the framework.
     pub(crate) fn acknowledge(&mut self, framework: &FrameworkId, acknowledge: call::Acknowledge) {
         self.counters.messages_status_update_acknowledgement += 1;
-        let agent_id = AgentId::from(acknowledge.agent_id.value.as_str());
-        let task_id = TaskId::from(acknowledge.task_id.value.as_str());
+        let Some((agent_id, task_id)) = AgentId::named(&acknowledge.agent_id.value)
+            .zip(TaskId::named(&acknowledge.task_id.value))
+        else {
+            self.counters.invalid_status_update_acknowledgements += 1;
+            return;
+        };
         let link = self.agents.get(&agent_id).and_then(|agent| agent.link);
         let task = self.frameworks.task(framework, &task_id);
         let was_forwarded = task.is_none_or(|task| task.forwarded.is_some());

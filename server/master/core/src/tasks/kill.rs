@@ -15,18 +15,16 @@ impl Master {
     /// Kills a task. If its agent is disconnected, the kill is sent when the agent is back.
     pub(crate) fn kill(&mut self, framework: &FrameworkId, kill: call::Kill) {
         self.counters.messages_kill_task += 1;
-        let task_id = TaskId::from(kill.task_id.value.as_str());
-        let named_agent = kill.agent_id.as_ref().map(|agent| AgentId::from(agent.value.as_str()));
-        let Some(task) = self.frameworks.task(framework, &task_id).cloned() else {
-            self.kill_unknown(framework, task_id, named_agent, kill);
-            return;
-        };
-        if named_agent.is_some_and(|named_agent| named_agent != task.agent) {
+        let known =
+            TaskId::named(&kill.task_id.value).and_then(|id| self.frameworks.task(framework, &id));
+        let Some(task) = known.cloned() else { return self.kill_unknown(framework, kill) };
+        let task_id = &task.id;
+        if kill.agent_id.is_some_and(|agent| agent.value != task.agent.as_str()) {
             warn!(task.id = %task_id, "ignored a request to kill task `{task_id}`, because the request names the wrong agent");
             return;
         }
         info!(task.id = %task_id, "killing task `{task_id}`");
-        self.request_kill(framework, &task_id, kill.kill_policy);
+        self.request_kill(framework, task_id, kill.kill_policy);
     }
 
     /// Sends a kill for a known task to the task's agent, either now or when the agent reconnects.
@@ -47,18 +45,11 @@ impl Master {
 
     /// Handles a kill request for a task that the master does not know. If the task may be on an agent that has yet to
     /// re-register, the kill is deferred. Otherwise the master replies with the task's state.
-    fn kill_unknown(
-        &mut self,
-        framework: &FrameworkId,
-        task: TaskId,
-        agent: Option<AgentId>,
-        kill: call::Kill,
-    ) {
-        let may_come_back = match &agent {
-            Some(agent) => self.agents.recovered.contains_key(agent),
-            None => !self.agents.recovered.is_empty(),
-        };
-        if may_come_back {
+    fn kill_unknown(&mut self, framework: &FrameworkId, kill: call::Kill) {
+        let may_come_back =
+            self.may_come_back(kill.agent_id.as_ref().map(|agent| agent.value.as_str()));
+        if let Some(task) = TaskId::named(&kill.task_id.value).filter(|_| may_come_back) {
+            let agent = kill.agent_id.and_then(|agent| AgentId::named(&agent.value));
             if let Some(agent) = agent.clone() {
                 let keys = self.agents.kills_by_agent.entry(agent).or_default();
                 keys.insert((framework.clone(), task.clone()));

@@ -32,7 +32,12 @@ impl Master {
         framework_mut.tasks.remove(id);
         let mut updated = (*task).clone();
         let is_partition_aware = framework_mut.capabilities.partition_aware;
-        let status = unreachable.clone().status(id, Some(&task.agent), is_partition_aware, wall);
+        let status = unreachable.clone().status(
+            id.as_str(),
+            Some(task.agent.as_str()),
+            is_partition_aware,
+            wall,
+        );
         updated.state = TaskState::Unreachable;
         updated.pending = None; // The agent resends the pending update if it comes back.
         self.counters.details.count_reason(&status);
@@ -79,7 +84,8 @@ impl Master {
         let Some(task) = framework_mut.unreachable_tasks.remove(id) else { return };
         let is_partition_aware = framework_mut.capabilities.partition_aware;
         let agent = task.agent.clone();
-        let status = gone.clone().status(id, Some(&agent), is_partition_aware, wall);
+        let status =
+            gone.clone().status(id.as_str(), Some(agent.as_str()), is_partition_aware, wall);
         let mut task = (*task).clone();
         task.state = TaskState::from_number(status.state).unwrap_or(TaskState::Gone);
         if is_partition_aware {
@@ -132,7 +138,12 @@ impl Master {
         let is_partition_aware = known.capabilities.partition_aware;
         let Some(task) = known.tasks.get(id).cloned() else { return };
         if !task.state.is_terminal() {
-            let status = status.status(id, Some(&task.agent), is_partition_aware, self.wall);
+            let status = status.status(
+                id.as_str(),
+                Some(task.agent.as_str()),
+                is_partition_aware,
+                self.wall,
+            );
             let state = TaskState::from_number(status.state).unwrap_or(TaskState::Lost);
             self.counters.details.count_reason(&status);
             if let Some(task) = self.frameworks.task_mut(framework, id) {

@@ -33,21 +33,23 @@ impl Master {
 
     /// Reconciles one task. Tries the six reconciliation rules of Mesos in order, and applies the first that matches.
     pub(crate) fn reconcile_task(&mut self, framework: &FrameworkId, query: &reconcile::Task) {
-        let id = TaskId::from(query.task_id.value.as_str());
+        // The ids stay text, because even a query for an invalid id gets its answer.
+        let id = query.task_id.value.as_str();
         let Some(known) = self.frameworks.get(framework).cloned() else { return };
-        if let (Some(task), Some(stream)) = (known.tasks.get(&id), known.stream()) {
+        if let (Some(task), Some(stream)) = (known.tasks.get(id), known.stream()) {
             self.send_event(stream, events::update(latest_status(task, self.wall)));
             return;
         }
-        let named_agent = query.agent_id.as_ref().map(|agent| AgentId::from(agent.value.as_str()));
-        let unreachable_agent = known.unreachable_tasks.get(&id).map(|task| task.agent.clone());
-        let agent = named_agent.or(unreachable_agent);
+        let unreachable = TaskId::named(id).and_then(|id| known.unreachable_tasks.get(&id));
+        let unreachable_agent = unreachable.map(|task| task.agent.as_str());
+        let agent = query.agent_id.as_ref().map(|agent| agent.value.as_str()).or(unreachable_agent);
+        if self.may_come_back(agent) {
+            return;
+        }
         let answer = |state, message: &str| {
             MasterStatus::new(state, task_status::Reason::Reconciliation, message)
         };
-        let status = match &agent {
-            Some(agent) if self.agents.recovered.contains_key(agent) => return,
-            None if !self.agents.recovered.is_empty() => return,
+        let status = match &agent.and_then(AgentId::named) {
             Some(agent) if self.agents.registered.contains_key(agent) => {
                 answer(TaskState::Gone, "Reconciliation: Task is unknown to the agent")
             }
@@ -59,7 +61,13 @@ impl Master {
             }
             Some(_) | None => answer(TaskState::Unknown, "Reconciliation: Task is unknown"),
         };
-        self.send_master_update(framework, &id, agent.as_ref(), status);
+        self.send_update_about(framework, id, agent, status);
+    }
+
+    /// Whether a task that the master does not know may be on an agent that has yet to re-register.
+    pub(super) fn may_come_back(&self, agent: Option<&str>) -> bool {
+        let recovered = &self.agents.recovered;
+        agent.map_or(!recovered.is_empty(), |agent| recovered.contains_key(agent))
     }
 
     fn reconciled_unreachable(&self, agent: &AgentId) -> MasterStatus {

@@ -20,8 +20,11 @@ impl Master {
     /// Forwards an update to the framework and records it.
     pub(crate) fn update_status(&mut self, link: LinkId, mut update: UpdateStatus) {
         self.counters.messages_status_update += 1;
-        let framework_id = FrameworkId::from(update.framework_id.value.as_str());
-        let task_id = TaskId::from(update.status.task_id.value.as_str());
+        let Some((framework_id, task_id)) = key(&update.framework_id, &update.status.task_id)
+        else {
+            self.counters.invalid_status_updates += 1;
+            return;
+        };
         let Some(agent) = self.agents.of_link(link).map(|agent| agent.id.clone()) else { return };
         let Some(framework) = self.frameworks.get(&framework_id).cloned() else {
             self.counters.invalid_status_updates += 1;
@@ -84,8 +87,8 @@ impl Master {
         if let Some(stream) = framework.stream().filter(|_| framework.wants_progress()) {
             self.send_event(stream, events::update(status.clone()));
         }
-        let id = TaskId::from(task_id.value.as_str());
-        if let Some(task) = self.frameworks.task_mut(&framework.id, &id)
+        if let Some(id) = TaskId::named(&task_id.value)
+            && let Some(task) = self.frameworks.task_mut(&framework.id, &id)
             && task.state == TaskState::Staging
         {
             task.record_status(status);
@@ -140,8 +143,9 @@ impl Master {
         message: &pb::Task,
         was_unreachable: bool,
     ) {
-        let framework_id = FrameworkId::from(message.framework_id.value.as_str());
-        let task_id = TaskId::from(message.task_id.value.as_str());
+        let Some((framework_id, task_id)) = key(&message.framework_id, &message.task_id) else {
+            return;
+        };
         if self.frameworks.get(&framework_id).is_none() {
             self.shut_down_framework(link, &framework_id);
             return;
@@ -186,7 +190,13 @@ impl Master {
                 return None;
             }
         };
-        let task = Task::reported(message.clone(), agent, resources, state);
+        let task = Task::reported(
+            key(&message.framework_id, &message.task_id)?,
+            message.clone(),
+            agent,
+            resources,
+            state,
+        );
         let share = Share { framework: task.framework.clone(), role: task.role.clone() };
         let holder = self.agents.get_mut(agent)?;
         holder.tasks.insert((task.framework.clone(), task.id.clone()));
@@ -211,12 +221,28 @@ impl Master {
         agent: Option<&AgentId>,
         status: MasterStatus,
     ) {
+        self.send_update_about(framework, task.as_str(), agent.map(AgentId::as_str), status);
+    }
+
+    /// Like [`Self::send_master_update`], for ids that a framework has sent and that may be invalid.
+    pub(crate) fn send_update_about(
+        &mut self,
+        framework: &FrameworkId,
+        task: &str,
+        agent: Option<&str>,
+        status: MasterStatus,
+    ) {
         let Some(framework) = self.frameworks.get(framework) else { return };
         let is_partition_aware = framework.capabilities.partition_aware;
         let Some(stream) = framework.stream().cloned() else { return };
         let status = status.status(task, agent, is_partition_aware, self.wall);
         self.send_event(&stream, events::update(status));
     }
+}
+
+/// The ids of a task that an agent reports; `None` if no task can have them.
+fn key(framework: &pb::FrameworkId, task: &pb::TaskId) -> Option<(FrameworkId, TaskId)> {
+    FrameworkId::named(&framework.value).zip(TaskId::named(&task.value))
 }
 
 #[cfg(test)]

@@ -79,7 +79,7 @@ pub enum InvalidTask {
 
 /// Validates a task against its framework, the offered agent and the resources remaining in the offers.
 ///
-/// Returns the resources that the task will hold.
+/// Returns the task's id, and the resources that it will hold.
 ///
 /// # Errors
 /// Returns the first problem found.
@@ -88,7 +88,7 @@ pub fn task(
     framework: &Framework,
     agent: &AgentId,
     available: &Resources,
-) -> Result<Resources, InvalidTask> {
+) -> Result<(TaskId, Resources), InvalidTask> {
     let id = TaskId::parse(&info.task_id.value)?;
     if framework.tasks.contains_key(&id) {
         return Err(InvalidTask::Duplicate(id.to_string()));
@@ -116,7 +116,7 @@ pub fn task(
     if !available.contains(&requested) {
         return Err(InvalidTask::InsufficientResources { requested, available: available.clone() });
     }
-    Ok(requested)
+    Ok((id, requested))
 }
 
 fn check_command(info: &TaskInfo) -> Result<(), InvalidTask> {

@@ -104,7 +104,7 @@ fn framework_id() -> String {
 }
 
 fn call_as_marathon(cluster: &mut Cluster, call: Call) {
-    let framework = cluster.master.frameworks.get(&framework_id().into()).unwrap();
+    let framework = cluster.master.frameworks.get(&framework_id().parse().unwrap()).unwrap();
     let stream = framework.stream().cloned();
     cluster.call_as(stream, &framework_id(), call);
 }

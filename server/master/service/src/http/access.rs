@@ -7,7 +7,6 @@ use axum::extract::{MatchedPath, Request};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use master_core::Snapshot;
-use model::FrameworkId;
 use proto::mesos::v1::master::Call;
 use proto::mesos::v1::master::call::Type;
 use web::ApiError;
@@ -155,7 +154,7 @@ pub(super) fn check_teardown(
     framework: &str,
     snapshot: &Snapshot,
 ) -> Result<(), Forbidden> {
-    match snapshot.frameworks.get(&FrameworkId::from(framework)) {
+    match snapshot.frameworks.get(framework) {
         Some(known) => caller.check(Action::TeardownFramework, known.info.principal.as_deref()),
         // The snapshot lags behind the core, so the framework may exist even though the snapshot does not list it. We
         // cannot know the framework's principal in that case, so require permission to tear down all frameworks.

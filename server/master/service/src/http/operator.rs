@@ -11,8 +11,8 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
-use master_core::{Command, Reply};
-use model::RequestId;
+use master_core::{Command, Refusal, Reply};
+use model::{FrameworkId, RequestId};
 use proto::mesos::v1::master::call::Type;
 use proto::mesos::v1::master::{Call, response};
 use web::auth::Caller;
@@ -63,7 +63,10 @@ async fn serve(
     match kind {
         Type::Subscribe => Ok(subscribe::subscribe(leading, caller, media).await),
         Type::Teardown => {
-            let framework = required(call.teardown, "teardown")?.framework_id.value.as_str().into();
+            let id = required(call.teardown, "teardown")?.framework_id;
+            let unknown =
+                || Rejection::new(StatusCode::BAD_REQUEST, Refusal::NoSuchFramework.to_string());
+            let framework = FrameworkId::named(&id.value).ok_or_else(unknown)?;
             Ok(change(&leading, |request| Command::Teardown { request, framework }).await)
         }
         Type::SetLoggingLevel => {

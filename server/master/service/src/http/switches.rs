@@ -8,6 +8,7 @@ use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use master_core::{Snapshot, Switch};
+use model::AgentId;
 use proto::mesos::v1::maintenance::Schedule;
 use proto::mesos::v1::master::call::ReactivateAgent;
 use serde::de::{Error as _, IgnoredAny};
@@ -105,7 +106,9 @@ fn parser(endpoint: Control, method: &str) -> Option<Parse> {
         }
         (Control::CancelDrain, "POST") => |body| {
             let ReactivateAgent { agent_id } = from_slice(body)?;
-            Ok(Switch::CancelDrain(agent_id.value.as_str().into()))
+            AgentId::parse(&agent_id.value)
+                .map(Switch::CancelDrain)
+                .map_err(serde::de::Error::custom)
         },
         _ => return None,
     };

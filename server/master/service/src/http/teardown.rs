@@ -5,7 +5,8 @@ use std::sync::Arc;
 use axum::extract::Request;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
-use master_core::{Command, Reply};
+use master_core::{Command, Refusal, Reply};
+use model::FrameworkId;
 use web::auth::Caller;
 
 use super::super::Shared;
@@ -40,7 +41,9 @@ pub(super) async fn teardown(shared: Arc<Shared>, request: Request) -> Response 
     if let Err(forbidden) = access::check_teardown(&caller, framework, &leading.snapshot()) {
         return responses::text(StatusCode::FORBIDDEN, forbidden.to_string());
     }
-    let framework = framework.into();
+    let Some(framework) = FrameworkId::named(framework) else {
+        return responses::text(StatusCode::BAD_REQUEST, Refusal::NoSuchFramework.to_string());
+    };
     match leading.call(|request| Command::Teardown { request, framework }).await {
         Ok(Reply::Accepted | Reply::Done | Reply::Operations(_)) => StatusCode::OK.into_response(),
         Ok(Reply::Refused(refusal)) => {

@@ -123,7 +123,7 @@ async fn cluster_on(journal: impl Journal, storage: coordination::Storage) -> Cl
 
 /// Makes a follower the leader.
 async fn elect(mut cluster: Cluster, journal: impl Journal) -> Cluster {
-    let core = cluster.shared.config.core(&MasterId::new("m"), Epoch(7));
+    let core = cluster.shared.config.core(&MasterId::from("m"), Epoch(7));
     let (now, wall) = (Clock.now(), Clock.wall());
     let recovery: Recovery = master_core::Master::recover(core, now, wall, []).unwrap();
     let (publish, snapshot) = watch::channel(None);
@@ -325,7 +325,7 @@ async fn without_a_leader_the_endpoints_that_need_one_return_503() {
 #[tokio::test]
 async fn a_follower_redirects_to_the_leader_and_keeps_the_query() {
     let follower = follower();
-    let mut info = follower.shared.config.info(&MasterId::new("other"));
+    let mut info = follower.shared.config.info(&MasterId::from("other"));
     (info.pid, info.hostname) = (Some("master@10.0.0.12:5050".into()), Some("master2".into()));
     follower.leader.send_replace(Some(serde_json::to_vec(&info).unwrap().into()));
     let response = follower.get("/master/state?jsonp=f").await;
@@ -340,7 +340,7 @@ async fn a_follower_redirects_to_the_leader_and_keeps_the_query() {
 #[tokio::test]
 async fn a_leader_that_is_still_recovering_returns_503() {
     let follower = follower();
-    let info = follower.shared.config.info(&MasterId::new("m"));
+    let info = follower.shared.config.info(&MasterId::from("m"));
     follower.leader.send_replace(Some(serde_json::to_vec(&info).unwrap().into()));
     let answer = status_and_text(follower.get("/state").await).await;
     assert_eq!(answer, (503, "Master has not finished recovery".to_owned()));

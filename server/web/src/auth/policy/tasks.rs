@@ -31,7 +31,8 @@ impl Caller {
         user: Option<&str>,
     ) -> Result<(), Forbidden> {
         if let Some(role @ Role::Deployer { .. }) = self.role() {
-            let app = instance_of(&TaskId::from(task)).and_then(|(instance, _)| app_of(&instance));
+            let instance = TaskId::named(task).and_then(|task| instance_of(&task));
+            let app = instance.and_then(|(instance, _)| app_of(&instance));
             if !app.is_some_and(|app| self.may_see(&app)) {
                 return Err(Forbidden::ForeignTask { role: role.clone(), task: task.to_owned() });
             }

@@ -230,7 +230,7 @@ pub(super) fn framework() -> v1::FrameworkId {
 }
 
 pub(super) fn key(task: &str) -> TaskKey {
-    TaskKey { framework: "F".into(), task: task.into() }
+    TaskKey { framework: "F".into(), task: task.parse().unwrap() }
 }
 
 pub(super) fn inspection() -> Inspection {

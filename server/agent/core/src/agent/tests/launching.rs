@@ -479,7 +479,7 @@ fn shut_down_frameworks_are_remembered_up_to_a_limit() {
     let snapshot = harness.agent.snapshot();
     assert_eq!((snapshot.frameworks.len(), snapshot.tasks.len()), (50, 50));
     assert!(
-        snapshot.frameworks.contains_key(&model::FrameworkId::new("F-0059")),
+        snapshot.frameworks.contains_key(&model::FrameworkId::from("F-0059")),
         "the most recent ones are kept"
     );
     assert!(harness.agent.checkpoint().len() < 60 * 5);

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use agent_core::{Phase, Snapshot};
-use model::AgentId;
 use model::v1::resources_to_v1;
 use proto::mesos::v1;
 use proto::mesos::v1::agent::response::{
@@ -59,8 +58,9 @@ pub(super) fn state(snapshot: &Snapshot) -> GetState {
 }
 
 pub(super) fn tasks(snapshot: &Snapshot) -> GetTasks {
-    let agent = snapshot.id.clone().unwrap_or_else(|| AgentId::new(""));
     let mut all = GetTasks::default();
+    // An agent takes tasks only once it has an id.
+    let Some(agent) = &snapshot.id else { return all };
     for task in snapshot.tasks.values() {
         let list = match task.phase {
             Phase::Pulling => &mut all.queued_tasks,
@@ -68,7 +68,7 @@ pub(super) fn tasks(snapshot: &Snapshot) -> GetTasks {
             Phase::Ended if task.is_complete() => &mut all.completed_tasks,
             Phase::Ended => &mut all.terminated_tasks,
         };
-        list.push(task.to_v1(&agent));
+        list.push(task.to_v1(agent));
     }
     all
 }

@@ -12,7 +12,7 @@ const LEGACY_JOURNAL: &[u8] = include_bytes!("first-form.journal");
 fn acknowledged(task: &str, uuid: u8) -> Record {
     Record::V1(Entry::Acknowledged {
         framework: "F".into(),
-        task: task.into(),
+        task: model::TaskId::named(task).unwrap(),
         uuid: vec![uuid; 16],
     })
 }

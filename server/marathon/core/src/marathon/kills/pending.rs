@@ -114,7 +114,7 @@ mod tests {
     const RETRY: Duration = Duration::from_secs(30);
 
     fn task(name: &str) -> TaskId {
-        TaskId::new(name)
+        TaskId::named(name).unwrap()
     }
 
     fn due(pending: &mut PendingKills, second: u64) -> Vec<String> {
@@ -139,7 +139,7 @@ mod tests {
     fn unanswered_kills_are_retried_and_keep_their_slots() {
         let mut pending = PendingKills::default();
         for name in ["a", "b", "c"] {
-            pending.add(task(name), Some(AgentId::new("S")));
+            pending.add(task(name), Some(AgentId::from("S")));
         }
         assert_eq!(due(&mut pending, 1), ["a", "b"]);
         assert_eq!(pending.next_retry(RETRY), Some(Instant::from_secs(31)));

@@ -56,7 +56,7 @@ fn an_expired_delay_is_shown_as_overdue_while_no_offer_fits() {
     let mut world = running(doubling());
     world.set_reachable("S0", false);
     let task = world.live_tasks().pop().unwrap();
-    let failed = super::world::update(&task, &model::AgentId::new("S0"), TaskState::Failed);
+    let failed = super::world::update(&task, &model::AgentId::from("S0"), TaskState::Failed);
     world.send(Command::StatusUpdate(failed));
     world.advance(Duration::from_millis(10_500));
     assert_eq!(delay(&world), Some((0, false)));

@@ -98,7 +98,7 @@ fn world_in(condition: Condition, goal: Goal) -> (World, TaskId) {
 }
 
 fn status(task: &TaskId, state: TaskState, reason: Option<&str>) -> StatusUpdate {
-    let base = update(task, &AgentId::new("S0"), state);
+    let base = update(task, &AgentId::from("S0"), state);
     StatusUpdate { reason: reason.map(str::to_owned), uuid: Some(Arc::from([7; 8])), ..base }
 }
 
@@ -223,7 +223,7 @@ fn a_task_of_an_earlier_run_is_killed() {
     assert_eq!(world.instances("/nginx")[0].incarnation, 2);
     world.calls.clear();
     world.send(Command::StatusUpdate(status(&task, TaskState::Running, None)));
-    let agent = Some(AgentId::new("S0"));
+    let agent = Some(AgentId::from("S0"));
     assert!(world.calls.contains(&Call::Kill { task, agent }), "{:?}", world.calls);
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
 }

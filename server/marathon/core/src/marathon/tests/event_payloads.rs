@@ -167,7 +167,7 @@ fn status_update_events_include_the_message_and_addresses() {
     world.settle();
     world.events.clear();
     let task = world.live_tasks().pop().unwrap();
-    let agent = model::AgentId::new("S0");
+    let agent = model::AgentId::from("S0");
     let mut running = super::world::update(&task, &agent, model::TaskState::Running);
     running.message = Some("up".to_owned());
     running.addresses = vec!["172.17.0.2".parse().unwrap(), "fd00::2".parse().unwrap()];

@@ -43,7 +43,7 @@ fn a_failed_task_is_relaunched_as_the_next_incarnation_after_its_back_off() {
 #[test]
 fn a_terminal_update_is_stored_before_its_acknowledgement_and_applied_once() {
     let (mut world, task) = running(1, json!({}));
-    let mut failed = update(&task, &AgentId::new("S0"), TaskState::Failed);
+    let mut failed = update(&task, &AgentId::from("S0"), TaskState::Failed);
     failed.uuid = Some(Arc::from([7; 16]));
     let effects = world.core.apply(world.now, Command::StatusUpdate(failed.clone()));
     let acknowledge = |effect: &Effect| matches!(effect, Effect::Call(Call::Acknowledge { .. }));
@@ -61,7 +61,7 @@ fn the_write_for_a_running_update_is_deferred() {
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let task = world.live_tasks().pop().unwrap();
-    let running = update(&task, &AgentId::new("S0"), TaskState::Running);
+    let running = update(&task, &AgentId::from("S0"), TaskState::Running);
     let writes = |effects: &[Effect]| {
         let instances = effects.iter().filter(
             |effect| matches!(effect, Effect::Persist(write) if write.path.contains("/instances/")),
@@ -88,8 +88,8 @@ fn a_finished_task_is_launched_again() {
 fn an_unknown_task_is_killed_and_its_termination_is_published() {
     let mut world = world(1);
     world.calls.clear();
-    let stray = TaskId::new("nginx.instance-c0caec0a-863a-11e9-915b-c610fee06dff._app.1");
-    let agent = AgentId::new("S0");
+    let stray = TaskId::from("nginx.instance-c0caec0a-863a-11e9-915b-c610fee06dff._app.1");
+    let agent = AgentId::from("S0");
     world.send(Command::StatusUpdate(update(&stray, &agent, TaskState::Running)));
     assert_eq!(world.calls, [Call::Kill { task: stray.clone(), agent: Some(agent.clone()) }]);
     world.take_events();
@@ -255,7 +255,7 @@ fn the_launch_timeout_starts_only_after_the_image_pull() {
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let task = world.live_tasks().pop().unwrap();
-    let mut staging = update(&task, &AgentId::new("S0"), TaskState::Staging);
+    let mut staging = update(&task, &AgentId::from("S0"), TaskState::Staging);
     staging.message = Some("1 of 3 layers".to_owned());
     world.send(Command::StatusUpdate(staging));
     world.advance(Duration::from_secs(3_000));
@@ -308,7 +308,7 @@ fn a_launch_on_a_stale_offer_is_repeated_without_delay() {
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let task = world.live_tasks().pop().unwrap();
-    let mut dropped = update(&task, &AgentId::new("S0"), TaskState::Dropped);
+    let mut dropped = update(&task, &AgentId::from("S0"), TaskState::Dropped);
     dropped.reason = Some("REASON_INVALID_OFFERS".to_owned());
     world.tasks.remove(&task);
     world.send(Command::StatusUpdate(dropped));

@@ -222,7 +222,7 @@ fn a_stale_staging_update_for_a_running_task_is_ignored() {
     world.settle();
     let task = world.live_tasks().pop().unwrap();
     world.take_events();
-    let agent = AgentId::new("S0");
+    let agent = AgentId::from("S0");
     world.send(Command::StatusUpdate(update(&task, &agent, TaskState::Staging)));
     assert_eq!(world.conditions("/nginx"), [Condition::Running]);
     assert!(world.take_events().is_empty());
@@ -239,7 +239,7 @@ fn task_lost_means_unreachable_or_gone_depending_on_its_reason() {
         world.create(app("/nginx", 1, json!({"unreachableStrategy": "disabled"}))).unwrap();
         world.settle();
         let task = world.live_tasks().pop().unwrap();
-        let mut lost = update(&task, &AgentId::new("S0"), TaskState::Lost);
+        let mut lost = update(&task, &AgentId::from("S0"), TaskState::Lost);
         lost.reason = Some(reason.to_owned());
         world.send(Command::StatusUpdate(lost));
         assert_eq!(world.conditions("/nginx"), [expected], "{reason}");
@@ -253,7 +253,7 @@ fn health_results_are_counted() {
     world.settle();
     let task = world.live_tasks().pop().unwrap();
     for (healthy, counts) in [(true, (1, 0)), (false, (0, 1))] {
-        let mut status = update(&task, &AgentId::new("S0"), TaskState::Running);
+        let mut status = update(&task, &AgentId::from("S0"), TaskState::Running);
         status.healthy = Some(healthy);
         world.send(Command::StatusUpdate(status));
         let actual = world.core.snapshot().apps[&id("/nginx")].counts;
@@ -268,6 +268,6 @@ fn an_update_without_uuid_is_not_acknowledged() {
     world.settle();
     let task = world.live_tasks().pop().unwrap();
     world.calls.clear();
-    world.send(Command::StatusUpdate(update(&task, &AgentId::new("S0"), TaskState::Failed)));
+    world.send(Command::StatusUpdate(update(&task, &AgentId::from("S0"), TaskState::Failed)));
     assert!(!world.calls.iter().any(|call| matches!(call, Call::Acknowledge { .. })));
 }

@@ -21,7 +21,7 @@ impl World {
     /// Sends an inverse offer for each unavailable agent, using the agent's id as the offer id.
     pub(super) fn send_inverse_offers(&mut self) {
         for (agent, unavailability) in self.unavailable.clone() {
-            let offer = InverseOffer { id: agent.as_str().into(), agent, unavailability };
+            let offer = InverseOffer { id: agent.as_str().parse().unwrap(), agent, unavailability };
             self.send(Command::InverseOffers(vec![offer]));
         }
     }
@@ -29,8 +29,10 @@ impl World {
     fn announce(&mut self, agent: &str, in_seconds: i64, duration: Option<i64>) {
         let now = self.core.state.wall(self.now).as_millis();
         let at = |seconds: i64| Timestamp::from_millis(now + (in_seconds + seconds) * 1_000);
-        self.unavailable
-            .insert(AgentId::new(agent), Unavailability { start: at(0), end: duration.map(at) });
+        self.unavailable.insert(
+            AgentId::named(agent).unwrap(),
+            Unavailability { start: at(0), end: duration.map(at) },
+        );
         self.send_inverse_offers();
     }
 
@@ -41,7 +43,7 @@ impl World {
 
     fn reactivate(&mut self, agent: &str) {
         self.unavailable.remove(agent);
-        self.send(Command::InverseOfferRescinded(agent.into()));
+        self.send(Command::InverseOfferRescinded(agent.parse().unwrap()));
         self.wait(2);
     }
 
@@ -113,7 +115,7 @@ fn a_task_killed_by_a_drain_with_mark_gone_is_not_a_failure() {
     {
         let mut world = crowded(1, json!({}));
         let mut gone =
-            update(&world.live_tasks()[0], &AgentId::new("S0"), TaskState::GoneByOperator);
+            update(&world.live_tasks()[0], &AgentId::from("S0"), TaskState::GoneByOperator);
         gone.reason = Some(reason.to_owned());
         world.send(Command::StatusUpdate(gone));
         assert_eq!(world.core.state.apps[&id("/a")].last_failure.is_some(), is_failure);

@@ -159,7 +159,7 @@ pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
             filtered: None,
             is_reachable: true,
         };
-        world.agents.insert(AgentId::new(format!("S{number}")), agent);
+        world.agents.insert(AgentId::generate(format_args!("S{number}")), agent);
     }
     world.subscribe();
     world
@@ -181,7 +181,7 @@ impl World {
         self.reconcile_replies.clear();
         self.agents.values_mut().for_each(|agent| agent.filtered = None);
         self.is_suppressed = false;
-        let framework = FrameworkId::new("F");
+        let framework = FrameworkId::from("F");
         self.send(Command::Subscribed { framework, master: "10.0.0.1:5050".to_owned() });
         self.send_inverse_offers();
     }
@@ -300,7 +300,7 @@ impl World {
         let (agent, state) = match known {
             Some((agent, _)) if !self.is_reachable(&agent) => (agent, TaskState::Unreachable),
             Some(known) => known,
-            None => (agent.cloned().unwrap_or_else(|| AgentId::new("nobody")), TaskState::Gone),
+            None => (agent.cloned().unwrap_or_else(|| AgentId::from("nobody")), TaskState::Gone),
         };
         self.reconcile_replies.push_back(reconciled(task, &agent, state));
     }
@@ -408,7 +408,7 @@ impl World {
             }
             self.offer_count += 1;
             offers.push(Offer {
-                id: OfferId::new(format!("O{}", self.offer_count)),
+                id: OfferId::generate(format_args!("O{}", self.offer_count)),
                 agent: id.clone(),
                 host: Arc::clone(&agent.host),
                 resources: free,
@@ -459,12 +459,12 @@ impl World {
 
     /// Changes whether an agent is reachable, without telling the core.
     pub(super) fn set_reachable(&mut self, agent: &str, is_reachable: bool) {
-        self.agents.get_mut(&AgentId::new(agent)).unwrap().is_reachable = is_reachable;
+        self.agents.get_mut(&AgentId::named(agent).unwrap()).unwrap().is_reachable = is_reachable;
     }
 
     /// The agent becomes unreachable, and the master reports it.
     pub(super) fn lose_agent(&mut self, agent: &str) {
-        let agent = AgentId::new(agent);
+        let agent = AgentId::named(agent).unwrap();
         self.agents.get_mut(&agent).unwrap().is_reachable = false;
         self.offers.retain(|_, offer| offer.agent != agent);
         for (task, sim) in self.tasks.clone() {
@@ -478,7 +478,7 @@ impl World {
 
     /// The agent comes back with its tasks.
     pub(super) fn return_agent(&mut self, agent: &str) {
-        let agent = AgentId::new(agent);
+        let agent = AgentId::named(agent).unwrap();
         self.agents.get_mut(&agent).unwrap().is_reachable = true;
         for (task, sim) in self.tasks.clone() {
             if sim.agent == agent && !sim.state.is_terminal() {

@@ -15,7 +15,8 @@ fn named(length: usize) -> Value {
 fn an_id_leaves_room_for_the_name_of_a_sandbox() {
     let longest = spec(&named(MAX_ID));
     let uuid = "f1a121be-2e79-11e8-8c1c-5b0e2f574d0b";
-    let instance = model::InstanceId::new(format!("{}.instance-{uuid}", longest.id().safe_path()));
+    let instance =
+        model::InstanceId::generate(format_args!("{}.instance-{uuid}", longest.id().safe_path()));
     let task = identity::task_of(&instance, 9_999_999_999);
     assert_eq!(task.as_str().len(), 255, "{task}");
     let (status, body) = refused(&named(MAX_ID + 1));

@@ -93,7 +93,7 @@ impl Cluster {
             no_space: Mutex::default(),
         });
         cluster.apply(Command::Subscribed {
-            framework: FrameworkId::new("f-0000"),
+            framework: FrameworkId::from("f-0000"),
             master: "10.0.0.1:5050".to_owned(),
         });
         let mut api = Api::new(Arc::clone(&cluster) as Arc<dyn Backend>, stop);
@@ -127,8 +127,8 @@ impl Cluster {
             state.offers
         };
         self.apply(Command::Offers(vec![Offer {
-            id: OfferId::new(format!("O{number}")),
-            agent: AgentId::new(agent),
+            id: OfferId::generate(format_args!("O{number}")),
+            agent: AgentId::named(agent).unwrap(),
             host: format!("host-{agent}").into(),
             resources: Resources::parse("cpus:4;mem:4096;disk:1000;ports:[31000-32000]").unwrap(),
             attributes: Arc::default(),
@@ -150,7 +150,7 @@ impl Cluster {
     pub(super) fn report(&self, task: &TaskId, agent: &str, state: TaskState) {
         self.apply(Command::StatusUpdate(StatusUpdate {
             task: task.clone(),
-            agent: Some(AgentId::new(agent)),
+            agent: Some(AgentId::named(agent).unwrap()),
             state,
             reason: None,
             message: Some("reported by the test".to_owned()),

@@ -11,7 +11,9 @@ fn check(info: &TaskInfo) -> Result<Resources, String> {
     let info_ = framework_info("F");
     let framework = Framework::new("m-0000".into(), info_, connection, Timestamp::from_millis(0));
     let available = resources("cpus:2;mem:100;ports:[31000-31009]");
-    task(info, &framework, &"m-S0".into(), &available).map_err(|problem| problem.to_string())
+    task(info, &framework, &"m-S0".into(), &available)
+        .map(|(_, resources)| resources)
+        .map_err(|problem| problem.to_string())
 }
 
 fn refused(change: impl FnOnce(&mut TaskInfo)) -> String {

@@ -12,25 +12,29 @@ use super::required;
 
 /// Extracts the operator action (`Switch`) that the call requests; `None` for other kinds of call.
 pub(super) fn take_switch(call: &mut Call) -> Result<Option<Switch>, Rejection> {
-    let agent = |id: pb::AgentId| AgentId::from(id.value.as_str());
+    let agent = |id: pb::AgentId| {
+        AgentId::parse(&id.value).map_err(|error| {
+            Rejection::new(StatusCode::BAD_REQUEST, format!("Invalid agent id: {error}"))
+        })
+    };
     Ok(Some(match call.r#type() {
         Type::UpdateWeights => Switch::UpdateWeights(
             required(call.update_weights.take(), "update_weights")?.weight_infos,
         ),
         Type::MarkAgentGone => Switch::MarkGone(agent(
             required(call.mark_agent_gone.take(), "mark_agent_gone")?.agent_id,
-        )),
+        )?),
         Type::DeactivateAgent => Switch::Deactivate(agent(
             required(call.deactivate_agent.take(), "deactivate_agent")?.agent_id,
-        )),
+        )?),
         Type::ReactivateAgent => Switch::Reactivate(agent(
             required(call.reactivate_agent.take(), "reactivate_agent")?.agent_id,
-        )),
+        )?),
         Type::DrainAgent => {
             let drain = required(call.drain_agent.take(), "drain_agent")?;
             let max_grace_period = drain.max_grace_period.map(grace_period).transpose()?;
             let config = pb::DrainConfig { max_grace_period, mark_gone: drain.mark_gone };
-            Switch::Drain(agent(drain.agent_id), config)
+            Switch::Drain(agent(drain.agent_id)?, config)
         }
         Type::UpdateMaintenanceSchedule => {
             let update = call.update_maintenance_schedule.take();

@@ -41,7 +41,7 @@ pub(super) fn check_takeover(
     snapshot: &Snapshot,
 ) -> Result<(), String> {
     let id = call.subscribe.as_ref().and_then(|it| it.framework_info.id.as_ref());
-    let known = id.and_then(|id| snapshot.frameworks.get(&FrameworkId::from(id.value.as_str())));
+    let known = id.and_then(|id| snapshot.frameworks.get(id.value.as_str()));
     let is_takeover = known.is_some_and(|it| it.is_connected() && it.info.principal().is_empty());
     if !is_takeover || caller.name().is_none() {
         return Ok(());
@@ -58,7 +58,7 @@ pub(super) fn allowed_users(
     snapshot: &Snapshot,
 ) -> Option<BTreeSet<String>> {
     let accept = call.accept.as_ref().filter(|_| caller.acls.is_some())?;
-    let id = call.framework_id.as_ref().map(|id| FrameworkId::from(id.value.as_str()));
+    let id = call.framework_id.as_ref().and_then(|id| FrameworkId::named(&id.value));
     let Some(framework) = id.and_then(|id| snapshot.frameworks.get(&id)) else {
         return Some(BTreeSet::new());
     };

@@ -9,7 +9,7 @@ use proto::mesos::v1::scheduler::Call;
 /// A framework's principal cannot change. A framework may have registered without a principal, before credentials were
 /// required; its principal then stays unset.
 pub(super) fn bind(call: &mut Call, name: &str, snapshot: &Snapshot) -> Result<(), String> {
-    let id = call.framework_id.as_ref().map(|id| FrameworkId::new(id.value.as_str()));
+    let id = call.framework_id.as_ref().and_then(|id| FrameworkId::named(&id.value));
     let known = id.and_then(|id| snapshot.frameworks.get(&id)).map(|it| &it.info.principal);
     let check = |principal: Option<&str>| match principal {
         Some(principal) if !principal.is_empty() && principal != name => Err(format!(

@@ -283,7 +283,7 @@ async fn bad_calls_are_refused_with_the_reason() {
 async fn a_follower_redirects_calls_to_the_leader() {
     let follower = follower();
     assert_eq!(status_and_text(follower.send(post(JSON), "{}").await).await.0, 503);
-    let mut info = follower.shared.config.info(&MasterId::new("other"));
+    let mut info = follower.shared.config.info(&MasterId::from("other"));
     (info.pid, info.hostname) = (Some("master@10.0.0.12:5050".into()), Some("master2".into()));
     follower.leader.send_replace(Some(serde_json::to_vec(&info).unwrap().into()));
     let response = follower.send(post(JSON).uri("/api/v1/operator"), "{}").await;

@@ -37,7 +37,7 @@ async fn a_suspended_master_reports_no_leader_and_resumes_with_its_state() {
     let node = Node::start(config).await.unwrap();
     let leadership = node.session().campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let cluster = cluster_on(Leased(leadership.lease()), coordination::Storage::endless()).await;
-    let info = cluster.shared.config.info(&MasterId::new("m"));
+    let info = cluster.shared.config.info(&MasterId::from("m"));
     cluster.leader.send_replace(Some(serde_json::to_vec(&info).unwrap().into()));
     let (stream, mut events) = cluster.subscribe(JSON).await;
     let subscribed = events.next().await.subscribed.unwrap();
