@@ -22,10 +22,12 @@ use tokio_util::sync::CancellationToken;
 
 pub mod leader;
 pub mod members;
+mod replies;
 #[cfg(test)]
 mod tests;
 mod thread;
 
+pub use self::replies::{Expected, Replies};
 pub use thread::start;
 
 /// A core that stores records and can run on a thread of its own.

@@ -31,7 +31,7 @@ impl driver::EffectHandlers for EffectHandlers {
     fn release(&mut self, effect: Effect) {
         self.metrics.count_effect(&effect);
         match effect {
-            Effect::Reply { to, reply } => self.replies.answer(to, reply),
+            Effect::Reply { to, reply } => self.replies.deliver(to, reply),
             Effect::Publish(event) => {
                 log(&event);
                 self.events.publish_from(*event, &self.stored.borrow());

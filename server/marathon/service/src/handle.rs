@@ -1,8 +1,6 @@
 //! Access to the core for the HTTP handlers and the console.
 
-use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,7 +9,7 @@ use host::clock::Clock;
 use marathon_core::effect::Reply;
 use marathon_core::{Command, Marathon, Snapshot};
 use model::{Instant, RequestId, Timestamp};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 
 use super::config::MarathonConfig;
 use super::event_stream::{EventStream, Events};
@@ -112,7 +110,7 @@ impl Handle {
             return Err(AskError::NotLeading);
         }
         let mut pending = self.0.replies.expect();
-        if core.send(command(pending.request)).await.is_err() {
+        if core.send(command(pending.id)).await.is_err() {
             return Err(AskError::NotLeading);
         }
         // Give up if this leader's lease stays expired for `LEASE_WAIT`. A leader that is cut off from the other
@@ -161,63 +159,7 @@ impl Handle {
 }
 
 /// Requests that are waiting for a reply.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Replies(Arc<ReplyTable>);
-
-#[derive(Debug, Default)]
-struct ReplyTable {
-    next: AtomicU64,
-    waiting: Mutex<BTreeMap<RequestId, oneshot::Sender<Reply>>>,
-}
-
-impl Replies {
-    /// Allocates a request id, which stays registered for a reply until the returned value is dropped.
-    fn expect(&self) -> PendingReply<'_> {
-        let request = RequestId(self.0.next.fetch_add(1, Ordering::Relaxed));
-        let (sender, answer) = oneshot::channel();
-        self.waiting().insert(request, sender);
-        PendingReply { replies: self, request, answer }
-    }
-
-    /// Passes a reply to the waiting request. It is not an error if the client has gone away.
-    pub(super) fn answer(&self, request: RequestId, reply: Reply) {
-        if let Some(sender) = self.waiting().remove(&request) {
-            let _ = sender.send(reply);
-        }
-    }
-
-    /// Cancels all pending requests, because the core is gone.
-    pub(super) fn drop_all(&self) {
-        self.waiting().clear();
-    }
-
-    fn waiting(&self) -> std::sync::MutexGuard<'_, BTreeMap<RequestId, oneshot::Sender<Reply>>> {
-        // Ignore lock poisoning. Every operation leaves the map consistent, so a thread that panicked while holding the
-        // lock cannot have corrupted the map.
-        self.0.waiting.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// A reply that a request is still waiting for. Dropping this value unregisters the request. That happens, for example,
-/// when the client disconnects.
-struct PendingReply<'a> {
-    replies: &'a Replies,
-    request: RequestId,
-    answer: oneshot::Receiver<Reply>,
-}
-
-impl PendingReply<'_> {
-    /// The reply; `None` if there will be none.
-    async fn reply(&mut self) -> Option<Reply> {
-        (&mut self.answer).await.ok()
-    }
-}
-
-impl Drop for PendingReply<'_> {
-    fn drop(&mut self) {
-        self.replies.waiting().remove(&self.request);
-    }
-}
+pub(super) type Replies = Arc<driver::Replies<Reply>>;
 
 #[cfg(test)]
 mod tests {
@@ -233,19 +175,5 @@ mod tests {
         assert_eq!(handle.leader(), None);
         leads.send_replace(Some(Bytes::from_static(b"m2:8080")));
         assert_eq!(handle.leader().as_deref(), Some("m2:8080"));
-    }
-
-    #[tokio::test]
-    async fn a_reply_is_delivered_to_the_request_that_waits_for_it() {
-        let replies = Replies::default();
-        let (mut first, mut second) = (replies.expect(), replies.expect());
-        assert_ne!(first.request, second.request);
-        replies.answer(second.request, Reply::Done);
-        assert!(matches!(second.reply().await, Some(Reply::Done)));
-        assert_eq!(replies.waiting().len(), 1);
-        drop(replies.expect());
-        assert_eq!(replies.waiting().len(), 1, "a dropped request must be removed");
-        replies.drop_all();
-        assert!(first.reply().await.is_none());
     }
 }

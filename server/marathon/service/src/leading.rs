@@ -67,7 +67,7 @@ impl leader::Candidate for Candidate {
         // Boxed, because this future is large and nested in others.
         Box::pin(self.run_core(core, leadership)).await;
         self.core.send_replace(None);
-        self.replies.drop_all();
+        self.replies.cancel_all();
         self.events.end_all();
     }
 }

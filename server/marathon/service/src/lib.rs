@@ -71,7 +71,7 @@ pub fn start(
         clock,
         leading,
         leader,
-        replies.clone(),
+        Arc::clone(&replies),
         events.clone(),
         storage,
     );

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordination::Storage;
-use driver::{Busy, Handle};
+use driver::{Busy, Handle, Replies};
 use master_core::{Command, Reply, Snapshot};
 use model::RequestId;
 use tokio_util::sync::CancellationToken;
@@ -12,7 +12,6 @@ use tokio_util::task::TaskTracker;
 
 use super::links::Links;
 use super::meters::TimedMaster;
-use super::replies::Replies;
 use super::state_cache::StateCache;
 use super::streams::Streams;
 
@@ -25,7 +24,7 @@ pub struct Leading {
     pub handle: Handle<TimedMaster>,
     pub streams: Streams,
     pub links: Links,
-    pub replies: Replies,
+    pub(crate) replies: Replies<Reply>,
     pub state_cache: Arc<StateCache>,
     pub tracker: TaskTracker,
     /// Cancelled when the leadership ends.

@@ -14,7 +14,6 @@ mod http;
 mod leading;
 mod links;
 mod meters;
-mod replies;
 mod state_cache;
 mod streams;
 pub mod switches;
