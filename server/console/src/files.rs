@@ -23,12 +23,11 @@ use console_data::{
     FileEntry, FilePart, Folder, Found, ListQuery, Page, PartQuery, SearchQuery, escape,
     query_pairs,
 };
-use http_body_util::{BodyExt, Empty, Limited};
+use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
 use kit::backend::{BackendFuture, ConsoleError};
-use net::tls::{Connector, Role, with_causes};
+use net::client::{self, Pool};
+use net::tls::{Role, with_causes};
 use serde::de::DeserializeOwned;
 use web::auth::Login;
 
@@ -79,7 +78,7 @@ pub trait Download: Send + Sync + 'static {
 /// HTTP client for the sandboxes of agents.
 #[derive(Debug, Clone)]
 pub(crate) struct AgentHttp {
-    client: Client<Connector, Empty<Bytes>>,
+    client: Pool,
     login: Login,
 }
 
@@ -91,8 +90,7 @@ impl AgentHttp {
 
     /// Like [`Self::new`], but requires the server's TLS certificate to have the given role.
     pub(crate) fn for_role(role: Role) -> Self {
-        let connector = Connector { role, timeout: Duration::from_secs(2) };
-        Self { client: Client::builder(TokioExecutor::new()).build(connector), login: Login::None }
+        Self { client: client::pool(role, Duration::from_secs(2)), login: Login::None }
     }
 
     /// Sends these credentials with every request.
@@ -228,7 +226,8 @@ impl AgentHttp {
         let refused =
             |error: &dyn std::fmt::Display| unavailable(format!("cannot reach {address}: {error}"));
         let uri: Uri = address.parse().map_err(|error| refused(&error))?;
-        let mut request = Request::get(uri).body(Empty::new()).map_err(|error| refused(&error))?;
+        let mut request =
+            Request::get(uri).body(Full::default()).map_err(|error| refused(&error))?;
         request.headers_mut().extend(headers);
         let request = self.login.sign(request);
         let response = tokio::time::timeout(RESPONSE_TIMEOUT, self.client.request(request)).await;

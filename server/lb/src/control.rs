@@ -9,11 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use bytes::Bytes;
 use http::header::HOST;
 use http::{Request, Response};
-use hyper::body::Incoming;
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
+use net::client;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio::time::timeout;
@@ -111,13 +110,10 @@ impl Control {
     }
 
     /// Fetches a page of HAProxy's statistics.
-    pub(super) async fn statistics(&self, target: &str) -> Result<Response<Incoming>> {
-        let request = Request::get(target).header(HOST, "localhost").body(String::new())?;
+    pub(super) async fn statistics(&self, target: &str) -> Result<Response<client::Body>> {
+        let request = Request::get(target).header(HOST, "localhost").body(Bytes::new())?;
         let stream = self.connect("stats.sock").await.context("HAProxy does not answer")?;
-        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-        // The task ends when the response has been read or dropped.
-        tokio::spawn(connection);
-        Ok(timeout(SOCKET_TIMEOUT, sender.send_request(request)).await??)
+        Ok(timeout(SOCKET_TIMEOUT, client::exchange(stream, request)).await??)
     }
 
     async fn connect(&self, socket: &str) -> std::io::Result<UnixStream> {

@@ -5,15 +5,14 @@
 
 mod tls;
 
-use std::pin::pin;
-
 use bytes::Bytes;
+use host::address::authority;
 use http::header;
-use http_body_util::{BodyExt as _, Empty};
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
+use http_body_util::BodyExt as _;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
+
+use crate::client;
 
 /// Why a request got no answer.
 #[derive(Debug, thiserror::Error)]
@@ -70,32 +69,16 @@ impl HttpRequest<'_> {
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
-        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
         let request = http::Request::get(self.path)
             .header(header::HOST, authority(self.host, self.port))
             .header(header::USER_AGENT, "ekiden")
             .header(header::CONNECTION, "close")
-            .body(Empty::<Bytes>::new())
+            .body(Bytes::new())
             .map_err(|source| Error::Request { path: self.path.to_owned(), source })?;
-        let mut answer = pin!(async {
-            let response = sender.send_request(request).await?;
-            self.read(response).await
-        });
-        let mut connection = pin!(connection);
-        tokio::select! {
-            biased;
-            answer = &mut answer => return answer,
-            // The connection has closed. Await `answer` below anyway: it yields the response if one has already
-            // arrived, and the connection error otherwise.
-            _ = &mut connection => {}
-        }
-        answer.await
+        self.read(client::exchange(stream, request).await?).await
     }
 
-    async fn read(
-        self,
-        response: http::Response<hyper::body::Incoming>,
-    ) -> Result<HttpResponse, Error> {
+    async fn read(self, response: http::Response<client::Body>) -> Result<HttpResponse, Error> {
         let status = response.status();
         let text = |name| {
             let value = response.headers().get(name);
@@ -121,11 +104,6 @@ impl HttpRequest<'_> {
             body: String::from_utf8_lossy(&body).into_owned(),
         })
     }
-}
-
-/// `host:port`, with brackets around an IPv6 address.
-fn authority(host: &str, port: u16) -> String {
-    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
 #[cfg(test)]

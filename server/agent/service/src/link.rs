@@ -14,11 +14,11 @@ use agent_core::{Command, ConnectionId};
 use bytes::{Buf, Bytes, BytesMut};
 use host::cluster_secret::{ClusterSecret, Nonce, Nonces, Proof, Side};
 use http::{HeaderMap, StatusCode, header};
-use http_body_util::{BodyExt, Empty};
+use http_body_util::BodyExt;
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use net::detector::{CONNECT_TIMEOUT, Detector};
-use net::tls;
+use net::{client, tls};
 use prost::Message;
 use proto::link::{AgentFrame, EPOCH, MAX_FRAME, MasterFrame, NONCE, PATH, PROOF, PROTOCOL, split};
 use proto::recordio;
@@ -112,7 +112,6 @@ impl Link {
             inbox,
             commands: receiver,
             losses,
-            tracker: tracker.clone(),
             last: 0,
             failures: 0,
         };
@@ -169,7 +168,6 @@ struct Client {
     inbox: mpsc::Sender<Command>,
     commands: mpsc::Receiver<LinkCommand>,
     losses: watch::Receiver<ConnectionId>,
-    tracker: TaskTracker,
     /// Number of the newest connection.
     last: u64,
     /// Consecutive failed attempts.
@@ -249,10 +247,6 @@ impl Client {
             None => None,
             Some(secret) => Some((secret, Nonce::random())),
         };
-        let (mut sender, connection) =
-            hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-        // This task drives the HTTP connection until the upgrade either takes over the connection or fails.
-        let connection_task = self.tracker.spawn(connection.with_upgrades());
         let mut request = http::Request::get(PATH)
             .header(header::HOST, address)
             .header(header::CONNECTION, "upgrade")
@@ -262,9 +256,9 @@ impl Client {
             request = request.header(NONCE, nonce.to_string());
         }
         let request = request
-            .body(Empty::<Bytes>::new())
+            .body(Bytes::new())
             .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidInput, error))?;
-        let response = sender.send_request(self.login.sign(request)).await?;
+        let response = client::exchange(stream, self.login.sign(request)).await?;
         let text = |name: &str| response.headers().get(name)?.to_str().ok();
         if let Some(leader) =
             text("location").and_then(|to| to.strip_prefix("//")?.strip_suffix(PATH))
@@ -277,7 +271,6 @@ impl Client {
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
             let status = response.status();
             let body = response.into_body().collect().await?.to_bytes();
-            connection_task.abort();
             return Err(Error::NotUpgraded {
                 status,
                 body: String::from_utf8_lossy(&body).trim().to_owned(),
@@ -288,7 +281,7 @@ impl Client {
                 verify_and_prove(secret, nonce, response.headers()).ok_or(Error::Unproven)
             })
             .transpose()?;
-        let mut stream = TokioIo::new(hyper::upgrade::on(response).await?);
+        let mut stream = TokioIo::new(client::upgrade(response).await?);
         if let Some(Proof(proof)) = proof {
             stream.write_all(&proof).await?;
             stream.flush().await?;

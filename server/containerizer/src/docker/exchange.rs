@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{Method, Request, Response, StatusCode, header};
-use http_body_util::{BodyExt, Full};
-use hyper::body::Incoming;
-use hyper_util::rt::TokioIo;
+use http_body_util::BodyExt;
+use net::client;
 use serde::Deserialize;
 use tokio::net::UnixStream;
 
@@ -15,7 +14,7 @@ use super::{Docker, chain};
 use crate::Error;
 
 /// A complete request, or the reason why it could not be built.
-type BuiltRequest = Result<Request<Full<Bytes>>, http::Error>;
+type BuiltRequest = Result<Request<Bytes>, http::Error>;
 
 impl Docker {
     /// Sends one request on its own connection and passes the response to `read`. The response must begin within
@@ -25,7 +24,7 @@ impl Docker {
         operation: &str,
         header_timeout: Duration,
         request: BuiltRequest,
-        read: impl FnOnce(Response<Incoming>) -> F,
+        read: impl FnOnce(Response<client::Body>) -> F,
     ) -> Result<T, Error>
     where
         F: Future<Output = Result<T, Error>>,
@@ -39,26 +38,12 @@ impl Docker {
         request.headers_mut().insert(header::HOST, host);
         let connected = UnixStream::connect(&self.config.socket).await;
         let stream = connected.map_err(|error| unreachable(&error))?;
-        let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
-            .await
+        let answered =
+            tokio::time::timeout(header_timeout, client::exchange(stream, request)).await;
+        let response = answered
+            .map_err(|_| self.timed_out(operation, header_timeout))?
             .map_err(|error| unreachable(&error))?;
-        let exchange = async {
-            let answered = tokio::time::timeout(header_timeout, sender.send_request(request)).await;
-            let response = answered
-                .map_err(|_| self.timed_out(operation, header_timeout))?
-                .map_err(|error| unreachable(&error))?;
-            read(response).await
-        };
-        tokio::pin!(exchange);
-        let connection = connection.with_upgrades();
-        tokio::pin!(connection);
-        // Poll the connection here, alongside the request, instead of spawning a task for it. A spawned task could
-        // outlive this call.
-        tokio::select! {
-            biased;
-            done = &mut exchange => done,
-            _ended = &mut connection => exchange.await,
-        }
+        read(response).await
     }
 
     /// Sends one request and returns the whole response, which must arrive within `limit`.
@@ -68,7 +53,7 @@ impl Docker {
         limit: Duration,
         request: BuiltRequest,
     ) -> Result<(StatusCode, Bytes), Error> {
-        let read = async |response: Response<Incoming>| {
+        let read = async |response: Response<client::Body>| {
             let status = response.status();
             let body = response.into_body().collect().await;
             let body = body.map_err(|error| self.unreachable(operation, chain(&error)))?;
@@ -111,7 +96,7 @@ pub(super) fn request(
         .method(method)
         .uri(format!("/v{version}{path}"))
         .header(header::CONTENT_TYPE, "application/json")
-        .body(Full::new(body))
+        .body(body)
 }
 
 /// The engine's response when it refuses a request.

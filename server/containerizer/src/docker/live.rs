@@ -9,10 +9,10 @@ use bytes::{Bytes, BytesMut};
 use futures_util::Stream;
 use futures_util::stream::unfold;
 use http::{Method, Request, Response, StatusCode, header};
-use http_body_util::{BodyExt, Full};
-use hyper::body::Incoming;
+use http_body_util::BodyExt;
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
+use net::client;
 use tokio::io::AsyncReadExt;
 
 use super::{Docker, chain, unknown_container};
@@ -54,12 +54,12 @@ impl Docker {
             .uri(path)
             .header(header::CONNECTION, "Upgrade")
             .header(header::UPGRADE, "tcp")
-            .body(Full::<Bytes>::default());
-        let read = async |response: Response<Incoming>| {
+            .body(Bytes::new());
+        let read = async |response: Response<client::Body>| {
             let status = response.status();
             let broken = |error: hyper::Error| self.unreachable(&operation, chain(&error));
             if status == StatusCode::SWITCHING_PROTOCOLS {
-                return hyper::upgrade::on(response).await.map_err(broken);
+                return client::upgrade(response).await.map_err(broken);
             }
             let body = response.into_body().collect().await.map_err(broken)?.to_bytes();
             Err(unknown_container(name)(self.refused(&operation, status, &body)))

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use http::{Method, Response};
 use http_body_util::BodyExt;
-use hyper::body::Incoming;
+use net::client;
 use tokio::time::Instant;
 
 use super::frames::{Frames, Piece};
@@ -139,7 +139,7 @@ impl Docker {
         let version = self.api(&operation, limit).await?;
         let path = format!("/containers/{name}/logs?stdout=1&stderr=1&follow={follows}");
         let request = exchange::request(version, Method::GET, &path, Bytes::new());
-        let read = async |response: Response<Incoming>| {
+        let read = async |response: Response<client::Body>| {
             let status = response.status();
             let broken = |error: hyper::Error| self.unreachable(&operation, chain(&error));
             if !status.is_success() {

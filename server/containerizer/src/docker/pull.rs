@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::{HeaderValue, Method, StatusCode};
 use http_body_util::BodyExt;
-use hyper::body::Incoming;
+use net::client;
 
 use super::credentials;
 use super::exchange::{encoded, error_message, request};
@@ -88,7 +88,7 @@ impl Docker {
 async fn follow(
     pull: &Pull<'_>,
     stall_timeout: Duration,
-    response: http::Response<Incoming>,
+    response: http::Response<client::Body>,
 ) -> Result<PullOutcome, Error> {
     let failed = |message: String| Error::Pull { image: pull.image.to_owned(), message };
     let (is_success, mut body) = (response.status().is_success(), response.into_body());

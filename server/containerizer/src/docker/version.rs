@@ -7,8 +7,8 @@ use std::fmt;
 use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
+use bytes::Bytes;
 use http::{Method, Request, StatusCode, Uri};
-use http_body_util::Full;
 use serde::Deserialize;
 
 use super::Docker;
@@ -92,7 +92,7 @@ impl Docker {
     ) -> Result<(Versions, ApiVersion), Error> {
         // This is the only unversioned request, because its purpose is to discover which API versions the engine
         // supports.
-        let request = Request::builder().method(Method::GET).uri("/version").body(Full::default());
+        let request = Request::builder().method(Method::GET).uri("/version").body(Bytes::new());
         let (status, body) = self.collect(operation, limit, request).await?;
         let malformed =
             |message: String| Error::Malformed { operation: operation.to_owned(), message };

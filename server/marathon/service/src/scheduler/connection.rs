@@ -7,9 +7,8 @@ use http::header::{ACCEPT, CONTENT_TYPE, LOCATION};
 use http::{Method, Request, Response, StatusCode};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
-use net::tls::{self, Connector, Role};
+use net::client::{self, Pool};
+use net::tls::{self, Role};
 use prost::Message as _;
 use proto::mesos::v1::scheduler::{Call, Event};
 use proto::recordio;
@@ -62,15 +61,14 @@ impl ConnectionError {
 
 /// Client for one master. All calls share its keep-alive connections.
 pub(super) struct Connection {
-    client: Client<Connector, Full<Bytes>>,
+    client: Pool,
     address: String,
     login: Login,
 }
 
 impl Connection {
     pub(super) fn new(address: &str, login: Login) -> Self {
-        let connector = Connector { role: Role::Master, timeout: CONNECT_TIMEOUT };
-        let client = Client::builder(TokioExecutor::new()).build(connector);
+        let client = client::pool(Role::Master, CONNECT_TIMEOUT);
         Self { client, address: address.to_owned(), login }
     }
 
