@@ -26,9 +26,19 @@ pub fn unescape(text: &str) -> String {
 
 /// Splits a query string (without `?`) into decoded pairs. A key without `=` has an empty value.
 pub fn query_pairs(query: &str) -> impl Iterator<Item = (String, String)> + '_ {
-    query.split('&').filter(|part| !part.is_empty()).map(|part| {
+    query_pairs_with(query, |bytes| String::from_utf8_lossy(bytes).into_owned())
+}
+
+/// Like [`query_pairs`], but `to_text` decodes the bytes, which may not be valid UTF-8.
+pub fn query_pairs_with(
+    query: &str,
+    to_text: impl Fn(&[u8]) -> String,
+) -> impl Iterator<Item = (String, String)> {
+    let decode =
+        move |text: &str| to_text(&percent_decode_str(&text.replace('+', " ")).collect::<Vec<_>>());
+    query.split('&').filter(|part| !part.is_empty()).map(move |part| {
         let (key, value) = part.split_once('=').unwrap_or((part, ""));
-        (unescape(key), unescape(value))
+        (decode(key), decode(value))
     })
 }
 

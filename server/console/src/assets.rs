@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 
 use app::Bundle;
 use axum::extract::Path;
-use axum::http::header::{ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, VARY};
+use axum::http::header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, VARY};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
@@ -146,11 +146,9 @@ pub(super) async fn file(Path(name): Path<String>, headers: HeaderMap) -> Respon
 }
 
 fn answer(asset: &Asset, request: &HeaderMap) -> Response {
-    let accepted =
-        request.get(ACCEPT_ENCODING).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let (encoding, body) = match (asset.brotli, asset.gzip) {
-        (Some(body), _) if accepts(accepted, "br") => (Some("br"), body),
-        (_, Some(body)) if accepts(accepted, "gzip") => (Some("gzip"), body),
+        (Some(body), _) if accepts(request, "br") => (Some("br"), body),
+        (_, Some(body)) if accepts(request, "gzip") => (Some("gzip"), body),
         _ => (None, asset.body),
     };
     let caching = if asset.is_hashed {
@@ -173,6 +171,8 @@ fn answer(asset: &Asset, request: &HeaderMap) -> Response {
 
 #[cfg(test)]
 mod tests {
+    use axum::http::header::ACCEPT_ENCODING;
+
     use super::*;
 
     const BUNDLE: &[(&str, &[u8])] = &[

@@ -7,5 +7,6 @@ pub mod certificate;
 pub mod client;
 pub mod detector;
 pub mod discovery;
+pub mod media;
 pub mod probe;
 pub mod tls;

@@ -12,7 +12,7 @@ use http_body_util::BodyExt as _;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
-use crate::client;
+use crate::{client, media};
 
 /// Why a request got no answer.
 #[derive(Debug, thiserror::Error)]
@@ -84,8 +84,7 @@ impl HttpRequest<'_> {
             let value = response.headers().get(name);
             value.and_then(|value| value.to_str().ok()).map(str::to_owned)
         };
-        let content_type = text(header::CONTENT_TYPE).unwrap_or_default();
-        let content_type = content_type.split(';').next().unwrap_or_default().trim().to_owned();
+        let content_type = media::content_type(response.headers()).unwrap_or_default().to_owned();
         let location = text(header::LOCATION);
         let mut body = Vec::new();
         let mut frames = response.into_body();

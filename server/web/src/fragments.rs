@@ -5,7 +5,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use axum::http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_TYPE, VARY};
+use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE, VARY};
 use axum::http::{HeaderMap, HeaderValue};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
@@ -57,9 +57,7 @@ pub fn json(query: &Query, request: &HeaderMap, mut body: Vec<Fragment>) -> Resp
         Err(refusal) => return refusal.into_response(),
     };
     let length: u64 = body.iter().map(|fragment| fragment.0.text.len() as u64).sum();
-    let mut accepted =
-        request.get_all(ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
-    let mut response = if is_large(length) && accepted.any(|list| accepts(list, "gzip")) {
+    let mut response = if is_large(length) && accepts(request, "gzip") {
         let headers = [(CONTENT_ENCODING, "gzip"), (VARY, "accept-encoding")];
         (headers, bulk::response(gzip(&body, length))).into_response()
     } else {

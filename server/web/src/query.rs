@@ -1,7 +1,7 @@
 //! The parameters of a request.
 
 use axum::http::Uri;
-use percent_encoding::percent_decode_str;
+use console_data::{query_pairs, query_pairs_with};
 
 /// Names and values in the order given; a name may occur more than once.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -23,18 +23,12 @@ impl Query {
 
     /// Parses `a=1&b=2`, the format of query strings and of HTML forms.
     pub fn parse(text: &str) -> Self {
-        Self::read(text, |bytes| String::from_utf8_lossy(bytes).into_owned())
+        Self(query_pairs(text).collect())
     }
 
     /// Like [`Self::parse`], but uses `to_text` to decode bytes that may not be valid UTF-8.
     pub fn read(text: &str, to_text: impl Fn(&[u8]) -> String) -> Self {
-        let decode = |part: &str| {
-            let bytes: Vec<u8> = percent_decode_str(&part.replace('+', " ")).collect();
-            to_text(&bytes)
-        };
-        let pairs = text.split('&').filter(|pair| !pair.is_empty());
-        let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
-        Self(pairs.map(|(name, value)| (decode(name), decode(value))).collect())
+        Self(query_pairs_with(text, to_text).collect())
     }
 
     /// The first value of `name`.

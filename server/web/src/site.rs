@@ -13,6 +13,9 @@ use axum::http::header::{
 };
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
+use http::HeaderMap;
+use http::header::ACCEPT_ENCODING;
+use net::media;
 use tower::util::option_layer;
 use tower_http::CompressionLevel;
 use tower_http::compression::CompressionLayer;
@@ -94,9 +97,7 @@ struct IsWorthCompressing;
 impl Predicate for IsWorthCompressing {
     fn should_compress<B: HttpBody>(&self, response: &http::Response<B>) -> bool {
         let headers = response.headers();
-        let kind =
-            headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
-        let is_eligible = match kind.split(';').next().unwrap_or_default().trim_end() {
+        let is_eligible = match media::content_type(headers).unwrap_or_default() {
             // Compress HTML even if its length is unknown. An unknown length usually indicates a stream, but a page is
             // always sent in one piece.
             "text/html" => response.body().size_hint().exact().is_none_or(is_large),
@@ -110,13 +111,10 @@ impl Predicate for IsWorthCompressing {
     }
 }
 
-/// Whether an `Accept-Encoding` header lists `coding` with a quality above zero.
-pub fn accepts(header: &str, coding: &str) -> bool {
-    header.split(',').any(|part| {
-        let mut fields = part.split(';').map(str::trim);
-        let is_named = fields.next().is_some_and(|name| name.eq_ignore_ascii_case(coding));
-        is_named && !fields.any(|field| matches!(field, "q=0" | "q=0.0" | "q=0.00" | "q=0.000"))
-    })
+/// Whether `Accept-Encoding` lists `coding` with a quality above zero.
+pub fn accepts(headers: &HeaderMap, coding: &str) -> bool {
+    let mut listed = media::listed(headers, ACCEPT_ENCODING);
+    listed.any(|(name, weight)| name.eq_ignore_ascii_case(coding) && weight > 0.0)
 }
 
 pub(super) fn is_large(length: u64) -> bool {

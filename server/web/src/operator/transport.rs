@@ -8,6 +8,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::{Bytes, BytesMut};
+use net::media;
 use prost::Message;
 use proto::recordio;
 use serde::Serialize;
@@ -78,13 +79,12 @@ pub enum Media {
 impl Media {
     /// Returns the encoding named by `Content-Type`.
     pub fn of_content(headers: &HeaderMap) -> Result<Self, Rejection> {
-        let Some(value) = headers.get(header::CONTENT_TYPE) else {
+        let Some(name) = media::content_type(headers) else {
             return Err(Rejection::new(
                 StatusCode::BAD_REQUEST,
                 "Expecting 'Content-Type' to be present",
             ));
         };
-        let name = value.to_str().unwrap_or_default().split(';').next().unwrap_or_default().trim();
         Self::named(name).ok_or_else(|| {
             Rejection::new(
                 StatusCode::UNSUPPORTED_MEDIA_TYPE,
@@ -105,13 +105,7 @@ impl Media {
 
     /// Returns the encoding that `Accept` allows; JSON if it allows both, as in Mesos.
     pub fn accepted(headers: &HeaderMap) -> Option<Self> {
-        let mut allowed = headers
-            .get_all(header::ACCEPT)
-            .iter()
-            .flat_map(|value| value.to_str().unwrap_or_default().split(','))
-            .map(|range| range.split(';').next().unwrap_or_default().trim())
-            .filter(|range| !range.is_empty())
-            .peekable();
+        let mut allowed = media::listed(headers, header::ACCEPT).map(|(range, _)| range).peekable();
         if allowed.peek().is_none() {
             return Some(Self::Json);
         }

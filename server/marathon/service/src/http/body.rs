@@ -6,6 +6,7 @@ use axum::http::header::{self, HeaderMap};
 use axum::http::{HeaderValue, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use net::media;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -37,11 +38,10 @@ pub(super) async fn none(request: Request) -> Result<(), ApiError> {
 }
 
 fn check_type(headers: &HeaderMap, may_be_absent: bool) -> Result<(), ApiError> {
-    let Some(value) = headers.get(header::CONTENT_TYPE) else {
+    let Some(essence) = media::content_type(headers) else {
         let is_allowed = may_be_absent || !headers.contains_key(header::ORIGIN);
         return if is_allowed { Ok(()) } else { Err(not_json("nothing")) };
     };
-    let essence = value.to_str().unwrap_or_default().split(';').next().unwrap_or_default().trim();
     if essence.eq_ignore_ascii_case("application/json") { Ok(()) } else { Err(not_json(essence)) }
 }
 

@@ -1,6 +1,7 @@
 //! Content negotiation: chooses the response format from the `Accept` header.
 
 use axum::http::header::{self, HeaderMap};
+use net::media;
 
 /// Whether `Accept` lists plain text and does not prefer JSON.
 ///
@@ -28,17 +29,7 @@ pub(super) fn accepts_all(headers: &HeaderMap) -> bool {
 }
 
 fn accepted(headers: &HeaderMap) -> impl Iterator<Item = (String, f32)> {
-    headers
-        .get_all(header::ACCEPT)
-        .into_iter()
-        .filter_map(|value| value.to_str().ok())
-        .flat_map(|value| value.split(','))
-        .map(|entry| {
-            let mut parts = entry.split(';').map(str::trim);
-            let kind = parts.next().unwrap_or_default().to_ascii_lowercase();
-            let weight = parts.find_map(|part| part.strip_prefix("q=")?.parse().ok());
-            (kind, weight.unwrap_or(1.0))
-        })
+    media::listed(headers, header::ACCEPT).map(|(kind, weight)| (kind.to_ascii_lowercase(), weight))
 }
 
 #[cfg(test)]
