@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use host::shutdown;
+use host::tasks::Tasks;
 use tokio::sync::mpsc;
 use web::auth::Login;
 
@@ -63,6 +64,7 @@ struct Cluster {
     data: DataFolder,
     nodes: BTreeMap<String, Node>,
     ended: mpsc::Sender<Ended>,
+    tasks: Tasks,
 }
 
 impl Cluster {
@@ -106,9 +108,10 @@ impl Cluster {
         if flags.tls {
             certificates::prepare(&plans, &data)?;
         }
-        let requests = control::listen(data.path())?;
+        let tasks = Tasks::default();
+        let requests = control::listen(data.path(), &tasks)?;
         let (ended, exits) = mpsc::channel(64);
-        let mut cluster = Self { program, flags, data, nodes: BTreeMap::new(), ended };
+        let mut cluster = Self { program, flags, data, nodes: BTreeMap::new(), ended, tasks };
         for plan in plans {
             cluster.launch(plan)?;
         }
@@ -119,7 +122,14 @@ impl Cluster {
 
     fn launch(&mut self, plan: Plan) -> anyhow::Result<()> {
         let name = plan.name.clone();
-        let node = Node::start(&self.program, plan, &self.flags, &self.data, self.ended.clone())?;
+        let node = Node::start(
+            &self.program,
+            plan,
+            &self.flags,
+            &self.data,
+            self.ended.clone(),
+            &self.tasks,
+        )?;
         self.nodes.insert(name, node);
         Ok(())
     }

@@ -17,6 +17,8 @@ use tokio_util::task::TaskTracker;
 use tracing::{debug, error, info, warn};
 use zookeeper_core::sessions::Settings;
 
+use ::host::tasks::Tasks;
+
 pub(crate) use self::host::Process;
 
 /// Pause after a failed accept, so that the loop does not spin.
@@ -83,12 +85,12 @@ fn run(
 }
 
 async fn accept(listener: TcpListener, clients: Arc<Clients>) {
+    let connections = Tasks::default();
     loop {
         match listener.accept().await {
             Ok((stream, peer)) => {
                 let clients = Arc::clone(&clients);
-                // The task ends with this thread's runtime.
-                tokio::spawn(async move { clients.serve(stream, peer).await });
+                connections.spawn(async move { clients.serve(stream, peer).await });
                 // Before accepting more connections, let the new task check the connection limits. Otherwise a flood of
                 // connections could exhaust the file descriptors.
                 tokio::task::yield_now().await;

@@ -5,10 +5,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::tasks::{self, Tasks};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::time::{sleep, timeout};
-use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
 use super::Server;
@@ -28,6 +28,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// Answers UDP queries; never returns. A reply that cannot be sent is dropped.
 pub async fn serve_udp(server: Arc<Server>, socket: UdpSocket) {
     let (socket, mut buffer) = (Arc::new(socket), vec![0; MAX_QUERY]);
+    let forwarding = Tasks::default();
     loop {
         let (length, client) = match socket.recv_from(&mut buffer).await {
             Ok(received) => received,
@@ -41,7 +42,7 @@ pub async fn serve_udp(server: Arc<Server>, socket: UdpSocket) {
             Some(Decision::Reply(reply)) => drop(socket.send_to(&reply, client).await),
             Some(Decision::Forward(query)) => {
                 let (server, socket) = (Arc::clone(&server), Arc::clone(&socket));
-                tokio::spawn(async move {
+                forwarding.spawn(async move {
                     socket.send_to(&forward(&server, query, Transport::Udp).await, client).await
                 });
             }
@@ -56,8 +57,8 @@ pub async fn serve_tcp(server: Arc<Server>, listener: TcpListener) {
     loop {
         match listener.accept().await {
             Ok((stream, _)) => {
-                let task = tokio::spawn(serve_connection(Arc::clone(&server), stream));
-                connections.push_front(AbortOnDropHandle::new(task));
+                let task = tasks::owned(serve_connection(Arc::clone(&server), stream));
+                connections.push_front(task);
                 connections.retain(|task| !task.is_finished());
                 connections.truncate(MAX_CONNECTIONS);
             }

@@ -13,3 +13,4 @@ pub mod log;
 pub mod readiness;
 pub mod settings_file;
 pub mod shutdown;
+pub mod tasks;

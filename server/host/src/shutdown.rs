@@ -1,8 +1,8 @@
 //! Process shutdown: what triggers it, and in which order things stop.
 //!
-//! One [`CancellationToken`] per process tells all tasks to stop accepting connections, close streams and drain. All
-//! tasks are tracked by one [`TaskTracker`]. Tasks that are still running at the deadline are dropped, and their number
-//! is logged.
+//! One [`CancellationToken`] per process tells all tasks to stop accepting connections, close streams and drain. One
+//! [`TaskTracker`] holds the tasks that have to finish first. Those still running at the deadline are dropped, and their
+//! number is logged. Other tasks end with [their owners](crate::tasks), and those of `coordination` with raft's runtime.
 
 use std::time::Duration;
 

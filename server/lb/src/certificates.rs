@@ -25,6 +25,7 @@ use http::StatusCode;
 use net::certificate::seal::Seal;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 use tracing::info;
 use wire::certificates::State;
 
@@ -71,6 +72,7 @@ impl Certificates {
     pub(crate) async fn start(
         config: Config,
         marathon: Client,
+        tracker: &TaskTracker,
         stop: CancellationToken,
     ) -> anyhow::Result<Self> {
         let authority = Authority::of(&config)?;
@@ -84,13 +86,13 @@ impl Certificates {
                 "--acme_directory needs --cluster_secret_file with a copy of the masters' secret, which protects the shared keys",
             )?;
             let orders = Orderer { authority, store }.run(state.clone(), vhosts.subscribe());
-            tokio::spawn(stop.clone().run_until_cancelled_owned(Box::pin(orders)));
+            tracker.spawn(stop.clone().run_until_cancelled_owned(Box::pin(orders)));
         } else if store.is_none() {
             info!(
                 "without --cluster_secret_file, this balancer neither shares its certificates nor serves those stored in the cluster"
             );
         }
-        tokio::spawn(stop.run_until_cancelled_owned(Box::pin(follower.run(vhosts.subscribe()))));
+        tracker.spawn(stop.run_until_cancelled_owned(Box::pin(follower.run(vhosts.subscribe()))));
         Ok(Self { files, state, vhosts })
     }
 

@@ -74,7 +74,8 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let client = Client::new(&config.marathon)?.with_login(login);
     let uses_acme = config.certificates.acme_directory.is_some();
     let certificates =
-        Box::pin(Certificates::start(config.certificates, client.clone(), stop.clone())).await?;
+        Box::pin(Certificates::start(config.certificates, client.clone(), &tracker, stop.clone()))
+            .await?;
     let mut settings =
         Settings { ips: plan::without_overlap(&config.settings.ips), ..config.settings };
     if uses_acme {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use futures_util::future::join_all;
+use host::tasks;
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use web::listen;
@@ -69,9 +70,9 @@ impl Machine {
         self.hosts.extend(join_all(lookups).await.into_iter().flatten());
         self.hosts.retain(|name, _| names.contains(name));
         for name in names.iter().filter(|name| !self.hosts.contains_key(*name)) {
-            self.retries.entry(name.clone()).or_insert_with(|| {
-                AbortOnDropHandle::new(tokio::spawn(look_up_until_found(name.clone())))
-            });
+            self.retries
+                .entry(name.clone())
+                .or_insert_with(|| tasks::owned(look_up_until_found(name.clone())));
         }
         self.looked_up = names;
         &self.hosts

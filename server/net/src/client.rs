@@ -9,6 +9,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
+use host::tasks;
 use http::header::{CONNECTION, CONTENT_TYPE, HOST, HeaderValue};
 use http::{Method, Request, Response, StatusCode};
 use http_body_util::{BodyExt as _, Full};
@@ -63,7 +64,7 @@ pub async fn exchange(
 ) -> hyper::Result<Response<Body>> {
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    let connection = AbortOnDropHandle::new(tokio::spawn(connection.with_upgrades()));
+    let connection = tasks::owned(connection.with_upgrades());
     let response = sender.send_request(request.map(Full::new)).await?;
     Ok(response.map(|frames| Body { frames, _connection: connection }))
 }

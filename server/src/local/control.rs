@@ -7,6 +7,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use anyhow::Context as _;
+use host::tasks::Tasks;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{mpsc, oneshot};
@@ -62,7 +63,7 @@ impl Request {
 }
 
 /// Listens in the data folder. Commands are handled one at a time; when the queue is full, clients wait.
-pub(super) fn listen(data: &Path) -> anyhow::Result<mpsc::Receiver<Request>> {
+pub(super) fn listen(data: &Path, tasks: &Tasks) -> anyhow::Result<mpsc::Receiver<Request>> {
     let path = data.join(SOCKET);
     // We hold the lock on the data folder, so no other cluster is using it. An existing socket must have been left
     // behind by a cluster that crashed.
@@ -76,7 +77,7 @@ pub(super) fn listen(data: &Path) -> anyhow::Result<mpsc::Receiver<Request>> {
         .with_context(|| format!("cannot listen on {}", path.display()))?;
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o600))?;
     let (sender, requests) = mpsc::channel(8);
-    tokio::spawn(async move {
+    tasks.spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             if let Err(error) = answer(stream, &sender).await {
                 tracing::debug!(%error, "could not answer a control command: {error}");
@@ -132,7 +133,8 @@ mod tests {
     #[tokio::test]
     async fn a_command_reaches_the_cluster_and_the_client_gets_the_response() {
         let folder = tempfile::tempdir().unwrap();
-        let mut requests = listen(folder.path()).unwrap();
+        let tasks = Tasks::default();
+        let mut requests = listen(folder.path(), &tasks).unwrap();
         let client = tokio::spawn({
             let data = folder.path().to_owned();
             async move { send(&data, Action::KillProcess, "agent-1").await }
@@ -146,7 +148,8 @@ mod tests {
     #[tokio::test]
     async fn a_failed_command_returns_an_error_to_the_client() {
         let folder = tempfile::tempdir().unwrap();
-        let mut requests = listen(folder.path()).unwrap();
+        let tasks = Tasks::default();
+        let mut requests = listen(folder.path(), &tasks).unwrap();
         let client = tokio::spawn({
             let data = folder.path().to_owned();
             async move { send(&data, Action::Kill, "agent-9").await }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use host::address::PEER_PORT;
+use host::tasks::Tasks;
 use rustix::process::{Pid, Signal, geteuid, kill_process};
 use tokio::process::{ChildStdin, Command};
 use tokio::sync::{mpsc, watch};
@@ -180,6 +181,7 @@ impl Node {
         flags: &LocalFlags,
         data: &DataFolder,
         ended: mpsc::Sender<Ended>,
+        tasks: &Tasks,
     ) -> anyhow::Result<Self> {
         let path = data.log(&plan.name);
         let log = OpenOptions::new()
@@ -201,7 +203,7 @@ impl Node {
         let stdin = child.stdin.take();
         let (gone_sender, gone) = watch::channel(false);
         let node = plan.name.clone();
-        tokio::spawn(async move {
+        tasks.spawn(async move {
             let status = child.wait().await;
             let _ = gone_sender.send(true);
             if let (Ok(status), Some(pid)) = (status, pid) {

@@ -10,6 +10,7 @@ use crate::{Failure, Result, Workspace, command::capture};
 mod layout;
 mod purity;
 mod references;
+mod tasks;
 mod text;
 
 /// A file in the checkout: its path relative to the root, and its content.
@@ -83,6 +84,7 @@ fn check(files: &[File]) -> Vec<Finding> {
             findings.extend(layout::size(file));
             findings.extend(layout::header(file));
             findings.extend(purity::source(file));
+            findings.extend(tasks::bare_spawns(file));
         }
         findings.extend(purity::manifest(file));
     }

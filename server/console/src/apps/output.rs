@@ -10,6 +10,7 @@ use std::time::Duration;
 use console_data::PartQuery;
 use console_data::escapes::{Escapes, Role};
 use futures_util::future::join_all;
+use host::tasks::Tasks;
 use kit::backend::{ConsoleError, LogLocation};
 
 use super::MasterFiles;
@@ -35,7 +36,10 @@ enum Lines {
 
 /// Cache of the last lines of tasks, by task id.
 #[derive(Debug, Clone, Default)]
-pub(super) struct LastLines(Arc<Mutex<VecDeque<(String, Lines)>>>);
+pub(super) struct LastLines {
+    lines: Arc<Mutex<VecDeque<(String, Lines)>>>,
+    reads: Tasks,
+}
 
 impl LastLines {
     /// Returns the last lines of output of each task in `tasks`, in the same order as `tasks`. The cache is keyed by
@@ -50,7 +54,7 @@ impl LastLines {
             self.store(&task.executor, Some(Lines::Pending));
             let (cache, files, task) = (self.clone(), files.clone(), task.clone());
             // The read continues even if the page request is cancelled.
-            tokio::spawn(async move {
+            self.reads.spawn(async move {
                 let tail = read_tail(&files, &task).await;
                 cache.store(&task.executor, tail.ok().map(Lines::Read));
             })
@@ -65,14 +69,14 @@ impl LastLines {
     }
 
     fn cached(&self, task: &str) -> Option<Lines> {
-        let cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let cache = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
         cache.iter().find(|(name, _)| name == task).map(|(_, lines)| lines.clone())
     }
 
     /// Caches a task's last lines of output. If `lines` is `None`, removes the task from the cache, so that its output
     /// is read again next time.
     fn store(&self, task: &str, lines: Option<Lines>) {
-        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
         cache.retain(|(name, _)| name != task);
         let Some(lines) = lines else { return };
         if cache.len() == CACHE_SIZE {

@@ -12,6 +12,7 @@ use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::{EnvFilter, Registry, reload};
 
 use super::names;
+use crate::tasks;
 
 /// Display name of the root logger, whose module path is empty.
 const ROOT: &str = "ROOT";
@@ -135,8 +136,8 @@ impl Levels {
             let change = changed.entry(path.to_owned()).or_default();
             match duration {
                 Some(duration) => {
-                    let timer = tokio::spawn(Arc::clone(self).expire(duration));
-                    change.temporary = Some((level, AbortOnDropHandle::new(timer)));
+                    let timer = tasks::owned(Arc::clone(self).expire(duration));
+                    change.temporary = Some((level, timer));
                 }
                 None => *change = Change { permanent: Some(level), temporary: None },
             }
@@ -164,13 +165,13 @@ impl Levels {
     /// Raises the log verbosity of the master and agent modules for `duration`. Libraries are not affected.
     pub fn set_verbosity(self: &Arc<Self>, level: u32, duration: Duration) {
         let (changed, levels) = (self.changed(), Arc::clone(self));
-        let timer = tokio::spawn(async move {
+        let timer = tasks::owned(async move {
             tokio::time::sleep(duration).await;
             let changed = levels.changed();
             levels.timed_verbosity().take_if(|(_, timer)| timer.abort_handle().id() == task::id());
             levels.apply(&changed);
         });
-        *self.timed_verbosity() = Some((level, AbortOnDropHandle::new(timer)));
+        *self.timed_verbosity() = Some((level, timer));
         self.apply(&changed);
     }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::middleware::from_fn_with_state;
+use host::tasks;
 use store::{AuditFilter, AuditRecord, History, PageQuery, Settings};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -28,7 +29,7 @@ impl Recorder {
     pub fn start(folder: impl AsRef<Path> + fmt::Debug + Send + Sync + 'static) -> Self {
         let (history, writer) =
             store::open(Settings::new(folder.as_ref().join("history"), Arc::new(|| 0)));
-        let writer = AbortOnDropHandle::new(tokio::spawn(writer.run(pending())));
+        let writer = tasks::owned(writer.run(pending()));
         Self {
             trail: Trail::new(history.clone()),
             history,

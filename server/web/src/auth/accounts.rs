@@ -13,6 +13,7 @@ use coordination::{Election, Fence, Namespace, Session};
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
 use host::durable;
+use host::tasks::Tasks;
 use http::{HeaderName, StatusCode};
 use tokio::sync::{Mutex, watch};
 use tokio::time::{sleep, timeout};
@@ -49,6 +50,7 @@ struct Shared {
     /// A change to the accounts holds this lock from when it reads the records until it commits. Account changes are
     /// rare, so a simple lock is enough.
     writing: Arc<Mutex<()>>,
+    writes: Tasks,
     passwords: Passwords,
     throttle: Throttle,
 }
@@ -66,6 +68,7 @@ impl Accounts {
             session,
             masters_key,
             writing: Arc::default(),
+            writes: Tasks::default(),
             passwords: Passwords::new(),
             throttle: Throttle::default(),
         }))
@@ -200,7 +203,7 @@ impl Accounts {
         // Write in a separate task that owns the lock guard. That way, the lock is held until the write finishes, even
         // if the client disconnects and this request is cancelled.
         let session = self.0.session.clone();
-        let write = tokio::spawn(async move {
+        let write = self.0.writes.spawn(async move {
             let _writing = writing;
             session.write(&fence, writes).await
         });

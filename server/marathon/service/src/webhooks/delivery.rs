@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use coordination::Lease;
+use host::tasks;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::redirect::Policy;
 use reqwest::{Client, ClientBuilder};
@@ -75,13 +76,13 @@ impl Courier {
     /// Starts delivering to `url`, with room for `capacity` waiting events.
     pub(super) fn start(&self, url: &CallbackUrl, capacity: usize) -> Queue {
         let (sender, events) = mpsc::channel(capacity);
-        let task = tokio::spawn(self.clone().deliver(url.clone(), events).in_current_span());
+        let task = tasks::owned(self.clone().deliver(url.clone(), events).in_current_span());
         Queue {
             sender,
             free_bytes: Arc::new(Semaphore::new(QUEUE_BYTES as usize)),
             origin: url.origin(),
             has_overflowed: false,
-            _task: AbortOnDropHandle::new(task),
+            _task: task,
         }
     }
 
