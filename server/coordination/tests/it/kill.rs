@@ -1,6 +1,7 @@
 //! Tests that a process loses no acknowledged write when it is killed with SIGKILL while writing.
 
 use std::io::{BufRead as _, BufReader, Write as _};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use bytes::Bytes;
@@ -9,19 +10,16 @@ use model::RecordWrite;
 
 use crate::node;
 
-/// Environment variable that tells the child where to write.
+/// The test starts itself again as the child process, with the folder to write to in this variable.
 const FOLDER: &str = "EKIDEN_TEST_KILLED_WRITER";
 /// Number of acknowledgements to wait for before the kill.
 const ACKNOWLEDGED: usize = 300;
 
 /// The child process: writes as fast as it can and prints each index once its write is acknowledged. It never exits on
 /// its own.
-///
-/// Does nothing when it runs as an ordinary test.
-#[tokio::test(flavor = "multi_thread")]
-async fn the_writer_that_is_killed() {
-    let Some(folder) = std::env::var_os(FOLDER) else { return };
-    let node = node(folder.as_ref()).await;
+#[expect(clippy::print_stdout, reason = "the test reads it")]
+async fn write_until_killed(folder: &Path) {
+    let node = node(folder).await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let mut pending = std::collections::VecDeque::new();
@@ -43,11 +41,18 @@ async fn the_writer_that_is_killed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kill_in_the_middle_of_writing_loses_nothing_acknowledged() {
+    if let Some(folder) = std::env::var_os(FOLDER) {
+        return write_until_killed(folder.as_ref()).await;
+    }
     let folder = tempfile::tempdir().unwrap();
     let mut stored = 0;
     for _ in 0..3 {
         let mut child = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "kill::the_writer_that_is_killed", "--nocapture"])
+            .args([
+                "--exact",
+                "kill::a_kill_in_the_middle_of_writing_loses_nothing_acknowledged",
+                "--nocapture",
+            ])
             .env(FOLDER, folder.path())
             .stdout(Stdio::piped())
             .spawn()

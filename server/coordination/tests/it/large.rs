@@ -1,6 +1,7 @@
 //! Changes that do not fit into one log entry.
 
 use std::io::{BufRead as _, BufReader, Write as _};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use bytes::Bytes;
@@ -9,7 +10,7 @@ use model::RecordWrite;
 
 use crate::{fresh_node, node};
 
-/// Environment variable that tells the child process which folder to write to.
+/// The test starts itself again as the child process, with the folder to write to in this variable.
 const FOLDER: &str = "EKIDEN_TEST_KILLED_LARGE_WRITER";
 /// Number of records per change. Each record is half a megabyte.
 const RECORDS: usize = 12;
@@ -50,12 +51,9 @@ async fn a_multi_entry_change_is_applied_atomically_and_in_order() {
 }
 
 /// The child process: writes one large change after another and prints which of them are acknowledged.
-///
-/// Does nothing when it runs as an ordinary test.
-#[tokio::test(flavor = "multi_thread")]
-async fn the_large_writer_that_is_killed() {
-    let Some(folder) = std::env::var_os(FOLDER) else { return };
-    let node = node(folder.as_ref()).await;
+#[expect(clippy::print_stdout, reason = "the test reads it")]
+async fn write_until_killed(folder: &Path) {
+    let node = node(folder).await;
     let session = node.session();
     let leadership = session.campaign(Election::Mesos, Bytes::new()).await.unwrap();
     let last = session.load("/large").iter().next().map_or(0, |(_, value)| value[0]);
@@ -69,10 +67,17 @@ async fn the_large_writer_that_is_killed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kill_between_the_entries_of_a_change_leaves_all_of_it_or_nothing() {
+    if let Some(folder) = std::env::var_os(FOLDER) {
+        return write_until_killed(folder.as_ref()).await;
+    }
     let folder = tempfile::tempdir().unwrap();
     for lines in [1, 3, 4, 5] {
         let mut child = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "large::the_large_writer_that_is_killed", "--nocapture"])
+            .args([
+                "--exact",
+                "large::a_kill_between_the_entries_of_a_change_leaves_all_of_it_or_nothing",
+                "--nocapture",
+            ])
             .env(FOLDER, folder.path())
             .stdout(Stdio::piped())
             .spawn()

@@ -13,15 +13,13 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::node;
 
-/// Environment variable that tells the child where to write.
+/// The test starts itself again as the child process, with the folder to write to in this variable.
 const FOLDER: &str = "EKIDEN_TEST_PAUSED_WRITER";
 
-/// The body of the child process: becomes the leader, writes while it holds its lease, and prints what happens. When
-/// the test runner calls this function as an ordinary test, it does nothing.
-#[tokio::test(flavor = "multi_thread")]
-async fn the_writer_that_is_paused() {
-    let Some(folder) = std::env::var_os(FOLDER) else { return };
-    let node = node(folder.as_ref()).await;
+/// The body of the child process: becomes the leader, writes while it holds its lease, and prints what happens.
+#[expect(clippy::print_stdout, reason = "the test reads it")]
+async fn write_until_killed(folder: &Path) {
+    let node = node(folder).await;
     let session = node.session();
     let mut next = session.load("/paused").iter().count();
     loop {
@@ -59,7 +57,11 @@ struct Paused {
 impl Paused {
     fn start(folder: &Path) -> Self {
         let mut child = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "pause::the_writer_that_is_paused", "--nocapture"])
+            .args([
+                "--exact",
+                "pause::a_process_paused_for_two_seconds_resumes_and_loses_nothing",
+                "--nocapture",
+            ])
             .env(FOLDER, folder)
             .stdout(Stdio::piped())
             .spawn()
@@ -97,6 +99,9 @@ impl Drop for Paused {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_process_paused_for_two_seconds_resumes_and_loses_nothing() {
+    if let Some(folder) = std::env::var_os(FOLDER) {
+        return write_until_killed(folder.as_ref()).await;
+    }
     let folder = tempfile::tempdir().unwrap();
     let mut paused = Paused::start(folder.path());
     paused.until_acknowledged(50);

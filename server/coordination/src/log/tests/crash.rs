@@ -6,7 +6,8 @@ use std::process::{Command, Output};
 use super::*;
 use crate::log::disk::EXIT_AFTER_WRITE;
 
-/// Environment variables that tell the child process which folder to use, and after how many groups to exit.
+/// Each test starts itself again as the child process. These variables tell it which folder to use, and after how many
+/// groups to exit.
 const FOLDER: &str = "EKIDEN_TEST_CRASHED_LOG";
 const GROUPS: &str = "EKIDEN_TEST_CRASHED_LOG_GROUPS";
 
@@ -42,22 +43,6 @@ async fn write_forever(disk: impl Disk, folder: &Path) {
     }
 }
 
-/// Runs in a child process, which exits right after a durable write. Does nothing when it is run as an ordinary test.
-#[tokio::test(flavor = "multi_thread")]
-async fn the_writer_that_exits() {
-    let Some(folder) = std::env::var_os(FOLDER) else { return };
-    let groups = std::env::var(GROUPS).unwrap().parse().unwrap();
-    write_forever(FileDisk::exiting_after(groups), folder.as_ref()).await;
-}
-
-/// Runs in a child process, where it writes to a disk that fails. Does nothing when it is run as an ordinary test.
-#[tokio::test(flavor = "multi_thread")]
-async fn the_writer_whose_disk_fails() {
-    let Some(folder) = std::env::var_os(FOLDER) else { return };
-    let disk = FailingDisk { inner: FileDisk::default(), syncs_left: 5 };
-    write_forever(disk, folder.as_ref()).await;
-}
-
 fn child(name: &str, folder: &Path, groups: u64) -> Output {
     Command::new(std::env::current_exe().unwrap())
         .args(["--exact", &format!("log::tests::crash::{name}"), "--nocapture"])
@@ -75,9 +60,17 @@ fn acknowledged(output: &Output) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn exit_after_a_durable_write_leaves_it_stored_but_unacknowledged() {
+    if let Some(folder) = std::env::var_os(FOLDER) {
+        let groups = std::env::var(GROUPS).unwrap().parse().unwrap();
+        return write_forever(FileDisk::exiting_after(groups), folder.as_ref()).await;
+    }
     for groups in [1, 2, 7] {
         let folder = tempfile::tempdir().unwrap();
-        let output = child("the_writer_that_exits", folder.path(), groups);
+        let output = child(
+            "exit_after_a_durable_write_leaves_it_stored_but_unacknowledged",
+            folder.path(),
+            groups,
+        );
         assert_eq!(output.status.code(), Some(EXIT_AFTER_WRITE), "{output:?}");
         assert_eq!(acknowledged(&output), groups - 1);
         // The child process never voted, and a log that has entries but no vote is rejected.
@@ -97,10 +90,14 @@ async fn exit_after_a_durable_write_leaves_it_stored_but_unacknowledged() {
     }
 }
 
-#[test]
-fn a_failed_sync_ends_the_process_with_one_error_line() {
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failed_sync_ends_the_process_with_one_error_line() {
+    if let Some(folder) = std::env::var_os(FOLDER) {
+        let disk = FailingDisk { inner: FileDisk::default(), syncs_left: 5 };
+        return write_forever(disk, folder.as_ref()).await;
+    }
     let folder = tempfile::tempdir().unwrap();
-    let output = child("the_writer_whose_disk_fails", folder.path(), 0);
+    let output = child("a_failed_sync_ends_the_process_with_one_error_line", folder.path(), 0);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     assert_eq!(acknowledged(&output), 5);
     let errors = String::from_utf8(output.stderr).unwrap();
