@@ -39,7 +39,7 @@ pub(crate) async fn write(folder: &Path, apps: u32) -> Result<()> {
     let session = node.session();
     admit_agents(&session).await?;
     let leadership = session.campaign(Election::Marathon, "127.0.0.1:8080".into()).await?;
-    let mut cluster = Cluster::new(session, leadership)?;
+    let mut cluster = Bench::new(session, leadership)?;
     cluster.subscribe().await?;
     for number in 0..apps {
         cluster.create(number).await?;
@@ -85,7 +85,7 @@ pub(crate) fn name(number: u32) -> String {
 }
 
 /// Marathon's core with the replicated log, and a simulated master that executes every scheduler call immediately.
-struct Cluster {
+struct Bench {
     core: Marathon,
     now: Instant,
     total: Resources,
@@ -99,7 +99,7 @@ struct Cluster {
     stored: u64,
 }
 
-impl Cluster {
+impl Bench {
     fn new(session: Session, leadership: Leadership) -> Result<Self> {
         let now = Instant::from_secs(1);
         let settings = Settings { max_running_deployments: u32::MAX, ..Settings::default() };

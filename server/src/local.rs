@@ -34,7 +34,7 @@ const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Runs a cluster, or sends a command to a running one.
 pub(crate) async fn run(flags: LocalFlags) -> anyhow::Result<()> {
     match &flags.order {
-        None => Cluster::start(flags).await,
+        None => LocalCluster::start(flags).await,
         Some(LocalCommand::Kill { node, process_only, data }) => {
             let action = if *process_only { Action::KillProcess } else { Action::Kill };
             command(data, action, node).await
@@ -57,7 +57,7 @@ fn print_line(line: &str) {
 }
 
 /// A running cluster.
-struct Cluster {
+struct LocalCluster {
     /// Path of the executable that is used to start nodes. After an upgrade, this path points to the new version.
     program: PathBuf,
     flags: LocalFlags,
@@ -67,7 +67,7 @@ struct Cluster {
     tasks: Tasks,
 }
 
-impl Cluster {
+impl LocalCluster {
     async fn start(mut flags: LocalFlags) -> anyhow::Result<()> {
         // Look up this program's path at start-up. If we looked it up later, the executable might have been replaced by
         // then, and the operating system would report the path as deleted.

@@ -5,7 +5,7 @@ mod batch;
 mod preview;
 
 use console_data::RollbackPreview;
-use kit::api::Refusal;
+use kit::api::FailedChange;
 use kit::boot::{Boot, Lang};
 use kit::components::{Command, Dialog, FormFields, Icon, Modal, Toasts};
 use kit::{format, viewer};
@@ -99,7 +99,7 @@ fn ActionDialog(
         Action::Scale(instances) => instances.to_string(),
         _ => String::new(),
     });
-    let refused = RwSignal::new(None::<Refusal>);
+    let refused = RwSignal::new(None::<FailedChange>);
     let is_busy = RwSignal::new(false);
     let is_rollback = action.is_rollback();
     let change = {

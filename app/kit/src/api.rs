@@ -6,14 +6,14 @@
 
 #[cfg(any(feature = "hydrate", test))]
 mod etag_cache;
+mod failed_change;
 #[cfg(feature = "hydrate")]
 pub mod fetch;
-mod refusal;
 
 use console_data::{DeploymentList, FindResults};
 use futures_util::future::BoxFuture;
 
-pub use self::refusal::Refusal;
+pub use self::failed_change::FailedChange;
 use crate::backend::ConsoleError;
 
 /// A boxed `'static` future that resolves to the requested data or an error.

@@ -22,7 +22,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut number = |default| arguments.next().map_or(Ok(default), |count| count.parse());
     let (agents, frameworks, roles) = (number(10_000)?, number(1_000)?, number(1)?);
     println!("{agents} agents, {frameworks} frameworks, {roles} roles");
-    let mut cluster = Cluster::new(agents, frameworks, roles)?;
+    let mut cluster = Bench::new(agents, frameworks, roles)?;
     cluster.full_allocations();
     cluster.single_events();
     Ok(())
@@ -33,14 +33,14 @@ fn row(name: &str, took: Duration, count: usize) {
     println!("{name:<44} {:>9.3} ms {count:>7} x {each:>9} ns", took.as_secs_f64() * 1_000.0);
 }
 
-struct Cluster {
+struct Bench {
     allocator: Allocator,
     frameworks: Vec<FrameworkId>,
     agents: Vec<AgentId>,
     grants: Vec<Grant>,
 }
 
-impl Cluster {
+impl Bench {
     fn new(agents: usize, frameworks: usize, roles: usize) -> Result<Self, Box<dyn Error>> {
         let total = Resources::parse("cpus:24;mem:65536;disk:262144;ports:[31000-32000]")?;
         let agents: Vec<_> =

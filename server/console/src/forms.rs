@@ -21,7 +21,7 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
 use console_data::{Side, query_pairs};
 use http_body_util::{BodyExt, Limited};
-use kit::api::Refusal;
+use kit::api::FailedChange;
 use kit::backend::ConsoleError;
 use kit::boot::{Boot, Refused};
 use model::{AppId, Timestamp};
@@ -252,7 +252,7 @@ pub(super) async fn post(
 }
 
 /// Formats Marathon's error message, followed by all validation errors.
-fn refusal_text(refusal: Refusal) -> String {
+fn refusal_text(refusal: FailedChange) -> String {
     let violations = refusal
         .violations
         .into_iter()
@@ -266,7 +266,7 @@ async fn submit(
     change: &Change,
     is_forced: bool,
     head: &Parts,
-) -> Result<Outcome, Refusal> {
+) -> Result<Outcome, FailedChange> {
     let (method, path, body) = change.request(is_forced);
     exchange(marathon, method, path, body, head).await.map(|body| Outcome::from_body(&body))
 }
@@ -278,8 +278,8 @@ async fn exchange(
     path: String,
     body: Option<String>,
     head: &Parts,
-) -> Result<String, Refusal> {
-    let failed = |message: String| Refusal { message, ..Refusal::default() };
+) -> Result<String, FailedChange> {
+    let failed = |message: String| FailedChange { message, ..FailedChange::default() };
     let mut request = Request::builder()
         .method(method)
         .uri(path)
@@ -307,7 +307,7 @@ async fn exchange(
     if status.is_success() {
         Ok(body.into_owned())
     } else {
-        Err(Refusal::from_body(status.as_u16(), &body))
+        Err(FailedChange::from_body(status.as_u16(), &body))
     }
 }
 

@@ -103,13 +103,13 @@ impl EffectHandlers for Answers {
     }
 }
 
-struct Cluster {
+struct TestDriver {
     folder: tempfile::TempDir,
     node: Node,
     leadership: Leadership,
 }
 
-impl Cluster {
+impl TestDriver {
     async fn start() -> Self {
         Self::start_with(|| Clock.now()).await
     }
@@ -218,7 +218,7 @@ impl Journal for Gate {
     }
 }
 
-fn gate(cluster: &Cluster, fails_from: usize) -> (Gate, Arc<Semaphore>, Arc<AtomicUsize>) {
+fn gate(cluster: &TestDriver, fails_from: usize) -> (Gate, Arc<Semaphore>, Arc<AtomicUsize>) {
     let (open, proposed) = (Arc::new(Semaphore::new(0)), Arc::new(AtomicUsize::new(0)));
     let gate = Gate {
         inner: cluster.journal(),
@@ -255,7 +255,7 @@ async fn wait_for_proposals(proposed: &AtomicUsize, count: usize) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn answers_arrive_in_order_and_a_client_reads_its_own_writes() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let mut running = run_adder(cluster.journal());
     for round in 0..50 {
         let kind = if round % 3 == 0 { Add::InMemory } else { Add::Durably };
@@ -275,7 +275,7 @@ async fn answers_arrive_in_order_and_a_client_reads_its_own_writes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn effects_and_snapshots_wait_for_all_earlier_writes_to_commit() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let (gate, open, proposed) = gate(&cluster, usize::MAX);
     let mut running = run_adder(gate);
     let first = add(&running.handle, Add::Durably).await;
@@ -294,7 +294,7 @@ async fn effects_and_snapshots_wait_for_all_earlier_writes_to_commit() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn at_most_eight_batches_are_in_flight_and_waiting_commands_are_batched() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let (gate, open, proposed) = gate(&cluster, usize::MAX);
     let running = run_adder(gate);
     let mut answers = Vec::new();
@@ -319,7 +319,7 @@ async fn at_most_eight_batches_are_in_flight_and_waiting_commands_are_batched() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_write_ends_the_driver_without_releasing_its_effects() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let (gate, open, proposed) = gate(&cluster, 1);
     let mut running = run_adder(gate);
     open.add_permits(1);
@@ -350,9 +350,9 @@ impl Journal for IgnoresLease {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_driver_of_a_deposed_leader_releases_no_effects() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let mut running = run_adder(cluster.journal());
-    let Cluster { folder: _folder, node: _node, leadership } = cluster;
+    let TestDriver { folder: _folder, node: _node, leadership } = cluster;
     leadership.resign().await;
     let answer = add(&running.handle, Add::InMemory).await;
     assert!(futures_util::poll!(&mut Box::pin(running.handle.lease().held())).is_pending());
@@ -364,9 +364,9 @@ async fn the_driver_of_a_deposed_leader_releases_no_effects() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_driver_ends_when_the_fence_rejects_a_write() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let running = run_adder(IgnoresLease(cluster.journal()));
-    let Cluster { folder: _folder, node, leadership } = cluster;
+    let TestDriver { folder: _folder, node, leadership } = cluster;
     leadership.resign().await;
     let answer = add(&running.handle, Add::Durably).await;
     assert!(answer.await.is_err());
@@ -376,7 +376,7 @@ async fn the_driver_ends_when_the_fence_rejects_a_write() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_thousand_writes_are_batched_into_a_few_commits() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let (gate, open, proposed) = gate(&cluster, usize::MAX);
     let running = run_adder(gate);
     let mut answers = Vec::new();
@@ -394,7 +394,7 @@ async fn a_thousand_writes_are_batched_into_a_few_commits() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn batches_are_capped_in_size_and_each_is_a_single_proposal() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let (gate, open, proposed) = gate(&cluster, usize::MAX);
     open.add_permits(1_000);
     let core = Adder::default();
@@ -438,7 +438,7 @@ impl RacingClock {
 async fn a_driver_pauses_without_its_lease_and_resumes_with_the_same_core() {
     let clock = Arc::new(RacingClock::default());
     let shared_clock = Arc::clone(&clock);
-    let cluster = Cluster::start_with(move || shared_clock.read()).await;
+    let cluster = TestDriver::start_with(move || shared_clock.read()).await;
     let (gate, open, _) = gate(&cluster, usize::MAX);
     let mut running = run_adder(gate);
     open.add_permits(1);
@@ -465,7 +465,7 @@ async fn a_driver_pauses_without_its_lease_and_resumes_with_the_same_core() {
 async fn without_the_lease_even_commands_that_need_no_write_are_not_answered() {
     let clock = Arc::new(RacingClock::default());
     let shared_clock = Arc::clone(&clock);
-    let cluster = Cluster::start_with(move || shared_clock.read()).await;
+    let cluster = TestDriver::start_with(move || shared_clock.read()).await;
     let running = run_adder(cluster.journal());
     assert_eq!(add(&running.handle, Add::InMemory).await.await.unwrap(), 1);
     clock.is_racing.store(true, Ordering::SeqCst);
@@ -482,7 +482,7 @@ async fn without_the_lease_even_commands_that_need_no_write_are_not_answered() {
 async fn a_suspended_driver_can_be_stopped() {
     let clock = Arc::new(RacingClock::default());
     let shared_clock = Arc::clone(&clock);
-    let cluster = Cluster::start_with(move || shared_clock.read()).await;
+    let cluster = TestDriver::start_with(move || shared_clock.read()).await;
     let running = run_adder(cluster.journal());
     clock.is_racing.store(true, Ordering::SeqCst);
     let answer = add(&running.handle, Add::Durably).await;

@@ -75,7 +75,7 @@ impl Default for Limits {
 
 /// Why a file is not served.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum FileError {
     #[error("{0}")]
     Invalid(String),
     #[error("{0}")]
@@ -88,30 +88,30 @@ pub enum Refusal {
     Busy(String),
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for FileError {
     fn into_response(self) -> Response {
         Rejection::from(self).into_response()
     }
 }
 
-impl From<Refusal> for Rejection {
-    fn from(refusal: Refusal) -> Self {
+impl From<FileError> for Rejection {
+    fn from(refusal: FileError) -> Self {
         let status = match refusal {
-            Refusal::Invalid(_) => StatusCode::BAD_REQUEST,
-            Refusal::Forbidden(_) => StatusCode::FORBIDDEN,
-            Refusal::NotFound(_) => StatusCode::NOT_FOUND,
-            Refusal::Broken(_) => StatusCode::INTERNAL_SERVER_ERROR,
-            Refusal::Busy(_) => StatusCode::SERVICE_UNAVAILABLE,
+            FileError::Invalid(_) => StatusCode::BAD_REQUEST,
+            FileError::Forbidden(_) => StatusCode::FORBIDDEN,
+            FileError::NotFound(_) => StatusCode::NOT_FOUND,
+            FileError::Broken(_) => StatusCode::INTERNAL_SERVER_ERROR,
+            FileError::Busy(_) => StatusCode::SERVICE_UNAVAILABLE,
         };
         Self::new(status, refusal.to_string())
     }
 }
 
-fn refused(path: &str, error: &std::io::Error) -> Refusal {
+fn refused(path: &str, error: &std::io::Error) -> FileError {
     match error.kind() {
-        ErrorKind::NotFound | ErrorKind::NotADirectory => Refusal::NotFound(path.to_owned()),
-        ErrorKind::PermissionDenied => Refusal::Forbidden(format!("'{path}' is not readable")),
-        _ => Refusal::Broken(format!("Failed to read '{path}': {error}")),
+        ErrorKind::NotFound | ErrorKind::NotADirectory => FileError::NotFound(path.to_owned()),
+        ErrorKind::PermissionDenied => FileError::Forbidden(format!("'{path}' is not readable")),
+        _ => FileError::Broken(format!("Failed to read '{path}': {error}")),
     }
 }
 
@@ -130,8 +130,9 @@ pub async fn list(api: &impl Sandboxes, query: &Query, text: &str) -> Response {
     let page = async {
         let count = |name: &str| match number(query, name)? {
             Some(value) => {
-                let value = usize::try_from(value)
-                    .map_err(|_| Refusal::Invalid(format!("Negative {name} provided: {value}.")))?;
+                let value = usize::try_from(value).map_err(|_| {
+                    FileError::Invalid(format!("Negative {name} provided: {value}."))
+                })?;
                 Ok(Some(value))
             }
             None => Ok(None),
@@ -178,13 +179,13 @@ pub async fn download_now(
     api: &impl Source,
     query: &Query,
     headers: &HeaderMap,
-) -> Result<Response, Refusal> {
+) -> Result<Response, FileError> {
     let opened = open(api, path_in(query), "Cannot download a directory.").await?;
     download::send(opened, query, headers).await
 }
 
 /// LIST_FILES.
-pub async fn list_v1(api: &impl Source, path: &str) -> Result<ListFiles, Refusal> {
+pub async fn list_v1(api: &impl Source, path: &str) -> Result<ListFiles, FileError> {
     let file_infos =
         blocking(api, path, |path, sandbox_file| listing::infos(path, &sandbox_file)).await?;
     Ok(ListFiles { file_infos })
@@ -195,10 +196,10 @@ pub async fn list_v1(api: &impl Source, path: &str) -> Result<ListFiles, Refusal
 async fn blocking<T: Send + 'static>(
     api: &impl Source,
     path: &str,
-    work: impl FnOnce(&str, SandboxFile) -> Result<T, Refusal> + Send + 'static,
-) -> Result<T, Refusal> {
+    work: impl FnOnce(&str, SandboxFile) -> Result<T, FileError> + Send + 'static,
+) -> Result<T, FileError> {
     if path.is_empty() {
-        return Err(Refusal::Invalid("Expecting 'path=value' in query.".to_owned()));
+        return Err(FileError::Invalid("Expecting 'path=value' in query.".to_owned()));
     }
     let (file, sandboxes, path) = (api.file(path), api.sandboxes(), path.to_owned());
     let done = tokio::task::spawn_blocking(move || {
@@ -207,18 +208,18 @@ async fn blocking<T: Send + 'static>(
             (None, Some((work_dir, agent))) => {
                 SandboxFile::find(&work_dir, agent.as_deref(), &path)?
             }
-            (None, None) => return Err(Refusal::NotFound(path)),
+            (None, None) => return Err(FileError::NotFound(path)),
         };
         work(&path, sandbox_file)
     });
-    done.await.map_err(|error| Refusal::Broken(error.to_string()))?
+    done.await.map_err(|error| FileError::Broken(error.to_string()))?
 }
 
-async fn chunk(api: &impl Source, query: &Query) -> Result<FileChunk, Refusal> {
+async fn chunk(api: &impl Source, query: &Query) -> Result<FileChunk, FileError> {
     let offset = number(query, "offset")?.unwrap_or(-1);
     let length = number(query, "length")?.unwrap_or(-1);
     let negative =
-        |name: &str, value: i64| Refusal::Invalid(format!("Negative {name} provided: {value}."));
+        |name: &str, value: i64| FileError::Invalid(format!("Negative {name} provided: {value}."));
     if offset < -1 {
         return Err(negative("offset", offset));
     }
@@ -239,7 +240,7 @@ pub async fn part(
     path: &str,
     offset: u64,
     length: Option<u64>,
-) -> Result<(u64, Vec<u8>), Refusal> {
+) -> Result<(u64, Vec<u8>), FileError> {
     let (mut file, size) = open(api, path, "Cannot read a directory.").await?;
     let offset = offset.min(size);
     let count = length.unwrap_or(u64::MAX).min(MAX_READ).min(size - offset);
@@ -253,9 +254,9 @@ pub async fn part(
 pub async fn open_if_present(
     api: &impl Sandboxes,
     path: &str,
-) -> Result<Option<(File, u64)>, Refusal> {
+) -> Result<Option<(File, u64)>, FileError> {
     match open(api, path, "Cannot read a directory.").await {
-        Err(Refusal::NotFound(_)) => Ok(None),
+        Err(FileError::NotFound(_)) => Ok(None),
         opened => opened.map(Some),
     }
 }
@@ -264,9 +265,9 @@ pub fn path_in(query: &Query) -> &str {
     query.get("path").unwrap_or_default()
 }
 
-fn number(query: &Query, name: &str) -> Result<Option<i64>, Refusal> {
+fn number(query: &Query, name: &str) -> Result<Option<i64>, FileError> {
     let parse = |text: &str| {
-        text.parse().map_err(|_| Refusal::Invalid(format!("Failed to parse {name}: '{text}'.")))
+        text.parse().map_err(|_| FileError::Invalid(format!("Failed to parse {name}: '{text}'.")))
     };
     query.get(name).map(parse).transpose()
 }
@@ -275,18 +276,18 @@ async fn open(
     api: &impl Source,
     path: &str,
     directory_error: &'static str,
-) -> Result<(File, u64), Refusal> {
+) -> Result<(File, u64), FileError> {
     let found = blocking(api, path, move |path, sandbox_file| {
         let metadata = sandbox_file
             .open_for_metadata(path)?
             .metadata()
             .map_err(|error| refused(path, &error))?;
         if metadata.is_dir() {
-            return Err(Refusal::Invalid(directory_error.to_owned()));
+            return Err(FileError::Invalid(directory_error.to_owned()));
         }
         // Check the file type before opening, so that a device or a pipe is not opened. Check it again after opening,
         // because the file may have been replaced in between.
-        let not_regular = || Refusal::Invalid(format!("'{path}' is not a regular file"));
+        let not_regular = || FileError::Invalid(format!("'{path}' is not a regular file"));
         if !metadata.is_file() {
             return Err(not_regular());
         }

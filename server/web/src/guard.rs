@@ -48,7 +48,7 @@ pub struct Access {
 
 /// Why a request is rejected.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-enum Refusal {
+enum Blocked {
     #[error(
         "this server does not know the name '{0}': use the server's IP address, or start the server with --allowed_hosts={0}"
     )]
@@ -137,7 +137,7 @@ impl Access {
         self
     }
 
-    fn check(&self, method: &Method, uri: &Uri, headers: &HeaderMap) -> Result<(), Refusal> {
+    fn check(&self, method: &Method, uri: &Uri, headers: &HeaderMap) -> Result<(), Blocked> {
         if is_agent_link(headers) {
             return Ok(());
         }
@@ -145,13 +145,13 @@ impl Access {
         let target = host.map(str::parse::<Authority>);
         match &target {
             Some(Ok(target)) if !self.names.knows(target.host()) => {
-                return Err(Refusal::UnknownHost(target.host().to_owned()));
+                return Err(Blocked::UnknownHost(target.host().to_owned()));
             }
-            Some(Err(_)) => return Err(Refusal::UnknownHost(host.unwrap_or_default().to_owned())),
+            Some(Err(_)) => return Err(Blocked::UnknownHost(host.unwrap_or_default().to_owned())),
             Some(Ok(_)) | None => {}
         }
         if asks_to_set_proxy_headers(headers) {
-            return Err(Refusal::ForgedProxy);
+            return Err(Blocked::ForgedProxy);
         }
         let intent = Intent::of(method, uri, headers);
         if intent == Intent::Read {
@@ -159,14 +159,14 @@ impl Access {
         }
         let Some(page) = origin::page(headers) else {
             return match text(headers, &SEC_FETCH_SITE) {
-                Some("cross-site") => Err(Refusal::CrossSite),
+                Some("cross-site") => Err(Blocked::CrossSite),
                 // Refuse a JSONP request from a browser if the origin is unknown. The request could come from any site:
                 // a page can suppress the Referer header, and browsers send no `Sec-Fetch-Site` over plain HTTP.
-                None if intent == Intent::Script && is_browser(headers) => Err(Refusal::HiddenPage),
+                None if intent == Intent::Script && is_browser(headers) => Err(Blocked::HiddenPage),
                 Some(_) | None => Ok(()),
             };
         };
-        let origin = Origin::of(page).ok_or_else(|| Refusal::ForeignPage(page.to_owned()))?;
+        let origin = Origin::of(page).ok_or_else(|| Blocked::ForeignPage(page.to_owned()))?;
         let target = target.and_then(Result::ok);
         let is_permitted = match intent {
             Intent::Change => self.may_change(&origin, target.as_ref(), headers),
@@ -174,7 +174,7 @@ impl Access {
                 self.may_read(&origin, target.as_ref())
             }
         };
-        if is_permitted { Ok(()) } else { Err(Refusal::ForeignPage(origin.to_string())) }
+        if is_permitted { Ok(()) } else { Err(Blocked::ForeignPage(origin.to_string())) }
     }
 
     fn may_read(&self, page: &Origin, target: Option<&Authority>) -> bool {
@@ -275,7 +275,7 @@ pub(super) async fn admit(
 }
 
 /// Builds the error response: plain text for browsers, and JSON in Marathon's `/v2` error format for programs.
-fn refuse(headers: &HeaderMap, refusal: &Refusal) -> Response {
+fn refuse(headers: &HeaderMap, refusal: &Blocked) -> Response {
     let message = refusal.to_string();
     let is_page = text(headers, &header::ACCEPT).is_some_and(|kinds| kinds.contains("text/html"));
     if is_page {

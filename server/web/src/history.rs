@@ -14,7 +14,7 @@ use wire::history::HistoryPage;
 
 /// Why a request is refused.
 #[derive(Debug, thiserror::Error)]
-pub enum Refusal {
+pub enum QueryError {
     /// The list does not accept this parameter.
     #[error("unknown parameter '{0}'")]
     Parameter(String),
@@ -26,7 +26,7 @@ pub enum Refusal {
     Read(#[from] ReadError),
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for QueryError {
     fn into_response(self) -> Response {
         let status = match &self {
             Self::Parameter(_) | Self::Value { .. } | Self::Read(ReadError::Cursor(_)) => {
@@ -45,8 +45,8 @@ impl IntoResponse for Refusal {
 /// Parses a query. `take` handles list-specific parameters and returns whether it recognized the name.
 pub fn parse(
     query: Option<&str>,
-    mut take: impl FnMut(&str, &str) -> Result<bool, Refusal>,
-) -> Result<PageQuery, Refusal> {
+    mut take: impl FnMut(&str, &str) -> Result<bool, QueryError>,
+) -> Result<PageQuery, QueryError> {
     let mut page = PageQuery::default();
     for (name, value) in query_pairs(query.unwrap_or_default()) {
         match name.as_str() {
@@ -55,15 +55,15 @@ pub fn parse(
             // Accepted but not handled here: a middleware on Marathon's port does the pretty-printing.
             "pretty" => {}
             _ if take(&name, &value)? => {}
-            _ => return Err(Refusal::Parameter(name)),
+            _ => return Err(QueryError::Parameter(name)),
         }
     }
     Ok(page)
 }
 
 /// Parses the value of a numeric parameter.
-pub fn number<T: std::str::FromStr>(name: &str, value: &str) -> Result<T, Refusal> {
-    let refusal = || Refusal::Value { name: name.to_owned(), value: value.to_owned() };
+pub fn number<T: std::str::FromStr>(name: &str, value: &str) -> Result<T, QueryError> {
+    let refusal = || QueryError::Value { name: name.to_owned(), value: value.to_owned() };
     value.parse().map_err(|_| refusal())
 }
 

@@ -1,7 +1,7 @@
 //! Changes to apps and deployments. Each is one request to Marathon's public API, and can be shown as a `curl` command.
 
 use console_data::{Side, escape};
-use kit::api::Refusal;
+use kit::api::FailedChange;
 use wire::strategy::Strategy;
 
 use crate::api::secrets::SecretValue;
@@ -214,24 +214,24 @@ impl Outcome {
 /// # Errors
 ///
 /// When Marathon rejects the change or cannot be reached.
-pub async fn send(change: Change, force: bool) -> Result<Outcome, Refusal> {
+pub async fn send(change: Change, force: bool) -> Result<Outcome, FailedChange> {
     let (method, path, body) = change.request(force);
     #[cfg(feature = "hydrate")]
     {
         let response = kit::api::fetch::send(method, &path, body.as_deref()).await;
         let (status, text) =
-            response.map_err(|message| Refusal { message, ..Refusal::default() })?;
+            response.map_err(|message| FailedChange { message, ..FailedChange::default() })?;
         if (200..300).contains(&status) {
             Ok(Outcome::from_body(&text))
         } else {
-            Err(Refusal::from_body(status, &text))
+            Err(FailedChange::from_body(status, &text))
         }
     }
     #[cfg(not(feature = "hydrate"))]
     {
         // Never called on the server: only a click in the browser leads here.
         let _ = (method, path, body);
-        Err(Refusal::default())
+        Err(FailedChange::default())
     }
 }
 
@@ -312,22 +312,22 @@ mod tests {
     #[test]
     fn a_forbidden_request_shows_its_message() {
         for body in ["only operators", r#"{"message": "only operators"}"#] {
-            let error = ConsoleError::from(Refusal::from_body(403, body));
+            let error = ConsoleError::from(FailedChange::from_body(403, body));
             assert_eq!(error, ConsoleError::Forbidden { message: "only operators".to_owned() });
         }
     }
 
     #[test]
     fn refusals_include_violation_paths_and_blocking_deployments() {
-        let refused = Refusal::from_body(
+        let refused = FailedChange::from_body(
             422,
             r#"{"message": "Object is not valid", "details": [{"path": "/cpus", "errors": ["error.min"]}]}"#,
         );
         assert_eq!(refused.violations[0].path, "/cpus");
         assert_eq!(refused.reason(), "error.min");
         let locked =
-            Refusal::from_body(409, r#"{"message": "locked", "deployments": [{"id": "d"}]}"#);
+            FailedChange::from_body(409, r#"{"message": "locked", "deployments": [{"id": "d"}]}"#);
         assert_eq!((locked.reason().as_str(), locked.locked_by), ("locked", vec!["d".to_owned()]));
-        assert_eq!(Refusal::from_body(502, "<html>").message, "HTTP 502");
+        assert_eq!(FailedChange::from_body(502, "<html>").message, "HTTP 502");
     }
 }

@@ -8,7 +8,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use console_data::{AppsQuery, MAX_PAGE_SIZE, query_pairs};
-use kit::api::Refusal;
+use kit::api::FailedChange;
 use kit::boot::Lang;
 
 use super::{Change, Outcome};
@@ -167,16 +167,16 @@ impl Batch {
 
 /// The latest response for each app or group in a batch.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Report(BTreeMap<String, Result<Outcome, Refusal>>);
+pub struct Report(BTreeMap<String, Result<Outcome, FailedChange>>);
 
 impl Report {
     /// Records a response, replacing any earlier response for the same subject.
-    pub fn record(&mut self, subject: String, result: Result<Outcome, Refusal>) {
+    pub fn record(&mut self, subject: String, result: Result<Outcome, FailedChange>) {
         self.0.insert(subject, result);
     }
 
     /// The responses to the failed requests.
-    pub fn refusals(&self) -> impl Iterator<Item = &Refusal> {
+    pub fn refusals(&self) -> impl Iterator<Item = &FailedChange> {
         self.0.values().filter_map(|result| result.as_ref().err())
     }
 
@@ -203,7 +203,7 @@ impl Report {
 
     /// The number of accepted requests, followed by one line per failed request.
     pub fn text(&self, lang: Lang, operation: Operation) -> String {
-        let reason = |refusal: &Refusal| {
+        let reason = |refusal: &FailedChange| {
             if refusal.locked_by.is_empty() {
                 refusal.reason()
             } else {

@@ -1,7 +1,7 @@
 //! Previews an app update before it is sent.
 
 use console_data::{Review, escape};
-use kit::api::Refusal;
+use kit::api::FailedChange;
 
 use crate::definition::Update;
 
@@ -10,14 +10,14 @@ use crate::definition::Update;
 /// # Errors
 ///
 /// When Marathon would reject the update or cannot be reached.
-pub async fn review(app: &str, update: &Update) -> Result<Review, Refusal> {
+pub async fn review(app: &str, update: &Update) -> Result<Review, FailedChange> {
     let path = format!("/ui/api/v1/app/review?id={}&whole={}", escape(app), update.is_whole);
     #[cfg(feature = "hydrate")]
     {
         let response = kit::api::fetch::send("POST", &path, Some(&update.body)).await;
         let (status, text) =
-            response.map_err(|message| Refusal { message, ..Refusal::default() })?;
-        let refused = || Refusal::from_body(status, &text);
+            response.map_err(|message| FailedChange { message, ..FailedChange::default() })?;
+        let refused = || FailedChange::from_body(status, &text);
         if status == 200 {
             serde_json::from_str(&text).map_err(|_| refused())
         } else {
@@ -28,6 +28,6 @@ pub async fn review(app: &str, update: &Update) -> Result<Review, Refusal> {
     {
         // Never called on the server: only a click in the browser leads here.
         let _ = path;
-        Err(Refusal::default())
+        Err(FailedChange::default())
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use kit::api::{Pending, Refusal};
+use kit::api::{FailedChange, Pending};
 use kit::backend::BackendFuture;
 use kit::boot::Lang;
 use wire::secrets::{List, MAX_BYTES};
@@ -57,7 +57,7 @@ pub fn delete(lang: Lang, path: &str) -> Result<Change, &'static str> {
 }
 
 /// The message to show when Marathon rejects a change to a secret.
-pub fn explain(lang: Lang, refusal: &Refusal) -> String {
+pub fn explain(lang: Lang, refusal: &FailedChange) -> String {
     if refusal.locked_by.is_empty() {
         refusal.reason()
     } else {

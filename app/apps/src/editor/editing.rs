@@ -2,7 +2,7 @@
 //! sends the request.
 
 use console_data::Review;
-use kit::api::Refusal;
+use kit::api::FailedChange;
 use kit::boot::Lang;
 use kit::components::focus_on;
 use leptos::prelude::*;
@@ -128,7 +128,7 @@ impl Editing {
     }
 
     /// Shows why the definition was rejected, and moves the focus to the error list.
-    fn refuse(self, definition: String, refusal: Refusal) {
+    fn refuse(self, definition: String, refusal: FailedChange) {
         self.refused.try_set(Some(Refused::new(definition, refusal)));
         self.reviewed.try_set(None);
         focus_on(SUMMARY);

@@ -1,7 +1,7 @@
 //! Tracks the errors with which Marathon rejected a definition. Each error is shown until the user changes the value
 //! that caused it.
 
-use kit::api::Refusal;
+use kit::api::FailedChange;
 use kit::boot::Lang;
 use kit::i18n::ShellWords;
 use wire::marathon::Violation;
@@ -15,23 +15,23 @@ use crate::json;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Refused {
     definition: String,
-    refusal: Refusal,
+    refusal: FailedChange,
 }
 
 impl Refused {
     /// Records the rejection of a definition.
-    pub(super) fn new(definition: String, refusal: Refusal) -> Self {
+    pub(super) fn new(definition: String, refusal: FailedChange) -> Self {
         Self { definition, refusal }
     }
 
     /// Builds a rejection for an error that the console found without asking Marathon. `path` is the error's location.
-    pub(super) fn at(path: &str, error: &str) -> Refusal {
+    pub(super) fn at(path: &str, error: &str) -> FailedChange {
         let violation = Violation {
             path: path.to_owned(),
             errors: vec![error.to_owned()],
             ..Violation::default()
         };
-        Refusal { violations: vec![violation], ..Refusal::default() }
+        FailedChange { violations: vec![violation], ..FailedChange::default() }
     }
 
     /// Whether a deployment blocked the request, and the definition (`current`) has not been edited since. If so,
@@ -89,7 +89,7 @@ mod tests {
         let body = r#"{"message": "Invalid JSON", "details": [
             {"path": "/cpus", "errors": ["error.min"]}, {"path": "/mem", "errors": ["error.min"]}]}"#;
         let sent = "{\"id\": \"a\", \"cpus\": -1, \"mem\": -1}";
-        let refused = Refused::new(sent.to_owned(), Refusal::from_body(422, body));
+        let refused = Refused::new(sent.to_owned(), FailedChange::from_body(422, body));
         let place = refused.issues(Lang::En, sent)[0].place;
         assert_eq!(place, Some(Place::Field(Field::Cpus)));
         let cpus = ("/cpus".to_owned(), "Enter a number, 0.001 or more.".to_owned());
@@ -99,7 +99,8 @@ mod tests {
 
     #[test]
     fn a_general_error_clears_on_any_edit() {
-        let refusal = Refusal { status: 409, message: "taken".to_owned(), ..Refusal::default() };
+        let refusal =
+            FailedChange { status: 409, message: "taken".to_owned(), ..FailedChange::default() };
         let refused = Refused::new("{}".to_owned(), refusal);
         assert_eq!(issues(&refused, "{}"), [("/".to_owned(), "taken".to_owned())]);
         assert_eq!(issues(&refused, "{ }"), []);

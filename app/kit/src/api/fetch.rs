@@ -10,7 +10,7 @@ use web_sys::Response;
 
 use super::Pending;
 use super::etag_cache::EtagCache;
-use crate::api::Refusal;
+use crate::api::FailedChange;
 use crate::backend::ConsoleError;
 use crate::boot::Lang;
 use crate::i18n::{AccountWords, ShellWords};
@@ -30,7 +30,7 @@ pub fn json<T: DeserializeOwned + Send + 'static>(path: String) -> Pending<T> {
             });
         }
         Err(serde_json::from_str(&body)
-            .unwrap_or_else(|_| Refusal::from_body(status, &body).into()))
+            .unwrap_or_else(|_| FailedChange::from_body(status, &body).into()))
     }))
 }
 

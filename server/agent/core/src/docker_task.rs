@@ -27,7 +27,7 @@ pub(crate) use parameters::is_auto_removed;
 
 /// Why a task cannot run here.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum Unrunnable {
     /// The task needs something that this agent does not support; sending it again would not help.
     #[error("{0}")]
     Unsupported(String),
@@ -63,14 +63,14 @@ pub struct LaunchContext<'a> {
 pub fn container_spec(
     task: &TaskInfo,
     context: LaunchContext<'_>,
-) -> Result<ContainerSpec, Refusal> {
+) -> Result<ContainerSpec, Unrunnable> {
     let (container, docker) = docker_container(task)?;
     refuse_unsupported(task, container)?;
     let network = network(container, docker)?;
     let hostname = container.hostname.clone().filter(|name| !name.is_empty());
     if hostname.is_some() && network == Network::Host {
         let text = "Unable to set hostname with host network mode";
-        return Err(Refusal::Options(text.to_owned()));
+        return Err(Unrunnable::Options(text.to_owned()));
     }
     let (entrypoint, arguments) = command(task.command.as_ref())?;
     let (volumes, volume_driver) = volumes::bound(container, docker, context)?;
@@ -109,11 +109,11 @@ pub fn container_spec(
     Ok(spec)
 }
 
-fn unsupported<T>(text: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::Unsupported(text.into()))
+fn unsupported<T>(text: impl Into<String>) -> Result<T, Unrunnable> {
+    Err(Unrunnable::Unsupported(text.into()))
 }
 
-fn docker_container(task: &TaskInfo) -> Result<(&ContainerInfo, &DockerInfo), Refusal> {
+fn docker_container(task: &TaskInfo) -> Result<(&ContainerInfo, &DockerInfo), Unrunnable> {
     if task.executor.is_some() {
         return unsupported("custom executors are not supported yet");
     }
@@ -131,7 +131,7 @@ fn docker_container(task: &TaskInfo) -> Result<(&ContainerInfo, &DockerInfo), Re
     }
 }
 
-fn refuse_unsupported(task: &TaskInfo, container: &ContainerInfo) -> Result<(), Refusal> {
+fn refuse_unsupported(task: &TaskInfo, container: &ContainerInfo) -> Result<(), Unrunnable> {
     let fields = [
         ("container.linux_info", container.linux_info.is_some()),
         ("container.rlimit_info", container.rlimit_info.is_some()),
@@ -146,9 +146,9 @@ fn refuse_unsupported(task: &TaskInfo, container: &ContainerInfo) -> Result<(), 
 }
 
 /// The network mode, unless a parameter overrides it.
-fn network(container: &ContainerInfo, docker: &DockerInfo) -> Result<Network, Refusal> {
+fn network(container: &ContainerInfo, docker: &DockerInfo) -> Result<Network, Unrunnable> {
     let number = docker.network.unwrap_or(DockerNetwork::Host as i32);
-    let invalid = |text: &str| Err(Refusal::Options(text.to_owned()));
+    let invalid = |text: &str| Err(Unrunnable::Options(text.to_owned()));
     match DockerNetwork::try_from(number) {
         Ok(DockerNetwork::Host) => Ok(Network::Host),
         Ok(DockerNetwork::Bridge) => Ok(Network::Bridge),
@@ -167,7 +167,7 @@ fn network(container: &ContainerInfo, docker: &DockerInfo) -> Result<Network, Re
 
 type EntrypointAndArguments = (Option<Vec<String>>, Vec<String>);
 
-fn command(command: Option<&CommandInfo>) -> Result<EntrypointAndArguments, Refusal> {
+fn command(command: Option<&CommandInfo>) -> Result<EntrypointAndArguments, Unrunnable> {
     let Some(command) = command else {
         return Ok((None, Vec::new()));
     };
@@ -176,7 +176,7 @@ fn command(command: Option<&CommandInfo>) -> Result<EntrypointAndArguments, Refu
         return match value {
             Some(line) => Ok((Some(vec!["/bin/sh".to_owned()]), vec!["-c".to_owned(), line])),
             None => {
-                Err(Refusal::Options("Shell specified but no command value provided".to_owned()))
+                Err(Unrunnable::Options("Shell specified but no command value provided".to_owned()))
             }
         };
     }
@@ -186,12 +186,12 @@ fn command(command: Option<&CommandInfo>) -> Result<EntrypointAndArguments, Refu
 fn environment(
     task: &TaskInfo,
     context: LaunchContext<'_>,
-) -> Result<Vec<(String, String)>, Refusal> {
+) -> Result<Vec<(String, String)>, Unrunnable> {
     let given = task.command.as_ref().and_then(|command| command.environment.as_ref());
     let mut all = Vec::new();
     for variable in given.into_iter().flat_map(|environment| &environment.variables) {
         if variable.name.is_empty() || variable.name.contains('=') {
-            return Err(Refusal::Options(format!(
+            return Err(Unrunnable::Options(format!(
                 "'{}' is not a valid name for an environment variable",
                 variable.name
             )));
@@ -217,13 +217,13 @@ fn published_ports(
     docker: &DockerInfo,
     network: &Network,
     address: &str,
-) -> Result<Vec<PublishedPort>, Refusal> {
+) -> Result<Vec<PublishedPort>, Unrunnable> {
     if docker.port_mappings.is_empty() {
         return Ok(Vec::new());
     }
     if matches!(network, Network::Host | Network::None) {
         let text = "Port mappings are only supported for bridge and user-defined networks";
-        return Err(Refusal::Options(text.to_owned()));
+        return Err(Unrunnable::Options(text.to_owned()));
     }
     let port_ranges: Vec<&value::Range> = task
         .resources
@@ -233,7 +233,7 @@ fn published_ports(
         .flat_map(|ranges| &ranges.range)
         .collect();
     if port_ranges.is_empty() {
-        return Err(Refusal::Options("Port mappings require port resources".to_owned()));
+        return Err(Unrunnable::Options("Port mappings require port resources".to_owned()));
     }
     docker
         .port_mappings
@@ -246,10 +246,10 @@ fn published_port(
     mapping: &docker_info::PortMapping,
     port_ranges: &[&value::Range],
     address: &str,
-) -> Result<PublishedPort, Refusal> {
+) -> Result<PublishedPort, Unrunnable> {
     let host_port_number = u64::from(mapping.host_port);
     if !port_ranges.iter().any(|range| (range.begin..=range.end).contains(&host_port_number)) {
-        return Err(Refusal::Options(format!(
+        return Err(Unrunnable::Options(format!(
             "Port [{host_port_number}] not included in resources"
         )));
     }
@@ -257,11 +257,11 @@ fn published_port(
         u16::try_from(number)
             .ok()
             .filter(|port| *port > 0)
-            .ok_or_else(|| Refusal::Options(format!("{number} is not a valid port number")))
+            .ok_or_else(|| Unrunnable::Options(format!("{number} is not a valid port number")))
     };
     let name = mapping.protocol.as_deref().unwrap_or_default();
     let protocol = Protocol::from_name(name).ok_or_else(|| {
-        Refusal::Options(format!(
+        Unrunnable::Options(format!(
             "protocol '{name}' of port {host_port_number} is neither tcp nor udp"
         ))
     })?;

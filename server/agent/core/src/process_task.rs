@@ -19,7 +19,7 @@ use proto::mesos::v1::{
 };
 
 use crate::container::{ProcessExit, ProcessLimit, ProcessSpec};
-use crate::docker_task::Refusal;
+use crate::docker_task::Unrunnable;
 use crate::secrets;
 use crate::settings::Settings;
 use crate::task::{StatusChange, TaskKey, grace};
@@ -76,7 +76,10 @@ pub fn is_command(task: &TaskInfo) -> bool {
 ///
 /// # Errors
 /// If the task needs something that is not supported, or is invalid.
-pub fn process_spec(task: &TaskInfo, context: LaunchContext<'_>) -> Result<ProcessSpec, Refusal> {
+pub fn process_spec(
+    task: &TaskInfo,
+    context: LaunchContext<'_>,
+) -> Result<ProcessSpec, Unrunnable> {
     refuse_unsupported(task)?;
     let Some(command) = &task.command else {
         return unsupported("the task has neither a command nor a container");
@@ -110,11 +113,11 @@ pub fn process_spec(task: &TaskInfo, context: LaunchContext<'_>) -> Result<Proce
     Ok(spec)
 }
 
-fn unsupported<T>(text: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::Unsupported(text.into()))
+fn unsupported<T>(text: impl Into<String>) -> Result<T, Unrunnable> {
+    Err(Unrunnable::Unsupported(text.into()))
 }
 
-fn refuse_unsupported(task: &TaskInfo) -> Result<(), Refusal> {
+fn refuse_unsupported(task: &TaskInfo) -> Result<(), Unrunnable> {
     let empty = ContainerInfo::default();
     let container = task.container.as_ref().unwrap_or(&empty);
     let fields = [
@@ -134,7 +137,7 @@ fn refuse_unsupported(task: &TaskInfo) -> Result<(), Refusal> {
 }
 
 /// Arguments and variables are passed as NUL-terminated strings, so they cannot contain a NUL.
-fn refuse_nul(spec: &ProcessSpec) -> Result<(), Refusal> {
+fn refuse_nul(spec: &ProcessSpec) -> Result<(), Unrunnable> {
     let variables = spec.environment.iter().flat_map(|(name, value)| [name, value]);
     let mut all = spec.arguments.iter().chain([&spec.program]).chain(&spec.user).chain(variables);
     match all.find(|text| text.contains('\0')) {
@@ -143,7 +146,7 @@ fn refuse_nul(spec: &ProcessSpec) -> Result<(), Refusal> {
     }
 }
 
-fn program(command: &CommandInfo) -> Result<(String, Vec<String>), Refusal> {
+fn program(command: &CommandInfo) -> Result<(String, Vec<String>), Unrunnable> {
     let value = command.value.clone().filter(|value| !value.is_empty());
     if command.shell.unwrap_or(true) {
         let Some(line) = value else {
@@ -174,7 +177,7 @@ fn environment(
     task: &TaskInfo,
     command: &CommandInfo,
     context: LaunchContext<'_>,
-) -> Result<Vec<(String, String)>, Refusal> {
+) -> Result<Vec<(String, String)>, Unrunnable> {
     let settings = context.settings;
     let address = &settings.description.address;
     let endpoint = format!("{}:{}", address.ip.as_deref().unwrap_or(&settings.ip), address.port);
@@ -248,7 +251,7 @@ fn duration(time: Duration) -> String {
 }
 
 /// Translates a limit such as `RLMT_NOFILE`.
-fn limit(given: &RLimit) -> Result<ProcessLimit, Refusal> {
+fn limit(given: &RLimit) -> Result<ProcessLimit, Unrunnable> {
     let kind = given.r#type.and_then(|number| r_limit::Type::try_from(number).ok());
     let name = kind.and_then(|kind| kind.as_str_name().strip_prefix("RLMT_").map(str::to_owned));
     let Some(name) = name else {
@@ -274,7 +277,7 @@ enum Bound {
 /// The limit that the task sets for a resource, plus the executor's `allowance`; `None` if the task sets no limit.
 ///
 /// Source: apache/mesos: src/slave/slave.cpp (Mesos also adds the executor's resources to the limit).
-fn bound(task: &TaskInfo, name: &str, allowance: i64) -> Result<Option<Bound>, Refusal> {
+fn bound(task: &TaskInfo, name: &str, allowance: i64) -> Result<Option<Bound>, Unrunnable> {
     let unknown = task.limits.keys().find(|name| !matches!(name.as_str(), "cpus" | "mem"));
     if let Some(unknown) = unknown {
         return unsupported(format!(
@@ -297,7 +300,7 @@ fn bound(task: &TaskInfo, name: &str, allowance: i64) -> Result<Option<Bound>, R
     }
 }
 
-fn cpu_quota(task: &TaskInfo, limits_cpu: bool) -> Result<Option<u64>, Refusal> {
+fn cpu_quota(task: &TaskInfo, limits_cpu: bool) -> Result<Option<u64>, Unrunnable> {
     let max_amount = match bound(task, "cpus", ALLOWANCE_CPUS_THOUSANDTHS)? {
         None => limits_cpu.then(|| cpus(task)),
         Some(Bound::AtMost(max_amount)) => Some(max_amount),

@@ -11,7 +11,7 @@ use proto::mesos::v1::volume::{Mode, Source, source};
 use proto::mesos::v1::{Secret, TaskInfo};
 use serde_json::Value;
 
-use crate::docker_task::Refusal;
+use crate::docker_task::Unrunnable;
 
 /// The folder in the work directory that holds secret files. Each container has a subfolder, named after the container.
 pub const FOLDER: &str = "secrets";
@@ -34,14 +34,14 @@ impl fmt::Debug for SecretFile {
 /// Replaces the task's secret volumes with read-only mounts of files in `folder`, and returns those files.
 ///
 /// Compat: Mesos skips the secret volumes of Docker tasks.
-pub(crate) fn take_files(task: &mut TaskInfo, folder: &str) -> Result<Vec<SecretFile>, Refusal> {
+pub(crate) fn take_files(task: &mut TaskInfo, folder: &str) -> Result<Vec<SecretFile>, Unrunnable> {
     let is_secret = |it: &Source| it.secret.is_some() || it.r#type() == source::Type::Secret;
     let mut files = Vec::new();
     for volume in task.container.iter_mut().flat_map(|container| &mut container.volumes) {
         let Some(source) = volume.source.take_if(|it| is_secret(it)) else { continue };
         let what = format!("volume `{}`", volume.container_path);
         if volume.mode != Mode::Ro as i32 {
-            return Err(Refusal::Unsupported(format!("secret {what} must have mode RO")));
+            return Err(Unrunnable::Unsupported(format!("secret {what} must have mode RO")));
         }
         let content = data(source.secret.as_ref(), &what)?;
         let path = format!("{folder}/{}", files.len());
@@ -52,30 +52,34 @@ pub(crate) fn take_files(task: &mut TaskInfo, folder: &str) -> Result<Vec<Secret
 }
 
 /// The value of a variable, whether it is secret or not.
-pub(crate) fn value_of(variable: &Variable) -> Result<String, Refusal> {
+pub(crate) fn value_of(variable: &Variable) -> Result<String, Unrunnable> {
     if variable.secret.is_none() && variable.r#type() != variable::Type::Secret {
         return Ok(variable.value.clone().unwrap_or_default());
     }
     let what = format!("environment variable `{}`", variable.name);
     if variable.value.is_some() {
-        return Err(Refusal::Unsupported(format!("secret {what} must not have a plain `value`")));
+        return Err(Unrunnable::Unsupported(format!(
+            "secret {what} must not have a plain `value`"
+        )));
     }
     let text = String::from_utf8(data(variable.secret.as_ref(), &what)?.into());
     text.ok().filter(|text| !text.contains('\0')).ok_or_else(|| {
-        Refusal::Unsupported(format!(
+        Unrunnable::Unsupported(format!(
             "the secret of {what} must be UTF-8 text without a NUL; use a volume for binary data"
         ))
     })
 }
 
-fn data(secret: Option<&Secret>, what: &str) -> Result<Bytes, Refusal> {
+fn data(secret: Option<&Secret>, what: &str) -> Result<Bytes, Unrunnable> {
     match secret {
-        Some(Secret { reference: Some(reference), .. }) => Err(Refusal::Unsupported(format!(
+        Some(Secret { reference: Some(reference), .. }) => Err(Unrunnable::Unsupported(format!(
             "the framework sent no value for the secret `{}` of {what}, and agents do not look up references; for an app, `ekiden secret list` shows what is wrong",
             reference.name
         ))),
         Some(Secret { value: Some(value), .. }) => Ok(value.data.clone()),
-        Some(_) | None => Err(Refusal::Unsupported(format!("the secret of {what} has no value"))),
+        Some(_) | None => {
+            Err(Unrunnable::Unsupported(format!("the secret of {what} has no value")))
+        }
     }
 }
 

@@ -21,7 +21,7 @@ use agent_core::Record;
 use host::durable;
 use tokio::task::spawn_blocking;
 
-use self::format::{Content, Refusal};
+use self::format::{Content, Unreadable};
 use self::reserve::Reserve;
 
 /// The journal is compacted once it exceeds this many bytes and has more than doubled since the last compaction.
@@ -194,11 +194,11 @@ fn failed(operation: &'static str, path: &Path) -> impl FnOnce(std::io::Error) -
     move |source| Error::Io { operation, path, source }
 }
 
-fn refused(path: &Path, refusal: Refusal) -> Error {
+fn refused(path: &Path, refusal: Unreadable) -> Error {
     let path = path.display().to_string();
     match refusal {
-        Refusal::Damaged { offset } => Error::Damaged { path, offset },
-        Refusal::Unknown { offset, reason } => Error::Unknown { path, offset, reason },
+        Unreadable::Damaged { offset } => Error::Damaged { path, offset },
+        Unreadable::Unknown { offset, reason } => Error::Unknown { path, offset, reason },
     }
 }
 

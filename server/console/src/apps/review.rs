@@ -3,7 +3,7 @@
 use std::iter;
 
 use console_data::{Review, RunningTask};
-use marathon_core::run_spec::{Refusal, RunSpec, name_networks, read};
+use marathon_core::run_spec::{InvalidDefinition, RunSpec, name_networks, read};
 use marathon_core::{Settings, Snapshot, render};
 use model::{AppId, TaskState};
 use wire::marathon::{ErrorBody, PostedApp};
@@ -43,7 +43,7 @@ fn updated(
     settings: &Settings,
     update: &[u8],
     is_whole: bool,
-) -> Result<RunSpec, Refusal> {
+) -> Result<RunSpec, InvalidDefinition> {
     let mut update: PostedApp = read(update)?;
     if let Some(name) = &settings.default_network_name {
         name_networks(&mut update, name);

@@ -9,7 +9,7 @@ use axum::response::Response;
 use axum::routing::get;
 use store::{History, TaskFilter, TaskRecord};
 use web::auth::Caller;
-use web::history::{Refusal, answer, ms, number, parse};
+use web::history::{QueryError, answer, ms, number, parse};
 use wire::history::EndedTask;
 
 /// Routes on the port of the Mesos master.
@@ -21,7 +21,7 @@ async fn tasks(
     State(history): State<History>,
     extensions: Extensions,
     RawQuery(query): RawQuery,
-) -> Result<Response, Refusal> {
+) -> Result<Response, QueryError> {
     let mut filter = TaskFilter::default();
     let page = parse(query.as_deref(), |name, value| {
         let text = || Some(value.to_owned());

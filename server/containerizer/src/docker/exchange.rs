@@ -101,13 +101,13 @@ pub(super) fn request(
 
 /// The engine's response when it refuses a request.
 #[derive(Debug, Deserialize)]
-struct Refusal {
+struct ErrorBody {
     message: String,
 }
 
 /// Extracts the engine's message from the body of a refusal.
 pub(super) fn error_message(body: &[u8]) -> String {
-    let refusal = serde_json::from_slice::<Refusal>(body);
+    let refusal = serde_json::from_slice::<ErrorBody>(body);
     refusal
         .map_or_else(|_| String::from_utf8_lossy(body).trim().to_owned(), |parsed| parsed.message)
 }

@@ -19,14 +19,14 @@ impl Journal for OnFullDisk {
     }
 }
 
-fn full_disk(cluster: &Cluster) -> (OnFullDisk, watch::Sender<Option<NoSpace>>) {
+fn full_disk(cluster: &TestDriver) -> (OnFullDisk, watch::Sender<Option<NoSpace>>) {
     let (full, is_full) = watch::channel(Some(NoSpace::DiskFull));
     (OnFullDisk { inner: cluster.journal(), storage: Storage::new(is_full) }, full)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn on_a_full_disk_writes_and_later_commands_wait_until_space_is_freed() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let (journal, full) = full_disk(&cluster);
     let running = run_adder(journal);
     // Commands that need no write are still answered.
@@ -50,7 +50,7 @@ async fn on_a_full_disk_writes_and_later_commands_wait_until_space_is_freed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_driver_waiting_for_disk_space_can_be_stopped() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let (journal, _full) = full_disk(&cluster);
     let running = run_adder(journal);
     let waiting = add(&running.handle, Add::Durably).await;
@@ -61,7 +61,7 @@ async fn a_driver_waiting_for_disk_space_can_be_stopped() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn on_a_full_disk_small_writes_use_the_rest_of_the_log_segment() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     // Block the creation of the next log segment by occupying its temporary file name.
     let blocker = cluster.folder.path().join("log/0000000002.new");
     std::fs::create_dir(&blocker).unwrap();
@@ -94,7 +94,7 @@ async fn on_a_full_disk_small_writes_use_the_rest_of_the_log_segment() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_driver_survives_a_disk_that_fills_up_just_before_a_large_batch() {
-    let cluster = Cluster::start().await;
+    let cluster = TestDriver::start().await;
     let blocker = cluster.folder.path().join("log/0000000002.new");
     std::fs::create_dir(&blocker).unwrap();
     let running = run_adder(cluster.journal());

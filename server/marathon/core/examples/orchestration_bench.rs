@@ -46,7 +46,7 @@ fn main() -> Outcome<()> {
 
 /// Creates and upgrades many apps in one request. Each app has its own service port.
 fn one_large_request(apps: u32) -> Outcome<()> {
-    let mut cluster = Cluster::new(1)?;
+    let mut cluster = Bench::new(1)?;
     for label in ["create", "upgrade"] {
         let mut changes = Vec::new();
         cluster.timed(&format!("{label}: read"), apps, |_| {
@@ -69,7 +69,7 @@ fn one_large_request(apps: u32) -> Outcome<()> {
 
 /// Creates, upgrades and deletes one app.
 fn one_large_app(name: &str, instances: u32, overrides: &Value) -> Outcome<()> {
-    let mut cluster = Cluster::new(10)?;
+    let mut cluster = Bench::new(10)?;
     cluster.timed(&format!("{name}: POST to running"), instances, |cluster| {
         cluster.change(AppChange::Create(app("/large", instances, overrides)?));
         cluster.settle();
@@ -88,7 +88,7 @@ fn one_large_app(name: &str, instances: u32, overrides: &Value) -> Outcome<()> {
 }
 
 fn many_apps(apps: u32) -> Outcome<()> {
-    let mut cluster = Cluster::new(100)?;
+    let mut cluster = Bench::new(100)?;
     cluster.timed("POST of all", apps, |cluster| {
         for number in 0..apps {
             cluster.change(AppChange::Create(app(&format!("/app{number}"), 5, &json!({}))?));
@@ -137,7 +137,7 @@ fn many_apps(apps: u32) -> Outcome<()> {
 }
 
 /// Measures the cost of matching offers against many apps that fit no offer.
-fn unplaceable_apps(cluster: &mut Cluster, apps: u32) -> Outcome<()> {
+fn unplaceable_apps(cluster: &mut Bench, apps: u32) -> Outcome<()> {
     cluster.timed("POST of apps that fit nowhere", apps, |cluster| {
         let big = json!({"cpus": 1_000_000});
         for number in 0..apps {
@@ -167,7 +167,7 @@ fn app(id: &str, instances: u32, overrides: &Value) -> Outcome<RunSpec> {
 }
 
 /// The core, with a simulated master that carries out every call.
-struct Cluster {
+struct Bench {
     core: Marathon,
     now: model::Instant,
     agents: usize,
@@ -181,7 +181,7 @@ struct Cluster {
     effects: u64,
 }
 
-impl Cluster {
+impl Bench {
     fn new(agents: usize) -> Outcome<Self> {
         let now = model::Instant::from_secs(1);
         let mut cluster = Self {

@@ -8,7 +8,6 @@ mod changes;
 mod deployments;
 mod documents;
 mod draining;
-mod evacuating;
 mod instances;
 mod kills;
 mod launches;

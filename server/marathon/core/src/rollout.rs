@@ -7,8 +7,8 @@
 //! The upgrade strategy sets two limits: `min` is the minimum number of healthy instances, and `cap` is the maximum
 //! number of instances.
 
-mod evacuation;
 mod kill_order;
+mod vacating;
 
 use model::InstanceId;
 
@@ -18,7 +18,7 @@ use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::Instances;
 use crate::strategy::Split;
 
-pub(crate) use evacuation::{evacuate, spare};
+pub(crate) use vacating::{spare, vacate};
 
 /// The actions that the reconciler has decided to take next.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

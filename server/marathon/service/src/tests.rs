@@ -44,7 +44,7 @@ struct Master {
     calls_to_refuse: AtomicUsize,
 }
 
-struct Cluster {
+struct TestService {
     master: Arc<Master>,
     calls: mpsc::UnboundedReceiver<(String, Call)>,
     node: Node,
@@ -86,7 +86,7 @@ async fn scheduler_api(
     (head, Body::from_stream(frames)).into_response()
 }
 
-impl Cluster {
+impl TestService {
     async fn start(folder: &std::path::Path) -> Self {
         Self::start_with(folder, Arc::new(|| Clock.now())).await
     }
@@ -239,7 +239,7 @@ fn running(task: &str) -> Value {
 async fn an_app_is_launched_through_the_scheduler_api_and_survives_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let nginx_id = AppId::parse("/nginx").unwrap();
-    let mut cluster = Cluster::start(folder.path()).await;
+    let mut cluster = TestService::start(folder.path()).await;
     let subscribe = cluster.subscribed().await;
     assert_eq!(subscribe.framework_id, None);
     cluster.until("registered", |snapshot| snapshot.framework.is_some()).await;
@@ -282,7 +282,7 @@ async fn an_app_is_launched_through_the_scheduler_api_and_survives_a_restart() {
     wait_for("the running instance is written", || is_written().then_some(())).await;
     cluster.stop().await;
 
-    let mut cluster = Cluster::start(folder.path()).await;
+    let mut cluster = TestService::start(folder.path()).await;
     let subscribe = cluster.subscribed().await;
     assert_eq!(
         subscribe.framework_id.unwrap().value,
@@ -301,7 +301,7 @@ async fn an_app_is_launched_through_the_scheduler_api_and_survives_a_restart() {
 #[tokio::test]
 async fn marathon_resubscribes_and_reconciles_after_a_broken_stream() {
     let folder = tempfile::tempdir().unwrap();
-    let mut cluster = Cluster::start(folder.path()).await;
+    let mut cluster = TestService::start(folder.path()).await;
     cluster.subscribed().await;
     cluster.until("registered", |snapshot| snapshot.master.is_some()).await;
     *cluster.master.stream.lock().await = None;
@@ -317,7 +317,7 @@ async fn marathon_resubscribes_and_reconciles_after_a_broken_stream() {
 #[tokio::test]
 async fn calls_to_a_busy_master_are_retried_without_resubscribing() {
     let folder = tempfile::tempdir().unwrap();
-    let mut cluster = Cluster::start(folder.path()).await;
+    let mut cluster = TestService::start(folder.path()).await;
     cluster.master.calls_to_refuse.store(4, Ordering::Relaxed);
     cluster.subscribed().await;
     // The calls arrive in order, none is missing, and none of them is a SUBSCRIBE.
@@ -335,7 +335,7 @@ async fn calls_to_a_busy_master_are_retried_without_resubscribing() {
 #[tokio::test]
 async fn a_message_from_an_executor_becomes_an_event() {
     let folder = tempfile::tempdir().unwrap();
-    let mut cluster = Cluster::start(folder.path()).await;
+    let mut cluster = TestService::start(folder.path()).await;
     cluster.subscribed().await;
     let mut events = cluster.service.handle.events();
     let message =

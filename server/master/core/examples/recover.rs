@@ -33,7 +33,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         size.agents * size.tasks,
         size.frameworks
     );
-    let mut cluster = Cluster::recover(size)?;
+    let mut cluster = Bench::recover(size)?;
     cluster.reconnect_all()?;
     cluster.single_events();
     Ok(())
@@ -87,7 +87,7 @@ fn framework_id(framework: usize) -> pb::FrameworkId {
     pb::FrameworkId { value: format!("m-{framework:04}") }
 }
 
-struct Cluster {
+struct Bench {
     size: Size,
     master: Master,
     snapshot: Snapshot,
@@ -95,7 +95,7 @@ struct Cluster {
     tasks: Vec<(LinkId, usize, String)>,
 }
 
-impl Cluster {
+impl Bench {
     fn recover(size: Size) -> Result<Self, Box<dyn Error>> {
         let mut writes = Vec::new();
         for agent in 0..size.agents {

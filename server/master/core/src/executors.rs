@@ -48,14 +48,14 @@ mod tests {
     use proto::mesos::v1::{AgentId as PbAgentId, ExecutorId};
 
     use super::*;
-    use crate::fixture::{Cluster, cluster, frames, reply};
+    use crate::fixture::{TestMaster, cluster, frames, reply};
     use crate::{Effect, Reply};
 
-    fn running() -> Cluster {
+    fn running() -> TestMaster {
         cluster().agent("cpus:4;mem:1000").framework("F").running("t", "cpus:1")
     }
 
-    fn shutdown(cluster: &mut Cluster, executor: &str, agent: &str) -> Vec<Effect> {
+    fn shutdown(cluster: &mut TestMaster, executor: &str, agent: &str) -> Vec<Effect> {
         let shutdown = call::Shutdown {
             executor_id: ExecutorId { value: executor.into() },
             agent_id: PbAgentId { value: agent.into() },

@@ -19,7 +19,7 @@ use crate::{Command, Config, Effect, LinkId, Master, Recovery, Reply, StreamId, 
 pub(crate) const EPOCH: u64 = 7;
 
 /// A master, the current time and the armed timers.
-pub(crate) struct Cluster {
+pub(crate) struct TestMaster {
     pub(crate) master: Master,
     pub(crate) now: Instant,
     timers: Vec<(Instant, Timer)>,
@@ -37,8 +37,8 @@ pub(crate) fn config(id: &str) -> Config {
     Config::new(master, Epoch(EPOCH))
 }
 
-pub(crate) fn cluster() -> Cluster {
-    Cluster::with_master(
+pub(crate) fn cluster() -> TestMaster {
+    TestMaster::with_master(
         Master::new(config("m"), Instant::ZERO, wall(Instant::ZERO)),
         Instant::ZERO,
     )
@@ -99,7 +99,7 @@ pub(crate) fn uuid(n: u8) -> Bytes {
     Bytes::copy_from_slice(&uuid)
 }
 
-impl Cluster {
+impl TestMaster {
     fn with_master(master: Master, now: Instant) -> Self {
         Self {
             master,

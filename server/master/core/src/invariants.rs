@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::scheduler::{Call, call};
 
-use crate::fixture::{Cluster, cluster, framework_info, resources, task, uuid};
+use crate::fixture::{TestMaster, cluster, framework_info, resources, task, uuid};
 use crate::switches::tests::{answer, drain, moves_tasks, no_schedule, node, schedule, weights};
 use crate::{Command, Effect, Machine, Reply, StreamId, Switch};
 
@@ -76,7 +76,7 @@ fn pick<T: Clone>(all: &[T], n: usize) -> Option<T> {
 
 /// The cluster, and the tasks that each agent really holds.
 struct Harness {
-    cluster: Cluster,
+    cluster: TestMaster,
     held: BTreeMap<String, Vec<(pb::TaskInfo, TaskState)>>,
     launched: u32,
 }

@@ -109,12 +109,12 @@ mod tests {
     use model::TaskState;
     use proto::link::{self, agent_frame, master_frame};
 
-    use crate::fixture::{Cluster, cluster, description, frames, persisted, sent_updates, task};
+    use crate::fixture::{TestMaster, cluster, description, frames, persisted, sent_updates, task};
     use crate::{Command, Effect};
 
     const TOTAL: &str = "cpus:4;mem:1000";
 
-    fn set_storage_full(cluster: &mut Cluster, is_full: bool) {
+    fn set_storage_full(cluster: &mut TestMaster, is_full: bool) {
         assert!(cluster.apply(Command::Storage { is_full }).is_empty());
     }
 

@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncSeekExt, SeekFrom};
 use tokio::time::{Instant, sleep};
 use tokio_util::io::ReaderStream;
 
-use super::{Refusal, Sandboxes, number, open, path_in, refused};
+use super::{FileError, Sandboxes, number, open, path_in, refused};
 use crate::query::Query;
 
 /// Upper limit of the `wait` query parameter.
@@ -27,7 +27,7 @@ pub(super) async fn respond(
     api: &impl Sandboxes,
     query: &Query,
     headers: &HeaderMap,
-) -> Result<Response, Refusal> {
+) -> Result<Response, FileError> {
     send(open_and_wait(api, query, headers).await?, query, headers).await
 }
 
@@ -35,7 +35,7 @@ pub(super) async fn send(
     (mut file, size): (File, u64),
     query: &Query,
     headers: &HeaderMap,
-) -> Result<Response, Refusal> {
+) -> Result<Response, FileError> {
     let path = query.get("path").unwrap_or_default();
     let base = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
     let (status, first, length) = match range(headers, size) {
@@ -71,7 +71,7 @@ async fn open_and_wait(
     api: &impl Sandboxes,
     query: &Query,
     headers: &HeaderMap,
-) -> Result<(File, u64), Refusal> {
+) -> Result<(File, u64), FileError> {
     let reopen = || open(api, path_in(query), "Cannot download a directory.");
     let wait = number(query, "wait")?.and_then(|wait| u64::try_from(wait).ok()).unwrap_or(0);
     let deadline = Instant::now() + Duration::from_secs(wait).min(MAX_WAIT);

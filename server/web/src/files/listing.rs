@@ -12,7 +12,7 @@ use rustix::fs::{Dir, FileType, Mode, OFlags, openat};
 use wire::mesos::v0::FileEntry;
 
 use super::sandbox_file::SandboxFile;
-use super::{Refusal, names, refused};
+use super::{FileError, names, refused};
 
 /// Maximum number of entries that `/files/browse` lists. Larger folders can be read page by page.
 const MAX_ENTRIES: usize = 50_000;
@@ -21,7 +21,7 @@ const MAX_ENTRIES: usize = 50_000;
 const MAX_NAMES: usize = 1_000_000;
 
 /// The entries of a folder, sorted by path; empty if `sandbox_file` is not a folder.
-pub(super) fn entries(path: &str, sandbox_file: &SandboxFile) -> Result<Vec<FileEntry>, Refusal> {
+pub(super) fn entries(path: &str, sandbox_file: &SandboxFile) -> Result<Vec<FileEntry>, FileError> {
     let Some(folder) = Folder::open(path, sandbox_file)? else { return Ok(Vec::new()) };
     let names = folder.names(MAX_ENTRIES)?;
     let mut entries: Vec<_> = names.iter().filter_map(|raw| folder.entry(&raw.name)).collect();
@@ -30,7 +30,7 @@ pub(super) fn entries(path: &str, sandbox_file: &SandboxFile) -> Result<Vec<File
 }
 
 /// Like [`entries`], in the format of the operator API.
-pub(super) fn infos(path: &str, sandbox_file: &SandboxFile) -> Result<Vec<FileInfo>, Refusal> {
+pub(super) fn infos(path: &str, sandbox_file: &SandboxFile) -> Result<Vec<FileInfo>, FileError> {
     let Some(folder) = Folder::open(path, sandbox_file)? else { return Ok(Vec::new()) };
     let mut names = folder.names(MAX_ENTRIES)?;
     names.sort_by(|a, b| a.name.cmp(&b.name));
@@ -61,7 +61,7 @@ pub(super) fn page(
     path: &str,
     sandbox_file: &SandboxFile,
     request: &PageRequest,
-) -> Result<Page<FileEntry>, Refusal> {
+) -> Result<Page<FileEntry>, FileError> {
     let Some(folder) = Folder::open(path, sandbox_file)? else { return Ok(Page::default()) };
     let mut names = folder.names(MAX_NAMES)?;
     let total = names.len() as u64;
@@ -95,7 +95,7 @@ pub(super) fn page(
         }
         other => {
             let text = format!("'sort' is '{other}', but must be name, size or modified.");
-            return Err(Refusal::Invalid(text));
+            return Err(FileError::Invalid(text));
         }
     };
     let page = u32::try_from(first / length + 1).unwrap_or(u32::MAX);
@@ -128,7 +128,7 @@ impl RawEntry {
 
 impl<'a> Folder<'a> {
     /// Opens the folder; `None` if `sandbox_file` is not a folder.
-    fn open(path: &'a str, sandbox_file: &'a SandboxFile) -> Result<Option<Self>, Refusal> {
+    fn open(path: &'a str, sandbox_file: &'a SandboxFile) -> Result<Option<Self>, FileError> {
         let found = sandbox_file
             .open_for_metadata(path)?
             .metadata()
@@ -144,7 +144,7 @@ impl<'a> Folder<'a> {
         }))
     }
 
-    fn names(&self, max: usize) -> Result<Vec<RawEntry>, Refusal> {
+    fn names(&self, max: usize) -> Result<Vec<RawEntry>, FileError> {
         let broken = |errno: rustix::io::Errno| refused(self.path, &errno.into());
         let mut names = Vec::new();
         for entry in Dir::read_from(&self.folder).map_err(broken)? {
@@ -155,7 +155,7 @@ impl<'a> Folder<'a> {
             }
             if names.len() == max {
                 let path = self.path;
-                return Err(Refusal::Invalid(format!("'{path}' has more than {max} entries")));
+                return Err(FileError::Invalid(format!("'{path}' has more than {max} entries")));
             }
             let name = OsStr::from_bytes(name).to_owned();
             let is_folder = match entry.file_type() {

@@ -12,7 +12,7 @@ use std::path::{Component, Path, PathBuf};
 use rustix::fs::{CWD, Mode, OFlags, openat};
 use rustix::io::Errno;
 
-use super::{Refusal, names, refused};
+use super::{FileError, names, refused};
 
 /// Flags for opening each path component: never follow a symlink.
 const NO_SYMLINKS: OFlags = OFlags::NOFOLLOW.union(OFlags::CLOEXEC);
@@ -28,8 +28,12 @@ pub(super) struct SandboxFile {
 
 impl SandboxFile {
     /// Resolves a path, which must name a sandbox and must not lead out of that sandbox.
-    pub(super) fn find(work_dir: &Path, agent: Option<&str>, path: &str) -> Result<Self, Refusal> {
-        let not_found = || Refusal::NotFound(path.to_owned());
+    pub(super) fn find(
+        work_dir: &Path,
+        agent: Option<&str>,
+        path: &str,
+    ) -> Result<Self, FileError> {
+        let not_found = || FileError::NotFound(path.to_owned());
         let (sandbox, inside) = sandbox_of(work_dir, agent, path).ok_or_else(not_found)?;
         let sandbox = fs::canonicalize(&sandbox).map_err(|error| refused(path, &error))?;
         if !sandbox.starts_with(work_dir) {
@@ -47,7 +51,7 @@ impl SandboxFile {
     }
 
     /// Wraps `file`, which lies outside the sandboxes, such as the agent's log. The agent serves the file under `path`.
-    pub(super) fn of_file(file: &Path, path: &str) -> Result<Self, Refusal> {
+    pub(super) fn of_file(file: &Path, path: &str) -> Result<Self, FileError> {
         let real = fs::canonicalize(file).map_err(|error| refused(path, &error))?;
         Ok(Self { sandbox: real, relative: PathBuf::new() })
     }
@@ -60,16 +64,16 @@ impl SandboxFile {
     }
 
     /// Opens the file or folder for reading. Never blocks, even on a pipe or a device.
-    pub(super) fn open(&self, path: &str) -> Result<File, Refusal> {
+    pub(super) fn open(&self, path: &str) -> Result<File, FileError> {
         self.walk(path, OFlags::RDONLY | OFlags::NONBLOCK)
     }
 
     /// Opens the file or folder only to read its metadata.
-    pub(super) fn open_for_metadata(&self, path: &str) -> Result<File, Refusal> {
+    pub(super) fn open_for_metadata(&self, path: &str) -> Result<File, FileError> {
         self.walk(path, OFlags::PATH)
     }
 
-    fn walk(&self, path: &str, flags: OFlags) -> Result<File, Refusal> {
+    fn walk(&self, path: &str, flags: OFlags) -> Result<File, FileError> {
         let step = OFlags::PATH | OFlags::DIRECTORY;
         let open_all = || -> Result<OwnedFd, Errno> {
             let mut names = self.relative.components().peekable();
@@ -88,8 +92,8 @@ impl SandboxFile {
     }
 }
 
-fn inaccessible(path: &str) -> Refusal {
-    Refusal::Invalid(format!("'{path}' is inaccessible"))
+fn inaccessible(path: &str) -> FileError {
+    FileError::Invalid(format!("'{path}' is inaccessible"))
 }
 
 /// Splits a path into the sandbox and the relative path inside it.

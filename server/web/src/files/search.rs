@@ -14,7 +14,7 @@ use console_data::Found;
 use console_data::search::{Needle, Search};
 use tokio::time::{Instant, timeout};
 
-use super::{Refusal, Sandboxes, number, open, path_in, refused};
+use super::{FileError, Sandboxes, number, open, path_in, refused};
 use crate::query::Query;
 
 /// Maximum number of bytes that one request searches.
@@ -25,11 +25,11 @@ const TIME_LIMIT: Duration = Duration::from_millis(300);
 const PERMIT_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Searches a part of the file.
-pub(super) async fn next_match(api: &impl Sandboxes, query: &Query) -> Result<Found, Refusal> {
+pub(super) async fn next_match(api: &impl Sandboxes, query: &Query) -> Result<Found, FileError> {
     let search = parse_search(query)?;
     let permit = timeout(PERMIT_TIMEOUT, Arc::clone(&api.limits().searching).acquire_owned()).await;
     let Ok(Ok(permit)) = permit else {
-        return Err(Refusal::Busy("Too many files are being searched; try again.".to_owned()));
+        return Err(FileError::Busy("Too many files are being searched; try again.".to_owned()));
     };
     let (file, size) = open(api, path_in(query), "Cannot search a directory.").await?;
     let file = file.into_std().await;
@@ -40,23 +40,23 @@ pub(super) async fn next_match(api: &impl Sandboxes, query: &Query) -> Result<Fo
         let may_continue = |searched| searched < MAX_BYTES && Instant::now() < deadline;
         search.run(size, |at, buffer| read(&file, at, buffer), may_continue)
     });
-    let found = done.await.map_err(|error| Refusal::Broken(error.to_string()))?;
+    let found = done.await.map_err(|error| FileError::Broken(error.to_string()))?;
     found.map_err(|error| refused(query.get("path").unwrap_or_default(), &error))
 }
 
 /// Reads the parameters of a search.
-fn parse_search(query: &Query) -> Result<Search, Refusal> {
+fn parse_search(query: &Query) -> Result<Search, FileError> {
     let needle = Needle::of(query.get("text").unwrap_or_default())
-        .map_err(|problem| Refusal::Invalid(format!("Cannot search: {problem}.")))?;
+        .map_err(|problem| FileError::Invalid(format!("Cannot search: {problem}.")))?;
     let offset = number(query, "offset")?.unwrap_or(0);
     let offset = u64::try_from(offset)
-        .map_err(|_| Refusal::Invalid(format!("Negative offset provided: {offset}.")))?;
+        .map_err(|_| FileError::Invalid(format!("Negative offset provided: {offset}.")))?;
     let is_backward = match query.get("back") {
         None | Some("false") => false,
         Some("true") => true,
         Some(other) => {
             let problem = format!("'back' is '{other}', but must be true or false.");
-            return Err(Refusal::Invalid(problem));
+            return Err(FileError::Invalid(problem));
         }
     };
     Ok(Search { needle, offset, is_backward })
@@ -95,7 +95,11 @@ mod tests {
             ("text=x&offset=y", "Failed to parse offset: 'y'."),
             ("text=x&back=1", "'back' is '1', but must be true or false."),
         ] {
-            assert_eq!(parse(query).unwrap_err(), Refusal::Invalid(problem.to_owned()), "{query}");
+            assert_eq!(
+                parse(query).unwrap_err(),
+                FileError::Invalid(problem.to_owned()),
+                "{query}"
+            );
         }
     }
 

@@ -27,7 +27,7 @@ fn work_dir() -> (TempDir, PathBuf, PathBuf) {
     (folder, root, sandbox)
 }
 
-fn found(root: &Path, path: &str) -> Result<PathBuf, Refusal> {
+fn found(root: &Path, path: &str) -> Result<PathBuf, FileError> {
     SandboxFile::find(root, Some("S0"), path)
         .map(|sandbox_file| sandbox_file.sandbox.join(sandbox_file.relative))
 }
@@ -58,7 +58,7 @@ fn a_path_that_leaves_its_sandbox_is_refused() {
     ] {
         assert_eq!(
             found(&root, &path),
-            Err(Refusal::Invalid(format!("'{path}' is inaccessible"))),
+            Err(FileError::Invalid(format!("'{path}' is inaccessible"))),
             "{path}"
         );
     }
@@ -74,7 +74,7 @@ fn paths_outside_any_sandbox_are_not_found() {
     for path in
         ["/etc/passwd".to_owned(), "/".to_owned(), "relative".to_owned(), secret, above, up, gone]
     {
-        assert_eq!(found(&root, &path), Err(Refusal::NotFound(path.clone())), "{path}");
+        assert_eq!(found(&root, &path), Err(FileError::NotFound(path.clone())), "{path}");
     }
 }
 
@@ -122,7 +122,7 @@ fn a_large_folder_is_paginated_filtered_and_sorted() {
         let request = PageRequest { list: ListQuery::from_query(query, ""), offset };
         let page = page("/x", &sandbox_file, &request)?;
         let names: Vec<String> = page.rows.iter().map(|row| row.path.clone()).collect();
-        Ok::<_, Refusal>((names, page.total, page.matching, page.page))
+        Ok::<_, FileError>((names, page.total, page.matching, page.page))
     };
     let (names, total, matching, _) = list_page("", None).unwrap();
     assert_eq!((names.len(), total, matching), (50, 121, 121));
@@ -139,7 +139,7 @@ fn a_large_folder_is_paginated_filtered_and_sorted() {
         ["/x/sub", "/x/119.log"],
         "the default direction of a sorted column is descending"
     );
-    assert!(matches!(list_page("sort=colour", None), Err(Refusal::Invalid(_))));
+    assert!(matches!(list_page("sort=colour", None), Err(FileError::Invalid(_))));
 }
 
 #[test]
@@ -174,9 +174,9 @@ fn a_symlink_inserted_after_resolving_a_path_is_not_followed() {
     fs::rename(sandbox.join("logs"), sandbox.join("moved")).unwrap();
     symlink(&root, sandbox.join("logs")).unwrap();
     fs::write(root.join("app.log"), "no").unwrap();
-    let inaccessible = Refusal::Invalid("'/p' is inaccessible".to_owned());
+    let inaccessible = FileError::Invalid("'/p' is inaccessible".to_owned());
     assert_eq!(file.open("/p").map(drop), Err(inaccessible));
-    assert_eq!(folder.open("/p").map(drop), Err(Refusal::NotFound("/p".to_owned())));
+    assert_eq!(folder.open("/p").map(drop), Err(FileError::NotFound("/p".to_owned())));
 }
 
 #[test]

@@ -12,7 +12,7 @@ fn access() -> Access {
     Access { names, origins, ..Access::default() }.with_member("master1:5050")
 }
 
-fn check(method: &str, uri: &str, headers: &[(&str, &str)]) -> Result<(), Refusal> {
+fn check(method: &str, uri: &str, headers: &[(&str, &str)]) -> Result<(), Blocked> {
     let headers = headers.iter().map(|(name, value)| {
         (HeaderName::try_from(*name).unwrap(), header::HeaderValue::from_str(value).unwrap())
     });

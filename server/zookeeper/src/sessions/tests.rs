@@ -13,7 +13,7 @@ mod stored;
 
 use model::Timestamp;
 
-use self::cluster::{Cluster, SUPER};
+use self::cluster::{SUPER, TestServers};
 use self::packets::*;
 use super::*;
 use crate::ErrorCode::{self, *};

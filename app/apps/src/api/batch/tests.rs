@@ -50,10 +50,10 @@ fn invalid_input_is_rejected() {
 #[test]
 fn a_retry_skips_successes_and_forces_only_blocked_requests() {
     let mut report = Report::default();
-    let locked = Refusal { locked_by: vec!["d".to_owned()], ..Refusal::default() };
+    let locked = FailedChange { locked_by: vec!["d".to_owned()], ..FailedChange::default() };
     report.record("/a".to_owned(), Ok(Outcome::default()));
     report.record("/b".to_owned(), Err(locked));
-    report.record("/c".to_owned(), Err(Refusal::from_body(502, "")));
+    report.record("/c".to_owned(), Err(FailedChange::from_body(502, "")));
     assert_eq!(["/a", "/b", "/c"].map(|app| report.is_due(app)), [false, true, false]);
     report.record("/b".to_owned(), Ok(Outcome::default()));
     assert_eq!(["/a", "/b", "/c"].map(|app| report.is_due(app)), [false, false, true]);

@@ -12,7 +12,7 @@ use crate::Agent;
 use crate::check;
 use crate::command::LaunchFailure;
 use crate::container::{Inspection, Kind};
-use crate::docker_task::{self, LaunchContext, Refusal};
+use crate::docker_task::{self, LaunchContext, Unrunnable};
 use crate::effect::{Effect, Launch, Watched};
 use crate::fetch::FetchItem;
 use crate::process_task;
@@ -144,8 +144,12 @@ impl Agent {
 
     /// Returns the effect that launches a task's container from scratch. `info` includes the values of the task's
     /// secrets; `task.info` does not.
-    pub(super) fn launch_effect(&self, task: &Task, mut info: TaskInfo) -> Result<Effect, Refusal> {
-        check::validate(&task.info).map_err(Refusal::Unsupported)?;
+    pub(super) fn launch_effect(
+        &self,
+        task: &Task,
+        mut info: TaskInfo,
+    ) -> Result<Effect, Unrunnable> {
+        check::validate(&task.info).map_err(Unrunnable::Unsupported)?;
         let folder =
             format!("{}/{}/{}", self.settings.work_dir, secrets::FOLDER, task.container_name);
         let secret_files = secrets::take_files(&mut info, &folder)?;
@@ -155,7 +159,7 @@ impl Agent {
         if !self.settings.runs_docker {
             let text = "the task has a DOCKER container, and this agent was started without the docker \
                         containerizer (--containerizers)";
-            return Err(Refusal::Unsupported(text.to_owned()));
+            return Err(Unrunnable::Unsupported(text.to_owned()));
         }
         let labels = [
             ("ekiden.cluster", self.settings.cluster.as_str()),
@@ -189,11 +193,11 @@ impl Agent {
         task: &Task,
         info: &TaskInfo,
         secret_files: Vec<SecretFile>,
-    ) -> Result<Effect, Refusal> {
+    ) -> Result<Effect, Unrunnable> {
         if !self.settings.runs_processes {
             let text = "the task is a command without a container, and this agent was started without the mesos \
                         containerizer (--containerizers)";
-            return Err(Refusal::Unsupported(text.to_owned()));
+            return Err(Unrunnable::Unsupported(text.to_owned()));
         }
         let context = process_task::LaunchContext {
             name: &task.container_name,
@@ -412,9 +416,9 @@ impl Agent {
 }
 
 /// The files to fetch into the sandbox before the task starts.
-fn fetch_items(task: &Task) -> Result<Vec<FetchItem>, Refusal> {
+fn fetch_items(task: &Task) -> Result<Vec<FetchItem>, Unrunnable> {
     let items = FetchItem::all_of(task.info.command.as_ref());
-    items.map_err(|invalid| Refusal::Unsupported(invalid.to_string()))
+    items.map_err(|invalid| Unrunnable::Unsupported(invalid.to_string()))
 }
 
 pub(super) fn watched(task: &Task) -> Watched {
@@ -427,13 +431,13 @@ pub(super) fn watched(task: &Task) -> Watched {
 }
 
 /// The status update for a task that this agent cannot run.
-pub(super) fn refused(refusal: &Refusal) -> StatusChange {
+pub(super) fn refused(refusal: &Unrunnable) -> StatusChange {
     match refusal {
-        Refusal::Unsupported(_) => {
+        Unrunnable::Unsupported(_) => {
             StatusChange::from_agent(TaskState::Error, Reason::TaskInvalid, refusal.to_string())
         }
         // Compat: as in Mesos, invalid Docker options result in TASK_FAILED, not TASK_ERROR.
-        Refusal::Options(_) => StatusChange::from_agent(
+        Unrunnable::Options(_) => StatusChange::from_agent(
             TaskState::Failed,
             Reason::ContainerLaunchFailed,
             refusal.to_string(),

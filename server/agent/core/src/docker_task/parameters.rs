@@ -14,7 +14,7 @@ use proto::mesos::v1::{Parameter, TaskInfo};
 
 pub use self::option_lists::SUPPORTED;
 use self::option_lists::{IGNORED, PARTLY_SUPPORTED, REFUSED};
-use super::{LaunchContext, Refusal};
+use super::{LaunchContext, Unrunnable};
 use crate::container::{ContainerSpec, Network};
 use crate::engine_options::EngineOptions;
 
@@ -23,7 +23,7 @@ pub(super) fn apply(
     spec: &mut ContainerSpec,
     context: LaunchContext<'_>,
     parameters: &[Parameter],
-) -> Result<(), Refusal> {
+) -> Result<(), Unrunnable> {
     let mut network = None;
     for Parameter { key, value } in parameters {
         if matches!(key.as_str(), "net" | "network") {
@@ -60,9 +60,9 @@ pub(crate) fn is_auto_removed(task: &TaskInfo) -> bool {
     last.is_some_and(|parameter| parse_bool(&parameter.value) == Some(true))
 }
 
-fn refuse(key: &str, value: &str) -> Result<(), Refusal> {
+fn refuse(key: &str, value: &str) -> Result<(), Unrunnable> {
     let refused = |what: &str, reason: &str| {
-        Refusal::Unsupported(format!("parameter `{key}` of a Docker task {what}: {reason}"))
+        Unrunnable::Unsupported(format!("parameter `{key}` of a Docker task {what}: {reason}"))
     };
     if let Some((_, accepted, reason)) = PARTLY_SUPPORTED.iter().find(|(name, ..)| *name == key) {
         return match accepted.contains(&value) {
@@ -72,12 +72,12 @@ fn refuse(key: &str, value: &str) -> Result<(), Refusal> {
     }
     Err(match REFUSED.iter().find(|(name, _)| *name == key) {
         Some((_, reason)) => refused("is not allowed", reason),
-        None => Refusal::Options(format!("unknown flag: --{key}")),
+        None => Unrunnable::Options(format!("unknown flag: --{key}")),
     })
 }
 
-fn invalid(key: &str, value: &str, reason: &str) -> Refusal {
-    Refusal::Options(format!("invalid argument \"{value}\" for \"--{key}\" flag: {reason}"))
+fn invalid(key: &str, value: &str, reason: &str) -> Unrunnable {
+    Unrunnable::Options(format!("invalid argument \"{value}\" for \"--{key}\" flag: {reason}"))
 }
 
 /// Returns an absolute path on the host. A path that begins with a dot is relative to the sandbox, because that is
@@ -92,7 +92,7 @@ fn host_path(path: &str, sandbox: &str) -> Option<String> {
 }
 
 /// Applies an option that maps to a field of `ContainerSpec` itself, such as `hostname` or `env`.
-fn spec_option(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
+fn spec_option(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Unrunnable> {
     match key {
         "hostname" => spec.hostname = Some(value.to_owned()).filter(|name| !name.is_empty()),
         "entrypoint" => spec.entrypoint = Some(vec![value.to_owned()]),
@@ -160,7 +160,7 @@ fn list(options: &mut EngineOptions, key: &str, value: &str) -> bool {
 }
 
 /// Applies an option whose value has the form `name=value`.
-fn pair(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Refusal> {
+fn pair(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Unrunnable> {
     let option = match key {
         "sysctl" => &mut options.sysctls,
         "log-opt" => &mut options.log_options,
@@ -174,7 +174,7 @@ fn pair(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Ref
     Ok(true)
 }
 
-fn number(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
+fn number(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Unrunnable> {
     let integer =
         || value.parse::<i64>().map_err(|_| invalid(key, value, "expected a whole number"));
     let size =
@@ -221,7 +221,7 @@ fn parse_bool(value: &str) -> Option<bool> {
     }
 }
 
-fn switch(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
+fn switch(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Unrunnable> {
     let is_on = || parse_bool(value).ok_or_else(|| invalid(key, value, "expected true or false"));
     let options = &mut spec.options;
     match key {
@@ -243,7 +243,7 @@ fn switch(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refu
 }
 
 /// Applies an option for Docker's built-in health check. The agent ignores the results of that check.
-fn health(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Refusal> {
+fn health(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Unrunnable> {
     let health = &mut options.health;
     let time = match key {
         "health-cmd" => {
@@ -268,7 +268,7 @@ fn health(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, R
 }
 
 /// Applies an option that sets the I/O weight or rate limit of one block device.
-fn rate(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Refusal> {
+fn rate(options: &mut EngineOptions, key: &str, value: &str) -> Result<bool, Unrunnable> {
     let option = match key {
         "blkio-weight-device" => &mut options.block_io_weights,
         "device-read-bps" => &mut options.read_bytes,
@@ -289,7 +289,7 @@ fn network_option(
     context: LaunchContext<'_>,
     key: &str,
     value: &str,
-) -> Result<bool, Refusal> {
+) -> Result<bool, Unrunnable> {
     let bad_value = |reason: &str| invalid(key, value, reason);
     match key {
         "publish" => {
@@ -311,7 +311,7 @@ fn network_option(
 
 /// Applies an option that refers to a file or device on the host. This includes the options for environment files and
 /// label files.
-fn file(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
+fn file(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Unrunnable> {
     let bad_value = |reason: &str| invalid(key, value, reason);
     let sandbox = spec.sandbox.as_str();
     // Mesos runs `docker` in the sandbox, so relative paths start there.
@@ -338,7 +338,7 @@ fn file(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusa
 }
 
 /// Applies an option whose value needs a dedicated parser.
-fn special(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Refusal> {
+fn special(spec: &mut ContainerSpec, key: &str, value: &str) -> Result<bool, Unrunnable> {
     let bad_value = |reason: &str| invalid(key, value, reason);
     let options = &mut spec.options;
     match key {

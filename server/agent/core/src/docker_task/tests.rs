@@ -19,7 +19,7 @@ pub(super) fn context() -> LaunchContext<'static> {
     }
 }
 
-fn spec(task: &TaskInfo) -> Result<ContainerSpec, Refusal> {
+fn spec(task: &TaskInfo) -> Result<ContainerSpec, Unrunnable> {
     container_spec(task, context())
 }
 

@@ -6,7 +6,7 @@ use proto::mesos::v1::container_info::DockerInfo;
 use proto::mesos::v1::volume::{Mode, source};
 use proto::mesos::v1::{ContainerInfo, Volume};
 
-use super::{LaunchContext, Refusal, unsupported};
+use super::{LaunchContext, Unrunnable, unsupported};
 use crate::container::VolumeMount;
 
 /// Returns the task's volumes and the volume driver that they specify, if any.
@@ -14,7 +14,7 @@ pub(super) fn bound(
     container: &ContainerInfo,
     docker: &DockerInfo,
     context: LaunchContext<'_>,
-) -> Result<(Vec<VolumeMount>, Option<String>), Refusal> {
+) -> Result<(Vec<VolumeMount>, Option<String>), Unrunnable> {
     let mut driver = docker.volume_driver.clone().filter(|name| !name.is_empty());
     let mut bound = Vec::with_capacity(container.volumes.len());
     for volume in &container.volumes {
@@ -44,12 +44,12 @@ pub(super) fn bound(
     Ok((bound, driver))
 }
 
-fn invalid<T>(text: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::Options(text.into()))
+fn invalid<T>(text: impl Into<String>) -> Result<T, Unrunnable> {
+    Err(Unrunnable::Options(text.into()))
 }
 
 /// Returns `path` unchanged if it is absolute, and otherwise resolves it relative to `root`.
-fn resolve(path: &str, root: &str) -> Result<String, Refusal> {
+fn resolve(path: &str, root: &str) -> Result<String, Unrunnable> {
     if path.is_empty() {
         return invalid("a volume has an empty path");
     }
@@ -61,7 +61,7 @@ fn host_path(
     volume: &Volume,
     has_driver: bool,
     context: LaunchContext<'_>,
-) -> Result<String, Refusal> {
+) -> Result<String, Unrunnable> {
     let is_relative = !path.starts_with('/');
     if is_relative && !volume.container_path.starts_with('/') {
         let target = &volume.container_path;
@@ -77,7 +77,7 @@ fn host_path(
 /// skipped, as in Mesos.
 fn named(
     source: &proto::mesos::v1::volume::Source,
-) -> Result<Option<(String, Option<String>)>, Refusal> {
+) -> Result<Option<(String, Option<String>)>, Unrunnable> {
     if source.r#type != Some(source::Type::DockerVolume as i32) {
         return Ok(None);
     }

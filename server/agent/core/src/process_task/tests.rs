@@ -5,7 +5,7 @@ use proto::mesos::v1::{
 use super::*;
 use crate::fixtures::{marathon, nginx_task, scalar_resource, settings, shell_task};
 
-fn spec_with(task: &TaskInfo, settings: &Settings) -> Result<ProcessSpec, Refusal> {
+fn spec_with(task: &TaskInfo, settings: &Settings) -> Result<ProcessSpec, Unrunnable> {
     let key = TaskKey { framework: "F".into(), task: task.task_id.value.parse().unwrap() };
     let framework = marathon();
     process_spec(

@@ -9,14 +9,14 @@ use proto::mesos::v1::{ContainerInfo, Volume};
 
 use super::unsupported;
 use crate::container::VolumeMount;
-use crate::docker_task::Refusal;
+use crate::docker_task::Unrunnable;
 
 /// The volumes of a command; relative paths are relative to its sandbox.
-pub(super) fn bound(container: Option<&ContainerInfo>) -> Result<Vec<VolumeMount>, Refusal> {
+pub(super) fn bound(container: Option<&ContainerInfo>) -> Result<Vec<VolumeMount>, Unrunnable> {
     container.into_iter().flat_map(|container| &container.volumes).map(volume).collect()
 }
 
-fn volume(volume: &Volume) -> Result<VolumeMount, Refusal> {
+fn volume(volume: &Volume) -> Result<VolumeMount, Unrunnable> {
     let target = path(&volume.container_path)?;
     if volume.source.is_some() || volume.image.is_some() {
         let text = "volumes with a `source` or an `image` are not supported for commands yet";
@@ -34,7 +34,7 @@ fn volume(volume: &Volume) -> Result<VolumeMount, Refusal> {
     Ok(VolumeMount { source, target, is_writable: volume.mode == Mode::Rw as i32 })
 }
 
-fn path(text: &str) -> Result<String, Refusal> {
+fn path(text: &str) -> Result<String, Unrunnable> {
     if text.is_empty() || text.contains('\0') {
         return unsupported("a volume has a path that is empty or contains a NUL");
     }
@@ -52,7 +52,7 @@ mod tests {
         source: Option<&str>,
         target: &str,
         mode: Mode,
-    ) -> Result<Vec<VolumeMount>, Refusal> {
+    ) -> Result<Vec<VolumeMount>, Unrunnable> {
         let volume = Volume {
             mode: mode as i32,
             container_path: target.to_owned(),

@@ -49,7 +49,7 @@ pub(super) struct Content {
 
 /// Why a file is rejected, and at which offset.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Refusal {
+pub(super) enum Unreadable {
     /// The data at `offset` is corrupt.
     Damaged { offset: usize },
     /// The record at `offset` is intact, but this version cannot read it.
@@ -89,7 +89,7 @@ pub(super) fn is_current_format(bytes: &[u8]) -> bool {
 }
 
 /// Decodes a journal in the current or the legacy format. An empty file has no records.
-pub(super) fn decode(bytes: &[u8]) -> Result<Content, Refusal> {
+pub(super) fn decode(bytes: &[u8]) -> Result<Content, Unreadable> {
     if bytes.is_empty() {
         return Ok(Content { records: Vec::new(), valid_length: 0 });
     }
@@ -99,11 +99,11 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Content, Refusal> {
     decode_legacy(bytes)
 }
 
-fn decode_current(bytes: &[u8]) -> Result<Content, Refusal> {
-    let header = bytes.get(..FILE_HEADER).ok_or(Refusal::Damaged { offset: 0 })?;
+fn decode_current(bytes: &[u8]) -> Result<Content, Unreadable> {
+    let header = bytes.get(..FILE_HEADER).ok_or(Unreadable::Damaged { offset: 0 })?;
     let (fields, checksum) = header.split_at(FILE_HEADER - 4);
     if !fields.starts_with(MAGIC) || crc32fast::hash(fields) != read_u32(checksum, 0) {
-        return Err(Refusal::Damaged { offset: 0 });
+        return Err(Unreadable::Damaged { offset: 0 });
     }
     let synced = fields[MAGIC.len()..].try_into().map_or(0, u64::from_le_bytes);
     let synced = FILE_HEADER.saturating_add(usize::try_from(synced).unwrap_or(usize::MAX));
@@ -113,13 +113,13 @@ fn decode_current(bytes: &[u8]) -> Result<Content, Refusal> {
         at += RECORD_HEADER + body.len();
     }
     if at < synced {
-        return Err(Refusal::Damaged { offset: at });
+        return Err(Unreadable::Damaged { offset: at });
     }
     Ok(Content { records, valid_length: at })
 }
 
 /// The body of the record at `at`; `None` if the file ends there or the record is torn.
-fn current_format_record(bytes: &[u8], at: usize) -> Result<Option<&[u8]>, Refusal> {
+fn current_format_record(bytes: &[u8], at: usize) -> Result<Option<&[u8]>, Unreadable> {
     let Some(header) = bytes.get(at..at + RECORD_HEADER) else {
         return Ok(None);
     };
@@ -132,11 +132,11 @@ fn current_format_record(bytes: &[u8], at: usize) -> Result<Option<&[u8]>, Refus
             Ok(Some(body))
         }
         Some(_) | None if is_unwritten(bytes, at) => Ok(None),
-        Some(_) | None => Err(Refusal::Damaged { offset: at }),
+        Some(_) | None => Err(Unreadable::Damaged { offset: at }),
     }
 }
 
-fn decode_legacy(bytes: &[u8]) -> Result<Content, Refusal> {
+fn decode_legacy(bytes: &[u8]) -> Result<Content, Unreadable> {
     let (mut records, mut at) = (Vec::new(), 0);
     while let Some((body, end)) = legacy_record(bytes, at) {
         records.push(read(body, at)?);
@@ -152,7 +152,7 @@ fn decode_legacy(bytes: &[u8]) -> Result<Content, Refusal> {
     if is_end || (looks_torn && !has_later_records()) {
         Ok(Content { records, valid_length: at })
     } else {
-        Err(Refusal::Damaged { offset: at })
+        Err(Unreadable::Damaged { offset: at })
     }
 }
 
@@ -168,8 +168,9 @@ fn legacy_record(bytes: &[u8], at: usize) -> Option<(&[u8], usize)> {
     is_valid.then_some((body, end))
 }
 
-fn read(body: &[u8], offset: usize) -> Result<Record, Refusal> {
-    Record::from_bytes(body).map_err(|error| Refusal::Unknown { offset, reason: error.to_string() })
+fn read(body: &[u8], offset: usize) -> Result<Record, Unreadable> {
+    Record::from_bytes(body)
+        .map_err(|error| Unreadable::Unknown { offset, reason: error.to_string() })
 }
 
 /// Whether the data at `at` clearly never reached the disk: the file ends in a run of zeros that starts at `at` or at a

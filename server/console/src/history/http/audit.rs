@@ -13,7 +13,7 @@ use store::{AuditFilter, AuditRecord, History, Page};
 use web::ApiError;
 use web::auth::Caller;
 use web::auth::policy::Action;
-use web::history::{Refusal, ms, number, parse};
+use web::history::{QueryError, ms, number, parse};
 use wire::audit::{CONSOLE_PATH, Entry, Outcome, PATH};
 use wire::history::HistoryPage;
 
@@ -83,7 +83,7 @@ fn console_error(ApiError { status, message }: ApiError) -> ConsoleError {
     }
 }
 
-async fn select(history: &History, query: Option<&str>) -> Result<Page<AuditRecord>, Refusal> {
+async fn select(history: &History, query: Option<&str>) -> Result<Page<AuditRecord>, QueryError> {
     let mut filter = AuditFilter::default();
     let page = parse(query, |name, value| {
         // Treat empty values as absent, because browsers also submit the empty fields of a form.
@@ -93,7 +93,7 @@ async fn select(history: &History, query: Option<&str>) -> Result<Page<AuditReco
             "client_ip" => filter.client_ip = text,
             "q" => filter.text = text,
             "outcome" if text.is_some() && Outcome::from_name(value).is_none() => {
-                return Err(Refusal::Value { name: name.to_owned(), value: value.to_owned() });
+                return Err(QueryError::Value { name: name.to_owned(), value: value.to_owned() });
             }
             "outcome" => filter.outcome = text,
             "since_ms" => filter.since_ms = Some(number(name, value)?),

@@ -245,7 +245,7 @@ impl Marathon {
         kind: ActionKind,
         target: Option<&VersionedRunSpec>,
     ) -> NextActions {
-        if let Some(next) = target.and_then(|target| self.evacuate(kind, target)) {
+        if let Some(next) = target.and_then(|target| self.vacate(kind, target)) {
             return next;
         }
         let tally = self.tallies.get(app).copied().unwrap_or_default();

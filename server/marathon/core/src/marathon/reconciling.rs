@@ -51,7 +51,7 @@ impl Marathon {
             // time out.
             let ready = observed.values().filter(|it| it.version == new.version && it.is_ready());
             let is_ready = ready.count() >= mix.new;
-            let moves = self.evacuate_stage(new, mix).filter(|_| is_ready);
+            let moves = self.vacate_stage(new, mix).filter(|_| is_ready);
             let is_moving = moves.is_some();
             let next = moves.unwrap_or_else(|| rollout::replace(new, mix, &observed));
             if is_held && !is_moving {
@@ -72,7 +72,7 @@ impl Marathon {
         if is_held {
             let held = rollout::hold(intent, &self.instances_of(app));
             return self
-                .evacuate_held(intent)
+                .vacate_held(intent)
                 .filter(|_| held.decommission.is_empty())
                 .unwrap_or(held);
         }

@@ -8,6 +8,8 @@
 //! offers. Without the stored set, the new leader would not know that instances are being moved, and would kill their
 //! replacements as surplus.
 
+mod moves;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;

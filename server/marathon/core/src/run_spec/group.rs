@@ -10,7 +10,7 @@ use wire::marathon::{PostedApp, PostedGroup};
 
 use super::limits::MAX_ID;
 use super::parse::invalid_id_message;
-use super::{Message, Refusal, RunSpec, Violations, name_networks};
+use super::{InvalidDefinition, Message, RunSpec, Violations, name_networks};
 use crate::command::{GroupChange, GroupUpdate};
 use crate::tree::Tree;
 
@@ -28,11 +28,11 @@ pub fn parse_group(
     base: &PathId,
     tree: &Tree,
     default_network: Option<&str>,
-) -> Result<(PathId, GroupChange), Refusal> {
+) -> Result<(PathId, GroupChange), InvalidDefinition> {
     let id = PathId::resolve(posted.id.as_deref().unwrap_or("."), base)
         .map_err(|_| super::invalid_id())?;
     if !id.is_within(base) {
-        return Err(Refusal::rule("/id", not_a_child(base)));
+        return Err(InvalidDefinition::rule("/id", not_a_child(base)));
     }
     let (schema, rules) = (Violations::default(), Violations::default());
     let mut parser = Parser { tree, default_network, schema, rules };
@@ -51,7 +51,7 @@ pub fn parse_group(
 fn scaling_or_version(
     posted: &PostedGroup,
     current: Option<Timestamp>,
-) -> Result<Option<GroupChange>, Refusal> {
+) -> Result<Option<GroupChange>, InvalidDefinition> {
     let has_contents =
         posted.apps.is_some() || posted.groups.is_some() || posted.dependencies.is_some();
     if let Some(factor) = posted.scale_by {
@@ -62,7 +62,7 @@ fn scaling_or_version(
     }
     let Some(text) = &posted.version else { return Ok(None) };
     let version = Timestamp::parse(text).map_err(|_| {
-        Refusal::rule(
+        InvalidDefinition::rule(
             "/version",
             Message::no_match("a time such as 2015-08-26T20:23:39.463Z", text),
         )
@@ -78,7 +78,7 @@ fn scaling_or_version(
         "must be the group's current version {current}, got {version}; read the group again, leave `version` out, \
          or send it alone to restore that version"
     );
-    Err(Refusal::rule("/version", Message::explained(NOT_ALONE, explanation)))
+    Err(InvalidDefinition::rule("/version", Message::explained(NOT_ALONE, explanation)))
 }
 
 /// Parses nested groups. The methods' `at` parameter is the position in the request body, such as `/groups(0)`.
@@ -137,13 +137,13 @@ impl Parser<'_> {
             }
             match RunSpec::parse(app) {
                 Ok(spec) => specs.push(spec),
-                Err(Refusal::Schema(errors)) => self.schema.add_nested(&at, errors),
+                Err(InvalidDefinition::Schema(errors)) => self.schema.add_nested(&at, errors),
                 // Compat: the error path names the app by its id, not by its index in the request. The original
                 // Marathon does the same, because it validates the resulting group tree rather than the request.
-                Err(Refusal::Invalid(errors)) => {
+                Err(InvalidDefinition::Invalid(errors)) => {
                     self.rules.add_nested(&format!("/apps/{id}"), errors)
                 }
-                Err(other @ (Refusal::Empty | Refusal::Syntax(_))) => {
+                Err(other @ (InvalidDefinition::Empty | InvalidDefinition::Syntax(_))) => {
                     self.rules.add(at, other.to_string())
                 }
             }

@@ -3,7 +3,7 @@
 use wire::marathon::PostedApp;
 
 use super::migrate::{migrate, mode_of};
-use super::{Refusal, RunSpec, Violations, limits, schema};
+use super::{InvalidDefinition, RunSpec, Violations, limits, schema};
 use crate::render;
 
 impl RunSpec {
@@ -17,7 +17,7 @@ impl RunSpec {
     ///
     /// # Errors
     /// The same as for [`RunSpec::parse`].
-    pub fn merged(&self, update: PostedApp) -> Result<Self, Refusal> {
+    pub fn merged(&self, update: PostedApp) -> Result<Self, InvalidDefinition> {
         schema::check(&update)?;
         let update = migrate(update)?;
         let mut old = render::posted(self);

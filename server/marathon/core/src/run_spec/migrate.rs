@@ -10,10 +10,10 @@ use std::collections::BTreeSet;
 use wire::marathon::{PostedApp, PostedNetwork, PostedPortDefinition, PostedPortMapping};
 
 use super::parse::{default_port_mapping, is_blank};
-use super::{Refusal, Violations};
+use super::{InvalidDefinition, Violations};
 
 /// Converts a posted definition or update to the canonical form.
-pub(super) fn migrate(mut posted: PostedApp) -> Result<PostedApp, Refusal> {
+pub(super) fn migrate(mut posted: PostedApp) -> Result<PostedApp, InvalidDefinition> {
     let mut errors = Violations::default();
     let old_network = take_docker_network(&mut posted, &mut errors);
     let old_network = take_ip_address(&mut posted, old_network, &mut errors);

@@ -20,8 +20,8 @@ use serde_json::Value;
 use wire::marathon::{PostedApp, PostedUnreachableStrategy};
 
 use super::{
-    Backoff, Command, KillSelection, Message, Networking, Refusal, RunSpec, UnreachableStrategy,
-    UpgradeStrategy, Violations, limits, migrate, schema,
+    Backoff, Command, InvalidDefinition, KillSelection, Message, Networking, RunSpec,
+    UnreachableStrategy, UpgradeStrategy, Violations, limits, migrate, schema,
 };
 use crate::environment;
 
@@ -42,7 +42,7 @@ impl RunSpec {
     ///
     /// # Errors
     /// If the definition violates the schema or a rule, asks for something that is not supported, or can never run.
-    pub fn parse(posted: PostedApp) -> Result<Self, Refusal> {
+    pub fn parse(posted: PostedApp) -> Result<Self, InvalidDefinition> {
         let spec = Self::parse_without_limits(posted)?;
         let mut errors = Violations::default();
         limits::check_id(&spec, &mut errors);
@@ -52,7 +52,7 @@ impl RunSpec {
     }
 
     /// Like [`Self::parse`], but without the size limits, because an earlier release may have accepted oversized apps.
-    pub(super) fn parse_without_limits(posted: PostedApp) -> Result<Self, Refusal> {
+    pub(super) fn parse_without_limits(posted: PostedApp) -> Result<Self, InvalidDefinition> {
         schema::check(&posted)?;
         let posted = migrate::migrate(posted)?;
         schema::check(&posted)?;
@@ -129,8 +129,8 @@ pub(super) fn invalid_id_message() -> Message {
 }
 
 /// The error returned for an invalid id in a request path.
-pub fn invalid_id() -> Refusal {
-    Refusal::rule("/id", invalid_id_message())
+pub fn invalid_id() -> InvalidDefinition {
+    InvalidDefinition::rule("/id", invalid_id_message())
 }
 
 fn id_of(posted: &PostedApp, errors: &mut Violations) -> Option<AppId> {

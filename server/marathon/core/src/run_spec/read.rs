@@ -5,7 +5,7 @@ use serde_json::Value;
 use serde_path_to_error::{Path, Segment};
 use wire::json_text;
 
-use super::{Message, Refusal, Violations};
+use super::{InvalidDefinition, Message, Violations};
 
 /// Maximum number of type errors that are reported.
 const MAX_VIOLATIONS: usize = 64;
@@ -20,12 +20,12 @@ const MAX_REPARSED_BYTES: usize = 4 << 20;
 ///
 /// # Errors
 /// If the body is empty, is not JSON, or has fields of the wrong type.
-pub fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
+pub fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, InvalidDefinition> {
     if body.iter().all(u8::is_ascii_whitespace) {
-        return Err(Refusal::Empty);
+        return Err(InvalidDefinition::Empty);
     }
-    let mut value =
-        json_text::read(body).map_err(|syntax_error| Refusal::Syntax(syntax_error.to_string()))?;
+    let mut value = json_text::read(body)
+        .map_err(|syntax_error| InvalidDefinition::Syntax(syntax_error.to_string()))?;
     let mut violations = Violations::default();
     for _ in 0..(MAX_REPARSED_BYTES / body.len()).clamp(2, MAX_VIOLATIONS) {
         match serde_path_to_error::deserialize(&value) {
@@ -39,7 +39,7 @@ pub fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
             }
         }
     }
-    Err(Refusal::Schema(violations))
+    Err(InvalidDefinition::Schema(violations))
 }
 
 /// Formats a JSON path as the original Marathon does: `/name` for fields, `(0)` for list elements, `/` for the whole

@@ -3,7 +3,7 @@
 //! If an older record lacks a field, the field gets its default. The JSON needs no format version of its own, because
 //! the enclosing record has one.
 
-use super::{Refusal, RunSpec, read};
+use super::{InvalidDefinition, RunSpec, read};
 use crate::render;
 
 impl RunSpec {
@@ -17,7 +17,7 @@ impl RunSpec {
     ///
     /// # Errors
     /// If the bytes do not contain a valid definition.
-    pub fn restore(record: &[u8]) -> Result<Self, Refusal> {
+    pub fn restore(record: &[u8]) -> Result<Self, InvalidDefinition> {
         // Try plain `serde_json` first. [`read`] gives better error messages, but it is ten times slower, which matters
         // because every record is parsed at startup.
         match serde_json::from_slice(record) {

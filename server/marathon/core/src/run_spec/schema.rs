@@ -14,7 +14,7 @@ use wire::marathon::{
     PostedVolume,
 };
 
-use super::{KillSelection, Message, Protocol, Refusal, Violations};
+use super::{InvalidDefinition, KillSelection, Message, Protocol, Violations};
 
 /// The rules for single fields, published to clients as a JSON Schema. Tests keep the schema in sync with the parser.
 pub const APP_SCHEMA: &str = include_str!("schema/app.json");
@@ -33,7 +33,7 @@ const ID_RULE: &str = "lower-case letters, digits, inner `-` and `.`, with `/` b
 const NAME_RULE: &str = "lower-case letters, digits and inner `-`";
 
 /// Checks each field on its own; absent ones are valid.
-pub(super) fn check(posted: &PostedApp) -> Result<(), Refusal> {
+pub(super) fn check(posted: &PostedApp) -> Result<(), InvalidDefinition> {
     let mut errors = Violations::default();
     if let Some(id) = &posted.id {
         check_id(&mut errors, id);

@@ -21,7 +21,7 @@ mod updates;
 
 use serde_json::{Value, json};
 
-use super::{Refusal, RunSpec, read};
+use super::{InvalidDefinition, RunSpec, read};
 use crate::render;
 
 /// A valid definition.
@@ -41,7 +41,7 @@ pub(super) fn with(mut base: Value, more: Value) -> Value {
     base
 }
 
-pub(super) fn parse(body: &Value) -> Result<RunSpec, Refusal> {
+pub(super) fn parse(body: &Value) -> Result<RunSpec, InvalidDefinition> {
     RunSpec::parse(read(body.to_string().as_bytes())?)
 }
 

@@ -106,8 +106,8 @@ impl From<NotBoolean> for ApiError {
     }
 }
 
-impl From<run_spec::Refusal> for ApiError {
-    fn from(refusal: run_spec::Refusal) -> Self {
+impl From<run_spec::InvalidDefinition> for ApiError {
+    fn from(refusal: run_spec::InvalidDefinition) -> Self {
         let status =
             StatusCode::from_u16(refusal.status()).unwrap_or(StatusCode::UNPROCESSABLE_ENTITY);
         Self { status, body: refusal.body() }
@@ -149,9 +149,11 @@ impl From<effect::Refusal> for ApiError {
             }
             R::TooManyDeployments(_) | R::Forbidden(_) => Self::new(StatusCode::FORBIDDEN, message),
             R::GroupVersionUnknown(..) | R::TooManyDocuments(_) => Self::unprocessable(message),
-            R::SecretUnknown(..) => run_spec::Refusal::rule("/secrets", validation_message).into(),
+            R::SecretUnknown(..) => {
+                run_spec::InvalidDefinition::rule("/secrets", validation_message).into()
+            }
             R::TooManyInstances(_) | R::SingleInstance(_) => {
-                run_spec::Refusal::rule("/scaleBy", validation_message).into()
+                run_spec::InvalidDefinition::rule("/scaleBy", validation_message).into()
             }
             R::GroupExists(_)
             | R::GroupIsApp(_)
@@ -159,7 +161,9 @@ impl From<effect::Refusal> for ApiError {
             | R::CyclicDependencies
             | R::ServicePortsExhausted { .. }
             | R::TooLarge { .. }
-            | R::TooManyKills { .. } => run_spec::Refusal::rule("/", validation_message).into(),
+            | R::TooManyKills { .. } => {
+                run_spec::InvalidDefinition::rule("/", validation_message).into()
+            }
         }
     }
 }

@@ -122,7 +122,7 @@ async fn parse_change(
         (id, GroupChange::Update(update)) => Ok((id, GroupChange::Create(update))),
         _ => {
             let error = "POST creates a group; use PUT for `scaleBy` and `version`";
-            Err(run_spec::Refusal::rule("/", error).into())
+            Err(run_spec::InvalidDefinition::rule("/", error).into())
         }
     }
 }
@@ -140,12 +140,12 @@ async fn patch(api: &Api, segments: &[&str], request: Request) -> Result<Respons
     let allowed = PostedGroup { enforce_role: posted.enforce_role, ..PostedGroup::default() };
     if posted != allowed {
         let error = "PATCH takes only `enforceRole`; use PUT for everything else";
-        return Err(run_spec::Refusal::rule("/", error).into());
+        return Err(run_spec::InvalidDefinition::rule("/", error).into());
     }
     if id.segments().count() != 1 {
         let error =
             format!("enforceRole can only be set for top-level groups, and {id} is not top-level");
-        return Err(run_spec::Refusal::rule("/enforceRole", error).into());
+        return Err(run_spec::InvalidDefinition::rule("/enforceRole", error).into());
     }
     parse_group(posted, &id, &snapshot.tree, None)?;
     Ok(StatusCode::OK.into_response())

@@ -7,7 +7,7 @@ use axum::routing::get;
 use marathon_core::access::Scope;
 use model::Timestamp;
 use store::{DeploymentFilter, DeploymentRecord, History, Outcome, VersionFilter, VersionRecord};
-use web::history::{Refusal, answer, ms, number, parse};
+use web::history::{QueryError, answer, ms, number, parse};
 use wire::history::{AppVersion, PastDeployment};
 
 pub(crate) fn routes(history: History) -> Router {
@@ -21,7 +21,7 @@ async fn versions(
     scope: Option<axum::Extension<Scope>>,
     State(history): State<History>,
     RawQuery(query): RawQuery,
-) -> Result<Response, Refusal> {
+) -> Result<Response, QueryError> {
     let mut filter = VersionFilter::default();
     let page = parse(query.as_deref(), |name, value| {
         match name {
@@ -41,14 +41,15 @@ async fn deployments(
     scope: Option<axum::Extension<Scope>>,
     State(history): State<History>,
     RawQuery(query): RawQuery,
-) -> Result<Response, Refusal> {
+) -> Result<Response, QueryError> {
     let mut filter = DeploymentFilter::default();
     let page = parse(query.as_deref(), |name, value| {
         match name {
             "app_id" => filter.app = Some(value.to_owned()),
             "outcome" => {
                 let outcome = Outcome::from_name(value);
-                let refusal = || Refusal::Value { name: name.to_owned(), value: value.to_owned() };
+                let refusal =
+                    || QueryError::Value { name: name.to_owned(), value: value.to_owned() };
                 filter.outcome = Some(outcome.ok_or_else(refusal)?);
             }
             "since_ms" => filter.since_ms = Some(number(name, value)?),

@@ -7,7 +7,7 @@ use axum::extract::Request;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use host::log::MarathonLevel;
-use marathon_core::run_spec::Refusal;
+use marathon_core::run_spec::InvalidDefinition;
 use serde::{Deserialize, Serialize};
 use tracing::info;
 
@@ -41,18 +41,18 @@ pub(super) async fn dispatch(api: Api, request: Request) -> Result<Response, Api
     let mut known = MarathonLevel::ALL.into_iter();
     let Some((_, level)) = known.find(|(name, _)| name.eq_ignore_ascii_case(&change.level)) else {
         let error = "must be one of off, error, warn, info, debug, trace";
-        return Err(Refusal::rule("/level", error).into());
+        return Err(InvalidDefinition::rule("/level", error).into());
     };
     let duration = match change.duration_seconds {
         None => None,
         Some(seconds @ 1..=MAX_SECONDS) => Some(Duration::from_secs(seconds.unsigned_abs())),
         Some(other) => {
             let error = format!("must be from 1 to {MAX_SECONDS}, got {other}");
-            return Err(Refusal::rule("/durationSeconds", error).into());
+            return Err(InvalidDefinition::rule("/durationSeconds", error).into());
         }
     };
     let set = levels.set(&change.logger, level, duration);
-    set.map_err(|error| Refusal::rule("/logger", error.to_string()))?;
+    set.map_err(|error| InvalidDefinition::rule("/logger", error.to_string()))?;
     info!(duration_s = change.duration_seconds, "`{}` now logs at level {level}", change.logger);
     Ok(Json(change).into_response())
 }

@@ -11,7 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 use marathon_core::Snapshot;
 use marathon_core::command::{AppChange, Caller};
 use marathon_core::render::Embed;
-use marathon_core::run_spec::{Refusal, RunSpec, invalid_id};
+use marathon_core::run_spec::{InvalidDefinition, RunSpec, invalid_id};
 use marathon_core::tree::within;
 use model::{AppId, PathId};
 use percent_encoding::percent_decode_str;
@@ -162,7 +162,7 @@ impl DesiredApp {
         let rest = PostedApp { id: None, version: None, version_info: None, ..update };
         if rest != PostedApp::default() {
             let error = "The 'version' field may only be combined with the 'id' field.";
-            return Err(Refusal::rule("/", error).into());
+            return Err(InvalidDefinition::rule("/", error).into());
         }
         let version = versions::timestamp(&text)?;
         let version = api.version(&*api.snapshot().await?, id, version).await?;

@@ -5,7 +5,7 @@ use axum::extract::{Path, Request};
 use axum::http::Method;
 use axum::response::{IntoResponse as _, Response};
 use marathon_core::Command;
-use marathon_core::run_spec::Refusal;
+use marathon_core::run_spec::InvalidDefinition;
 use marathon_core::strategy::Strategy;
 
 use super::error::ApiError;
@@ -26,7 +26,7 @@ pub(super) async fn member(
             return Ok(Json(strategy.json()).into_response());
         }
         Method::PUT => Strategy::parse(body::json(request).await?)
-            .map_err(|invalid| Refusal::rule(invalid.path, invalid.problem))?,
+            .map_err(|invalid| InvalidDefinition::rule(invalid.path, invalid.problem))?,
         Method::DELETE => Strategy::default(),
         _ => return Err(ApiError::method_not_allowed()),
     };

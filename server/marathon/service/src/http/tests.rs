@@ -21,7 +21,7 @@ use axum::http::{HeaderMap, Request, StatusCode};
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
 
-pub(super) use cluster::Cluster;
+pub(super) use cluster::TestMarathon;
 
 /// A response.
 #[derive(Debug)]

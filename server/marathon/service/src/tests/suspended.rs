@@ -23,7 +23,8 @@ async fn a_suspended_marathon_refuses_changes_and_resumes_with_the_same_core() {
     let folder = tempfile::tempdir().unwrap();
     let clock = Arc::new(RacingClock::default());
     let boot_clock = Arc::clone(&clock);
-    let mut cluster = Cluster::start_with(folder.path(), Arc::new(move || boot_clock.read())).await;
+    let mut cluster =
+        TestService::start_with(folder.path(), Arc::new(move || boot_clock.read())).await;
     cluster.subscribed().await;
     cluster.until("registered", |snapshot| snapshot.framework.is_some()).await;
     clock.races.store(true, Ordering::SeqCst);
@@ -60,7 +61,7 @@ async fn a_suspended_marathon_refuses_changes_and_resumes_with_the_same_core() {
 async fn marathon_campaigns_again_after_its_session_is_closed() {
     let folder = tempfile::tempdir().unwrap();
     let nginx_id = AppId::parse("/nginx").unwrap();
-    let mut cluster = Cluster::start(folder.path()).await;
+    let mut cluster = TestService::start(folder.path()).await;
     cluster.subscribed().await;
     cluster.until("registered", |snapshot| snapshot.framework.is_some()).await;
     cluster.ask(AppChange::Create(nginx())).await;

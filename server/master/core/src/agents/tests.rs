@@ -3,8 +3,8 @@ use proto::link::{self, agent_frame, master_frame, refused};
 use proto::mesos::v1::resource::ReservationInfo;
 
 use crate::fixture::{
-    Cluster, cluster, description, events, frames, offers, persisted_at, reply, sent_updates, task,
-    updates,
+    TestMaster, cluster, description, events, frames, offers, persisted_at, reply, sent_updates,
+    task, updates,
 };
 use crate::{Command, Effect, LinkId, Reply};
 
@@ -299,7 +299,7 @@ fn the_number_of_unreachable_agents_is_capped() {
 }
 
 /// Loses two agents, one after the other. The master keeps only one unreachable task, so task `new` evicts task `old`.
-fn with_a_forgotten_task() -> Cluster {
+fn with_a_forgotten_task() -> TestMaster {
     let cluster = cluster().agent(TOTAL).agent(TOTAL).framework("F");
     let mut cluster = cluster.running("old", "cpus:1").running("new@m-S1", "cpus:1");
     std::sync::Arc::make_mut(&mut cluster.master.config).max_unreachable_tasks = 1;
@@ -310,7 +310,7 @@ fn with_a_forgotten_task() -> Cluster {
     cluster
 }
 
-fn unreachable_tasks(cluster: &Cluster) -> Vec<String> {
+fn unreachable_tasks(cluster: &TestMaster) -> Vec<String> {
     let framework = cluster.get_framework();
     framework.unreachable_tasks.values().map(|task| task.id.to_string()).collect()
 }

@@ -4,7 +4,7 @@ use proto::mesos::v1::framework_info::{Capability, capability};
 use proto::mesos::v1::scheduler::{Call, call};
 
 use crate::fixture::{
-    Cluster, cluster, events, framework_info, offered, offers, resources, sent_updates, task,
+    TestMaster, cluster, events, framework_info, offered, offers, resources, sent_updates, task,
 };
 use crate::{Effect, LinkId};
 
@@ -22,7 +22,7 @@ fn info_with(r#type: capability::Type, roles: &[&str]) -> pb::FrameworkInfo {
     info
 }
 
-fn decline(cluster: &mut Cluster, offer: &model::OfferId, seconds: f64) -> Vec<Effect> {
+fn decline(cluster: &mut TestMaster, offer: &model::OfferId, seconds: f64) -> Vec<Effect> {
     let decline = call::Decline {
         offer_ids: vec![pb::OfferId { value: offer.to_string() }],
         filters: Some(pb::Filters { refuse_seconds: Some(seconds) }),
@@ -46,7 +46,7 @@ fn accept_call(offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Call {
 }
 
 /// Accepts an offer without setting a decline filter on the unused resources.
-fn accept(cluster: &mut Cluster, offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Vec<Effect> {
+fn accept(cluster: &mut TestMaster, offer: &model::OfferId, tasks: &[pb::TaskInfo]) -> Vec<Effect> {
     cluster.call(accept_call(offer, tasks))
 }
 

@@ -3,7 +3,7 @@ use proto::link::master_frame;
 use proto::mesos::v1 as pb;
 
 use crate::fixture::{
-    Cluster, cluster, events, frames, framework_info, offered, offers, resources, sent_updates,
+    TestMaster, cluster, events, frames, framework_info, offered, offers, resources, sent_updates,
     task,
 };
 use crate::record::{Admission, AgentRecord, Record};
@@ -11,7 +11,7 @@ use crate::{Config, Connection, Master};
 
 const TOTAL: &str = "cpus:4;mem:1000";
 
-fn failed_over() -> Cluster {
+fn failed_over() -> TestMaster {
     cluster().agent(TOTAL).framework("F").running("t", "cpus:1").fail_over()
 }
 

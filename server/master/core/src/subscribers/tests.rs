@@ -3,15 +3,15 @@
 use proto::link::{UpdateStatus, agent_frame};
 
 use super::*;
-use crate::fixture::{Cluster, cluster, config, task, uuid};
+use crate::fixture::{TestMaster, cluster, config, task, uuid};
 use crate::{Command, LinkId};
 
-fn watch(cluster: &mut Cluster, stream: &str) -> Vec<Effect> {
+fn watch(cluster: &mut TestMaster, stream: &str) -> Vec<Effect> {
     cluster.apply(Command::AddSubscriber { stream: StreamId::new(stream) })
 }
 
 /// A cluster with the running task `t`, and a subscriber that has read its first event.
-fn watched() -> Cluster {
+fn watched() -> TestMaster {
     let mut cluster = cluster().agent("cpus:4;mem:1000").framework("F").running("t", "cpus:1");
     watch(&mut cluster, "operator");
     assert_eq!(published(&mut cluster), ["SUBSCRIBED"]);
@@ -20,7 +20,7 @@ fn watched() -> Cluster {
 
 /// Drains the published events and returns their type names. For a TASK_UPDATED event, returns the name of the task
 /// state in the event's status instead.
-fn published(cluster: &mut Cluster) -> Vec<&'static str> {
+fn published(cluster: &mut TestMaster) -> Vec<&'static str> {
     let events = cluster.published.drain(..).map(|change| v1::event(&change));
     events
         .map(|event| match &event.task_updated {
@@ -30,7 +30,7 @@ fn published(cluster: &mut Cluster) -> Vec<&'static str> {
         .collect()
 }
 
-fn report(cluster: &mut Cluster, status: TaskStatus, latest: TaskState) {
+fn report(cluster: &mut TestMaster, status: TaskStatus, latest: TaskState) {
     let update = UpdateStatus {
         framework_id: pb::FrameworkId { value: "m-0000".into() },
         status: TaskStatus { task_id: pb::TaskId { value: "t".into() }, ..status },

@@ -14,7 +14,7 @@ use proto::mesos::v1::scheduler::{Call, call};
 use wire::mesos::MOVES_TASKS_LABEL;
 
 use crate::fixture::{
-    Cluster, cluster, events, frames, framework_info, offers, persisted_at, reply, sent_updates,
+    TestMaster, cluster, events, frames, framework_info, offers, persisted_at, reply, sent_updates,
     task,
 };
 use crate::{Command, Config, Effect, LinkId, Reply, Switch};
@@ -22,7 +22,7 @@ use crate::{Command, Config, Effect, LinkId, Reply, Switch};
 const TOTAL: &str = "cpus:4;mem:100";
 const SECOND: i64 = 1_000_000_000;
 
-impl Cluster {
+impl TestMaster {
     /// Applies an operator action (a `Switch`). Checks that the action is stored before the reply is sent, and that a
     /// refused action changes nothing.
     pub(crate) fn operate(&mut self, switch: Switch) -> Vec<Effect> {
@@ -63,7 +63,7 @@ impl Cluster {
 }
 
 /// One agent, on which one framework runs the task `t`.
-fn busy() -> Cluster {
+fn busy() -> TestMaster {
     cluster().agent(TOTAL).framework("F").running("t", "cpus:1")
 }
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use wire::mesos::v0::Version;
 
 use super::*;
-use crate::fixture::{Cluster, cluster, config, resources, task, uuid};
+use crate::fixture::{TestMaster, cluster, config, resources, task, uuid};
 use crate::{LinkId, Snapshot};
 
 /// Capabilities of Mesos 1.11 agents.
@@ -95,7 +95,7 @@ fn batch() -> TaskInfo {
     TaskInfo { name: "batch".into(), container: Some(container), ..task(&id, "cpus:0.1;mem:32") }
 }
 
-fn at(cluster: &mut Cluster, millis: u64) {
+fn at(cluster: &mut TestMaster, millis: u64) {
     cluster.now = Instant::from_millis(millis);
 }
 
@@ -103,13 +103,13 @@ fn framework_id() -> String {
     format!("{MASTER}-0000")
 }
 
-fn call_as_marathon(cluster: &mut Cluster, call: Call) {
+fn call_as_marathon(cluster: &mut TestMaster, call: Call) {
     let framework = cluster.master.frameworks.get(&framework_id().parse().unwrap()).unwrap();
     let stream = framework.stream().cloned();
     cluster.call_as(stream, &framework_id(), call);
 }
 
-fn launch(cluster: &mut Cluster, info: TaskInfo) {
+fn launch(cluster: &mut TestMaster, info: TaskInfo) {
     let offer = cluster.offer_on(&format!("{MASTER}-S0"));
     let operation = pb::offer::Operation {
         r#type: Some(pb::offer::operation::Type::Launch.into()),
@@ -126,7 +126,7 @@ fn launch(cluster: &mut Cluster, info: TaskInfo) {
 }
 
 fn report(
-    cluster: &mut Cluster,
+    cluster: &mut TestMaster,
     millis: u64,
     id: &str,
     state: TaskState,

@@ -51,7 +51,7 @@ impl Journal for InstantJournal {
     }
 }
 
-struct Cluster {
+struct TestService {
     shared: Arc<Shared>,
     router: Router,
     leader: watch::Sender<Option<Bytes>>,
@@ -59,18 +59,18 @@ struct Cluster {
     stop: CancellationToken,
 }
 
-impl Drop for Cluster {
+impl Drop for TestService {
     fn drop(&mut self) {
         self.stop.cancel();
     }
 }
 
 /// Creates a master that is not the leader.
-fn follower() -> Cluster {
+fn follower() -> TestService {
     follower_on(coordination::Storage::endless())
 }
 
-fn follower_on(storage: coordination::Storage) -> Cluster {
+fn follower_on(storage: coordination::Storage) -> TestService {
     let build = Build {
         at: model::Timestamp::from_millis(1_699_920_000_000),
         by: Some("builder".to_owned()),
@@ -95,11 +95,17 @@ fn follower_on(storage: coordination::Storage) -> Cluster {
         leader: leader_receiver,
         leading: arc_swap::ArcSwapOption::empty(),
     });
-    Cluster { router: router(Arc::clone(&shared), Router::new()), shared, leader, snapshot, stop }
+    TestService {
+        router: router(Arc::clone(&shared), Router::new()),
+        shared,
+        leader,
+        snapshot,
+        stop,
+    }
 }
 
 /// Creates a follower with a one-line log file in `folder`.
-fn follower_with_log(folder: &std::path::Path) -> Cluster {
+fn follower_with_log(folder: &std::path::Path) -> TestService {
     std::fs::write(folder.join("newest"), "elected\n").unwrap();
     std::os::unix::fs::symlink("newest", folder.join("mesos-master.INFO")).unwrap();
     let mut follower = follower();
@@ -112,17 +118,17 @@ fn follower_with_log(folder: &std::path::Path) -> Cluster {
 }
 
 /// Creates a leading master.
-async fn cluster() -> Cluster {
+async fn cluster() -> TestService {
     cluster_on(InstantJournal, coordination::Storage::endless()).await
 }
 
 /// Creates a leading master that writes to `journal`.
-async fn cluster_on(journal: impl Journal, storage: coordination::Storage) -> Cluster {
+async fn cluster_on(journal: impl Journal, storage: coordination::Storage) -> TestService {
     elect(follower_on(storage), journal).await
 }
 
 /// Makes a follower the leader.
-async fn elect(mut cluster: Cluster, journal: impl Journal) -> Cluster {
+async fn elect(mut cluster: TestService, journal: impl Journal) -> TestService {
     let core = cluster.shared.config.core(&MasterId::from("m"), Epoch(7));
     let (now, wall) = (Clock.now(), Clock.wall());
     let recovery: Recovery = master_core::Master::recover(core, now, wall, []).unwrap();
@@ -136,7 +142,7 @@ async fn elect(mut cluster: Cluster, journal: impl Journal) -> Cluster {
     cluster
 }
 
-impl Cluster {
+impl TestService {
     async fn send(&self, request: request::Builder, body: impl Into<Body>) -> Response {
         let request = request.header(header::HOST, "master1:5050").body(body.into()).unwrap();
         self.router.clone().oneshot(request).await.unwrap()
@@ -360,7 +366,7 @@ async fn invalid_calls_get_the_same_error_messages_as_in_mesos() {
         .uri("/api/v1/scheduler")
         .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
     assert_eq!(status_and_text(cluster.send(form, "a=b").await).await.0, 415);
-    assert_eq!(cluster.send(Cluster::call(None), "{").await.status(), StatusCode::BAD_REQUEST);
+    assert_eq!(cluster.send(TestService::call(None), "{").await.status(), StatusCode::BAD_REQUEST);
     for (call, status, text) in [
         (json!({}), 400, "Failed to validate scheduler::Call: Expecting 'type' to be present"),
         (
@@ -391,7 +397,7 @@ async fn a_subscription_is_checked_before_a_stream_is_opened() {
     let with_stream = cluster.post(Some("s"), &subscribe).await;
     let text = "Subscribe calls should not include the 'Mesos-Stream-Id' header";
     assert_eq!(with_stream, (400, text.to_owned()));
-    let html = Cluster::call(None).header(header::ACCEPT, "text/html");
+    let html = TestService::call(None).header(header::ACCEPT, "text/html");
     let answer = status_and_text(cluster.send(html, subscribe.to_string()).await).await;
     assert_eq!(answer.0, 406);
     assert!(cluster.shared.leading().unwrap().snapshot().frameworks.is_empty());
@@ -431,7 +437,7 @@ async fn an_invalid_framework_gets_an_error_event_and_its_stream_is_closed() {
     let cluster = cluster().await;
     let subscribe = json!({"type": "SUBSCRIBE", "subscribe": {"framework_info":
         {"user": "u", "name": "n", "roles": ["a"]}}});
-    let response = cluster.send(Cluster::call(None), subscribe.to_string()).await;
+    let response = cluster.send(TestService::call(None), subscribe.to_string()).await;
     assert_eq!(response.status(), StatusCode::OK);
     let decoder = Decoder::new(1 << 20);
     let mut events = Events { body: response.into_body(), decoder, is_json: true };
@@ -506,7 +512,7 @@ async fn reconcile_operations_honours_the_accept_header() {
         (&known["operation_id"]["value"], &known["state"]),
         (&json!("o"), &json!("OPERATION_UNKNOWN"))
     );
-    let refused = Cluster::call(Some(&stream)).header(header::ACCEPT, "text/html");
+    let refused = TestService::call(Some(&stream)).header(header::ACCEPT, "text/html");
     assert_eq!(cluster.send(refused, call.to_string()).await.status(), StatusCode::NOT_ACCEPTABLE);
 }
 

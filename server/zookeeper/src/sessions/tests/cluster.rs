@@ -9,7 +9,7 @@ use crate::{Outcome, Report};
 /// The credentials that bypass ACLs.
 pub(super) const SUPER: &str = "super:admin";
 
-pub(super) struct Cluster {
+pub(super) struct TestServers {
     pub(super) machine: StateMachine,
     pub(super) servers: [Server; 2],
     pub(super) now: Instant,
@@ -30,7 +30,7 @@ struct Socket {
     is_closed: bool,
 }
 
-impl Cluster {
+impl TestServers {
     pub(super) fn new() -> Self {
         Self::with(Settings::default())
     }

@@ -62,7 +62,7 @@ fn the_codec_refuses_truncated_requests_and_survives_damaged_ones() {
 #[test]
 fn corrupt_traffic_affects_no_other_client_and_leaks_nothing() {
     for_each_seed(300, |random| {
-        let mut cluster = Cluster::new();
+        let mut cluster = TestServers::new();
         platform::campaign(&mut cluster, 1);
         let (bystander, (first, shared)) = (cluster.client(0), cluster.open(1));
         cluster.hang_up(first);
@@ -94,7 +94,7 @@ fn corrupt_traffic_affects_no_other_client_and_leaks_nothing() {
     });
 }
 
-fn check_bystander(cluster: &mut Cluster, id: ConnectionId) {
+fn check_bystander(cluster: &mut TestServers, id: ConnectionId) {
     let value = cluster.machine.zxid().to_string();
     let requests =
         [set(BYSTANDER, value.as_bytes()), watch(opcode::GET_DATA, BYSTANDER), set(BYSTANDER, b"")];
@@ -105,7 +105,7 @@ fn check_bystander(cluster: &mut Cluster, id: ConnectionId) {
 
 /// Returns the znodes that belong to the platform rather than to clients. `/marathon` is left out, because clients may
 /// create nodes under it.
-fn platform_nodes(cluster: &Cluster) -> Vec<Znode> {
+fn platform_nodes(cluster: &TestServers) -> Vec<Znode> {
     let nodes = cluster
         .machine
         .client()
@@ -125,7 +125,7 @@ struct Conversation {
 impl Conversation {
     /// Opens a connection and prepares random requests for it. `shared` is the handshake for a session that several
     /// connections may try to take over.
-    fn start(cluster: &mut Cluster, random: &mut Random, shared: Hello) -> Self {
+    fn start(cluster: &mut TestServers, random: &mut Random, shared: Hello) -> Self {
         let id = cluster.connect(random.below(2));
         let mut requests: Vec<_> = (0..random.below(40)).map(|_| random.request()).collect();
         for request in &mut requests {
@@ -147,7 +147,7 @@ impl Conversation {
         Self { id, unsent, requests: is_framed.then_some(requests.len()) }
     }
 
-    fn send_more(&mut self, cluster: &mut Cluster, random: &mut Random) {
+    fn send_more(&mut self, cluster: &mut TestServers, random: &mut Random) {
         let longest = random.pick(&[4, 60, 600]);
         let count = self.unsent.len().min(1 + random.below(longest));
         cluster.send(self.id, self.unsent.drain(..count).as_slice());
@@ -157,7 +157,7 @@ impl Conversation {
         }
     }
 
-    fn finish(&self, cluster: &mut Cluster) {
+    fn finish(&self, cluster: &mut TestServers) {
         cluster.set_blocked(self.id, false);
         let received = cluster.exchange(self.id, &[]);
         assert!(cluster.is_closed(self.id), "the connection is stuck");

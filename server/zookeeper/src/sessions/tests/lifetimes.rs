@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn closing_a_session_is_answered_before_the_connection_closes() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (client, hello) = cluster.open(0);
     let requests =
         [create("/e", EPHEMERAL), Request::new(opcode::CLOSE_SESSION), create("/late", PERSISTENT)];
@@ -15,7 +15,7 @@ fn closing_a_session_is_answered_before_the_connection_closes() {
 
 #[test]
 fn a_session_moves_to_any_server_and_its_old_connection_closes() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (mut old, hello) = cluster.open(0);
     cluster.ok(old, &[create("/e", EPHEMERAL)]);
     for server in [0, 1, 0] {
@@ -28,7 +28,7 @@ fn a_session_moves_to_any_server_and_its_old_connection_closes() {
 
 #[test]
 fn late_writes_of_a_moved_session_are_not_applied() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (old, hello) = cluster.open(0);
     let late =
         cluster.batch(old, &[create("/late", PERSISTENT), Request::new(opcode::CLOSE_SESSION)]);
@@ -39,7 +39,7 @@ fn late_writes_of_a_moved_session_are_not_applied() {
 
 #[test]
 fn a_wrong_password_neither_disturbs_the_session_nor_keeps_it_alive() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (owner, hello) = cluster.open(0);
     let (other, reply) = cluster.greet(0, Hello { password: [1; 16], ..hello }, 0);
     assert!(reply == Some(Hello::EXPIRED) && cluster.is_closed(other));
@@ -49,7 +49,7 @@ fn a_wrong_password_neither_disturbs_the_session_nor_keeps_it_alive() {
 
 #[test]
 fn a_session_outlives_the_process_that_it_was_opened_through() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     cluster.commit(Command::OpenSession { session: SessionId(1), node: NodeId(1) });
     let (_, hello) = cluster.open(0);
     cluster.commit(Command::OpenSession { session: SessionId(2), node: NodeId(1) });
@@ -59,7 +59,7 @@ fn a_session_outlives_the_process_that_it_was_opened_through() {
 
 #[test]
 fn a_silent_session_expires_and_a_new_leader_grants_a_full_timeout() {
-    let (mut cluster, at) = (Cluster::new(), Instant::from_millis);
+    let (mut cluster, at) = (TestServers::new(), Instant::from_millis);
     let (active, silent) = (cluster.client(0), cluster.client(1));
     cluster.ok(silent, &[create("/e", EPHEMERAL)]);
     let (mut expiry, mut successor) = (Expiry::default(), Expiry::default());
@@ -85,7 +85,7 @@ fn a_silent_session_expires_and_a_new_leader_grants_a_full_timeout() {
 #[test]
 fn resuming_restarts_the_timer_of_that_session_only() {
     let mut cluster =
-        Cluster::with(Settings { max_connections_per_address: 0, ..Settings::default() });
+        TestServers::with(Settings { max_connections_per_address: 0, ..Settings::default() });
     // Open enough sessions to make the session map (a persistent tree) several levels deep. This exercises the case in
     // which comparing two versions of the map skips the subtrees that they share.
     let sessions: Vec<_> = (0..300).map(|_| cluster.open(0).1).collect();
@@ -104,7 +104,7 @@ fn resuming_restarts_the_timer_of_that_session_only() {
 
 #[test]
 fn sessions_with_many_nodes_expire_in_separate_entries() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (large, _) = (cluster.client(0), cluster.client(0));
     cluster.ok(large, &vec![create("/e", EPHEMERAL | SEQUENTIAL); 2_000]);
     let mut expiry = Expiry::default();
@@ -114,7 +114,7 @@ fn sessions_with_many_nodes_expire_in_separate_entries() {
 
 #[test]
 fn used_containers_and_old_ttl_nodes_are_reaped_once_they_are_empty() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (writer, watcher) = (cluster.client(0), cluster.client(1));
     cluster.ok(
         writer,
@@ -140,7 +140,7 @@ fn used_containers_and_old_ttl_nodes_are_reaped_once_they_are_empty() {
 
 #[test]
 fn an_isolated_server_drops_its_clients_in_time_for_them_to_move() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let ((isolated, hello), other) = (cluster.open(0), cluster.client(1));
     cluster.tick_at(4_999);
     cluster.ok(isolated, &[Request::new(opcode::PING)]);
@@ -153,7 +153,7 @@ fn an_isolated_server_drops_its_clients_in_time_for_them_to_move() {
 
 #[test]
 fn a_handshake_sent_at_one_byte_per_second_times_out() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.connect(0);
     for (second, byte) in (1..=IO_TIMEOUT.as_secs()).zip(Hello::NEW.encode(0)) {
         assert!(!cluster.is_closed(client));
@@ -165,7 +165,7 @@ fn a_handshake_sent_at_one_byte_per_second_times_out() {
 
 #[test]
 fn a_delayed_handshake_does_not_take_the_session_back() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (_, hello) = cluster.open(0);
     let stuck = cluster.connect(0);
     cluster.send(stuck, &hello.encode(0));
@@ -178,7 +178,7 @@ fn a_delayed_handshake_does_not_take_the_session_back() {
 
 #[test]
 fn a_server_that_was_paused_answers_nothing_from_its_old_state() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     cluster.now = cluster.now + IO_TIMEOUT;
     assert!(cluster.pipeline(client, &[Request::new(opcode::PING)]).is_empty());

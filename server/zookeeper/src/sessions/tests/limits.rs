@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn connections_are_limited_in_total_and_per_address() {
     for (max_connections, max_connections_per_address) in [(2, 0), (9, 2)] {
-        let mut cluster = Cluster::with(Settings {
+        let mut cluster = TestServers::with(Settings {
             max_connections,
             max_connections_per_address,
             ..Settings::default()
@@ -21,7 +21,7 @@ fn connections_are_limited_in_total_and_per_address() {
 #[test]
 fn an_oversized_packet_is_refused_by_its_length() {
     for (length, is_refused) in [(0xf_ffff_i32, false), (0x10_0000, true), (-1, true)] {
-        let mut cluster = Cluster::new();
+        let mut cluster = TestServers::new();
         let client = cluster.client(0);
         cluster.send(client, &length.to_be_bytes());
         assert_eq!(
@@ -33,7 +33,8 @@ fn an_oversized_packet_is_refused_by_its_length() {
 
 #[test]
 fn a_slow_reader_is_throttled_and_loses_nothing() {
-    let mut cluster = Cluster::with(Settings { buffer_max_bytes: 2 << 20, ..Settings::default() });
+    let mut cluster =
+        TestServers::with(Settings { buffer_max_bytes: 2 << 20, ..Settings::default() });
     let client = cluster.client(0);
     cluster.ok(client, &[set("/", &vec![0; 50_000])]);
     cluster.set_blocked(client, true);
@@ -45,7 +46,8 @@ fn a_slow_reader_is_throttled_and_loses_nothing() {
 
 #[test]
 fn a_watcher_that_does_not_read_its_events_is_disconnected() {
-    let mut cluster = Cluster::with(Settings { buffer_max_bytes: 100_000, ..Settings::default() });
+    let mut cluster =
+        TestServers::with(Settings { buffer_max_bytes: 100_000, ..Settings::default() });
     let (watcher, writer, path) = (cluster.client(0), cluster.client(0), format!("/{:01000}", 0));
     cluster.ok(watcher, &[create(&path, PERSISTENT), watch_recursively("/")]);
     cluster.set_blocked(watcher, true);
@@ -62,7 +64,7 @@ fn watches_and_waiting_requests_count_as_memory() {
         [watch_recursively, delete, |path| Request::at(opcode::SYNC, path)];
     for request in requests {
         let mut cluster =
-            Cluster::with(Settings { buffer_max_bytes: 100_000, ..Settings::default() });
+            TestServers::with(Settings { buffer_max_bytes: 100_000, ..Settings::default() });
         let client = cluster.client(0);
         for number in 0..11 {
             cluster.send(client, &encode(&[request(&format!("/{number:010000}"))]));
@@ -73,7 +75,7 @@ fn watches_and_waiting_requests_count_as_memory() {
 
 #[test]
 fn a_report_weighs_at_least_as_much_as_the_data_that_it_keeps_alive() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     let batch = cluster.batch(client, &[set("/", &vec![0; 100_000]), get("/"), set("/", b"")]);
     cluster.machine.apply(1, &cluster.entry(batch));
@@ -82,7 +84,7 @@ fn a_report_weighs_at_least_as_much_as_the_data_that_it_keeps_alive() {
 
 #[test]
 fn a_full_tree_disconnects_writers_without_an_error_but_allows_deletes() {
-    let mut cluster = Cluster::with(Settings { tree_max_bytes: 10_000, ..Settings::default() });
+    let mut cluster = TestServers::with(Settings { tree_max_bytes: 10_000, ..Settings::default() });
     let (client, hello) = cluster.open(0);
     cluster.ok(client, &[create("/a", PERSISTENT)]);
     let free_bytes = usize::try_from(10_000 - cluster.machine.client().bytes()).unwrap();
@@ -105,7 +107,7 @@ fn a_full_tree_disconnects_writers_without_an_error_but_allows_deletes() {
 
 #[test]
 fn a_multi_cannot_hold_up_the_log_with_acl_checks() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     let addresses: Vec<_> = (1..=128).map(|host| format!("192.0.2.{host}")).collect();
     let acl: Vec<_> = addresses.iter().map(|id| (31, "ip", id.as_str())).collect();
@@ -117,7 +119,7 @@ fn a_multi_cannot_hold_up_the_log_with_acl_checks() {
 
 #[test]
 fn an_ip_acl_cannot_be_padded_to_slow_down_its_checks() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     cluster.fails(
         client,
@@ -128,7 +130,7 @@ fn an_ip_acl_cannot_be_padded_to_slow_down_its_checks() {
 
 #[test]
 fn the_reads_between_the_writes_of_a_batch_share_one_budget() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (client, stats) = (cluster.client(0), "/zookeeper/quota/a/zookeeper_stats");
     cluster.ok(client, &[create("/zookeeper/quota/a", PERSISTENT), create(stats, PERSISTENT)]);
     cluster.ok(client, &vec![create("/n", SEQUENTIAL); 2_000]);
@@ -143,7 +145,7 @@ fn the_reads_between_the_writes_of_a_batch_share_one_budget() {
 
 #[test]
 fn a_single_operation_copies_no_map() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     // This test checks whether applying an entry clones the znode map. It detects a clone by a change in the memory
     // address of the root znode. The test starts from a restored state, which shares no memory with any snapshot, so

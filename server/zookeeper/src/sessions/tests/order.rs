@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn a_pipelined_read_sees_the_earlier_writes_and_none_of_the_later_ones() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     // More requests than the queue holds.
     let requests: Vec<_> =
@@ -19,7 +19,7 @@ fn a_pipelined_read_sees_the_earlier_writes_and_none_of_the_later_ones() {
 
 #[test]
 fn a_watch_between_two_writes_of_one_batch_fires_for_the_second() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     let requests = [
         create("/a", PERSISTENT),
@@ -34,7 +34,7 @@ fn a_watch_between_two_writes_of_one_batch_fires_for_the_second() {
 
 #[test]
 fn a_lagging_server_answers_a_sync_after_catching_up_and_sends_events_first() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (writer, reader) = (cluster.client(0), cluster.client(1));
     cluster.lagging = Some(1);
     cluster.ok(writer, &[set("/", b"new")]);
@@ -47,7 +47,7 @@ fn a_lagging_server_answers_a_sync_after_catching_up_and_sends_events_first() {
 
 #[test]
 fn credentials_do_not_apply_to_earlier_requests() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     cluster.ok(client, &[create_with("/a", None, &[(0, "world", "anyone")], PERSISTENT)]);
     let batch = cluster.batch(client, &[set("/a", b""), get("/a")]);
@@ -59,7 +59,7 @@ fn credentials_do_not_apply_to_earlier_requests() {
 
 #[test]
 fn a_client_that_sends_everything_at_once_and_stops_gets_all_replies() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.connect(0);
     cluster.send(client, &[Hello::NEW.encode(0), encode(&[set("/", b"x"), get("/")])].concat());
     assert_eq!(xids(&Reply::decode_all(&cluster.exchange(client, &[])[41..])), [1, 2]);
@@ -68,7 +68,7 @@ fn a_client_that_sends_everything_at_once_and_stops_gets_all_replies() {
 
 #[test]
 fn a_resent_batch_is_applied_and_answered_once() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     let [first, second] =
         ["/a", "/b"].map(|path| cluster.batch(client, &[create(path, SEQUENTIAL)]));
@@ -85,7 +85,7 @@ fn a_resent_batch_is_applied_and_answered_once() {
 
 #[test]
 fn abandoned_batches_do_not_cause_false_duplicates_after_a_restart() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     cluster.client(1);
     cluster.restart(0);
     for _ in 0..10 {
@@ -102,7 +102,7 @@ fn abandoned_batches_do_not_cause_false_duplicates_after_a_restart() {
 
 #[test]
 fn a_busy_writer_takes_turns_with_the_others() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (busy, other) = (cluster.client(0), cluster.client(0));
     cluster.send(busy, &encode(&vec![set("/", &vec![0; BATCH_BYTES]); 3]));
     let zxid = cluster.ok(other, &[set("/", b"")]).zxid;
@@ -111,7 +111,7 @@ fn a_busy_writer_takes_turns_with_the_others() {
 
 #[test]
 fn a_server_that_is_behind_the_client_closes_without_expiring_the_session() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (client, hello) = cluster.open(0);
     cluster.lagging = Some(1);
     let seen = cluster.ok(client, &[set("/", b"x")]).zxid;
@@ -124,12 +124,12 @@ fn a_server_that_is_behind_the_client_closes_without_expiring_the_session() {
 
 #[test]
 fn a_negative_last_zxid_is_in_the_past() {
-    assert!(Cluster::new().greet(0, Hello::NEW, (-1_i64).cast_unsigned()).1.is_some());
+    assert!(TestServers::new().greet(0, Hello::NEW, (-1_i64).cast_unsigned()).1.is_some());
 }
 
 #[test]
 fn after_a_snapshot_clients_reconnect_and_get_the_events_they_missed() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (writer, (old, hello)) = (cluster.client(0), cluster.open(1));
     let seen =
         cluster.ok(old, &["/set", "/gone", "/same"].map(|path| create(path, PERSISTENT))).zxid;

@@ -4,7 +4,7 @@ use super::*;
 use crate::{CONFIG_NODE, CreateMode, Election, Operation, Outcome, Write};
 
 /// Opens a session for a master, and makes that master a candidate in both elections.
-pub(super) fn campaign(cluster: &mut Cluster, master: u64) {
+pub(super) fn campaign(cluster: &mut TestServers, master: u64) {
     let session = SessionId(master);
     cluster.commit(Command::OpenSession { session, node: NodeId(master) });
     let node = |path: &str, mode| Operation::Create {
@@ -32,7 +32,7 @@ pub(super) fn campaign(cluster: &mut Cluster, master: u64) {
 
 #[test]
 fn even_the_super_user_can_only_read_the_platforms_nodes() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     campaign(&mut cluster, 1);
     let client = cluster.client(0);
     cluster.ok(client, &[log_in(SUPER)]);
@@ -75,7 +75,7 @@ fn even_the_super_user_can_only_read_the_platforms_nodes() {
 
 #[test]
 fn a_client_that_connects_before_the_elections_cannot_block_them() {
-    let mut cluster = Cluster::with(Settings { tree_max_bytes: 5_000, ..Settings::default() });
+    let mut cluster = TestServers::with(Settings { tree_max_bytes: 5_000, ..Settings::default() });
     let client = cluster.client(0);
     cluster.ok(client, &[log_in(SUPER), set_acl("/", &[(0, "world", "anyone")])]);
     cluster.fails(client, create("/marathon", EPHEMERAL), NoAuth);
@@ -88,7 +88,7 @@ fn a_client_that_connects_before_the_elections_cannot_block_them() {
 
 #[test]
 fn clients_cannot_access_the_records_or_sessions_of_masters() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     cluster.ok(client, &[watch_recursively("/record")]);
     campaign(&mut cluster, 1);
@@ -101,7 +101,7 @@ fn clients_cannot_access_the_records_or_sessions_of_masters() {
 
 #[test]
 fn a_detector_finds_each_leader_under_the_lowest_number() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     campaign(&mut cluster, 2);
     campaign(&mut cluster, 1);
     let client = cluster.client(0);

@@ -46,7 +46,7 @@ fn hex(text: &str) -> Vec<u8> {
 #[test]
 fn captured_traffic_is_answered_byte_for_byte_at_any_segment_size() {
     for size in [1, 7, 1_000] {
-        let mut cluster = Cluster::new();
+        let mut cluster = TestServers::new();
         let client = cluster.connect(0);
         for (millis, exchange) in (0..).zip(CAPTURE.split('>')).skip(1) {
             cluster.tick_at(millis);
@@ -71,7 +71,7 @@ fn captured_traffic_is_answered_byte_for_byte_at_any_segment_size() {
 
 #[test]
 fn a_handshake_without_the_read_only_flag_gets_a_reply_without_it() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.connect(0);
     let reply = cluster.exchange(client, &[&[0, 0, 0, 44], &Hello::NEW.encode(0)[4..48]].concat());
     assert_eq!((Reader(&reply).int(), reply.len()), (Some(36), 40));
@@ -80,14 +80,14 @@ fn a_handshake_without_the_read_only_flag_gets_a_reply_without_it() {
 #[test]
 fn the_session_timeout_is_clamped() {
     for (timeout, granted) in [(-1, 4_000), (5_000, 5_000), (i32::MAX, 40_000)] {
-        let (_, hello) = Cluster::new().greet(0, Hello { timeout, ..Hello::NEW }, 0);
+        let (_, hello) = TestServers::new().greet(0, Hello { timeout, ..Hello::NEW }, 0);
         assert_eq!(hello.unwrap().timeout, granted);
     }
 }
 
 #[test]
 fn sequence_numbers_count_creates_and_cversion_also_counts_deletes() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     cluster.ok(client, &[create("/q", PERSISTENT), create("/q/plain", PERSISTENT)]);
     cluster.fails(client, create("/q/plain", PERSISTENT), NodeExists);
@@ -101,7 +101,7 @@ fn sequence_numbers_count_creates_and_cversion_also_counts_deletes() {
 
 #[test]
 fn a_failed_multi_has_an_error_for_each_step_and_no_effect() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     let steps = [create("/a", PERSISTENT), delete("/missing"), create("/b", PERSISTENT)];
     let reply = cluster.ok(client, &[watch_recursively("/"), multi(&steps)]);
@@ -113,7 +113,7 @@ fn a_failed_multi_has_an_error_for_each_step_and_no_effect() {
 
 #[test]
 fn null_data_differs_from_empty_data() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     cluster
         .ok(client, &[create_with("/null", None, OPEN, PERSISTENT), create("/empty", PERSISTENT)]);
@@ -124,7 +124,7 @@ fn null_data_differs_from_empty_data() {
 
 #[test]
 fn deleting_needs_the_permission_of_the_parent() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     let create_only = create_with("/a", None, &[(4, "world", "anyone")], PERSISTENT);
     cluster.ok(
@@ -137,7 +137,7 @@ fn deleting_needs_the_permission_of_the_parent() {
 
 #[test]
 fn only_ephemeral_nodes_show_an_owner() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (client, hello) = cluster.open(0);
     assert_eq!(cluster.ok(client, &[create("/e", EPHEMERAL), get("/e")]).owner(), hello.session);
     assert_eq!(cluster.ok(client, &[create_container("/c")]).owner(), 0);
@@ -146,7 +146,7 @@ fn only_ephemeral_nodes_show_an_owner() {
 
 #[test]
 fn only_exists_watches_a_missing_node_and_it_fires_once() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (watcher, writer) = (cluster.client(0), cluster.client(1));
     cluster.fails(watcher, watch(opcode::EXISTS, "/a"), NoNode);
     cluster.fails(watcher, watch(opcode::GET_DATA, "/b"), NoNode);
@@ -156,7 +156,7 @@ fn only_exists_watches_a_missing_node_and_it_fires_once() {
 
 #[test]
 fn a_recursive_watch_does_not_reveal_unreadable_nodes() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let (watcher, writer) = (cluster.client(0), cluster.client(1));
     cluster.ok(watcher, &[watch_recursively("/")]);
     let secret = create_with("/secret", None, &[(31, "auth", "")], PERSISTENT);
@@ -166,7 +166,7 @@ fn a_recursive_watch_does_not_reveal_unreadable_nodes() {
 
 #[test]
 fn a_malformed_body_fails_the_request_and_an_unknown_opcode_disconnects() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     cluster.fails(client, Request::at(opcode::CREATE, "/a"), Marshalling);
     cluster.fails(client, Request::new(999), Unimplemented);
@@ -175,8 +175,9 @@ fn a_malformed_body_fails_the_request_and_an_unknown_opcode_disconnects() {
 
 #[test]
 fn all_four_letter_words_work_unless_there_is_a_whitelist() {
-    let mut open = Cluster::new();
-    let mut strict = Cluster::with(Settings { words: vec!["ruok".into()], ..Settings::default() });
+    let mut open = TestServers::new();
+    let mut strict =
+        TestServers::with(Settings { words: vec!["ruok".into()], ..Settings::default() });
     for word in WORDS {
         let text = open.word(word);
         assert!(!text.is_empty() && !text.contains("whitelist"), "{word}");
@@ -190,7 +191,7 @@ fn all_four_letter_words_work_unless_there_is_a_whitelist() {
 
 #[test]
 fn a_quota_shows_its_usage_and_only_warns() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     let client = cluster.client(0);
     let (limits, stats) =
         ("/zookeeper/quota/a/zookeeper_limits", "/zookeeper/quota/a/zookeeper_stats");

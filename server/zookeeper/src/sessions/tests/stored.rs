@@ -6,7 +6,7 @@ use crate::{Piece, Stored};
 
 #[test]
 fn older_versions_can_read_snapshots_until_clients_are_served() {
-    let mut cluster = Cluster::new();
+    let mut cluster = TestServers::new();
     platform::campaign(&mut cluster, 1);
     for Stored::V1(piece) in cluster.machine.pieces() {
         let is_old = matches!(
@@ -21,7 +21,7 @@ fn older_versions_can_read_snapshots_until_clients_are_served() {
 fn restoring_before_each_request_changes_no_reply_or_counter() {
     for_each_seed(30, |random| {
         let settings = Settings { tree_max_bytes: 4_000, ..Settings::default() };
-        let mut clusters = [settings.clone(), settings].map(Cluster::with);
+        let mut clusters = [settings.clone(), settings].map(TestServers::with);
         let [(mut client, hello), _] = clusters.each_mut().map(|cluster| cluster.open(0));
         for millis in 0..100 {
             clusters[1].machine = accounting::restored(&clusters[1].machine);

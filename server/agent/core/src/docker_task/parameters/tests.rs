@@ -4,7 +4,7 @@ use super::*;
 use crate::docker_task::tests::{context, docker};
 use crate::fixtures::nginx_task;
 
-fn with(parameters: &[(&str, &str)]) -> Result<ContainerSpec, Refusal> {
+fn with(parameters: &[(&str, &str)]) -> Result<ContainerSpec, Unrunnable> {
     let mut task = nginx_task("nginx.1", 31_782);
     let parameter = |(key, value): &(&str, &str)| Parameter {
         key: (*key).to_owned(),

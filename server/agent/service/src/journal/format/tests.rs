@@ -54,7 +54,7 @@ fn truncation_after_the_initial_records_yields_a_prefix_of_the_records() {
         for cut in 1..=bytes.len() {
             let read = decode(&bytes[..cut]);
             if cut < synced {
-                assert!(matches!(read, Err(Refusal::Damaged { .. })), "cut at {cut}: {read:?}");
+                assert!(matches!(read, Err(Unreadable::Damaged { .. })), "cut at {cut}: {read:?}");
                 continue;
             }
             let Content { records: read, valid_length } = read.unwrap();
@@ -80,7 +80,7 @@ fn any_corrupt_byte_is_reported_at_the_offset_of_its_record() {
             let mut damaged = bytes.clone();
             damaged[at] ^= change;
             let offset = match decode(&damaged) {
-                Err(Refusal::Damaged { offset }) => offset,
+                Err(Unreadable::Damaged { offset }) => offset,
                 other => panic!("byte {at} changed by {change}: {other:?}"),
             };
             let owner = starts.iter().rev().find(|start| **start <= at).copied();
@@ -108,7 +108,7 @@ fn a_tail_zeroed_by_a_power_loss_is_dropped() {
     }
     // Zeros in the middle of the file count as corruption.
     bytes[valid_length + 100..valid_length + 300].fill(0);
-    assert_eq!(decode(&bytes), Err(Refusal::Damaged { offset: valid_length }));
+    assert_eq!(decode(&bytes), Err(Unreadable::Damaged { offset: valid_length }));
 }
 
 #[test]
@@ -121,7 +121,7 @@ fn a_record_from_a_newer_version_is_rejected_rather_than_dropped() {
     bytes.extend_from_slice(&crc32fast::hash(&body).to_le_bytes());
     bytes.extend_from_slice(&crc32fast::hash(&bytes[start..]).to_le_bytes());
     bytes.extend_from_slice(&body);
-    assert!(matches!(decode(&bytes), Err(Refusal::Unknown { offset: at, .. }) if at == offset));
+    assert!(matches!(decode(&bytes), Err(Unreadable::Unknown { offset: at, .. }) if at == offset));
 }
 
 #[test]
@@ -196,6 +196,6 @@ proptest! {
         let mut bytes = encode_legacy(&records);
         let start = encode_legacy(&records[..record]).len();
         bytes[start + byte] ^= change;
-        prop_assert_eq!(decode(&bytes), Err(Refusal::Damaged { offset: start }));
+        prop_assert_eq!(decode(&bytes), Err(Unreadable::Damaged { offset: start }));
     }
 }

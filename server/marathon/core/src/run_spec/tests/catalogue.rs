@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{nginx, parse, refused, spec, with};
-use crate::run_spec::{Refusal, read};
+use crate::run_spec::{InvalidDefinition, read};
 
 /// The status and body of a refusal with one error.
 fn body(message: &str, path: &str, error: &str) -> (u16, Value) {
@@ -145,7 +145,7 @@ fn schema_violations_name_the_field() {
 #[test]
 fn no_body_and_malformed_json_are_400() {
     let refusal = read::<Value>(b" \n").unwrap_err();
-    assert_eq!(refusal, Refusal::Empty);
+    assert_eq!(refusal, InvalidDefinition::Empty);
     assert_eq!(refusal.status(), 400);
     assert_eq!(refusal.body().message, "Please specify data in JSON format");
     for text in [r#"{"id":"/x","#, "{\"id\":\"/x\" # comment\n}", "nginx"] {

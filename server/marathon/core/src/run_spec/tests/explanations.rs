@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{nginx, parse, with};
-use crate::run_spec::{Refusal, RunSpec, read};
+use crate::run_spec::{InvalidDefinition, RunSpec, read};
 
 #[track_caller]
 fn explanations(change: Value) -> Value {
@@ -46,7 +46,7 @@ fn explanations_are_omitted_unless_the_path_has_an_error_key() {
 #[track_caller]
 fn syntax_error(body: impl AsRef<[u8]>) -> String {
     match read::<Value>(body.as_ref()) {
-        Err(Refusal::Syntax(text)) => text,
+        Err(InvalidDefinition::Syntax(text)) => text,
         other => panic!("{other:?}"),
     }
 }

@@ -4,7 +4,7 @@ use model::{PathId, Timestamp};
 use serde_json::{Value, json};
 
 use crate::command::GroupChange;
-use crate::run_spec::{Refusal, parse_group, read};
+use crate::run_spec::{InvalidDefinition, parse_group, read};
 use crate::tree::Tree;
 
 const CURRENT: &str = "2020-01-02T00:00:00.000Z";
@@ -15,7 +15,7 @@ fn id(text: &str) -> PathId {
 }
 
 /// Sends `body` to `/shop`, which exists.
-fn parse(body: &Value) -> Result<(PathId, GroupChange), Refusal> {
+fn parse(body: &Value) -> Result<(PathId, GroupChange), InvalidDefinition> {
     let mut tree = Tree::default();
     tree.touch_group(&id("/shop"), Timestamp::parse(CURRENT).unwrap());
     parse_group(read(body.to_string().as_bytes())?, &id("/shop"), &tree, Some("blue"))

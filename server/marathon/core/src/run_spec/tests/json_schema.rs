@@ -11,7 +11,7 @@ use serde_json::Value;
 use wire::marathon as posted;
 
 use super::{parse, rendered};
-use crate::run_spec::{APP_SCHEMA, HealthCheck, KillSelection, Refusal};
+use crate::run_spec::{APP_SCHEMA, HealthCheck, InvalidDefinition, KillSelection};
 
 const SAMPLES: &str =
     r#"[null, true, false, -1, 0, 1, 2.5, 1e15, "", "a", "a_b", "No Name!", [], {}]"#;
@@ -124,8 +124,8 @@ fn the_schema_and_the_parser_agree_on_types_bounds_patterns_and_enums() {
             let (case, outcome) =
                 (format!("{} = {value}", field.pointer), parse(&field.set_to(&value)));
             if allows(field.rule, &value) {
-                let is_other_rule =
-                    matches!(outcome, Err(Refusal::Invalid(_))) && field.rule.get("enum").is_none();
+                let is_other_rule = matches!(outcome, Err(InvalidDefinition::Invalid(_)))
+                    && field.rule.get("enum").is_none();
                 *accepted.entry(case).or_default() |= outcome.is_ok() || is_other_rule;
             // Skip the case where a list is given in place of an object. Serde accepts a list for a struct, but the
             // schema deliberately does not.

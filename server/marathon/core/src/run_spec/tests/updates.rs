@@ -4,9 +4,9 @@ use model::Timestamp;
 use serde_json::{Value, json};
 
 use super::{nginx, spec, with};
-use crate::run_spec::{Refusal, RunSpec, VersionedRunSpec, read};
+use crate::run_spec::{InvalidDefinition, RunSpec, VersionedRunSpec, read};
 
-fn merged(old: &Value, update: Value) -> Result<RunSpec, Refusal> {
+fn merged(old: &Value, update: Value) -> Result<RunSpec, InvalidDefinition> {
     spec(old).merged(read(update.to_string().as_bytes()).unwrap())
 }
 
@@ -46,8 +46,8 @@ fn an_update_is_validated_as_a_whole() {
         "`cmd` conflicts with the old `args`"
     );
     assert!(merged(&old, json!({"cmd": "sleep 1", "args": []})).is_ok());
-    assert!(matches!(merged(&old, json!({"cpus": -1})), Err(Refusal::Schema(_))));
-    assert!(matches!(merged(&old, json!({"tty": true})), Err(Refusal::Invalid(_))));
+    assert!(matches!(merged(&old, json!({"cpus": -1})), Err(InvalidDefinition::Schema(_))));
+    assert!(matches!(merged(&old, json!({"tty": true})), Err(InvalidDefinition::Invalid(_))));
 }
 
 #[test]

@@ -9,7 +9,7 @@ use serde_json::json;
 use wire::certificates::{Condition, Order, PATH, Record, STORE_PATH, Sealed, State, Write};
 
 use super::cluster::seal;
-use super::{Cluster, TestResponse, get, raw, send};
+use super::{TestMarathon, TestResponse, get, raw, send};
 use crate::http::Backend as _;
 
 async fn upload(router: &Router, name: &str, text: &str) -> TestResponse {
@@ -29,7 +29,7 @@ async fn write_order(router: &Router, cluster: u64) -> u16 {
 
 #[tokio::test]
 async fn an_uploaded_key_can_be_read_only_with_the_cluster_secret() {
-    let (cluster, router) = Cluster::leading();
+    let (cluster, router) = TestMarathon::leading();
     let text = self_signed("shop.example").concat();
     let listed = json!({"name": "shop", "source": "upload", "hosts": ["shop.example"],
         "expires_at": "4096-01-01T00:00:00.000Z", "last_error": null, "next_order_at": null});
@@ -53,7 +53,7 @@ async fn an_uploaded_key_can_be_read_only_with_the_cluster_secret() {
 
 #[tokio::test]
 async fn a_bad_upload_changes_nothing() {
-    let (_, router) = Cluster::leading();
+    let (_, router) = TestMarathon::leading();
     let (mut params, key) =
         (rcgen::CertificateParams::default(), rcgen::KeyPair::generate().unwrap());
     params.not_after = rcgen::date_time_ymd(2020, 1, 1);
@@ -71,7 +71,7 @@ async fn a_bad_upload_changes_nothing() {
 
 #[tokio::test]
 async fn only_the_first_balancer_with_the_secret_gets_an_order() {
-    let (_, router) = Cluster::leading();
+    let (_, router) = TestMarathon::leading();
     for (cluster, status) in [(2, 403), (1, 204), (1, 409)] {
         assert_eq!(write_order(&router, cluster).await, status);
     }
@@ -79,7 +79,7 @@ async fn only_the_first_balancer_with_the_secret_gets_an_order() {
 
 #[tokio::test]
 async fn a_failed_order_is_listed_until_it_is_deleted() {
-    let (_, router) = Cluster::leading();
+    let (_, router) = TestMarathon::leading();
     write_order(&router, 1).await;
     let list = get(&router, PATH).await.json();
     assert_eq!(list["certificates"][0]["name"], "acme:shop.example");

@@ -6,7 +6,7 @@ use axum::Extension;
 use axum::extract::ConnectInfo;
 use serde_json::{Value, json};
 
-use super::{Cluster, accepted, column, get, nginx, send};
+use super::{TestMarathon, accepted, column, get, nginx, send};
 
 /// The path of the change that `answer` reports.
 fn path_of(answer: &Value) -> String {
@@ -15,7 +15,7 @@ fn path_of(answer: &Value) -> String {
 
 #[tokio::test]
 async fn every_change_is_recorded_with_its_client_and_outcome() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     let api = api.layer(Extension(ConnectInfo(SocketAddr::from(([192, 0, 2, 7], 4_000)))));
     accepted(&api, "POST", "/v2/apps", Some(nginx())).await;
     cluster.run_on("S1");
@@ -44,7 +44,7 @@ async fn every_change_is_recorded_with_its_client_and_outcome() {
 
 #[tokio::test]
 async fn a_rollback_does_what_its_preview_says_and_keeps_matching_instances() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     let app = |cmd: &str| Some(json!({"cmd": cmd, "env": {"TOKEN": cmd}}));
     accepted(&api, "PUT", "/v2/apps/web", app("old")).await;
     cluster.run_on("S1");
@@ -67,7 +67,7 @@ async fn a_rollback_does_what_its_preview_says_and_keeps_matching_instances() {
 
 #[tokio::test]
 async fn a_deleted_app_has_no_versions_but_can_be_brought_back() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let created = accepted(&api, "POST", "/v2/apps", Some(nginx())).await;
     accepted(&api, "DELETE", "/v2/apps/nginx", None).await;
     let versions = "/v2/apps/nginx/versions";
@@ -82,7 +82,7 @@ async fn a_deleted_app_has_no_versions_but_can_be_brought_back() {
 
 #[tokio::test]
 async fn an_invalid_rollback_request_is_refused() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let change = path_of(&accepted(&api, "POST", "/v2/apps", Some(nginx())).await);
     for (query, status, text) in [
         ("to=before", 422, "'scope' must be"),

@@ -7,7 +7,7 @@ use marathon_core::Settings;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::{Cluster, get, nginx, raw, send};
+use super::{TestMarathon, get, nginx, raw, send};
 
 /// The deployment id, which must appear in both the response header and the body.
 fn deployment(answer: &super::TestResponse) -> String {
@@ -19,7 +19,7 @@ fn deployment(answer: &super::TestResponse) -> String {
 
 #[tokio::test]
 async fn creating_an_app_returns_the_same_response_as_marathon() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let answer = send(&api, "POST", "/v2/apps", Some(nginx())).await;
     assert_eq!(answer.status, 201, "{}", answer.text);
     let id = answer.header("marathon-deployment-id").to_owned();
@@ -55,7 +55,7 @@ async fn creating_an_app_returns_the_same_response_as_marathon() {
 
 #[tokio::test]
 async fn an_id_can_be_taken_only_once() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     let second = send(&api, "POST", "/v2/apps", Some(nginx())).await;
     assert_eq!(second.error(), (409, "An app with id [/nginx] already exists.".to_owned()));
@@ -63,7 +63,7 @@ async fn an_id_can_be_taken_only_once() {
 
 #[tokio::test]
 async fn validation_errors_give_the_path_and_the_reason() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let refused = send(&api, "POST", "/v2/apps", Some(json!({"id": 1}))).await;
     assert_eq!(refused.status, 422);
     assert_eq!(
@@ -90,7 +90,7 @@ async fn validation_errors_give_the_path_and_the_reason() {
 
 #[tokio::test]
 async fn a_body_needs_a_json_content_type_and_has_a_size_limit() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let post = |headers: &[(&str, &str)]| {
         let mut request = Request::post("/v2/apps").header("host", "10.0.0.1:8080");
         for (name, value) in headers {
@@ -114,7 +114,7 @@ async fn a_body_needs_a_json_content_type_and_has_a_size_limit() {
 
 #[tokio::test]
 async fn scaling_starts_a_deployment_and_locks_the_app() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     assert_eq!(cluster.run_on("S1").len(), 1);
     assert_eq!(
@@ -137,7 +137,7 @@ async fn scaling_starts_a_deployment_and_locks_the_app() {
 
 #[tokio::test]
 async fn a_waiting_app_is_in_the_queue_with_its_reasons() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     let app = json!({"instances": 2});
     let body =
         nginx().as_object().unwrap().clone().into_iter().chain(app.as_object().unwrap().clone());
@@ -156,7 +156,7 @@ async fn a_waiting_app_is_in_the_queue_with_its_reasons() {
 
 #[tokio::test]
 async fn full_definitions_and_versions_can_be_put() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     let created = send(&api, "PUT", "/v2/apps/web/nginx", Some(nginx())).await;
     assert_eq!(created.status, 201, "{}", created.text);
     assert_eq!(created.header("location"), "http://10.0.0.1:8080/web/nginx");
@@ -188,7 +188,7 @@ async fn full_definitions_and_versions_can_be_put() {
 
 #[tokio::test]
 async fn several_apps_change_in_one_deployment() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let app = |id: &str| json!({"id": id, "container": {"docker": {"image": "a"}}});
     let all = send(&api, "PUT", "/v2/apps", Some(json!([app("/a"), app("/b")]))).await;
     deployment(&all);
@@ -204,7 +204,7 @@ async fn several_apps_change_in_one_deployment() {
 
 #[tokio::test]
 async fn restart_and_destroy_start_deployments() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     let old = cluster.run_on("S1");
     let restart = send(&api, "POST", "/v2/apps/nginx/restart", None).await;
@@ -228,7 +228,7 @@ async fn restart_and_destroy_start_deployments() {
 
 #[tokio::test]
 async fn tasks_are_killed_by_id_or_host_with_or_without_scaling() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     let task = cluster.run_on("S1").remove(0);
     let killed = send(&api, "DELETE", &format!("/v2/apps/nginx/tasks/{task}"), None).await;
@@ -260,7 +260,7 @@ async fn tasks_are_killed_by_id_or_host_with_or_without_scaling() {
 
 #[tokio::test]
 async fn a_task_can_also_be_killed_by_the_id_of_an_earlier_run() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     let first = cluster.run_on("S1").remove(0);
     cluster.report(&first, "S1", model::TaskState::Killed);
@@ -282,7 +282,7 @@ async fn a_task_can_also_be_killed_by_the_id_of_an_earlier_run() {
 #[tokio::test]
 async fn without_a_free_service_port_an_app_is_refused_with_a_suggested_fix() {
     let settings = Settings { service_ports: 10_000..=10_001, ..Settings::default() };
-    let (_cluster, api) = Cluster::start_with(settings, true, CancellationToken::new());
+    let (_cluster, api) = TestMarathon::start_with(settings, true, CancellationToken::new());
     let app = |id: &str| json!({"id": id, "cmd": "sleep 1"});
     for id in ["/a", "/b"] {
         assert_eq!(send(&api, "POST", "/v2/apps", Some(app(id))).await.status, 201);
@@ -305,7 +305,7 @@ async fn without_a_free_service_port_an_app_is_refused_with_a_suggested_fix() {
 
 #[tokio::test]
 async fn a_deployment_is_rolled_back_or_stopped() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     cluster.run_on("S1");
     let scaled = send(&api, "PUT", "/v2/apps/nginx", Some(json!({"instances": 5}))).await;
@@ -333,7 +333,7 @@ async fn a_deployment_is_rolled_back_or_stopped() {
 
 #[tokio::test]
 async fn on_a_full_disk_changes_return_503_with_the_reason_and_reads_still_work() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     assert_eq!(send(&api, "POST", "/v2/apps", Some(nginx())).await.status, 201);
     let cause = "cannot create `/data/log/0000000002.segment`: Too many open files";
     for (no_space, reason) in [

@@ -28,7 +28,7 @@ use crate::{AskError, EventStream, Events, MarathonConfig};
 const START: i64 = 1_701_072_902_417;
 
 /// A leading Marathon core without a driver, a store or a master.
-pub(in super::super) struct Cluster {
+pub(in super::super) struct TestMarathon {
     core: Mutex<State>,
     events: Events,
     config: MarathonConfig,
@@ -45,7 +45,7 @@ struct State {
     offers: u64,
 }
 
-impl Cluster {
+impl TestMarathon {
     /// Creates a leading core that is subscribed to Mesos. Returns the core and its API router.
     pub(super) fn leading() -> (Arc<Self>, Router) {
         Self::start(true, CancellationToken::new())
@@ -182,7 +182,7 @@ impl Cluster {
     }
 }
 
-impl Backend for Cluster {
+impl Backend for TestMarathon {
     fn snapshot(&self) -> Option<Arc<Snapshot>> {
         self.leads.then(|| Arc::new(self.core.lock().unwrap().core.snapshot()))
     }

@@ -12,14 +12,14 @@ use tower::ServiceExt as _;
 use wire::marathon::PostedGroup;
 use wire::strategy::{Strategy, Upgrade};
 
-use super::{Cluster, get, send};
+use super::{TestMarathon, get, send};
 use crate::http::{Api, all_routes, history};
 
 /// A router with all routes. The cluster behind it has the app `/shop/web`. The history store has no writer running.
 pub(super) async fn routes() -> Router {
     let folder = tempfile::tempdir().unwrap();
     let (history, _) = store::open(store::Settings::new(folder.path().join("h"), Arc::new(|| 0)));
-    let api = Api::new(Cluster::leading().0, CancellationToken::new());
+    let api = Api::new(TestMarathon::leading().0, CancellationToken::new());
     let routes = all_routes(api, history::routes(history));
     send(&routes, "PUT", "/v2/apps/shop/web", Some(json!({"cmd": "x", "instances": 0}))).await;
     routes
@@ -27,7 +27,7 @@ pub(super) async fn routes() -> Router {
 
 /// The OpenAPI document. `whoami` is left out, because the separate accounts router serves it.
 pub(super) async fn document() -> Value {
-    let mut document = get(&Cluster::standby(), "/ekiden/v1/openapi.json").await.json();
+    let mut document = get(&TestMarathon::standby(), "/ekiden/v1/openapi.json").await.json();
     document["paths"].as_object_mut().unwrap().retain(|path, _| path != "/ekiden/v1/whoami");
     document
 }
@@ -118,7 +118,7 @@ async fn example_bodies_get_a_documented_status() {
 
 #[tokio::test]
 async fn schemas_help_and_plugins_are_served_and_references_resolve() {
-    let api = Cluster::standby();
+    let api = TestMarathon::standby();
     assert_eq!(get(&api, "/v2/plugins").await.json(), json!({"plugins": []}));
     assert!(get(&api, "/help").await.text.contains("/v2/eventSubscriptions\n  GET "));
     assert_eq!(get(&api, "/v2/schemas").await.json(), json!(["app", "group"]));

@@ -3,7 +3,7 @@
 use axum::Router;
 use serde_json::{Value, json};
 
-use super::{Cluster, accepted, column, get, send};
+use super::{TestMarathon, accepted, column, get, send};
 
 fn app(id: &str, instances: u32) -> Value {
     json!({"id": id, "cmd": "sleep 1", "cpus": 0.1, "instances": instances})
@@ -23,7 +23,7 @@ async fn app_fields(api: &Router, member: &str) -> Value {
 
 #[tokio::test]
 async fn a_nested_group_is_one_deployment_in_the_order_of_its_dependencies() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     let planned = accepted(&api, "PUT", "/v2/groups?dryRun=true", Some(shop(1))).await;
     let created = send(&api, "POST", "/v2/groups", Some(shop(1))).await;
     assert_eq!(created.status, 201, "{}", created.text);
@@ -41,7 +41,7 @@ async fn a_nested_group_is_one_deployment_in_the_order_of_its_dependencies() {
 
 #[tokio::test]
 async fn a_put_replaces_the_app_list_and_empty_groups_are_kept() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     accepted(&api, "POST", "/v2/groups", Some(shop(0))).await;
     accepted(&api, "PUT", "/v2/groups/shop/front", Some(json!({"apps": [app("cdn", 0)]}))).await;
     accepted(&api, "DELETE", "/v2/apps/shop/store/db", None).await;
@@ -56,7 +56,7 @@ async fn a_put_replaces_the_app_list_and_empty_groups_are_kept() {
 
 #[tokio::test]
 async fn a_client_may_send_back_what_it_has_read() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     accepted(&api, "POST", "/v2/groups", Some(shop(1))).await;
     let with_tasks = "/v2/groups?embed=group.groups&embed=group.apps&embed=group.apps.tasks";
     for path in ["/v2/groups", "/v2/groups/shop", with_tasks] {
@@ -68,7 +68,7 @@ async fn a_client_may_send_back_what_it_has_read() {
 
 #[tokio::test]
 async fn a_group_is_scaled_and_its_versions_are_read_and_restored() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let path = "/v2/groups/shop?force=true";
     let first = accepted(&api, "POST", "/v2/groups", Some(shop(3))).await["version"].take();
     let original = get(&api, path).await.json();
@@ -86,7 +86,7 @@ async fn a_group_is_scaled_and_its_versions_are_read_and_restored() {
 
 #[tokio::test]
 async fn a_refused_request_changes_nothing() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     accepted(&api, "POST", "/v2/groups", Some(shop(1))).await;
     let single = json!({"cmd": "true", "labels": {"MARATHON_SINGLE_INSTANCE_APP": "true"}});
     accepted(&api, "PUT", "/v2/apps/solo/app", Some(single)).await;

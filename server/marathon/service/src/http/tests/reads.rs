@@ -6,11 +6,11 @@ use marathon_core::Settings;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::{Cluster, get, nginx, raw, send};
+use super::{TestMarathon, get, nginx, raw, send};
 
 #[tokio::test]
 async fn lists_are_filtered() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     for (id, cmd, tier) in [("/web/a", "run A", "web"), ("/db/b", "run B", "db")] {
         let app = json!({"id": id, "cmd": cmd, "labels": {"tier": tier}, "container": {"docker": {"image": "a"}}});
         assert_eq!(send(&api, "POST", "/v2/apps", Some(app)).await.status, 201);
@@ -35,7 +35,7 @@ async fn lists_are_filtered() {
 
 #[tokio::test]
 async fn tasks_are_listed_as_json_and_as_text() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     let task = cluster.run_on("S1").remove(0);
     let listed = get(&api, "/v2/tasks").await.json();
@@ -58,7 +58,7 @@ async fn tasks_are_listed_as_json_and_as_text() {
 
 #[tokio::test]
 async fn apps_are_nested_in_groups_by_their_id_path() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     assert_eq!(get(&api, "/v2/groups").await.json()["groups"], json!([]));
     for id in ["/top", "/web/a", "/web/eu/b", "/web-x"] {
         let app = json!({"id": id, "cmd": "sleep 1"});
@@ -90,7 +90,7 @@ async fn apps_are_nested_in_groups_by_their_id_path() {
 
 #[tokio::test]
 async fn task_stats_are_embedded_on_request() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
     assert_eq!(
         get(&api, "/v2/apps?embed=apps.taskStats").await.json()["apps"][0]["taskStats"],
@@ -111,7 +111,7 @@ async fn task_stats_are_embedded_on_request() {
 #[tokio::test]
 async fn marathon_1_4_fields_are_added_when_enabled() {
     let settings = Settings { old_app_form: true, ..Settings::default() };
-    let (_cluster, api) = Cluster::start_with(settings, true, CancellationToken::new());
+    let (_cluster, api) = TestMarathon::start_with(settings, true, CancellationToken::new());
     let mut posted = nginx();
     posted["uris"] = json!(["http://files/a.tgz"]);
     let created = send(&api, "POST", "/v2/apps", Some(posted)).await.json();
@@ -141,7 +141,7 @@ async fn marathon_1_4_fields_are_added_when_enabled() {
 
 #[tokio::test]
 async fn info_leader_ping_and_metrics_describe_this_marathon() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let info = get(&api, "/v2/info").await.json();
     assert_eq!((&info["version"], &info["elected"]), (&json!("1.11.24"), &json!(true)));
     assert_eq!(info["frameworkId"], "f-0000");
@@ -157,7 +157,7 @@ async fn info_leader_ping_and_metrics_describe_this_marathon() {
 
 #[tokio::test]
 async fn a_trailing_slash_is_ignored() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     for path in ["apps", "tasks", "queue", "deployments", "info", "leader"] {
         let answers = (
             get(&api, &format!("/v2/{path}")).await.text,
@@ -170,7 +170,7 @@ async fn a_trailing_slash_is_ignored() {
 
 #[tokio::test]
 async fn an_event_stream_request_without_the_accept_header_gets_a_hint() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let (status, message) = get(&api, "/v2/events").await.error();
     assert_eq!(status, 405);
     assert!(message.ends_with("'Accept: text/event-stream'"), "{message}");
@@ -178,7 +178,7 @@ async fn an_event_stream_request_without_the_accept_header_gets_a_hint() {
 
 #[tokio::test]
 async fn errors_are_json_and_never_html() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     for (method, path, status, message) in [
         ("GET", "/v2/nope", 404, "URI not found: /v2/nope"),
         ("GET", "/nope", 404, "URI not found: /nope"),
@@ -207,7 +207,7 @@ async fn errors_are_json_and_never_html() {
 
 #[tokio::test]
 async fn a_standby_answers_that_it_does_not_know_the_leader() {
-    let api = Cluster::standby();
+    let api = TestMarathon::standby();
     for (method, path) in
         [("GET", "/v2/apps"), ("POST", "/v2/apps/a/restart"), ("GET", "/v2/tasks")]
     {
@@ -221,7 +221,7 @@ async fn a_standby_answers_that_it_does_not_know_the_leader() {
 
 #[tokio::test]
 async fn responses_can_be_pretty_printed_and_have_marathons_headers() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let answer = get(&api, "/v2/apps?pretty").await;
     assert_eq!(answer.text, "{\n  \"apps\": []\n}");
     assert_eq!(answer.header("cache-control"), "no-cache, no-store, must-revalidate");

@@ -7,7 +7,7 @@ use web::auth::{Caller, Identity, Role};
 
 use super::description::{document, example_path, routes};
 use super::streams::open;
-use super::{Cluster, accepted, get, send};
+use super::{TestMarathon, accepted, get, send};
 use crate::http::{Api, Backend as _, router};
 
 fn with_role(api: &Router, role: Role) -> Router {
@@ -72,7 +72,7 @@ async fn every_described_operation_respects_every_role() {
 #[tokio::test]
 async fn an_unlisted_route_is_for_operators_only() {
     let new = Router::new().route("/new", axum::routing::get(|| async { "new" }));
-    let api = router(Api::new(Cluster::leading().0, CancellationToken::new()), new);
+    let api = router(Api::new(TestMarathon::leading().0, CancellationToken::new()), new);
     for (role, status) in [(Role::Viewer, 403), (deployer("/"), 403), (Role::Operator, 200)] {
         expect(&with_role(&api, role), "GET /new", Value::Null, status).await;
     }
@@ -80,7 +80,7 @@ async fn an_unlisted_route_is_for_operators_only() {
 
 #[tokio::test]
 async fn a_deployer_neither_sees_nor_changes_the_rest_of_a_shared_deployment() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     let both = json!([app("/shop/web"), app("/bank/vault")]);
     let started = accepted(&api, "PUT", "/v2/apps", Some(both.clone())).await;
     let [id, version] = ["deploymentId", "version"].map(|name| started[name].as_str().unwrap());
@@ -123,7 +123,7 @@ async fn a_deployer_neither_sees_nor_changes_the_rest_of_a_shared_deployment() {
 
 #[tokio::test]
 async fn a_deployer_works_in_its_group_under_its_name_and_gets_its_events() {
-    let (_, api) = Cluster::leading();
+    let (_, api) = TestMarathon::leading();
     let dana = with_role(&api, deployer("/eu/shop"));
     let mut events = open(&dana, "/v2/events").await;
     expect(&api, "POST /v2/apps", app("/bank/vault"), 201).await;
@@ -147,7 +147,7 @@ async fn only_operators_may_define_apps_with_access_to_the_agent_host() {
         ("`pid`", json!({"container": {"docker": {"image": "x", "parameters": parameters}}})),
         ("`fetch`", json!({"container": {"docker": {"image": "x"}}, "uris": ["/data/a"]})),
     ] {
-        let (_, api) = Cluster::leading();
+        let (_, api) = TestMarathon::leading();
         let (dana, put) = (with_role(&api, deployer("/shop")), "PUT /v2/apps/shop/web?force=true");
         assert!(expect(&dana, put, definition.clone(), 403).await.contains(reason), "{reason}");
         expect(&api, put, definition, 201).await;
@@ -161,7 +161,7 @@ async fn only_operators_may_define_apps_with_access_to_the_agent_host() {
 #[tokio::test]
 async fn a_trusted_deployer_runs_commands_but_only_in_its_groups() {
     let settings = marathon_core::Settings { trusts_deployers: true, ..Default::default() };
-    let (_, api) = Cluster::start_with(settings, true, CancellationToken::new());
+    let (_, api) = TestMarathon::start_with(settings, true, CancellationToken::new());
     let dana = with_role(&api, deployer("/shop"));
     expect(&dana, "PUT /v2/apps/shop/web", json!({"cmd": "x"}), 201).await;
     expect(&dana, "PUT /v2/apps/bank/web", json!({"cmd": "x"}), 403).await;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use wire::secrets::{MAX_BYTES, PATH};
 
 use super::cluster::seal;
-use super::{Cluster, TestResponse, accepted, get, raw, send};
+use super::{TestMarathon, TestResponse, accepted, get, raw, send};
 use crate::http::Backend as _;
 use crate::secrets::fill_in;
 
@@ -24,7 +24,7 @@ fn app(instances: u32) -> Value {
 
 /// Returns the secret that Marathon sends to Mesos for a task that refers to `/team/db`. Marathon uses `key` to decrypt
 /// the stored secret.
-fn sent(cluster: &Cluster, key: u64) -> Secret {
+fn sent(cluster: &TestMarathon, key: u64) -> Secret {
     let variable = json!({"name": "DB", "secret": Secret::of_reference("/team/db".to_owned())});
     let task = json!({"name": "t", "task_id": {"value": "t"}, "agent_id": {"value": "a"},
         "command": {"environment": {"variables": [variable]}}});
@@ -37,7 +37,7 @@ fn sent(cluster: &Cluster, key: u64) -> Secret {
 
 #[tokio::test]
 async fn only_tasks_get_the_value_and_they_get_the_latest() {
-    let (cluster, router) = Cluster::leading();
+    let (cluster, router) = TestMarathon::leading();
     for value in ["first value", "second value"] {
         let answer = set(&router, DB, value).await.json();
         let time = answer["changed_at"].as_str().unwrap();
@@ -53,7 +53,7 @@ async fn only_tasks_get_the_value_and_they_get_the_latest() {
 
 #[tokio::test]
 async fn a_secret_must_exist_before_use_and_cannot_be_deleted_while_in_use() {
-    let (_, router) = Cluster::leading();
+    let (_, router) = TestMarathon::leading();
     let group = json!({"id": "/team", "apps": [app(0)]});
     for (path, body) in [("/v2/apps", app(0)), ("/v2/groups", group)] {
         let refused = send(&router, "POST", path, Some(body)).await;
@@ -72,7 +72,7 @@ async fn a_secret_must_exist_before_use_and_cannot_be_deleted_while_in_use() {
 
 #[tokio::test]
 async fn a_refused_request_keeps_the_value_and_a_restart_is_a_deployment() {
-    let (cluster, router) = Cluster::leading();
+    let (cluster, router) = TestMarathon::leading();
     set(&router, DB, "old").await;
     accepted(&router, "POST", "/v2/apps", Some(app(1))).await;
     let long = "x".repeat(MAX_BYTES + 1);

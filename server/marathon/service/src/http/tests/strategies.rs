@@ -4,13 +4,13 @@ use axum::Router;
 use model::TaskState;
 use serde_json::{Value, json};
 
-use super::{Cluster, accepted, column, get, send};
+use super::{TestMarathon, accepted, column, get, send};
 
 const APP: &str = "/v2/apps/shop/web";
 const STRATEGY: &str = "/ekiden/v1/strategies/shop/web";
 
 /// Starts an upgrade of two running instances, and returns the path of its deployment.
-async fn upgrade(cluster: &Cluster, api: &Router, strategy: Value) -> String {
+async fn upgrade(cluster: &TestMarathon, api: &Router, strategy: Value) -> String {
     accepted(api, "PUT", APP, Some(json!({"cmd": "old", "instances": 2}))).await;
     cluster.run_on("S1");
     accepted(api, "PUT", STRATEGY, Some(json!({"upgrade": strategy}))).await;
@@ -20,7 +20,7 @@ async fn upgrade(cluster: &Cluster, api: &Router, strategy: Value) -> String {
 
 #[tokio::test]
 async fn a_strategy_is_set_checked_and_reset() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     for method in ["GET", "PUT", "DELETE"] {
         assert_eq!(send(&api, method, STRATEGY, Some(json!({}))).await.status, 404, "{method}");
     }
@@ -48,7 +48,7 @@ async fn a_strategy_is_set_checked_and_reset() {
 
 #[tokio::test]
 async fn a_blue_green_upgrade_is_paused_resumed_and_promoted() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     let path = upgrade(&cluster, &api, json!({"type": "blue_green", "keep_seconds": 60})).await;
     let control = async |verb: &str| send(&api, "POST", &format!("{path}/{verb}"), None).await;
     assert_eq!(control("promote").await.status, 409, "nothing is ready yet");
@@ -70,7 +70,7 @@ async fn a_blue_green_upgrade_is_paused_resumed_and_promoted() {
 
 #[tokio::test]
 async fn a_failed_canary_is_recorded_with_its_reason() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     let path = upgrade(&cluster, &api, json!({"type": "canary", "steps": [{"share": 0.5}]})).await;
     cluster.report(&cluster.offer("S2")[0], "S2", TaskState::Failed);
     assert_eq!(get(&api, &path).await.status, 404);

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 use wire::marathon::Event;
 
-use super::{Cluster, nginx, send};
+use super::{TestMarathon, nginx, send};
 use crate::http::{Api, Backend, router};
 
 /// Opens the event stream.
@@ -43,7 +43,7 @@ impl Events {
 
 #[tokio::test]
 async fn a_reader_gets_its_own_attach_event_and_then_later_events() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let mut events = open(&api, "/v2/events").await;
     let (name, data) = events.next().await.unwrap();
     assert_eq!(
@@ -65,7 +65,7 @@ async fn a_reader_gets_its_own_attach_event_and_then_later_events() {
 
 #[tokio::test]
 async fn a_reader_may_choose_event_types() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let mut events =
         open(&api, "/v2/events?event_type=api_post_event&event_type=group_change_success").await;
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
@@ -80,7 +80,7 @@ async fn a_reader_may_choose_event_types() {
 
 #[tokio::test]
 async fn a_reader_that_filters_out_every_event_still_gets_heartbeats() {
-    let (cluster, _) = Cluster::leading();
+    let (cluster, _) = TestMarathon::leading();
     let mut api = Api::new(Arc::clone(&cluster) as Arc<dyn Backend>, CancellationToken::new());
     api.heartbeat = Duration::from_millis(100);
     let api = router(api, Router::new());
@@ -103,7 +103,7 @@ async fn a_reader_that_filters_out_every_event_still_gets_heartbeats() {
 
 #[tokio::test]
 async fn plans_include_original_and_target_except_in_the_light_format() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let mut heavy = open(&api, "/v2/events?event_type=deployment_info").await;
     let mut light = open(&api, "/v2/events?event_type=deployment_info&plan-format=light").await;
     send(&api, "POST", "/v2/apps", Some(nginx())).await;
@@ -117,7 +117,7 @@ async fn plans_include_original_and_target_except_in_the_light_format() {
 #[tokio::test]
 async fn detaching_is_announced_and_streams_end_when_the_process_stops() {
     let stop = CancellationToken::new();
-    let (cluster, api) = Cluster::start(true, stop.clone());
+    let (cluster, api) = TestMarathon::start(true, stop.clone());
     let mut first = open(&api, "/v2/events").await;
     first.next().await.unwrap();
     let mut second = open(&api, "/v2/events?event_type=event_stream_detached").await;
@@ -131,7 +131,7 @@ async fn detaching_is_announced_and_streams_end_when_the_process_stops() {
 
 #[tokio::test]
 async fn a_full_plan_nests_the_apps_that_change_and_no_others() {
-    let (_cluster, api) = Cluster::leading();
+    let (_cluster, api) = TestMarathon::leading();
     let app = |cmd: &str| Some(json!({"cmd": cmd, "instances": 0}));
     send(&api, "PUT", "/v2/apps/shop/db", app("db")).await;
     let before = send(&api, "PUT", "/v2/apps/shop/front/web", app("old")).await.json();
@@ -155,7 +155,7 @@ async fn a_full_plan_nests_the_apps_that_change_and_no_others() {
 #[tokio::test]
 async fn apps_in_events_have_marathon_1_4_fields_when_enabled() {
     let settings = marathon_core::Settings { old_app_form: true, ..Default::default() };
-    let (_cluster, api) = Cluster::start_with(settings, true, CancellationToken::new());
+    let (_cluster, api) = TestMarathon::start_with(settings, true, CancellationToken::new());
     let mut posts = open(&api, "/v2/events?event_type=api_post_event").await;
     let mut plans = open(&api, "/v2/events?event_type=deployment_info").await;
     send(&api, "POST", "/v2/apps", Some(nginx())).await;

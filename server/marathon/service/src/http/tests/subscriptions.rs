@@ -7,17 +7,17 @@ use futures_util::FutureExt as _;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::{Cluster, TestResponse, get, send};
+use super::{TestMarathon, TestResponse, get, send};
 use crate::MarathonConfig;
 use crate::http::Backend as _;
 
 const FIXED: &str = "http://fixed.example";
 
-fn enabled() -> (Arc<Cluster>, Router) {
+fn enabled() -> (Arc<TestMarathon>, Router) {
     let mut config = MarathonConfig::new("10.0.0.1", 8080);
     config.webhooks.allows_subscriptions = true;
     config.webhooks.fixed = vec![FIXED.parse().unwrap()];
-    Cluster::configured(config, true, CancellationToken::new())
+    TestMarathon::configured(config, true, CancellationToken::new())
 }
 
 async fn send_callback(api: &Router, method: &str, url: &str) -> TestResponse {
@@ -64,6 +64,6 @@ async fn bad_urls_and_too_many_are_refused() {
 
 #[tokio::test]
 async fn subscriptions_need_their_flag() {
-    let (status, message) = send_callback(&Cluster::leading().1, "POST", FIXED).await.error();
+    let (status, message) = send_callback(&TestMarathon::leading().1, "POST", FIXED).await.error();
     assert!(status == 400 && message.contains("--event_subscriber"), "{status}: {message}");
 }

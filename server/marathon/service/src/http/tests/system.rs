@@ -6,12 +6,12 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
-use super::{Cluster, get, send};
+use super::{TestMarathon, get, send};
 use crate::http::{Api, router};
 
 #[tokio::test]
 async fn metrics_have_marathons_names_in_json_and_prometheus_format() {
-    let (cluster, api) = Cluster::leading();
+    let (cluster, api) = TestMarathon::leading();
     send(&api, "PUT", "/v2/apps/shop/web", Some(json!({"cmd": "x"}))).await;
     cluster.run_on("S1");
     get(&api, "/nope").await;
@@ -45,7 +45,7 @@ async fn metrics_have_marathons_names_in_json_and_prometheus_format() {
 #[tokio::test]
 async fn a_log_level_is_changed_and_bad_changes_name_their_field() {
     let (_layer, levels) = Levels::of(&EnvFilter::new("info"));
-    let mut api = Api::new(Cluster::leading().0, CancellationToken::new());
+    let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
     api.levels = Some(levels);
     let api = router(api, Router::new());
     let change = json!({"level": "debug", "logger": "mesosphere.marathon", "durationSeconds": 60});

@@ -6,7 +6,7 @@ use proto::mesos::v1::allocator::inverse_offer_status::Status;
 
 use super::*;
 
-fn statuses(cluster: &Cluster) -> Vec<Status> {
+fn statuses(cluster: &TestMaster) -> Vec<Status> {
     let status = cluster.master.snapshot().maintenance_status();
     status.draining_machines[0].statuses.iter().map(|answer| answer.status()).collect()
 }

@@ -3,11 +3,11 @@ use proto::link::master_frame;
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::scheduler::{Call, call};
 
-use crate::fixture::{Cluster, cluster, frames, task, uuid};
+use crate::fixture::{TestMaster, cluster, frames, task, uuid};
 
 const TOTAL: &str = "cpus:4;mem:1000";
 
-fn acknowledge(cluster: &mut Cluster, agent: &str, id: &str, n: u8) -> Vec<crate::Effect> {
+fn acknowledge(cluster: &mut TestMaster, agent: &str, id: &str, n: u8) -> Vec<crate::Effect> {
     let acknowledge = call::Acknowledge {
         agent_id: pb::AgentId { value: agent.into() },
         task_id: pb::TaskId { value: id.into() },

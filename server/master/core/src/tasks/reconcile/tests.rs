@@ -5,11 +5,11 @@ use proto::mesos::v1::scheduler::Call;
 use proto::mesos::v1::scheduler::call::{self, reconcile};
 use proto::mesos::v1::task_status::{Reason, Source};
 
-use crate::fixture::{Cluster, cluster, framework_info, sent_updates, task, updates};
+use crate::fixture::{TestMaster, cluster, framework_info, sent_updates, task, updates};
 
 const TOTAL: &str = "cpus:4;mem:1000";
 
-fn reconcile(cluster: &mut Cluster, tasks: &[(&str, Option<&str>)]) -> Vec<crate::Effect> {
+fn reconcile(cluster: &mut TestMaster, tasks: &[(&str, Option<&str>)]) -> Vec<crate::Effect> {
     let tasks = tasks.iter().map(|(id, agent)| reconcile::Task {
         task_id: pb::TaskId { value: (*id).into() },
         agent_id: agent.map(|agent| pb::AgentId { value: agent.into() }),

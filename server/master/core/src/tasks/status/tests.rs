@@ -23,7 +23,7 @@ fn an_update_is_forwarded_unchanged() {
 #[test]
 fn launch_progress_is_sent_only_to_frameworks_that_opt_in() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
-    let launch = |cluster: &mut crate::fixture::Cluster, id: &str, n: u8| {
+    let launch = |cluster: &mut crate::fixture::TestMaster, id: &str, n: u8| {
         cluster.wait_with_pongs(crate::LinkId(0), 6);
         let offer = cluster.offer_on("m-S0");
         cluster.accept(&[offer], &[task(id, "cpus:1")]);

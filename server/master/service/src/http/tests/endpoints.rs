@@ -6,7 +6,7 @@ use super::operator::{assert_golden, machines, run_task, window};
 use super::*;
 
 /// Starts a leader with one agent, whose resources are all offered to one framework.
-async fn offering() -> (Cluster, String, (Agent, Events)) {
+async fn offering() -> (TestService, String, (Agent, Events)) {
     let cluster = cluster().await;
     let agent = cluster.agent().await;
     let (stream, events) = cluster.subscribe(JSON).await;

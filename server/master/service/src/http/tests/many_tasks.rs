@@ -28,7 +28,7 @@ fn reregistration(agent: &pb::AgentId, description: link::AgentDescription) -> A
 }
 
 /// Registers an agent, subscribes a framework, and then re-registers the agent with its tasks.
-async fn with_tasks(cluster: &Cluster) -> (Agent, String, Events) {
+async fn with_tasks(cluster: &TestService) -> (Agent, String, Events) {
     let _first = cluster.agent().await;
     let (stream, mut events) = cluster.subscribe(PROTOBUF).await;
     events.next().await.subscribed.unwrap();

@@ -16,7 +16,7 @@ fn post(media: &str) -> request::Builder {
         .header(header::ACCEPT, media)
 }
 
-async fn send_call(cluster: &Cluster, media: &str, call: &Value) -> Response {
+async fn send_call(cluster: &TestService, media: &str, call: &Value) -> Response {
     let encoded = if media == JSON {
         call.to_string().into_bytes()
     } else {
@@ -25,7 +25,7 @@ async fn send_call(cluster: &Cluster, media: &str, call: &Value) -> Response {
     cluster.send(post(media), encoded).await
 }
 
-async fn subscribe(cluster: &Cluster, media: &str) -> Events {
+async fn subscribe(cluster: &TestService, media: &str) -> Events {
     let response = send_call(cluster, media, &json!({"type": "SUBSCRIBE"})).await;
     assert_eq!(response.headers()[header::CONTENT_TYPE], media);
     Events { body: response.into_body(), decoder: Decoder::new(1 << 20), is_json: media == JSON }
@@ -33,7 +33,7 @@ async fn subscribe(cluster: &Cluster, media: &str) -> Events {
 
 /// Runs a task that uses all of an agent's resources, so that the master makes no further offers. Returns the open
 /// connections.
-pub(super) async fn run_task(cluster: &Cluster) -> (Agent, Events) {
+pub(super) async fn run_task(cluster: &TestService) -> (Agent, Events) {
     let mut agent = cluster.agent().await;
     let (stream, mut events) = cluster.subscribe(JSON).await;
     let offer = loop {
@@ -136,7 +136,7 @@ pub(super) fn assert_golden(name: &str, media: &str, mut actual: Vec<Value>) {
 }
 
 /// Sends the sample call of type `name`, and returns the call together with the response.
-async fn exchange(cluster: &Cluster, media: &str, name: &str) -> Value {
+async fn exchange(cluster: &TestService, media: &str, name: &str) -> Value {
     let call = sample(name);
     let response = send_call(cluster, media, &call).await;
     let status = response.status().as_u16();
@@ -275,7 +275,7 @@ async fn bad_calls_are_refused_with_the_reason() {
         assert!(answer.0 == status && answer.1.contains(reason), "{call}: {answer:?}");
     }
     assert_eq!(cluster.get("/api/v1").await.headers()[header::ALLOW], "POST");
-    let html = Cluster::call(None).uri("/api/v1").header(header::ACCEPT, "text/html");
+    let html = TestService::call(None).uri("/api/v1").header(header::ACCEPT, "text/html");
     assert_eq!(status_and_text(cluster.send(html, teardown).await).await.0, 406);
 }
 

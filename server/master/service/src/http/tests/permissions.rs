@@ -9,17 +9,17 @@ use web::auth::{Caller, Identity, Role};
 
 use super::*;
 
-async fn request_as(cluster: &Cluster, caller: &Caller, target: &str) -> Response {
+async fn request_as(cluster: &TestService, caller: &Caller, target: &str) -> Response {
     cluster.router.clone().oneshot(samples::request(caller, target)).await.unwrap()
 }
 
 async fn scheduler_call(
-    cluster: &Cluster,
+    cluster: &TestService,
     caller: &Caller,
     stream: Option<&str>,
     call: &Value,
 ) -> Response {
-    let request = Cluster::call(stream).header(header::ACCEPT, JSON).extension(caller.clone());
+    let request = TestService::call(stream).header(header::ACCEPT, JSON).extension(caller.clone());
     cluster.send(request, call.to_string()).await
 }
 
@@ -28,7 +28,7 @@ fn events_of(response: Response) -> Events {
 }
 
 /// Launches one task per (id, user) pair, in a framework whose user is root. Returns the open connections.
-async fn launch(cluster: &Cluster, caller: &Caller, tasks: &[(&str, &str)]) -> (Agent, Events) {
+async fn launch(cluster: &TestService, caller: &Caller, tasks: &[(&str, &str)]) -> (Agent, Events) {
     let agent = cluster.agent().await;
     let (stream, mut events) = cluster.subscribe(JSON).await;
     let offer = loop {

@@ -12,18 +12,18 @@ const ADD: &str = "/ekiden/v1/maintenance/add";
 const CANCEL: &str = "/ekiden/v1/maintenance/cancel";
 const CANCEL_DRAIN: &str = "/ekiden/v1/drain/cancel";
 
-async fn change_as(cluster: &Cluster, caller: Caller, path: &str, body: &Value) -> Response {
+async fn change_as(cluster: &TestService, caller: Caller, path: &str, body: &Value) -> Response {
     let request = if path == "/weights" { Request::put(path) } else { Request::post(path) };
     cluster
         .send(request.header(header::CONTENT_TYPE, JSON).extension(caller), body.to_string())
         .await
 }
 
-async fn change(cluster: &Cluster, path: &str, body: &Value) -> (u16, String) {
+async fn change(cluster: &TestService, path: &str, body: &Value) -> (u16, String) {
     status_and_text(change_as(cluster, Caller::default(), path, body).await).await
 }
 
-async fn succeed(cluster: &Cluster, path: &str, body: &Value) {
+async fn succeed(cluster: &TestService, path: &str, body: &Value) {
     assert_eq!(change(cluster, path, body).await, (200, String::new()), "{path}");
 }
 

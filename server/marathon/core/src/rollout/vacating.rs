@@ -1,5 +1,5 @@
 //! Decides how to move instances off agents that are being vacated. The logic keeps no state, so an interrupted
-//! evacuation can resume at any point.
+//! move can resume at any point.
 
 use super::{NextActions, capacity_for};
 use crate::instance::{Condition, Goal, Instance};
@@ -12,7 +12,7 @@ use crate::run_spec::VersionedRunSpec;
 /// replacement (as it would in an upgrade). A serving instance therefore keeps running until its replacement is ready.
 /// The exception is when the upgrade strategy allows no extra instance. In that case, up to `max_stopped_early`
 /// instances are stopped first.
-pub(crate) fn evacuate(
+pub(crate) fn vacate(
     definition: &VersionedRunSpec,
     wanted: usize,
     instances: &[&Instance],

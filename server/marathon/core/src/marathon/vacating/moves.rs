@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use model::InstanceId;
 
-use super::Marathon;
 use crate::deployment::{ActionKind, Intent};
 use crate::instance::Instance;
+use crate::marathon::Marathon;
 use crate::rollout::{self, Mix, NextActions};
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::{Departure, Instances};
@@ -17,7 +17,7 @@ const KEPT_DEPARTURES: usize = 30;
 impl Marathon {
     /// What a deployment action should do next when some instances have to move off agents that are being vacated.
     /// Returns `None` if no instance has to move.
-    pub(super) fn evacuate(
+    pub(in crate::marathon) fn vacate(
         &self,
         kind: ActionKind,
         target: &VersionedRunSpec,
@@ -26,29 +26,29 @@ impl Marathon {
         if kind == ActionKind::Restart && observed.values().any(|it| is_old(it, target)) {
             return Some(self.upgrade_displaced_first(target, &observed));
         }
-        Some(self.evacuate_part(target, target.spec.instances() as usize, &observed, |_| true))
+        Some(self.vacate_part(target, target.spec.instances() as usize, &observed, |_| true))
     }
 
     /// Moves instances off agents that are being vacated. Used while a deployment's action for the app is on hold. The
     /// replacement instances use the definition that the app had before the deployment.
-    pub(super) fn evacuate_held(&self, intent: &Intent) -> Option<NextActions> {
+    pub(in crate::marathon) fn vacate_held(&self, intent: &Intent) -> Option<NextActions> {
         let (original, target) = (intent.original.as_ref()?, intent.target.as_ref()?);
         let observed = self.observe_displaced(target)?;
         let wanted = original.spec.instances().min(target.spec.instances()) as usize;
-        let next = self.evacuate_part(target, wanted, &observed, |_| true);
+        let next = self.vacate_part(target, wanted, &observed, |_| true);
         Some(NextActions { schedule: 0, schedule_old: next.schedule, is_done: false, ..next })
     }
 
     /// Returns the next actions for moving instances off their agents during a staged upgrade. Old and new instances
     /// are moved separately, so that the ratio between them is preserved.
-    pub(super) fn evacuate_stage(
+    pub(in crate::marathon) fn vacate_stage(
         &self,
         target: &VersionedRunSpec,
         mix: Mix,
     ) -> Option<NextActions> {
         let observed = self.observe_displaced(target)?;
-        let old = self.evacuate_part(target, mix.old, &observed, |it| is_old(it, target));
-        let new = self.evacuate_part(target, mix.new, &observed, |it| !is_old(it, target));
+        let old = self.vacate_part(target, mix.old, &observed, |it| is_old(it, target));
+        let new = self.vacate_part(target, mix.new, &observed, |it| !is_old(it, target));
         Some(NextActions {
             decommission: [old.decommission, new.decommission].concat(),
             schedule: new.schedule,
@@ -66,7 +66,7 @@ impl Marathon {
         must_move.then(|| self.observe(app))
     }
 
-    fn evacuate_part(
+    fn vacate_part(
         &self,
         target: &VersionedRunSpec,
         wanted: usize,
@@ -76,7 +76,7 @@ impl Marathon {
         let all = || observed.values().map(|instance| &**instance);
         let part: Vec<&Instance> = all().filter(|it| is_included(it)).collect();
         let spare = rollout::spare(target, all());
-        rollout::evacuate(target, wanted, &part, spare, |it| self.vacating.displaces(it))
+        rollout::vacate(target, wanted, &part, spare, |it| self.vacating.displaces(it))
     }
 
     /// Continues a rolling upgrade. Old instances on agents that are being vacated are replaced before any other old
@@ -103,7 +103,7 @@ impl Marathon {
     }
 
     /// If the instance is being stopped to vacate its agent, records the move so that operators can see it.
-    pub(super) fn note_departure(&mut self, id: &InstanceId) {
+    pub(in crate::marathon) fn note_departure(&mut self, id: &InstanceId) {
         let displaced =
             self.instance(id).filter(|it| it.is_wanted() && self.vacating.displaces(it));
         let Some(Instance { app, task: Some(task), .. }) = displaced.map(|it| (**it).clone())

@@ -6,7 +6,7 @@ use crate::backend::ConsoleError;
 
 /// Why a change was rejected.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Refusal {
+pub struct FailedChange {
     /// HTTP status; 0 if there was no response.
     pub status: u16,
     /// A message for the user.
@@ -17,7 +17,7 @@ pub struct Refusal {
     pub locked_by: Vec<String>,
 }
 
-impl Refusal {
+impl FailedChange {
     /// Parses an error response.
     pub fn from_body(status: u16, body: &str) -> Self {
         let Ok(error) = serde_json::from_str::<ErrorBody>(body) else {
@@ -62,8 +62,8 @@ impl Refusal {
     }
 }
 
-impl From<Refusal> for ConsoleError {
-    fn from(Refusal { status, message, .. }: Refusal) -> Self {
+impl From<FailedChange> for ConsoleError {
+    fn from(FailedChange { status, message, .. }: FailedChange) -> Self {
         if status == 403 {
             Self::Forbidden { message }
         } else {

@@ -8,7 +8,7 @@ use super::Message;
 
 /// Why a definition is refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum InvalidDefinition {
     /// The request has no body.
     #[error("the request body is empty")]
     Empty,
@@ -23,7 +23,7 @@ pub enum Refusal {
     Invalid(Violations),
 }
 
-impl Refusal {
+impl InvalidDefinition {
     /// The HTTP status.
     pub fn status(&self) -> u16 {
         match self {
@@ -125,12 +125,12 @@ impl Violations {
         &self.0
     }
 
-    pub(super) fn or_schema(self) -> Result<(), Refusal> {
-        if self.is_empty() { Ok(()) } else { Err(Refusal::Schema(self)) }
+    pub(super) fn or_schema(self) -> Result<(), InvalidDefinition> {
+        if self.is_empty() { Ok(()) } else { Err(InvalidDefinition::Schema(self)) }
     }
 
-    pub(super) fn or_invalid(self) -> Result<(), Refusal> {
-        if self.is_empty() { Ok(()) } else { Err(Refusal::Invalid(self)) }
+    pub(super) fn or_invalid(self) -> Result<(), InvalidDefinition> {
+        if self.is_empty() { Ok(()) } else { Err(InvalidDefinition::Invalid(self)) }
     }
 }
 
