@@ -84,12 +84,12 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
         max_processes: None,
         limits_cpu: false,
         executor_environment: Vec::new(),
-        sandbox_mount: Settings::SANDBOX_MOUNT.to_owned(),
-        kill_grace: Settings::KILL_GRACE,
+        sandbox_mount: "/mnt/mesos/sandbox".to_owned(),
+        kill_grace: Duration::from_secs(5),
         docker_stop_timeout: Duration::ZERO,
         container_dns: Vec::new(),
-        remove_delay: Settings::REMOVE_DELAY,
-        max_completed_tasks: Settings::MAX_COMPLETED_TASKS,
+        remove_delay: Duration::from_secs(6 * 3_600),
+        max_completed_tasks: 150,
     }
 }
 

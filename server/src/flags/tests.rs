@@ -157,9 +157,9 @@ fn flag_defaults_match_the_defaults_of_the_cores() {
     node.mesos.set_core(&mut core);
     assert_eq!(format!("{core:?}"), default);
     let agent = Start::with(&["--master=127.0.0.1:5050"]).agent();
-    assert_eq!(agent.max_processes_per_task, agent_core::Settings::MAX_PROCESSES);
-    assert_eq!(agent.sandbox_directory.value.0, agent_core::Settings::SANDBOX_MOUNT);
-    assert_eq!(agent.executor_shutdown_grace_period.0, agent_core::Settings::KILL_GRACE);
+    assert_eq!(agent.max_processes_per_task, 4_096);
+    assert_eq!(agent.sandbox_directory.value.0, "/mnt/mesos/sandbox");
+    assert_eq!(agent.executor_shutdown_grace_period.0, Duration::from_secs(5));
     assert!(agent.warnings().is_empty());
 }
 

@@ -52,17 +52,6 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Default of [`Settings::kill_grace`].
-    pub const KILL_GRACE: Duration = Duration::from_secs(5);
-    /// Default of [`Settings::remove_delay`].
-    pub const REMOVE_DELAY: Duration = Duration::from_secs(6 * 3_600);
-    /// Default of [`Settings::max_completed_tasks`].
-    pub const MAX_COMPLETED_TASKS: usize = 150;
-    /// Default of [`Settings::max_processes`].
-    pub const MAX_PROCESSES: u64 = 4_096;
-    /// Default of [`Settings::sandbox_mount`].
-    pub const SANDBOX_MOUNT: &'static str = "/mnt/mesos/sandbox";
-
     /// Grace period for killing a task when neither the kill request nor the task specifies one.
     ///
     /// Compat: as in Mesos, a command task gets three seconds, regardless of the agent's flags.

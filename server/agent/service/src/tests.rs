@@ -18,7 +18,6 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use agent_core::Settings;
 use axum::Router;
 use axum::body::Body;
 use axum::http::{Request, StatusCode};
@@ -104,12 +103,12 @@ fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
         login: Default::default(),
         callers: web::auth::MasterCheck::new(folder.path()),
         output_limits: [None; 2],
-        remove_delay: Settings::REMOVE_DELAY,
-        kill_grace: Settings::KILL_GRACE,
+        remove_delay: Duration::from_secs(6 * 3_600),
+        kill_grace: Duration::from_secs(5),
         docker_stop_timeout: Duration::ZERO,
-        sandbox_mount: Settings::SANDBOX_MOUNT.to_owned(),
+        sandbox_mount: "/mnt/mesos/sandbox".to_owned(),
         container_dns: Vec::new(),
-        max_completed_tasks: Settings::MAX_COMPLETED_TASKS,
+        max_completed_tasks: 150,
         retention: Retention {
             delay: Duration::from_secs(604_800),
             disk_headroom: 0.1,

@@ -263,7 +263,7 @@ fn limits_cap_a_command_and_must_not_be_below_its_requests() {
 
 #[test]
 fn the_process_limit_is_set_and_reported_when_it_is_hit() {
-    assert_eq!(spec(&shell_task("t")).max_processes, Some(Settings::MAX_PROCESSES));
+    assert_eq!(spec(&shell_task("t")).max_processes, Some(4_096));
     let end = Box::new(ProcessExit::Exited(2));
     let change = ending(&ProcessExit::OutOfProcesses { end, limit: 64, refused: 3 }, false);
     assert_eq!(change.state, TaskState::Failed);
