@@ -107,7 +107,8 @@ async fn marathons_unmodified_python_library_parses_every_response() -> Result<(
 /// Exercises pymesos' operator drivers. Also sends the same requests as mesos_exporter, the classic web UI and the
 /// `mesos` command line.
 #[tokio::test]
-async fn mesos_operator_tools_get_the_responses_they_expect() -> Result<()> {
+async fn pymesos_and_imitations_of_other_operator_tools_get_the_responses_they_expect() -> Result<()>
+{
     let client = Client::install("pymesos", "operator_tools.py").await?;
     let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
     client.run(&[&cluster.network().address(1).to_string()]).await.map(drop)

@@ -199,7 +199,7 @@ async fn labels_route_requests_and_failures_stay_contained() -> Result<()> {
     let mut balancer =
         Balancer::start(&cluster, 100, &[&masters, &format!("--ip={ip},::1")]).await?;
     Box::pin(async {
-        same_backends_as_marathon_lb(&cluster, &balancer).await?;
+        same_backends_as_an_imitation_of_marathon_lb(&cluster, &balancer).await?;
         routing(&cluster, &balancer).await?;
         Box::pin(guarded_apps(&cluster, &balancer)).await?;
         bad_apps(&cluster, &balancer).await?;
@@ -209,7 +209,11 @@ async fn labels_route_requests_and_failures_stay_contained() -> Result<()> {
     .with_context(|| balancer.log())
 }
 
-async fn same_backends_as_marathon_lb(cluster: &Cluster, balancer: &Balancer) -> Result<()> {
+/// Runs the real marathon-lb only if `MARATHON_LB_CHECKOUT` names it.
+async fn same_backends_as_an_imitation_of_marathon_lb(
+    cluster: &Cluster,
+    balancer: &Balancer,
+) -> Result<()> {
     let mut python = script("marathon_lb_backends.py");
     python
         .args([cluster.marathon(""), balancer.url(9090, "")])
