@@ -4,6 +4,7 @@ mod table;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use clap::CommandFactory as _;
 use tempfile::TempDir;
@@ -136,7 +137,8 @@ fn flag_names_are_unique_and_every_flag_has_help_text() {
 
 #[test]
 fn the_packaged_settings_configure_a_local_only_master_and_agent() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("packaging/root").display().to_string();
+    let root =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../packaging/root").display().to_string();
     let variables = vec![("EKIDEN_CONFIG_ROOT".to_owned(), root)];
     let sources = Sources { args: Vec::new(), variables };
     let master = *master(&sources).unwrap().flags;
@@ -373,7 +375,7 @@ fn a_file_with_a_negated_name_turns_a_switch_off_unless_it_says_false() {
 /// The startup configuration of one of the deployment guide's machines. The files are exactly as printed in the guide.
 fn guide(machine: &str) -> Start {
     let root = tempfile::tempdir().unwrap();
-    let printed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../end2end/fixtures/guide");
+    let printed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../end2end/fixtures/guide");
     copy(&printed.join(machine), root.path());
     Start { root: Some(root), ..Start::default() }
 }
@@ -523,7 +525,7 @@ fn help_names_every_flag() {
 /// Regenerates the page if `EKIDEN_BLESS=1` is set.
 #[test]
 fn the_manuals_page_matches_the_flag_table() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/flags.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/flags.md");
     let page = help::manual(&[&MASTER, &AGENT]);
     if std::env::var_os("EKIDEN_BLESS").is_some() {
         fs::create_dir_all(path.parent().unwrap()).unwrap();

@@ -12,6 +12,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::{ConnectInfo, Request};
 use axum::response::{IntoResponse as _, Response};
+use futures_util::future::BoxFuture;
 use http::{HeaderValue, StatusCode};
 use hyper::body::Incoming;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -82,12 +83,17 @@ pub fn open(address: SocketAddr) -> std::io::Result<TcpListener> {
 }
 
 /// Serves `site` on `listener` until `stop` is cancelled.
-pub async fn serve(
+pub fn serve(
     listener: TcpListener,
     site: Site,
     tracker: TaskTracker,
     stop: CancellationToken,
-) {
+) -> BoxFuture<'static, ()> {
+    // The code of an `async fn` is compiled in every crate that awaits it. Boxed, the HTTP server is compiled only here.
+    Box::pin(accept(listener, site, tracker, stop))
+}
+
+async fn accept(listener: TcpListener, site: Site, tracker: TaskTracker, stop: CancellationToken) {
     let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     loop {
         let permit = tokio::select! {

@@ -40,8 +40,8 @@ enum Target {
     Example,
     /// Code that is in no test program: a build script, or code for the browser.
     Untested,
-    Library,
-    Program,
+    /// A library or a program.
+    Shipped,
 }
 
 impl Target {
@@ -58,10 +58,8 @@ impl Target {
             Self::Example
         } else if name.starts_with("build_script_") || is_for_browsers {
             Self::Untested
-        } else if value(arguments, "--crate-type") == Some("bin") {
-            Self::Program
         } else {
-            Self::Library
+            Self::Shipped
         }
     }
 }
@@ -91,23 +89,20 @@ fn commands(line: &[String]) -> Vec<Command> {
         Target::Example => {
             vec![clippy(&without(arguments, &["--emit="]), &["--emit=dep-info,metadata"])]
         }
-        Target::Library => vec![strict(&[rustc], arguments, &[]), rustdoc(arguments, &[])],
-        Target::Program => {
-            let private = ["--document-private-items", "--allow=rustdoc::private-intra-doc-links"];
-            vec![strict(&[rustc], arguments, &[]), rustdoc(arguments, &private)]
-        }
+        Target::Shipped => vec![strict(&[rustc], arguments, &[]), rustdoc(arguments)],
     }
 }
 
 /// Documents the target into a folder of its own beside cargo's output, for the sake of rustdoc's warnings.
-fn rustdoc(arguments: &[String], more: &[&str]) -> Command {
+fn rustdoc(arguments: &[String]) -> Command {
     let mut arguments = without(arguments, &["--emit=", "--json="]);
     let name = value(&arguments, "--crate-name").unwrap_or_default().to_owned();
     if let Some(at) = arguments.iter().position(|argument| argument == "--out-dir") {
         arguments[at + 1] += &format!("/../doc/{name}");
     }
     let mut rustdoc = Command::new("rustdoc");
-    rustdoc.args(arguments).arg("--deny=warnings").args(more);
+    rustdoc.args(arguments).args(["--deny=warnings", "--document-private-items"]);
+    rustdoc.arg("--allow=rustdoc::private-intra-doc-links");
     rustdoc
 }
 

@@ -96,8 +96,11 @@ fn steps(run: &Run<'_>) -> Result<()> {
         python::lints(workspace).iter().try_for_each(|lint| run.execute(lint))
     })?;
     let ((), wasm) = side_by_side(
-        // With a test among the targets, the libraries get the features that the tests need.
-        || run.step("libraries", || build(run, &["--lib", "--bin", "bundle", "--test", "it"])),
+        || {
+            run.step("libraries and tests", || {
+                build(run, &["--lib", "--bin", "bundle", "--tests", "--examples"])
+            })
+        },
         || {
             run.step("images, kernel and clients", || test_materials(workspace))?;
             run.step("browser code", || {
@@ -111,8 +114,8 @@ fn steps(run: &Run<'_>) -> Result<()> {
         let bundler = Command::new(workspace.program(Profile::Dev, "bundle"));
         run.execute(&web::bundle(workspace, Profile::Dev, bundler, &wasm))
     })?;
-    let programs = run.step("server and unit tests", || {
-        build(run, &["--bins", "--tests", "--examples"])?;
+    let programs = run.step("programs", || {
+        build(run, &["--bins"])?;
         list_test_programs(run)
     })?;
     let tests = |profile| {
@@ -183,7 +186,7 @@ fn list_test_programs(run: &Run<'_>) -> Result<PathBuf> {
     let path = run.workspace.target().join("test-binaries.json");
     let file = File::create(&path).map_err(|error| Failure::file("create", &path, &error))?;
     let mut list = run.workspace.cargo();
-    list.args(["nextest", "list", "--bins", "--tests"]).args(WORKSPACE);
+    list.args(["nextest", "list", "--tests"]).args(WORKSPACE);
     list.args(["--list-type", "binaries-only", "--message-format", "json"]);
     run.execute_into(&list, file).map(|()| path)
 }

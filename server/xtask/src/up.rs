@@ -177,11 +177,7 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
 fn compile_side_by_side(workspace: &Workspace, profile: Profile) -> Result<()> {
     let mut libraries = workspace.cargo();
     libraries.args(["build", "--lib", "--profile", profile.name()]);
-    // The `ekiden` package has no library target, but is listed anyway. Listing it makes cargo build the other crates
-    // with the features that `ekiden` needs.
-    for package in ["ekiden", "app", "containerizer", "coordination", "marathon-core", "store"] {
-        libraries.args(["--package", package]);
-    }
+    libraries.args(["--package", "program"]);
     // Two progress bars would overwrite each other.
     let quietly = |cargo: &mut Command| execute(cargo.arg("--quiet"));
     side_by_side(|| execute(&mut libraries), || web::compile(workspace, profile, &quietly))

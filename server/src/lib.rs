@@ -18,6 +18,7 @@ use std::process::ExitCode;
 use clap::Parser as _;
 use host::log::LogConfig;
 use net::tls::Role;
+use web::build_info::Build;
 
 use crate::flags::{
     AgentFlags, Cli, Command, LocalFlags, MarathonNode, MasterNode, Read, Sources, Stop,
@@ -39,16 +40,23 @@ enum Task {
     Local(LocalFlags),
 }
 
-include!(concat!(env!("OUT_DIR"), "/bundle.rs"));
+/// What the build script of `ekiden` has put into the program.
+#[derive(Debug, Clone, Copy)]
+pub struct Embedded {
+    /// Time of the build, in milliseconds since 1970.
+    pub built_ms: &'static str,
+    /// The user who ran the build; empty if unknown.
+    pub built_by: &'static str,
+    /// The commit; empty if unknown.
+    pub git_sha: &'static str,
+    /// The files that browsers load, by name.
+    pub bundle: &'static [(&'static str, &'static [u8])],
+}
 
-fn main() -> ExitCode {
-    web::build_info::Build::parse(
-        env!("EKIDEN_BUILT_MS"),
-        env!("EKIDEN_BUILT_BY"),
-        env!("EKIDEN_GIT_SHA"),
-    )
-    .install();
-    console::assets::embed(FILES);
+/// Runs the program with the arguments of this process.
+pub fn main(embedded: Embedded) -> ExitCode {
+    Build::parse(embedded.built_ms, embedded.built_by, embedded.git_sha).install();
+    console::assets::embed(embedded.bundle);
     let args = match with_subcommand(std::env::args_os().collect()) {
         Ok(args) => args,
         Err(stop) => return finish(stop),
