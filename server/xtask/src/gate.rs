@@ -51,7 +51,7 @@ const PACKAGES: [&str; 15] = [
 /// Cargo arguments that select all packages that are built for the host machine. `frontend` is excluded because it is
 /// built for wasm. Every command selects all of them, because another selection has other features, and so compiles
 /// the dependencies again.
-const WORKSPACE: [&str; 3] = ["--workspace", "--exclude", "frontend"];
+pub(crate) const WORKSPACE: [&str; 3] = ["--workspace", "--exclude", "frontend"];
 
 /// Lets rustc's allocator use huge pages, which spares it three of four page faults.
 const HUGE_PAGES: (&str, &str) = ("MALLOC_CONF", "thp:always,metadata_thp:always");

@@ -14,6 +14,7 @@ use std::process::ExitCode;
 mod bench;
 mod command;
 mod compiler;
+mod crates;
 mod engine;
 mod failure;
 mod fix;

@@ -5,8 +5,10 @@
 
 use std::{fs, process::Command};
 
-use crate::{Failure, Result, Workspace, command::capture};
+use crate::{Failure, Result, Workspace, command::capture, crates::Crate};
 
+mod features;
+mod house;
 mod layout;
 mod purity;
 mod references;
@@ -26,7 +28,7 @@ impl File {
         std::str::from_utf8(&self.bytes).ok().filter(|text| !text.contains('\0'))
     }
 
-    fn is_rust(&self) -> bool {
+    pub(crate) fn is_rust(&self) -> bool {
         self.path.ends_with(".rs")
     }
 
@@ -57,7 +59,7 @@ pub(crate) enum Finding {
 pub(crate) fn run(workspace: &Workspace) -> Result<()> {
     let files = read(workspace)?;
     let mut violations = 0_usize;
-    for finding in check(&files) {
+    for finding in check(&files).into_iter().chain(features::check(workspace)?) {
         match finding {
             Finding::Warning(message) => println!("warning: {message}"),
             Finding::Violation(message) => {
@@ -86,14 +88,16 @@ fn check(files: &[File]) -> Vec<Finding> {
             findings.extend(purity::source(file));
             findings.extend(tasks::bare_spawns(file));
         }
-        findings.extend(purity::manifest(file));
     }
+    findings.extend(Crate::all(files).into_iter().flat_map(purity::manifest));
+    findings.extend(house::check(files));
     findings.extend(layout::top_level(files));
     findings.extend(references::check(files));
     findings
 }
 
-fn read(workspace: &Workspace) -> Result<Vec<File>> {
+/// The files that git tracks or would add.
+pub(crate) fn read(workspace: &Workspace) -> Result<Vec<File>> {
     let listed = capture(Command::new("git").current_dir(workspace.root()).args([
         "ls-files",
         "-z",
@@ -114,7 +118,7 @@ fn read(workspace: &Workspace) -> Result<Vec<File>> {
 }
 
 #[cfg(test)]
-fn file(path: &str, text: &str) -> File {
+pub(crate) fn file(path: &str, text: &str) -> File {
     File { path: path.to_owned(), bytes: text.as_bytes().to_vec() }
 }
 

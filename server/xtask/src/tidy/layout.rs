@@ -53,7 +53,7 @@ pub(super) fn size(file: &File) -> Option<Finding> {
 }
 
 /// Number of lines, excluding test code (the trailing `tests` module and individual items marked `#[cfg(test)]`).
-fn non_test_lines(text: &str) -> usize {
+pub(super) fn non_test_lines(text: &str) -> usize {
     let mut lines = text.lines().take_while(|line| *line != "mod tests {");
     let mut count = 0;
     while let Some(line) = lines.next() {

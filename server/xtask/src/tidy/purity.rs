@@ -2,6 +2,7 @@
 //! decision logic.
 
 use super::{File, Finding};
+use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
 const PURE: [&str; 7] = [
@@ -75,29 +76,9 @@ const BANNED: [(&str, &str); 21] = [
 const INDEX: &str = "server/model/src/index.rs";
 
 /// Checks one manifest. `[dev-dependencies]` are not restricted, because tests may use anything.
-pub(super) fn manifest(file: &File) -> Vec<Finding> {
-    let Some(krate) = PURE.iter().find(|krate| file.path == format!("{krate}/Cargo.toml")) else {
-        return Vec::new();
-    };
-    let Some(text) = file.text() else { return Vec::new() };
-    let mut findings = Vec::new();
-    let mut is_inside = false;
-    for line in text.lines().map(str::trim) {
-        if line.starts_with('[') {
-            is_inside = line.ends_with("dependencies]") && !line.contains("dev-dependencies");
-            if let Some(name) =
-                line.strip_prefix("[dependencies.").and_then(|rest| rest.strip_suffix(']'))
-            {
-                findings.extend(unless_allowed(krate, name));
-            }
-            continue;
-        }
-        let name = line.split(['=', '.', ' ']).next().unwrap_or_default();
-        if is_inside && !name.is_empty() && !name.starts_with('#') {
-            findings.extend(unless_allowed(krate, name));
-        }
-    }
-    findings
+pub(super) fn manifest(krate: Crate<'_>) -> Vec<Finding> {
+    let dependencies = krate.dependencies().filter(|_| PURE.contains(&krate.folder));
+    dependencies.filter_map(|name| unless_allowed(krate.folder, name)).collect()
 }
 
 fn unless_allowed(krate: &str, name: &str) -> Option<Finding> {
@@ -157,12 +138,12 @@ mod tests {
 
     #[test]
     fn a_pure_manifest_may_only_name_listed_crates() {
-        let text = "[package]\nname = \"model\"\n[dependencies]\nwire.workspace = true\n\nserde = { workspace = true }\ntokio.workspace = true\n\
+        let text = "[package]\nname = \"model\"\nversion.workspace = true\n[dependencies]\nwire.workspace = true\n\nserde = { workspace = true }\ntokio.workspace = true\n\
                     [dependencies.rand]\nversion = \"1\"\n[dev-dependencies]\nproptest.workspace = true\n";
-        let found = violations(manifest(&file("server/model/Cargo.toml", text)));
+        let found = violations(manifest(Crate::all(&[file("server/model/Cargo.toml", text)])[0]));
         assert_eq!(found.len(), 2, "{found:?}");
         assert!(found[0].contains("`tokio`") && found[1].contains("`rand`"), "{found:?}");
-        assert_eq!(manifest(&file("server/containerizer/Cargo.toml", text)), []);
+        assert_eq!(manifest(Crate::all(&[file("server/containerizer/Cargo.toml", text)])[0]), []);
     }
 
     #[test]
@@ -179,7 +160,7 @@ mod tests {
                 "{line}"
             );
         }
-        assert_eq!(source(&file("server/src/master/a.rs", "use std::fs;")), []);
+        assert_eq!(source(&file("server/master/service/src/a.rs", "use std::fs;")), []);
     }
 
     #[test]

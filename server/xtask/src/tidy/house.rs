@@ -1,0 +1,153 @@
+//! The rules between crates: which may use which, and how large one may grow.
+
+use super::{File, Finding, layout};
+use crate::crates::Crate;
+
+/// Each of our crates, with those that it may use. It may also use whatever they may.
+const MAY_USE: [(&str, &[&str]); 36] = [
+    // What crosses a process boundary.
+    ("proto", &[]),
+    ("wire", &[]),
+    ("console-data", &["wire"]),
+    // The pages. They know nothing of the server.
+    ("kit", &["console-data"]),
+    ("apps-pages", &["kit"]),
+    ("cluster-pages", &["kit"]),
+    ("sandbox-pages", &["kit"]),
+    ("app", &["apps-pages", "cluster-pages", "sandbox-pages"]),
+    ("frontend", &["app"]),
+    // The pure crates. No core knows another.
+    ("model", &["proto"]),
+    ("runtime", &["model"]),
+    ("allocator", &["model"]),
+    ("zookeeper-core", &["model"]),
+    ("agent-core", &["runtime", "wire"]),
+    ("marathon-core", &["runtime", "wire"]),
+    ("master-core", &["allocator", "runtime", "wire"]),
+    // What the services share.
+    ("coordination", &["zookeeper-core"]),
+    ("executor", &[]),
+    ("store", &[]),
+    ("host", &["runtime"]),
+    ("net", &["coordination", "host", "wire"]),
+    ("containerizer", &["agent-core", "executor", "net"]),
+    ("web", &["console-data", "net", "store"]),
+    ("driver", &["web"]),
+    // The services. None knows another, except through its port.
+    ("agent-service", &["containerizer", "driver"]),
+    ("marathon-service", &["driver", "marathon-core"]),
+    ("master-service", &["driver", "master-core"]),
+    ("dns", &["web"]),
+    ("lb", &["web"]),
+    ("cli", &["marathon-core", "web"]),
+    ("console", &["app", "dns", "lb", "marathon-service", "master-service"]),
+    ("program", &["agent-service", "cli", "console"]),
+    ("ekiden", &["program"]),
+    // Tests and tools. Those that are not listed may use none of ours.
+    ("sim", &["agent-core", "coordination", "marathon-core", "master-core"]),
+    ("xtask", &[]),
+    ("end2end", &["wire", "xtask"]),
+];
+
+/// The crates that may name Leptos.
+const CONSOLES: [&str; 7] =
+    ["kit", "apps-pages", "cluster-pages", "sandbox-pages", "app", "frontend", "console"];
+
+/// The most lines that a crate may have, without its tests and generated code.
+const MAX_LINES: usize = 20_000;
+
+pub(super) fn check(files: &[File]) -> Vec<Finding> {
+    let crates = Crate::all(files);
+    let mut found = Vec::new();
+    for krate in &crates {
+        let Crate { name, folder, .. } = krate;
+        for used in krate.dependencies() {
+            if crates.iter().any(|it| it.name == used) && !may_use(name, used) {
+                found.push(format!("{folder}/Cargo.toml: `{name}` may not use `{used}`; move what they share into a crate below both, or change the table in xtask's tidy/house.rs"));
+            } else if used.starts_with("leptos") && !CONSOLES.contains(name) {
+                found.push(format!(
+                    "{folder}/Cargo.toml: only the consoles' crates may use `{used}`"
+                ));
+            }
+        }
+        let is_counted = |file: &&File| {
+            file.is_rust()
+                && !file.is_test()
+                && !file.is_generated()
+                && Crate::of(&crates, file).is_some_and(|it| it.name == *name)
+        };
+        let lines: usize = files
+            .iter()
+            .filter(is_counted)
+            .filter_map(File::text)
+            .map(layout::non_test_lines)
+            .sum();
+        if lines > MAX_LINES {
+            found.push(format!("{folder}: {lines} lines without tests, but the limit is {MAX_LINES}; split the crate"));
+        }
+    }
+    found.into_iter().map(Finding::Violation).collect()
+}
+
+fn may_use(name: &str, used: &str) -> bool {
+    let mut below =
+        MAY_USE.iter().filter(|(known, _)| *known == name).flat_map(|(_, below)| *below);
+    below.any(|next| *next == used || may_use(next, used))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{
+        super::{file, violations},
+        *,
+    };
+
+    fn manifest(folder: &str, name: &str, rest: &str) -> File {
+        let text = format!("[package]\nname = \"{name}\"\nversion.workspace = true\n{rest}");
+        file(&format!("{folder}/Cargo.toml"), &text)
+    }
+
+    #[test]
+    fn a_crate_may_use_only_what_is_below_it_and_only_consoles_may_use_leptos() {
+        let uses = "[dependencies]\nhost.workspace = true\ndns = { workspace = true }\nleptos_axum = \"1\"\nserde = \"1\"\n\
+                    [dev-dependencies]\nfixtures.workspace = true\n";
+        let files = |name| {
+            [
+                manifest("a", name, uses),
+                manifest("b", "host", ""),
+                manifest("c", "dns", ""),
+                manifest("d", "fixtures", ""),
+            ]
+        };
+        let found = violations(check(&files("lb")));
+        assert_eq!(found.len(), 2, "{found:?}");
+        assert!(
+            found[0].contains("`lb` may not use `dns`") && found[1].contains("`leptos_axum`"),
+            "{found:?}"
+        );
+        assert_eq!(check(&files("console")), []);
+    }
+
+    #[test]
+    fn the_table_has_no_cycle() {
+        for (at, (name, below)) in MAY_USE.iter().enumerate() {
+            let is_earlier = |used: &&str| MAY_USE[..at].iter().any(|(known, _)| known == used);
+            assert!(below.iter().all(is_earlier), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_crate_is_limited_to_20_000_lines_without_its_tests_and_nested_crates() {
+        let lines = |count| "line\n".repeat(count);
+        let mut files = vec![
+            manifest("a", "net", ""),
+            manifest("a/b", "host", ""),
+            file("a/src/lib.rs", &lines(MAX_LINES)),
+            file("a/src/tests.rs", &lines(1)),
+            file("a/b/src/lib.rs", &lines(1)),
+        ];
+        assert_eq!(check(&files), []);
+        files.push(file("a/src/more.rs", &lines(1)));
+        assert_eq!(violations(check(&files)).len(), 1);
+    }
+}
