@@ -29,17 +29,21 @@ mod slowest;
 
 use run::Run;
 
-/// Debian packages that the tests use.
-const PACKAGES: [&str; 15] = [
+/// Debian packages for the tests with a browser or with containers.
+const HEAVY_PACKAGES: [&str; 5] = [
     "chromium",
     "chromium-headless-shell",
     "chromium-driver",
     "fonts-wqy-zenhei",
+    "docker-registry",
+];
+
+/// Debian packages for the other tests.
+pub(crate) const PACKAGES: [&str; 10] = [
     "python3-venv",
     "curl",
     "iproute2",
     "busybox-static",
-    "docker-registry",
     "zookeeper",
     "python3-kazoo",
     "haproxy",
@@ -49,12 +53,14 @@ const PACKAGES: [&str; 15] = [
 ];
 
 /// Cargo arguments that select all packages that are built for the host machine. `frontend` is excluded because it is
-/// built for wasm. Every command selects all of them, because another selection has other features, and so compiles
-/// the dependencies again.
+/// built for wasm.
 pub(crate) const WORKSPACE: [&str; 3] = ["--workspace", "--exclude", "frontend"];
 
 /// Lets rustc's allocator use huge pages, which spares it three of four page faults.
 const HUGE_PAGES: (&str, &str) = ("MALLOC_CONF", "thp:always,metadata_thp:always");
+
+/// Tests that wait for a value make an error in every attempt, and a backtrace for each is slow.
+pub(crate) const NO_BACKTRACES: (&str, &str) = ("RUST_LIB_BACKTRACE", "0");
 
 /// The two profiles in `.config/nextest.toml` that share the tests between them.
 const WAITING: &str = "waiting";
@@ -79,8 +85,7 @@ fn environment(workspace: &Workspace) -> Result<Vec<(&'static str, OsString)>> {
         ("CARGO_INCREMENTAL", "0".into()),
         // See `crate::compiler`.
         ("RUSTC_WORKSPACE_WRAPPER", wrapper.into()),
-        // Tests that wait for a value make an error in every attempt, and a backtrace for each is slow.
-        ("RUST_LIB_BACKTRACE", "0".into()),
+        (NO_BACKTRACES.0, NO_BACKTRACES.1.into()),
         ("EKIDEN_BUNDLE_DIR", web::folder(workspace, Profile::Dev).into()),
         ("EKIDEN_PROGRAM", workspace.program(Profile::Dev, "ekiden").into()),
         ("EKIDEN_TEST_KERNEL", kernel::path(workspace).into()),
@@ -135,16 +140,16 @@ fn steps(run: &Run<'_>) -> Result<()> {
     .map(drop)
 }
 
-fn prerequisites(workspace: &Workspace) -> Result<Engine> {
+pub(crate) fn prerequisites(workspace: &Workspace) -> Result<Engine> {
     machine::check_compilers()?;
-    packages::ensure(&PACKAGES, "testing")?;
+    packages::ensure(&[&PACKAGES[..], &HEAVY_PACKAGES].concat(), "testing")?;
     ensure_nextest(workspace)?;
     python::ensure_ruff(workspace)?;
     Engine::ensure()
 }
 
 /// Installs the test runner `cargo-nextest` if it is missing.
-fn ensure_nextest(workspace: &Workspace) -> Result<()> {
+pub(crate) fn ensure_nextest(workspace: &Workspace) -> Result<()> {
     if succeeds(workspace.cargo().args(["nextest", "--version"])) {
         return Ok(());
     }
@@ -157,12 +162,17 @@ fn ensure_nextest(workspace: &Workspace) -> Result<()> {
 }
 
 /// Downloads and prepares what the tests run besides our own programs.
-fn test_materials(workspace: &Workspace) -> Result<()> {
+pub(crate) fn test_materials(workspace: &Workspace) -> Result<()> {
     images::run()?;
     images::make_debian()?;
     if cfg!(target_arch = "x86_64") {
         kernel::ensure(workspace)?;
     }
+    install_clients(workspace)
+}
+
+/// Installs the Python clients of Mesos and Marathon.
+pub(crate) fn install_clients(workspace: &Workspace) -> Result<()> {
     for client in ["pymesos", "marathon"] {
         let script = workspace.root().join(format!("end2end/clients/{client}_install.py"));
         let folder = workspace.target().join("clients").join(client);

@@ -27,6 +27,7 @@ mod packages;
 mod python;
 mod side_by_side;
 mod simulation;
+mod some_tests;
 mod tidy;
 pub mod up;
 mod upgrade;
@@ -44,7 +45,10 @@ usage: cargo xtask <command>
      [--data DIR] [--fresh] [--release]
      [--net 127.0.N.0/24]
      [--lb] [--dns] [--high_ports]         with a load balancer and a name server
+     [--dev]                               for working on the code: builds incrementally; styles and scripts are read from disk
   test                                     every check, as CI runs it; changes no file
+  test [CRATE] [NAME]                      only the tests of a crate, or those with NAME in their names
+  check                                    format, tidy, and every test that needs neither Docker nor a browser
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,
                                            log-tail, losses, swarm, commands, master, groups, failover, bundle, zookeeper, commits,
                                            state, reregister; all by default
@@ -57,7 +61,7 @@ usage: cargo xtask <command>
   sim [consensus] [--seeds A..B|--seed N]  simulate a cluster under faults for many seeds, or replay one with its last events
   images                                   build stand-ins for docker.io/nginx, docker.io/tomcat and busybox, for machines that cannot reach a registry
   proto                                    regenerate the Rust messages from the `.proto` files in app/proto/proto
-  tidy                                     check sizes, module headers, names and the dependency rule
+  tidy                                     check sizes, module headers, names, and which crate uses which
   fix                                      format, and apply clippy's automatic fixes
 ";
 
@@ -87,7 +91,7 @@ fn dispatch(arguments: &[String]) -> Result<()> {
             print!("{USAGE}");
             Ok(())
         }
-        "bundle" | "test" | "images" | "pictures" | "proto" | "tidy" | "fix"
+        "bundle" | "check" | "images" | "pictures" | "proto" | "tidy" | "fix"
             if !rest.is_empty() =>
         {
             Err(Failure::new(format!(
@@ -101,7 +105,9 @@ fn dispatch(arguments: &[String]) -> Result<()> {
             Ok(())
         }
         "sim" => simulation::run(&workspace, rest),
-        "test" => gate::run(&workspace),
+        "test" if rest.is_empty() => gate::run(&workspace),
+        "test" => some_tests::run(&workspace, rest),
+        "check" => some_tests::check(&workspace),
         "bench" => bench::run(&workspace, rest),
         "upgrade-test" => upgrade::run(&workspace, rest),
         "images" => images::run(),

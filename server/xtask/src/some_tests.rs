@@ -1,0 +1,169 @@
+//! `cargo xtask test FILTER` and `cargo xtask check`: the tests that one runs while working.
+//!
+//! They build incrementally and without lints, in the profile of `cargo xtask up --dev` and of plain cargo commands.
+
+use std::process::Command;
+
+use crate::{
+    Failure, Result, Workspace,
+    command::run as execute,
+    crates::Crate,
+    engine::Engine,
+    gate::{self, WORKSPACE},
+    images, kernel, packages, tidy,
+    up::{self, Profile},
+};
+
+/// The tests to run.
+#[derive(Debug, PartialEq, Eq)]
+struct Selection<'a> {
+    crates: Vec<&'a str>,
+    /// A part of the tests' names.
+    name: Option<&'a str>,
+}
+
+/// Runs the tests of a crate, those with some text in their names, or both. Compiles no other crate's tests.
+pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
+    let files = tidy::read(workspace)?;
+    let Selection { crates, name } = select(&files, arguments)?;
+    let mut nextest = nextest(workspace)?;
+    // `ekiden` has no tests. Selecting it gives every dependency the features that it has in all other commands.
+    for package in crates.iter().chain(&["ekiden"]) {
+        nextest.args(["--package", package]);
+    }
+    let has = |names: &[&str]| names.iter().any(|name| crates.contains(name));
+    let _engine = if has(&["end2end", "containerizer"]) {
+        let engine = gate::prerequisites(workspace)?;
+        gate::test_materials(workspace).map(|()| Some(engine))?
+    } else if has(&["agent-service"]) {
+        let engine = Engine::ensure()?;
+        images::run().map(|()| Some(engine))?
+    } else {
+        None
+    };
+    if has(&["end2end"]) {
+        nextest.env("EKIDEN_PROGRAM", up::build(workspace, Profile::Dev)?);
+    }
+    execute(nextest.args(name))
+}
+
+/// Checks format and tidiness, and runs every test that needs neither Docker nor a browser.
+pub(crate) fn check(workspace: &Workspace) -> Result<()> {
+    execute(workspace.cargo().args(["fmt", "--all", "--check"]))?;
+    tidy::run(workspace)?;
+    packages::ensure(&gate::PACKAGES, "testing")?;
+    gate::install_clients(workspace)?;
+    let mut nextest = nextest(workspace)?;
+    nextest.env("EKIDEN_PROGRAM", up::build(workspace, Profile::Dev)?);
+    execute(nextest.args(["--profile", "check"]).args(WORKSPACE))
+}
+
+fn nextest(workspace: &Workspace) -> Result<Command> {
+    gate::ensure_nextest(workspace)?;
+    let mut nextest = workspace.cargo();
+    nextest.args(["nextest", "run", "--tests"]).envs([gate::NO_BACKTRACES]);
+    nextest.env("EKIDEN_TEST_KERNEL", kernel::path(workspace));
+    Ok(nextest)
+}
+
+fn select<'a>(files: &'a [tidy::File], arguments: &'a [String]) -> Result<Selection<'a>> {
+    let mut all = Crate::all(files);
+    // It is compiled only for browsers.
+    all.retain(|it| it.name != "frontend");
+    let named = |word: &str| {
+        let folder = word.trim_start_matches("./").trim_end_matches('/');
+        all.iter().find(|it| it.name == word || it.folder == folder).map(|it| vec![it.name])
+    };
+    let no_match = |what: String| {
+        let names: Vec<_> = all.iter().map(|it| it.name).collect();
+        Failure::new(format!("{what}; the crates are {}", names.join(", ")))
+    };
+    if arguments.iter().any(|word| word.is_empty() || word.starts_with('-')) || arguments.len() > 2
+    {
+        return Err(Failure::new(format!(
+            "`cargo xtask test` takes a crate, a part of a test's name, or both, but it was given `{}`",
+            arguments.join(" ")
+        )));
+    }
+    let (first, name) = (arguments[0].as_str(), arguments.get(1).map(String::as_str));
+    if let Some(crates) = named(first) {
+        return Ok(Selection { crates, name });
+    }
+    if name.is_some() {
+        return Err(no_match(format!("there is no crate `{first}`")));
+    }
+    let owners =
+        files.iter().filter(|file| may_hold(file, first)).filter_map(|file| Crate::of(&all, file));
+    let mut crates: Vec<_> = owners.map(|it| it.name).collect();
+    crates.sort_unstable();
+    crates.dedup();
+    if crates.is_empty() {
+        return Err(no_match(format!("`{first}` is neither a crate nor a part of a test's name")));
+    }
+    Ok(Selection { crates, name: Some(first) })
+}
+
+/// Whether the file may have a test with `text` in its name. That name consists of modules and a function.
+fn may_hold(file: &tidy::File, text: &str) -> bool {
+    let source = file.text().filter(|_| file.is_rust()).unwrap_or_default();
+    let is_attribute = |part: &&str| part.starts_with("test]") || part.starts_with("tokio::test");
+    let tests = source.split("#[").filter(is_attribute);
+    let modules = file.path.rsplit_once("src/").map_or(file.path.as_str(), |(_, rest)| rest);
+    tests.filter_map(|test| test.split_once("fn ")?.1.split('(').next()).any(|function| {
+        text.split("::").all(|part| [modules, "tests", function].iter().any(|it| it.contains(part)))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tidy::file;
+
+    fn selected(line: &str) -> Result<String> {
+        let manifest = |name| format!("name = \"{name}\"\nversion.workspace = true\n");
+        let files = [
+            file("server/Cargo.toml", &manifest("ekiden")),
+            file("server/lb/Cargo.toml", &manifest("lb")),
+            file("server/lb/src/plan.rs", "#[test]\nfn ports_are_sorted() {}\nfn zones() {}"),
+            file("server/dns/Cargo.toml", &manifest("dns")),
+            file(
+                "server/dns/src/tests.rs",
+                "#[tokio::test(flavor = \"a\")]\nasync fn zones_are_sorted() {}",
+            ),
+        ];
+        let arguments: Vec<_> = line.split(' ').map(str::to_owned).collect();
+        select(&files, &arguments)
+            .map(|it| format!("{} {}", it.crates.join(","), it.name.unwrap_or("*")))
+    }
+
+    #[test]
+    fn only_the_crates_that_have_such_tests_are_compiled() {
+        for (line, expected) in [
+            ("lb", "lb *"),
+            ("server/lb/", "lb *"),
+            ("dns sorted", "dns sorted"),
+            ("sorted", "dns,lb sorted"),
+            ("zones", "dns zones"),
+            ("plan::tests::ports", "lb plan::tests::ports"),
+        ] {
+            assert_eq!(selected(line).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn a_filter_that_selects_nothing_is_refused_before_the_build() {
+        for (line, words) in [
+            (
+                "nothing",
+                "neither a crate nor a part of a test's name; the crates are ekiden, lb, dns",
+            ),
+            ("balancer ports", "no crate `balancer`"),
+            ("--release", "takes a crate"),
+            ("", "takes a crate"),
+            ("lb a b", "takes a crate"),
+        ] {
+            let failure = selected(line).unwrap_err().to_string();
+            assert!(failure.contains(words), "{line}: {failure}");
+        }
+    }
+}
