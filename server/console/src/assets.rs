@@ -1,7 +1,10 @@
 //! Static assets embedded in the binary: styles, icons and the client-side code. Files with a hash in their name are
 //! cached forever.
 
+mod disk;
+
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use app::Bundle;
@@ -12,6 +15,8 @@ use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use web::accepts;
+
+use self::disk::Folders;
 
 /// The style sheets, in cascade order.
 const STYLES: [&str; 7] = [
@@ -49,6 +54,12 @@ struct Assets {
 }
 
 static ASSETS: OnceLock<Assets> = OnceLock::new();
+static FOLDERS: OnceLock<Folders> = OnceLock::new();
+
+/// Serves the files in these folders instead of the embedded ones. For `cargo xtask up --dev`.
+pub fn read_from(folders: Vec<PathBuf>) {
+    FOLDERS.get_or_init(|| Folders(folders));
+}
 
 /// Serves these files of a bundle, given by name.
 pub fn embed(files: &'static [(&'static str, &'static [u8])]) {
@@ -61,7 +72,11 @@ fn assets() -> &'static Assets {
 
 /// URLs of the files that every page loads.
 pub(super) fn bundle() -> Bundle {
-    assets().bundle.clone()
+    FOLDERS.get().map_or_else(|| assets().bundle.clone(), Folders::bundle)
+}
+
+fn address(name: String) -> String {
+    format!("/ui/assets/{name}")
 }
 
 impl Assets {
@@ -88,7 +103,6 @@ impl Assets {
         }
         let hashed =
             |plain: &str| manifest.as_ref().and_then(|manifest| manifest.files.get(plain)).cloned();
-        let address = |name: String| format!("/ui/assets/{name}");
         let style =
             hashed("main.css").filter(|name| files.contains_key(name)).unwrap_or_else(|| {
                 let (name, asset) = fallback_style();
@@ -139,6 +153,9 @@ fn content_type(name: &str) -> &'static str {
 
 /// `GET /ui/assets/{file}`.
 pub(super) async fn file(Path(name): Path<String>, headers: HeaderMap) -> Response {
+    if let Some(folders) = FOLDERS.get() {
+        return folders.answer(&name);
+    }
     match assets().files.get(&name) {
         Some(asset) => answer(asset, &headers),
         None => StatusCode::NOT_FOUND.into_response(),

@@ -82,6 +82,7 @@ impl Options {
                 "--lb" => options.lb = true,
                 "--dns" => options.dns = true,
                 "--high_ports" => options.high_ports = true,
+                "--dev" => options.profile = Profile::Dev,
                 "--release" => options.profile = Profile::Release,
                 "--agents" => options.agents = count(flag, &value_of("a number of agents")?, 200)?,
                 "--masters" => {
@@ -91,7 +92,7 @@ impl Options {
                 "--net" => options.net = net(&value_of("a network such as 127.0.1.0/24")?)?,
                 unknown => {
                     return Err(Failure::new(format!(
-                        "`cargo xtask up` has no option `{unknown}`; it takes --masters N, --agents N, --data DIR, --net 127.0.N.0/24, --lb, --dns, --high_ports, --fresh and --release"
+                        "`cargo xtask up` has no option `{unknown}`; it takes --masters N, --agents N, --data DIR, --net 127.0.N.0/24, --lb, --dns, --high_ports, --fresh, --dev and --release"
                     )));
                 }
             }
@@ -145,6 +146,9 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
     }
     let program = build(workspace, options.profile)?;
     let mut local = command(workspace, &program, options);
+    if options.profile == Profile::Dev {
+        local.env("EKIDEN_DEV_ASSETS", web::sources(workspace)?);
+    }
     Err(Failure::new(format!("could not start {}: {}", program.display(), local.exec())))
 }
 
@@ -253,6 +257,7 @@ mod tests {
         assert_eq!(parse("--agents 3 --fresh --data here --net 127.0.7.0/24").unwrap(), wanted);
         assert_eq!(parse("--agents=3 --fresh --data=here --net=127.0.7.0/24").unwrap(), wanted);
         assert_eq!(parse("--release").unwrap().profile, Profile::Release);
+        assert_eq!(parse("--dev").unwrap().profile, Profile::Dev);
         assert_eq!(parse("--masters 3").unwrap().masters, Some(3));
         assert_eq!(parse("").unwrap(), Options::default());
     }

@@ -1,6 +1,8 @@
 //! Builds the consoles' browser code: compiles the wasm with cargo, then creates the files that the server embeds.
 
 use std::{
+    env,
+    ffi::OsString,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -35,6 +37,15 @@ pub(crate) fn folder(workspace: &Workspace, profile: Profile) -> PathBuf {
         Profile::Quick | Profile::Release | Profile::Package => "ekiden-bundle",
         Profile::Dev => "ekiden-bundle-dev",
     })
+}
+
+/// The folders from which a cluster for development reads what browsers load, as a search path.
+pub(crate) fn sources(workspace: &Workspace) -> Result<OsString> {
+    let root = workspace.root();
+    env::join_paths([root.join("style"), root.join("app/public"), folder(workspace, Profile::Dev)])
+        .map_err(|_| {
+            Failure::new(format!("`--dev` needs paths without a colon; move {}", root.display()))
+        })
 }
 
 /// Builds the bundle and returns the folder to embed. The folder is not touched if nothing has changed.

@@ -1,0 +1,71 @@
+//! Assets that are read from folders for every request, so that a changed style shows without a build.
+
+use std::fs;
+use std::path::PathBuf;
+
+use app::Bundle;
+use axum::http::StatusCode;
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::response::{IntoResponse as _, Response};
+
+use super::{Manifest, address, content_type};
+
+/// The folders, of which the first that has a file wins.
+#[derive(Debug)]
+pub(super) struct Folders(pub(super) Vec<PathBuf>);
+
+impl Folders {
+    /// The style sheet is the source, whose imports the browser follows.
+    pub(super) fn bundle(&self) -> Bundle {
+        let program = || {
+            let mut manifest: Manifest =
+                serde_json::from_slice(&self.read("manifest.json")?).ok()?;
+            let mut hashed = |name| manifest.files.remove(name).map(address);
+            hashed("frontend.js").zip(hashed("frontend_bg.wasm"))
+        };
+        Bundle { styles: vec![address("main.css".to_owned())], program: program() }
+    }
+
+    pub(super) fn answer(&self, name: &str) -> Response {
+        match self.read(name) {
+            Some(body) => ([(CONTENT_TYPE, content_type(name)), (CACHE_CONTROL, "no-store")], body)
+                .into_response(),
+            None => StatusCode::NOT_FOUND.into_response(),
+        }
+    }
+
+    fn read(&self, name: &str) -> Option<Vec<u8>> {
+        let is_plain = !name.starts_with('.') && !name.contains('/');
+        self.0.iter().filter(|_| is_plain).find_map(|folder| fs::read(folder.join(name)).ok())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_changed_file_is_served_at_once_and_no_file_outside_the_folders() {
+        let root = tempfile::tempdir().unwrap();
+        let folders = Folders(["style", "bundle"].map(|name| root.path().join(name)).into());
+        folders.0.iter().for_each(|folder| fs::create_dir(folder).unwrap());
+        let write = |path: &str, text: &str| fs::write(root.path().join(path), text).unwrap();
+        for style in ["a {}", "b {}"] {
+            write("style/main.css", style);
+            assert_eq!(folders.read("main.css").unwrap(), style.as_bytes());
+        }
+        assert_eq!(folders.answer("main.css").headers()[CACHE_CONTROL], "no-store");
+        write(
+            "bundle/manifest.json",
+            r#"{"files": {"frontend.js": "a.js", "frontend_bg.wasm": "b.wasm"}}"#,
+        );
+        assert_eq!(
+            folders.bundle().program,
+            Some(("/ui/assets/a.js".into(), "/ui/assets/b.wasm".into()))
+        );
+        write("secret", "");
+        for name in ["../secret", &root.path().join("secret").display().to_string()] {
+            assert_eq!(folders.answer(name).status(), StatusCode::NOT_FOUND, "{name}");
+        }
+    }
+}
