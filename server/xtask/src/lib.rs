@@ -101,7 +101,7 @@ fn dispatch(arguments: &[String]) -> Result<()> {
         }
         "package" => package::run(&workspace, &package::Options::parse(rest)?),
         "bundle" => {
-            println!("{}", web::build(&workspace, up::Profile::Release, &command::run)?.display());
+            println!("{}", web::build(&workspace)?.display());
             Ok(())
         }
         "sim" => simulation::run(&workspace, rest),

@@ -154,14 +154,8 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
 
 /// Builds the browser code and the server that embeds it; returns the path of the server.
 pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
-    // In a terminal, cargo's progress bar appears below each of these step messages.
-    println!("step 1 of 3: the libraries and the consoles' scripts (over half of a first build)");
-    if profile != Profile::Dev {
-        compile_side_by_side(workspace, profile)?;
-    }
-    println!("step 2 of 3: the consoles' browser bundle");
-    let bundle = web::build(workspace, profile, &execute)?;
-    println!("step 3 of 3: the server");
+    let bundle = build_parts(workspace, profile)?;
+    println!("step 3 of 3: the program");
     let mut cargo = workspace.cargo();
     cargo
         .args(["build", "--package", "ekiden", "--profile", profile.name()])
@@ -176,16 +170,22 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     Ok(workspace.program(profile, "ekiden"))
 }
 
-/// Compiles the server's largest libraries and the browser code at the same time. The build of the browser code is
-/// largely single-threaded, so it leaves cores free for the libraries.
-fn compile_side_by_side(workspace: &Workspace, profile: Profile) -> Result<()> {
+/// Builds the crate `program` and the browser bundle, from which `ekiden` is linked. Returns the bundle's folder.
+pub(crate) fn build_parts(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
+    // In a terminal, cargo's progress bar appears below each of these step messages.
+    println!("step 1 of 3: the server and the consoles' scripts (nearly all of a first build)");
     let mut libraries = workspace.cargo();
-    libraries.args(["build", "--lib", "--profile", profile.name()]);
-    libraries.args(["--package", "program"]);
+    libraries.args(["build", "--profile", profile.name(), "--package", "program", "--lib"]);
+    libraries.args(["--package", "bundle", "--bin", "bundle"]);
     // Two progress bars would overwrite each other.
     let quietly = |cargo: &mut Command| execute(cargo.arg("--quiet"));
-    side_by_side(|| execute(&mut libraries), || web::compile(workspace, profile, &quietly))
-        .map(drop)
+    // The build of the browser code is largely single-threaded, so it leaves cores free for the libraries.
+    let ((), wasm) =
+        side_by_side(|| execute(&mut libraries), || web::compile(workspace, profile, &quietly))?;
+    println!("step 2 of 3: the consoles' browser bundle");
+    let bundler = Command::new(workspace.program(profile, "bundle"));
+    execute(&mut web::bundle(workspace, profile, bundler, &wasm))?;
+    Ok(web::folder(workspace, profile))
 }
 
 /// The commit that is checked out; `None` in a copy without history.

@@ -9,7 +9,7 @@ use std::{
 
 use crate::{
     Failure, Result, Workspace,
-    command::{capture, exists, succeeds},
+    command::{capture, exists, run, succeeds},
     machine, packages,
     workspace::Profile,
 };
@@ -34,7 +34,8 @@ pub(crate) type Runner<'a> = &'a dyn Fn(&mut Command) -> Result<()>;
 /// Folder of a profile's bundle.
 pub(crate) fn folder(workspace: &Workspace, profile: Profile) -> PathBuf {
     workspace.target().join(match profile {
-        Profile::Quick | Profile::Release | Profile::Package => "ekiden-bundle",
+        Profile::Release | Profile::Package => "ekiden-bundle",
+        Profile::Quick => "ekiden-bundle-quick",
         Profile::Dev => "ekiden-bundle-dev",
     })
 }
@@ -48,15 +49,13 @@ pub(crate) fn sources(workspace: &Workspace) -> Result<OsString> {
         })
 }
 
-/// Builds the bundle and returns the folder to embed. The folder is not touched if nothing has changed.
-pub(crate) fn build(workspace: &Workspace, profile: Profile, run: Runner<'_>) -> Result<PathBuf> {
-    let wasm = compile(workspace, profile, run)?;
+/// Builds the bundle of a release without the server, and returns the folder to embed.
+pub(crate) fn build(workspace: &Workspace) -> Result<PathBuf> {
+    let wasm = compile(workspace, Profile::Release, &run)?;
     let mut cargo = workspace.cargo();
-    // Always build the bundler with optimisation. Otherwise it would take minutes to compress the files.
-    let bundler = if profile == Profile::Dev { Profile::Dev } else { Profile::Quick };
-    cargo.args(["run", "--package", "bundle", "--profile", bundler.name(), "--"]);
-    run(&mut bundle(workspace, profile, cargo, &wasm))?;
-    Ok(folder(workspace, profile))
+    cargo.args(["run", "--package", "bundle", "--profile", Profile::Quick.name(), "--"]);
+    run(&mut bundle(workspace, Profile::Release, cargo, &wasm))?;
+    Ok(folder(workspace, Profile::Release))
 }
 
 /// Adds the arguments with which `bundler` makes the profile's bundle from the compiled browser code.
@@ -69,7 +68,8 @@ pub(crate) fn bundle(
     bundler.arg("--wasm").arg(wasm).arg("--out").arg(folder(workspace, profile));
     bundler.arg("--style").arg(workspace.root().join("style/main.css"));
     bundler.arg("--public").arg(workspace.root().join("app/public"));
-    if profile == Profile::Dev {
+    // These bundles are loaded over loopback, where their size hardly matters.
+    if matches!(profile, Profile::Dev | Profile::Quick) {
         bundler.arg("--quick");
     }
     bundler

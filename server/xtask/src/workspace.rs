@@ -111,7 +111,8 @@ impl Profile {
     /// The profile for the browser code.
     pub(crate) fn wasm(self) -> &'static str {
         match self {
-            Self::Quick | Self::Release | Self::Package => "wasm-release",
+            Self::Release | Self::Package => "wasm-release",
+            Self::Quick => "wasm-quick",
             Self::Dev => "wasm-dev",
         }
     }

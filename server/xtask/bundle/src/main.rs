@@ -33,7 +33,7 @@ struct Options {
     public: PathBuf,
     /// Folder to write.
     out: PathBuf,
-    /// Use faster, weaker compression. For tests, which load everything over loopback.
+    /// Use faster, weaker compression. For clusters that are reached over loopback.
     quick: bool,
 }
 
