@@ -20,6 +20,8 @@ use crate::{
     web,
 };
 
+mod links;
+
 pub use crate::workspace::Profile;
 
 /// What to start.
@@ -144,7 +146,7 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
              Start one with `systemctl start docker`, or install it with `apt-get install docker.io`."
         );
     }
-    let program = build(workspace, options.profile)?;
+    let program = links::publish(workspace, &build(workspace, options.profile)?)?;
     let mut local = command(workspace, &program, options);
     if options.profile == Profile::Dev {
         local.env("EKIDEN_DEV_ASSETS", web::sources(workspace)?);
