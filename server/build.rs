@@ -1,8 +1,12 @@
 //! Embeds the web consoles' browser assets, and records when, by whom and from which commit the program was built.
 //!
 //! `EKIDEN_BUNDLE_DIR` names the folder in which `cargo xtask` has built the assets. If the variable is unset, as in
-//! `cargo install`, the result depends on the build. An optimised build generates the assets itself. An unoptimised
-//! build omits them, and the consoles then work without JavaScript.
+//! `cargo install --path`, the result depends on the build. An optimised build generates the assets itself. An
+//! unoptimised build omits them, and the consoles then work without JavaScript.
+//!
+//! `cargo install --git` ignores the compiler flags in `.cargo/config.toml`, and no manifest can set them. Without
+//! `erase_components`, Leptos takes far longer to compile and writes other HTML than our browser code expects. So in
+//! such a build this package has no dependencies, and this script builds them with the right flags.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -49,12 +53,14 @@ fn embed_bundle() -> io::Result<()> {
     fs::create_dir_all(&copies)?;
     let given = env::var_os("EKIDEN_BUNDLE_DIR").filter(|folder| !folder.is_empty());
     let mut names = Vec::new();
-    if let Some(folder) = given {
+    if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_none() {
+        names = copy(&build_parts(&out.join("parts"))?, &copies)?;
+    } else if let Some(folder) = given {
         println!("cargo::rerun-if-changed={}", Path::new(&folder).display());
         names = copy(Path::new(&folder), &copies)?;
     } else if env::var("PROFILE").as_deref() == Ok("release") {
         let scratch = out.join("browser");
-        names = copy(&build_bundle(&scratch)?, &copies)?;
+        names = copy(&run(xtask("bundle", &scratch))?, &copies)?;
         // Delete the nested build's target folder: it takes over a gigabyte, and only the finished bundle is needed.
         fs::remove_dir_all(&scratch)?;
     }
@@ -87,30 +93,52 @@ fn copy(from: &Path, to: &Path) -> io::Result<Vec<String>> {
     Ok(names)
 }
 
-/// Builds the browser assets with `cargo xtask bundle` and returns their folder. Uses a separate target folder, because
-/// the outer cargo has locked the usual one.
-fn build_bundle(scratch: &Path) -> io::Result<PathBuf> {
+/// Builds the crate `program` and the browser assets, tells the compiler where the crate is, and returns the assets'
+/// folder.
+fn build_parts(scratch: &Path) -> io::Result<PathBuf> {
+    let variable = |name| env::var(name).unwrap_or_default();
+    let target = variable("TARGET");
+    if target != variable("HOST") {
+        return Err(io::Error::other(format!(
+            "to build for {target}, add `--cfg erase_components` to RUSTFLAGS"
+        )));
+    }
+    // The user's own flags are for the server, not for the browser.
+    let flags =
+        variable("CARGO_ENCODED_RUSTFLAGS").replace('\x1f', " ") + " --cfg erase_components";
+    let mut parts = xtask("parts", scratch);
+    parts.env(format!("CARGO_TARGET_{}_RUSTFLAGS", target.to_uppercase().replace('-', "_")), flags);
+    let libraries = scratch.join(target).join("release");
+    println!("cargo::rustc-link-search=crate={}", libraries.display());
+    for folder in [libraries, scratch.join("release")] {
+        println!("cargo::rustc-link-search=dependency={}", folder.join("deps").display());
+    }
+    println!("cargo::rerun-if-changed=.");
+    run(parts)
+}
+
+/// A command of `cargo xtask`. It uses a separate target folder, because the outer cargo has locked the usual one.
+fn xtask(command: &str, scratch: &Path) -> Command {
     let package = env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default();
     let root = Path::new(&package).join("..");
     for path in ["app", "frontend", "style", "server/xtask/bundle", "Cargo.lock"] {
         println!("cargo::rerun-if-changed={}", root.join(path).display());
     }
-    let mut build = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    build.current_dir(&root).args(["run", "--quiet", "--package", "xtask", "--", "bundle"]);
-    build.env("CARGO_TARGET_DIR", scratch).stderr(Stdio::inherit());
+    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    cargo.current_dir(&root).args(["run", "--quiet", "--package", "xtask", "--", command]);
+    cargo.env("CARGO_TARGET_DIR", scratch).stderr(Stdio::inherit());
     for name in FOREIGN {
-        build.env_remove(name);
+        cargo.env_remove(name);
     }
-    // Hydration needs the same `erase_components` setting on the server and in the browser. The repository's compiler
-    // flags enable that setting, but `cargo install --git` ignores those flags. So if the server is being built without
-    // the setting, drop the flags from the browser build too.
-    if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_none() {
-        build.env("RUSTFLAGS", "");
-    }
+    cargo
+}
+
+/// Runs a build, and returns the folder that it prints last.
+fn run(mut build: Command) -> io::Result<PathBuf> {
     let output = build.output()?;
     let printed = String::from_utf8_lossy(&output.stdout);
     match printed.lines().last() {
         Some(folder) if output.status.success() => Ok(PathBuf::from(folder)),
-        _ => Err(io::Error::other(format!("could not build the consoles' scripts: {printed}"))),
+        _ => Err(io::Error::other(format!("the nested build failed: {printed}"))),
     }
 }

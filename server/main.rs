@@ -3,6 +3,9 @@
 //! Nothing else is here, so that a new bundle or commit costs only a link.
 #![forbid(unsafe_code)]
 
+// In `cargo install --git`, the compiler has to search for it; see the build script.
+extern crate program;
+
 use std::process::ExitCode;
 
 include!(concat!(env!("OUT_DIR"), "/bundle.rs"));

@@ -57,7 +57,8 @@ usage: cargo xtask <command>
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it
   package [--out DIR] [--program FILE]     make a Debian package and an archive, in target/package by default; FILE is a program that
                                            is built already
-  bundle                                   build the files that browsers load and print their folder; `cargo install` runs this
+  bundle                                   build the files that browsers load and print their folder; `cargo install --path` runs this
+  parts                                    the same, and all of the server but its last link; `cargo install --git` runs this
   sim [consensus] [--seeds A..B|--seed N]  simulate a cluster under faults for many seeds, or replay one with its last events
   images                                   build stand-ins for docker.io/nginx, docker.io/tomcat and busybox, for machines that cannot reach a registry
   proto                                    regenerate the Rust messages from the `.proto` files in app/proto/proto
@@ -91,7 +92,7 @@ fn dispatch(arguments: &[String]) -> Result<()> {
             print!("{USAGE}");
             Ok(())
         }
-        "bundle" | "check" | "images" | "pictures" | "proto" | "tidy" | "fix"
+        "bundle" | "parts" | "check" | "images" | "pictures" | "proto" | "tidy" | "fix"
             if !rest.is_empty() =>
         {
             Err(Failure::new(format!(
@@ -102,6 +103,10 @@ fn dispatch(arguments: &[String]) -> Result<()> {
         "package" => package::run(&workspace, &package::Options::parse(rest)?),
         "bundle" => {
             println!("{}", web::build(&workspace)?.display());
+            Ok(())
+        }
+        "parts" => {
+            println!("{}", up::build_parts(&workspace, up::Profile::Release)?.display());
             Ok(())
         }
         "sim" => simulation::run(&workspace, rest),

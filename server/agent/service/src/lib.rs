@@ -31,6 +31,7 @@ use containerizer::{
     Containerizer, Docker, DockerConfig, Engines, Fetcher, FetcherConfig, Meter, NoOp, Process,
     ProcessConfig, TaskAccess, TaskAccessByKind,
 };
+use futures_util::future::BoxFuture;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -95,7 +96,17 @@ pub struct Service {
 ///
 /// The agent itself cancels `stop` when the master orders it to shut down, and after a fatal error such as an
 /// unwritable journal. A full disk is not fatal: the driver waits until there is space.
-pub async fn start(
+pub fn start(
+    config: AgentConfig,
+    clock: Clock,
+    tracker: TaskTracker,
+    stop: CancellationToken,
+) -> BoxFuture<'static, Result<Service, StartError>> {
+    // The code of an `async fn` is compiled in the crate that awaits it. Boxed, the agent is compiled here.
+    Box::pin(recover_and_start(config, clock, tracker, stop))
+}
+
+async fn recover_and_start(
     config: AgentConfig,
     clock: Clock,
     tracker: TaskTracker,

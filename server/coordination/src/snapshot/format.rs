@@ -103,7 +103,7 @@ fn header_checksum(header: &[u8]) -> u32 {
     Seed { cluster: 0, segment: 0 }.checksum(&[header])
 }
 
-/// Reads an image that was written by [`write`], and checks that no data follows it.
+/// Reads an image that was written by [`write()`], and checks that no data follows it.
 pub(crate) fn read(path: &Path, cluster: u64, input: impl Read) -> Result<Image, LogError> {
     let mut reader = Reader { path, cluster, input, offset: 0, number: 0 };
     reader.header()?;
