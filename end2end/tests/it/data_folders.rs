@@ -129,3 +129,10 @@ async fn clusters_start_from_the_data_folders_of_earlier_builds() -> Result<()> 
     }
     Ok(())
 }
+
+#[test]
+fn every_format_has_a_data_folder() -> Result<()> {
+    model::formats::ALL
+        .iter()
+        .try_for_each(|it| data_folders::recorded_state(it.data_folder).map(drop))
+}

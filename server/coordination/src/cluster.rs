@@ -4,12 +4,14 @@ use std::fmt;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
+use model::formats::Format;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use zookeeper_core::{Election, NodeId, StateMachine, Zxid};
 
+use crate::features;
 use crate::membership::MemberChange;
 use crate::peer::{Handler, Message};
 use crate::raft::{Published, node_of};
@@ -162,6 +164,15 @@ impl Cluster {
     /// The newest state on this master.
     pub fn state(&self) -> Arc<StateMachine> {
         self.published.state()
+    }
+
+    /// Checks that every master knows `format`. The level never falls, so a success holds for good.
+    ///
+    /// # Errors
+    /// With the cure, while the feature that needs the format has to be refused.
+    pub fn require(&self, format: Format) -> Result<(), ClusterError> {
+        features::require(&self.state(), format)
+            .map_err(|error| ClusterError::Refused(error.to_string()))
     }
 
     /// The master that is currently the leader of `election`.

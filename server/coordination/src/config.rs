@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{Instant, Timestamp};
+use model::{Instant, Timestamp, formats};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::watch;
+use zookeeper_core::NodeId;
 use zookeeper_core::lease::Timing;
-use zookeeper_core::{NEWEST_FORMAT, NodeId};
 
 use crate::execution::Execution;
 use crate::peer::Network;
@@ -95,7 +95,7 @@ impl Config {
             reap_interval: Duration::from_secs(60),
             waiting_for: watch::Sender::default(),
             timing: Timing::default(),
-            newest_format: NEWEST_FORMAT,
+            newest_format: formats::NEWEST.level,
             execution: Execution::Threads,
             wall_clock: Arc::new(wall_clock),
             boot_clock: Arc::new(boot_time),

@@ -5,8 +5,9 @@
 //! reported that they understand a newer format.
 
 use model::RecordWrite;
+use model::formats::{self, Format, NotYet};
 use serde::{Deserialize, Serialize};
-use zookeeper_core::{NEWEST_FORMAT, StateMachine};
+use zookeeper_core::StateMachine;
 
 use crate::cluster::{Member, Role};
 
@@ -27,13 +28,19 @@ pub(crate) fn level(state: &StateMachine) -> Result<u16, String> {
     let Stored::V1 { level } = postcard::from_bytes(&record.value).map_err(|_| {
         format!("the cluster record `{CLUSTER_RECORD}` was written by a newer version: start that version")
     })?;
-    if level > NEWEST_FORMAT {
+    let newest = formats::NEWEST.level;
+    if level > newest {
         return Err(format!(
-            "the cluster is at feature level {level}, but this version supports levels up to {NEWEST_FORMAT}: \
+            "the cluster is at feature level {level}, but this version supports levels up to {newest}: \
              start the newer version that raised it"
         ));
     }
     Ok(level)
+}
+
+/// Checks that every master knows `format`.
+pub(crate) fn require(state: &StateMachine, format: Format) -> Result<(), NotYet> {
+    format.require(level(state).unwrap_or(formats::RECORDS.level))
 }
 
 /// The newest entry format that all members support; `None` if any member is unresponsive. Masters that have not joined
@@ -75,13 +82,16 @@ mod tests {
     #[test]
     fn a_cluster_without_a_record_is_at_the_first_level() {
         assert_eq!(level(&machine(Vec::new())), Ok(1));
-        assert_eq!(level(&machine(vec![record(NEWEST_FORMAT)])), Ok(NEWEST_FORMAT));
+        assert_eq!(level(&machine(vec![record(formats::NEWEST.level)])), Ok(formats::NEWEST.level));
     }
 
     #[test]
     fn a_higher_level_or_newer_record_is_rejected_with_a_clear_error() {
-        let higher = level(&machine(vec![record(NEWEST_FORMAT + 1)])).unwrap_err();
-        assert!(higher.contains(&format!("feature level {}", NEWEST_FORMAT + 1)), "{higher}");
+        let higher = level(&machine(vec![record(formats::NEWEST.level + 1)])).unwrap_err();
+        assert!(
+            higher.contains(&format!("feature level {}", formats::NEWEST.level + 1)),
+            "{higher}"
+        );
         let newer = RecordWrite::put(CLUSTER_RECORD, vec![9]);
         let newer = level(&machine(vec![newer])).unwrap_err();
         assert!(newer.contains("newer version"), "{newer}");

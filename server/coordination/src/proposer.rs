@@ -21,7 +21,7 @@ use std::task::{Context, Poll};
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
-use model::{RecordWrite, Timestamp};
+use model::{RecordWrite, Timestamp, formats};
 use tokio::sync::{mpsc, oneshot};
 use zookeeper_core::{
     Chunk, Command, Entry, Fence, Operation, OperationResult, Outcome, Records, Refusal, SessionId,
@@ -34,7 +34,6 @@ use crate::log::{LogStore, Purpose};
 use crate::raft::{Proposal, Published};
 use crate::session_lease::SessionLease;
 use crate::storage::{LogSpace, NoSpace, Reservation};
-
 use crate::submitter::{Submitted, Submitter};
 
 /// Maximum size of one log entry in bytes.
@@ -44,8 +43,6 @@ pub const MAX_CHANGE_BYTES: usize = 64 << 20;
 /// A large change is split into several entries. This is the maximum total size of the records in one such entry, in
 /// bytes. An entry that holds a single record may exceed it.
 const CHUNK_BYTES: usize = 1 << 20;
-/// The entry format that introduced chunks.
-const CHUNKS_SINCE: u16 = 2;
 /// Maximum number of chunks that are proposed but not yet applied.
 const CHUNKS_IN_FLIGHT: usize = 4;
 /// Number of writes that can be queued before callers have to wait.
@@ -355,8 +352,8 @@ impl Proposals {
         changes: Changes,
     ) -> Result<impl Future<Output = Result<Done, WriteError>> + use<>, WriteError> {
         let Changes { fence, operations, records, .. } = changes;
-        let level = features::level(&self.published.state()).unwrap_or(1);
-        let limit = if level >= CHUNKS_SINCE { CHUNK_BYTES } else { MAX_CHANGE_BYTES };
+        let may_split = features::require(&self.published.state(), formats::CHUNKS).is_ok();
+        let limit = if may_split { CHUNK_BYTES } else { MAX_CHANGE_BYTES };
         let mut parts = split_records(records, limit);
         let records = parts.pop().unwrap_or_default();
         let session = self.session_lease.session();

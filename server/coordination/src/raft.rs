@@ -8,10 +8,11 @@ use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
+use model::formats;
 use openraft::{Config, SnapshotPolicy, StepDownPolicy};
 use serde::{Deserialize, Serialize};
 use zookeeper_core::lease::Timing;
-use zookeeper_core::{Entry, NEWEST_FORMAT, NodeId, Outcome};
+use zookeeper_core::{Entry, NodeId, Outcome};
 
 pub(crate) use network::RaftNetwork;
 pub(crate) use state::{Image, Published, StateStore, send_if_changed};
@@ -52,7 +53,7 @@ pub(crate) const fn node_of(id: RaftId) -> NodeId {
 }
 
 /// Newest entry format that this version can apply.
-pub(crate) const ENTRY_FORMAT: u16 = NEWEST_FORMAT;
+pub(crate) const ENTRY_FORMAT: u16 = formats::NEWEST.level;
 
 /// An encoded [`Entry`] and its format. The format is checked before the body is decoded.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! Log entries and their outcomes.
 
-use model::{RecordWrite, Timestamp};
+use model::{RecordWrite, Timestamp, formats};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -16,12 +16,6 @@ pub struct Entry {
     /// The command to apply.
     pub command: Command,
 }
-
-/// The newest log entry format. This is also the highest feature level that a cluster can have.
-pub const NEWEST_FORMAT: u16 = 3;
-
-/// The entry format that introduced ZooKeeper clients.
-pub const CLIENTS_FORMAT: u16 = 3;
 
 /// The action that a log entry performs. To keep older entries readable, add new variants at the end of this enum, and
 /// assign them a new entry format number.
@@ -80,9 +74,11 @@ impl Command {
     /// every member of the cluster supports its format.
     pub const fn format(&self) -> u16 {
         match self {
-            Self::OpenSession { .. } | Self::CloseSession { .. } | Self::Write(_) => 1,
-            Self::Reserved | Self::Stage(_) | Self::WriteStaged { .. } => 2,
-            Self::Clients(_) | Self::Maintain(_) => CLIENTS_FORMAT,
+            Self::OpenSession { .. } | Self::CloseSession { .. } | Self::Write(_) => {
+                formats::RECORDS.level
+            }
+            Self::Reserved | Self::Stage(_) | Self::WriteStaged { .. } => formats::CHUNKS.level,
+            Self::Clients(_) | Self::Maintain(_) => formats::ZNODES.level,
         }
     }
 }

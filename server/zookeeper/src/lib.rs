@@ -42,7 +42,7 @@ pub use acl::{Acl, AclEntry, Permissions};
 pub use batch::{Batch, ClientSession, ConnectionId, Maintenance, Password, Report};
 pub use change::{Change, ChangeKind, Namespace};
 pub use election::{Election, Leader};
-pub use entry::{CLIENTS_FORMAT, Chunk, Command, Entry, NEWEST_FORMAT, Outcome, Refusal, Write};
+pub use entry::{Chunk, Command, Entry, Outcome, Refusal, Write};
 pub use error::ErrorCode;
 pub use machine::{Piece, RestoreError, Restorer, StateMachine, Stored, StoredNode};
 pub use operation::{CreateMode, Operation, OperationResult};

@@ -1,6 +1,6 @@
 //! Describes the masters in ZooKeeper's terms.
 
-use zookeeper_core::CLIENTS_FORMAT;
+use model::formats;
 use zookeeper_core::sessions::Mode;
 
 use crate::cluster::Role;
@@ -11,7 +11,7 @@ use crate::replica::Replica;
 impl Replica {
     /// Whether all masters run a version that can apply ZooKeeper client requests.
     pub(crate) fn supports_clients(&self) -> bool {
-        features::level(&self.published.state()).is_ok_and(|level| level >= CLIENTS_FORMAT)
+        features::require(&self.published.state(), formats::ZNODES).is_ok()
     }
 
     /// This server's role; `None` while it cannot serve.

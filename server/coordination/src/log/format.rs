@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use crate::raft::TypeConfig;
 
 /// The newest group format that this version can read. This version also writes that format.
-pub(crate) const FORMAT: u32 = 1;
+pub(crate) const FORMAT: u32 = model::formats::LOG_FILE;
 /// Size in bytes of the header that precedes a group's payload.
 pub(crate) const HEADER: usize = 24;
 /// The byte after a group's payload. Unwritten parts of a segment are zero, so this non-zero byte shows that the end of

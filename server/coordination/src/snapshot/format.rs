@@ -20,7 +20,7 @@ use crate::log::{LogError, Seed};
 use crate::raft::{Image, TypeConfig};
 
 /// The newest snapshot format that this version can read. This version also writes that format.
-const FORMAT: u32 = 1;
+const FORMAT: u32 = model::formats::SNAPSHOT_FILE;
 const MAGIC: &[u8; 8] = b"EKDNSNAP";
 const HEADER: usize = 24;
 const FRAME_HEADER: usize = 12;

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use coordination::{
-    CLUSTER_RECORD, Election, Leadership, MAX_RECORD_BYTES, Node, Refusal, Session, StartError,
-    WriteError,
+    CLUSTER_RECORD, Config, Election, Leadership, MAX_RECORD_BYTES, Node, Refusal, Session,
+    StartError, WriteError,
 };
-use model::RecordWrite;
+use model::{RecordWrite, formats};
 
 use crate::{config, node};
 
@@ -158,4 +158,21 @@ async fn entries_evicted_from_memory_are_replayed_from_disk() {
     let found = records(&second.session(), "/blobs");
     assert_eq!(found.len(), 24);
     assert!((0..24_u8).all(|index| found[&format!("/blobs/{index}")][5] == index));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_feature_is_refused_with_the_cure_until_every_master_knows_its_format() {
+    let folder = tempfile::tempdir().unwrap();
+    let older = Config { newest_format: formats::CHUNKS.level, ..config(folder.path()) };
+    let older = Node::start(older).await.unwrap();
+    older.cluster().require(formats::CHUNKS).unwrap();
+    assert_eq!(
+        older.cluster().require(formats::ZNODES).unwrap_err().to_string(),
+        "serving ZooKeeper clients needs feature level 3, but the cluster is at level 2; start every master with \
+         version 0.1.0 or later (`ekiden member list` shows them)"
+    );
+    older.shutdown().await;
+    let upgraded = node(folder.path()).await;
+    upgraded.cluster().require(formats::ZNODES).unwrap();
+    upgraded.shutdown().await;
 }

@@ -17,7 +17,8 @@ use agent_core::Record;
 
 /// The first bytes of a file in the current format. Legacy files start with a record length instead. The two cannot be
 /// confused: read as a length, these bytes far exceed the maximum record size.
-pub(super) const MAGIC: &[u8; 8] = b"EkidenJ\x02";
+pub(super) const MAGIC: &[u8; 8] =
+    &[b'E', b'k', b'i', b'd', b'e', b'n', b'J', model::formats::AGENT_JOURNAL];
 
 /// Size of the file header: magic, length of the initial records, checksum.
 const FILE_HEADER: usize = MAGIC.len() + 8 + 4;

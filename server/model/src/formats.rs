@@ -1,0 +1,91 @@
+//! The formats in which Ekiden stores things, by number.
+//!
+//! The formats of what the masters replicate are also the cluster's *feature levels*. The raft leader raises the level
+//! once every master knows the next format, and from then on older versions cannot join. So a feature whose records an
+//! older master would misread, or skip, needs no disguise for them:
+//!
+//! 1. Add a format to [`ALL`], raise the minor version, and add a row to `server/docs/upgrading.md`.
+//! 2. Refuse the feature with [`Format::require`] before anything of it is stored.
+//! 3. Keep a folder in the new format with `cargo xtask data-folder`.
+
+/// A format of the replicated state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Format {
+    /// Its number, which is the feature level that allows it.
+    pub level: u16,
+    /// The first version that knows it.
+    pub since: &'static str,
+    /// What it makes possible.
+    pub feature: &'static str,
+    /// Its sample in `end2end/fixtures/data-folders`.
+    pub data_folder: &'static str,
+}
+
+/// Sessions, and the records of Mesos and Marathon.
+pub const RECORDS: Format =
+    Format { level: 1, since: "0.1.0", feature: "storing apps", data_folder: "0.1.0" };
+/// Changes that take several log entries.
+pub const CHUNKS: Format = Format {
+    level: 2,
+    since: "0.1.0",
+    feature: "storing large changes",
+    data_folder: "three-masters",
+};
+/// The znodes and sessions of ZooKeeper clients, and observers.
+pub const ZNODES: Format = Format {
+    level: 3,
+    since: "0.1.0",
+    feature: "serving ZooKeeper clients",
+    data_folder: "zookeeper",
+};
+
+/// Every format of the replicated state, in order.
+pub const ALL: [Format; 3] = [RECORDS, CHUNKS, ZNODES];
+/// The newest one that this version knows.
+pub const NEWEST: Format = ALL[ALL.len() - 1];
+
+// The files of one machine. Nobody else reads them, so they need no level. The history counts its own migrations.
+
+/// The files of a master's log.
+pub const LOG_FILE: u32 = 1;
+/// A master's snapshots.
+pub const SNAPSHOT_FILE: u32 = 1;
+/// An agent's journal.
+pub const AGENT_JOURNAL: u8 = 2;
+
+/// A feature was asked for before all masters know its format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "{} needs feature level {}, but the cluster is at level {level}; start every master with version {} or later \
+     (`ekiden member list` shows them)", .format.feature, .format.level, .format.since
+)]
+pub struct NotYet {
+    format: Format,
+    level: u16,
+}
+
+impl Format {
+    /// Checks that a cluster at feature level `level` may store this format.
+    ///
+    /// # Errors
+    /// If some master may not know it.
+    pub fn require(self, level: u16) -> Result<(), NotYet> {
+        if level >= self.level { Ok(()) } else { Err(NotYet { format: self, level }) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn formats_are_numbered_without_gaps_and_their_versions_are_in_the_manual() {
+        let manual = include_str!("../../docs/upgrading.md");
+        let has_row = |version: &str| manual.contains(&format!("\n| {version} |"));
+        assert!(has_row(env!("CARGO_PKG_VERSION")));
+        for (format, level) in ALL.iter().zip(1..) {
+            assert_eq!(format.level, level);
+            assert!(has_row(format.since), "{format:?}");
+        }
+    }
+}
