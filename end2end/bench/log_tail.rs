@@ -18,7 +18,7 @@ const READERS: usize = 20;
 const LINES: usize = 300;
 /// Prints the current time in nanoseconds, ten times a second.
 const COMMAND: &str = "while true; do date +%s%N; sleep 0.1; done";
-/// These three constants copy the values in `app/src/pages/sandbox/follow.rs`. `QUERY` is the query string of each
+/// These three constants copy the values in `app/sandbox/src/follow.rs`. `QUERY` is the query string of each
 /// request. `PACE` is the pause after a response that contains data, and `IDLE` is the pause after an empty response.
 const QUERY: &str = "length=32768&wait=2";
 const PACE: Duration = Duration::from_millis(50);

@@ -12,7 +12,7 @@ const STATE: &str = "state";
 const WITHOUT_DOCKER: [&str; 3] = [ZOOKEEPER, STATE, "reregister"];
 
 /// Runs the benchmarks named in `journeys`, or all benchmarks if `journeys` is empty. Prints the results as tables for
-/// `end2end/README.md`.
+/// `end2end/bench/README.md`.
 pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
     let with_a_cluster: Vec<_> = journeys.iter().filter(|journey| *journey != COMMITS).collect();
     let is_selected = |is_named: bool| journeys.is_empty() || is_named;

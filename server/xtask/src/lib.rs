@@ -1,4 +1,4 @@
-//! Builds, starts, checks and packages Ekiden from a clone: `up`, `test`, `package`, `sim`, `images`, `tidy`, `fix`.
+//! Builds, starts, checks and packages Ekiden from a clone: `up`, `test`, `check`, `package`, `sim`, `tidy` and more.
 //!
 //! This crate uses only the standard library, so that it compiles within seconds in a fresh clone. Anything that needs
 //! other crates is in `xtask/bundle`. The crate is also a library, so that the end-to-end tests can start their

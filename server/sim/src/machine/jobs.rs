@@ -1,4 +1,4 @@
-//! Simulates the agent's container jobs, with the same steps as `server/src/agent/engine.rs`.
+//! Simulates the agent's container jobs, with the same steps as `server/agent/service/src/engine.rs`.
 //!
 //! Jobs end when the agent process ends. The engine still carries out any calls that the jobs have already made.
 

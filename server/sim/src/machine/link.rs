@@ -1,4 +1,4 @@
-//! The agent's end of its link: connects, exchanges frames and reconnects, as `server/src/agent/link.rs` does.
+//! The agent's end of its link: connects, exchanges frames and reconnects, as `server/agent/service/src/link.rs` does.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Marathon's scheduler API client, modelled on `server/src/marathon/scheduler.rs`.
+//! Marathon's scheduler API client, modelled on `server/marathon/service/src/scheduler.rs`.
 //!
 //! It has one event stream and makes its calls sequentially. Any failure ends the subscription. Queued calls are then
 //! sent on the next subscription; a call in flight may or may not have been carried out.
