@@ -6,13 +6,7 @@
 //! A run on two cores takes as long as the processor time that it needs. So nothing is compiled twice, and whatever
 //! waits runs beside something that computes.
 
-use std::{
-    env,
-    ffi::OsString,
-    fs::{self, File},
-    path::PathBuf,
-    process::Command,
-};
+use std::{env, ffi::OsString, fs::File, path::PathBuf, process::Command};
 
 use crate::{
     Failure, Result, Workspace,
@@ -77,14 +71,11 @@ pub(crate) fn run(workspace: &Workspace) -> Result<()> {
 fn environment(workspace: &Workspace) -> Result<Vec<(&'static str, OsString)>> {
     let this = env::current_exe()
         .map_err(|error| Failure::new(format!("could not find the path of `xtask`: {error}")))?;
-    // The run builds `xtask` too, and so replaces this program's file.
-    let wrapper = workspace.target().join("linting-compiler");
-    fs::copy(&this, &wrapper).map_err(|error| Failure::file("create", &wrapper, &error))?;
     Ok(vec![
         // Everything is compiled only once, so incremental compilation would just add overhead.
         ("CARGO_INCREMENTAL", "0".into()),
         // See `crate::compiler`.
-        ("RUSTC_WORKSPACE_WRAPPER", wrapper.into()),
+        ("RUSTC_WORKSPACE_WRAPPER", this.into()),
         (NO_BACKTRACES.0, NO_BACKTRACES.1.into()),
         ("EKIDEN_BUNDLE_DIR", web::folder(workspace, Profile::Dev).into()),
         ("EKIDEN_PROGRAM", workspace.program(Profile::Dev, "ekiden").into()),

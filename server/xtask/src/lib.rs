@@ -47,7 +47,7 @@ usage: cargo xtask <command>
      [--lb] [--dns] [--high_ports]         with a load balancer and a name server
      [--dev]                               for working on the code: builds incrementally; styles and scripts are read from disk
   test                                     every check, as CI runs it; changes no file
-  test [CRATE] [NAME]                      only the tests of a crate, or those with NAME in their names
+  test [CRATE] [NAME]                      only the tests of a crate (by name or folder), or those with NAME in their names
   check                                    format, tidy, and every test that needs neither Docker nor a browser
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,
                                            log-tail, losses, swarm, commands, master, groups, failover, bundle, zookeeper, commits,
@@ -59,7 +59,8 @@ usage: cargo xtask <command>
                                            is built already
   bundle                                   build the files that browsers load and print their folder; `cargo install --path` runs this
   parts                                    the same, and all of the server but its last link; `cargo install --git` runs this
-  sim [consensus] [--seeds A..B|--seed N]  simulate a cluster under faults for many seeds, or replay one with its last events
+  sim [consensus|zookeeper]
+      [--seeds A..B|--seed N]              simulate a cluster under faults for many seeds, or replay one with its last events
   images                                   build stand-ins for docker.io/nginx, docker.io/tomcat and busybox, for machines that cannot reach a registry
   proto                                    regenerate the Rust messages from the `.proto` files in app/proto/proto
   tidy                                     check sizes, module headers, names, and which crate uses which
@@ -81,14 +82,15 @@ fn dispatch(arguments: &[String]) -> Result<()> {
     if compiler::is_called_for(arguments) {
         return compiler::run(arguments);
     }
-    let Some((command, rest)) = arguments.split_first() else {
+    let wants_help = arguments.iter().any(|word| matches!(word.as_str(), "--help" | "-h"));
+    let Some((command, rest)) = arguments.split_first().filter(|_| !wants_help) else {
         print!("{USAGE}");
         return Ok(());
     };
     let workspace = Workspace::locate()?;
     match command.as_str() {
         "up" => up::run(&workspace, &up::Options::parse(rest)?),
-        "help" | "--help" | "-h" => {
+        "help" => {
             print!("{USAGE}");
             Ok(())
         }

@@ -2,7 +2,7 @@
 //!
 //! They build incrementally and without lints, in the profile of `cargo xtask up --dev` and of plain cargo commands.
 
-use std::process::Command;
+use std::{env, path::Path, process::Command};
 
 use crate::{
     Failure, Result, Workspace,
@@ -25,7 +25,10 @@ struct Selection<'a> {
 /// Runs the tests of a crate, those with some text in their names, or both. Compiles no other crate's tests.
 pub(crate) fn run(workspace: &Workspace, arguments: &[String]) -> Result<()> {
     let files = tidy::read(workspace)?;
-    let Selection { crates, name } = select(&files, arguments)?;
+    let here = env::current_dir().unwrap_or_default();
+    let here = here.strip_prefix(workspace.root()).unwrap_or(Path::new(""));
+    let Selection { crates, name } = select(&files, here, arguments)?;
+    println!("testing {}", crates.join(", "));
     let mut nextest = nextest(workspace)?;
     // `ekiden` has no tests. Selecting it gives every dependency the features that it has in all other commands.
     for package in crates.iter().chain(&["ekiden"]) {
@@ -66,41 +69,68 @@ fn nextest(workspace: &Workspace) -> Result<Command> {
     Ok(nextest)
 }
 
-fn select<'a>(files: &'a [tidy::File], arguments: &'a [String]) -> Result<Selection<'a>> {
+/// `here` is the working directory, relative to the root of the checkout.
+fn select<'a>(
+    files: &'a [tidy::File],
+    here: &Path,
+    arguments: &'a [String],
+) -> Result<Selection<'a>> {
     let mut all = Crate::all(files);
     // It is compiled only for browsers.
     all.retain(|it| it.name != "frontend");
-    let named = |word: &str| {
-        let folder = word.trim_start_matches("./").trim_end_matches('/');
-        all.iter().find(|it| it.name == word || it.folder == folder).map(|it| vec![it.name])
-    };
     let no_match = |what: String| {
         let names: Vec<_> = all.iter().map(|it| it.name).collect();
-        Failure::new(format!("{what}; the crates are {}", names.join(", ")))
+        Failure::new(format!("{what}; name a crate's folder, or one of {}", names.join(", ")))
     };
-    if arguments.iter().any(|word| word.is_empty() || word.starts_with('-')) || arguments.len() > 2
-    {
-        return Err(Failure::new(format!(
-            "`cargo xtask test` takes a crate, a part of a test's name, or both, but it was given `{}`",
-            arguments.join(" ")
-        )));
-    }
-    let (first, name) = (arguments[0].as_str(), arguments.get(1).map(String::as_str));
-    if let Some(crates) = named(first) {
-        return Ok(Selection { crates, name });
-    }
-    if name.is_some() {
-        return Err(no_match(format!("there is no crate `{first}`")));
-    }
+    let is_word = |word: &String| !word.is_empty() && !word.starts_with('-');
+    let (among, name) = match arguments {
+        [one] if is_word(one) => match named(&all, here, one) {
+            Some(crates) => return Ok(Selection { crates, name: None }),
+            None => (None, one),
+        },
+        [first, name] if is_word(first) && is_word(name) => {
+            let crates = named(&all, here, first);
+            (Some(crates.ok_or_else(|| no_match(format!("there is no crate `{first}`")))?), name)
+        }
+        _ => {
+            return Err(Failure::new(format!(
+                "`cargo xtask test` takes a crate, a part of a test's name, or both, but it was given `{}`",
+                arguments.join(" ")
+            )));
+        }
+    };
     let owners =
-        files.iter().filter(|file| may_hold(file, first)).filter_map(|file| Crate::of(&all, file));
+        files.iter().filter(|file| may_hold(file, name)).filter_map(|file| Crate::of(&all, file));
     let mut crates: Vec<_> = owners.map(|it| it.name).collect();
+    crates.retain(|it| among.as_ref().is_none_or(|among| among.contains(it)));
     crates.sort_unstable();
     crates.dedup();
-    if crates.is_empty() {
-        return Err(no_match(format!("`{first}` is neither a crate nor a part of a test's name")));
+    match among {
+        _ if !crates.is_empty() => Ok(Selection { crates, name: Some(name) }),
+        Some(among) => {
+            Err(Failure::new(format!("no test in {} has `{name}` in its name", among.join(" or "))))
+        }
+        None => Err(no_match(format!("`{name}` is neither a crate nor a part of a test's name"))),
     }
-    Ok(Selection { crates, name: Some(first) })
+}
+
+/// The crate with this name or folder, or else the crates in this folder. A folder may be given from the working
+/// directory, from the root or from `server`.
+fn named<'a>(all: &[Crate<'a>], here: &Path, word: &str) -> Option<Vec<&'a str>> {
+    let matching = |is_match: &dyn Fn(&Crate<'a>) -> bool| {
+        let names: Vec<_> = all.iter().filter(|it| is_match(it)).map(|it| it.name).collect();
+        (!names.is_empty()).then_some(names)
+    };
+    let in_folder = |start: &Path| {
+        // Comparing paths ignores `.` and a final slash.
+        let folder = start.join(word.trim_start_matches("./"));
+        matching(&|it| folder == Path::new(it.folder))
+            .or_else(|| matching(&|it| folder == Path::new(it.folder).join("src")))
+            .or_else(|| matching(&|it| Path::new(it.folder).starts_with(&folder)))
+    };
+    let starts =
+        if word == "." { &[here][..] } else { &[here, Path::new(""), Path::new("server")] };
+    matching(&|it| it.name == word).or_else(|| starts.iter().find_map(|start| in_folder(start)))
 }
 
 /// Whether the file may have a test with `text` in its name. That name consists of modules and a function.
@@ -108,7 +138,11 @@ fn may_hold(file: &tidy::File, text: &str) -> bool {
     let source = file.text().filter(|_| file.is_rust()).unwrap_or_default();
     let is_attribute = |part: &&str| part.starts_with("test]") || part.starts_with("tokio::test");
     let tests = source.split("#[").filter(is_attribute);
-    let modules = file.path.rsplit_once("src/").map_or(file.path.as_str(), |(_, rest)| rest);
+    let modules = file
+        .path
+        .rsplit_once("src/")
+        .map_or(file.path.as_str(), |(_, rest)| rest)
+        .trim_end_matches(".rs");
     tests.filter_map(|test| test.split_once("fn ")?.1.split('(').next()).any(|function| {
         text.split("::").all(|part| [modules, "tests", function].iter().any(|it| it.contains(part)))
     })
@@ -125,6 +159,7 @@ mod tests {
             file("server/Cargo.toml", &manifest("ekiden")),
             file("server/lb/Cargo.toml", &manifest("lb")),
             file("server/lb/src/plan.rs", "#[test]\nfn ports_are_sorted() {}\nfn zones() {}"),
+            file("server/agent/core/Cargo.toml", &manifest("agent-core")),
             file("server/dns/Cargo.toml", &manifest("dns")),
             file(
                 "server/dns/src/tests.rs",
@@ -132,7 +167,7 @@ mod tests {
             ),
         ];
         let arguments: Vec<_> = line.split(' ').map(str::to_owned).collect();
-        select(&files, &arguments)
+        select(&files, Path::new("server/dns"), &arguments)
             .map(|it| format!("{} {}", it.crates.join(","), it.name.unwrap_or("*")))
     }
 
@@ -141,6 +176,10 @@ mod tests {
         for (line, expected) in [
             ("lb", "lb *"),
             ("server/lb/", "lb *"),
+            (".", "dns *"),
+            ("server/lb/src", "lb *"),
+            ("agent/core", "agent-core *"),
+            ("server/agent", "agent-core *"),
             ("dns sorted", "dns sorted"),
             ("sorted", "dns,lb sorted"),
             ("zones", "dns zones"),
@@ -155,9 +194,10 @@ mod tests {
         for (line, words) in [
             (
                 "nothing",
-                "neither a crate nor a part of a test's name; the crates are ekiden, lb, dns",
+                "neither a crate nor a part of a test's name; name a crate's folder, or one of ekiden, lb",
             ),
             ("balancer ports", "no crate `balancer`"),
+            ("lb zones", "no test in lb has `zones`"),
             ("--release", "takes a crate"),
             ("", "takes a crate"),
             ("lb a b", "takes a crate"),

@@ -84,6 +84,9 @@ impl Options {
                 "--lb" => options.lb = true,
                 "--dns" => options.dns = true,
                 "--high_ports" => options.high_ports = true,
+                "--dev" | "--release" if options.profile != Profile::Quick => {
+                    return Err(Failure::new("give only one of `--dev` and `--release`"));
+                }
                 "--dev" => options.profile = Profile::Dev,
                 "--release" => options.profile = Profile::Release,
                 "--agents" => options.agents = count(flag, &value_of("a number of agents")?, 200)?,
@@ -272,6 +275,7 @@ mod tests {
             ("--net 10.0.0.0/24", "loopback network"),
             ("--net 127.0.0.1", "loopback network"),
             ("--masters 10", "from 1 to 9"),
+            ("--dev --release", "only one of"),
             ("--slaves 3", "has no option `--slaves`"),
         ] {
             let failure = parse(line).unwrap_err().to_string();

@@ -63,7 +63,7 @@ pub(super) fn check(files: &[File]) -> Vec<Finding> {
         let Crate { name, folder, .. } = krate;
         for used in krate.dependencies() {
             if crates.iter().any(|it| it.name == used) && !may_use(name, used) {
-                found.push(format!("{folder}/Cargo.toml: `{name}` may not use `{used}`; move what they share into a crate below both, or change the table in xtask's tidy/house.rs"));
+                found.push(format!("{folder}/Cargo.toml: `{name}` may not use `{used}`; move what they share into a crate that both may use, or change the table in xtask's tidy/house.rs"));
             } else if used.starts_with("leptos") && !CONSOLES.contains(name) {
                 found.push(format!(
                     "{folder}/Cargo.toml: only the consoles' crates may use `{used}`"
