@@ -1,6 +1,6 @@
 //! The commands that people type to manage a running cluster, its certificates and any ZooKeeper.
 //!
-//! Invariant: a command reaches the cluster only through its public ports.
+//! Invariant: a command reaches a running cluster only through its public ports.
 #![forbid(unsafe_code)]
 
 pub mod ca;

@@ -69,7 +69,7 @@ impl DownloadRequest {
     }
 }
 
-/// Serves file downloads. Separate from the backend traits, because the `app` crate has no HTTP response type.
+/// Serves file downloads. Separate from the backend traits, because `kit` has no HTTP response type.
 pub trait Download: Send + Sync + 'static {
     /// Returns the file as a response.
     fn download(&self, request: DownloadRequest) -> BackendFuture<'_, Response>;

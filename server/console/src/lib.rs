@@ -1,7 +1,7 @@
 //! Server side of the two web consoles: pages, assets, `/ui/api/v1` and the event stream.
 //!
-//! This module builds the routers, which the master and Marathon serve on their own ports. Pages get their data through
-//! the backend traits of the `app` crate, and nothing here makes decisions about the cluster.
+//! This crate builds the routers, which the master and Marathon serve on their own ports. Pages get their data through
+//! the backend traits of `kit`, and nothing here makes decisions about the cluster.
 #![forbid(unsafe_code)]
 
 mod api;

@@ -1,8 +1,9 @@
 //! Process shutdown: what triggers it, and in which order things stop.
 //!
 //! One [`CancellationToken`] per process tells all tasks to stop accepting connections, close streams and drain. One
-//! [`TaskTracker`] holds the tasks that have to finish first. Those still running at the deadline are dropped, and their
-//! number is logged. Other tasks end with [their owners](crate::tasks), and those of `coordination` with raft's runtime.
+//! [`TaskTracker`] holds the tasks that have to finish first. Those still running at the deadline are dropped, and
+//! their number is logged. Other tasks end with [their owners](crate::tasks), and those of `coordination` with raft's
+//! runtime.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Identifiers. Each kind has its own type, so a task id cannot be passed where an agent id is expected.
 //!
-//! Ids are cheap to clone (`Arc<str>`) and sort as strings. Every constructor checks that the id is safe as the name of a
-//! folder. Deserialization does not, because only our own records are deserialized, and they must open whatever they
+//! Ids are cheap to clone (`Arc<str>`) and sort as strings. Every constructor checks that the id is safe as the name of
+//! a folder. Deserialization does not, because only our own records are deserialized, and they must open whatever they
 //! hold.
 
 use std::fmt;

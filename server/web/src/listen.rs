@@ -89,7 +89,8 @@ pub fn serve(
     tracker: TaskTracker,
     stop: CancellationToken,
 ) -> BoxFuture<'static, ()> {
-    // The code of an `async fn` is compiled in every crate that awaits it. Boxed, the HTTP server is compiled only here.
+    // The code of an `async fn` is compiled in every crate that awaits it. Boxed, the HTTP server is compiled only
+    // here.
     Box::pin(accept(listener, site, tracker, stop))
 }
 

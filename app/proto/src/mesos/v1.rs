@@ -1,7 +1,8 @@
 //! The messages of the Mesos v1 APIs with their protobuf and JSON encodings.
 //!
-//! They are generated from `app/proto/proto`; the private module `json` describes the rules for JSON. A missing required
-//! field is an error in JSON. In protobuf it is read as an empty value, so received messages must be validated.
+//! They are generated from `app/proto/proto`; the private module `json` describes the rules for JSON. A missing
+//! required field is an error in JSON. In protobuf it is read as an empty value, so received messages must be
+//! validated.
 
 pub mod agent;
 pub mod allocator;
