@@ -58,7 +58,7 @@ pub fn main(embedded: Embedded) -> ExitCode {
     Build::parse(embedded.built_ms, embedded.built_by, embedded.git_sha).install();
     console::assets::embed(embedded.bundle);
     if let Some(folders) = std::env::var_os("EKIDEN_DEV_ASSETS") {
-        console::assets::read_from(std::env::split_paths(&folders).collect());
+        console::assets::read_from(&folders);
     }
     let args = match with_subcommand(std::env::args_os().collect()) {
         Ok(args) => args,

@@ -4,7 +4,7 @@
 mod disk;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::ffi::OsStr;
 use std::sync::OnceLock;
 
 use app::Bundle;
@@ -56,9 +56,11 @@ struct Assets {
 static ASSETS: OnceLock<Assets> = OnceLock::new();
 static FOLDERS: OnceLock<Folders> = OnceLock::new();
 
-/// Serves the files in these folders instead of the embedded ones. For `cargo xtask up --dev`.
-pub fn read_from(folders: Vec<PathBuf>) {
-    FOLDERS.get_or_init(|| Folders(folders));
+/// Serves the files in the folders of this search path instead of the embedded ones. For `cargo xtask up --dev`.
+pub fn read_from(search_path: &OsStr) {
+    if let Some(folders) = Folders::of(search_path) {
+        FOLDERS.get_or_init(|| folders);
+    }
 }
 
 /// Serves these files of a bundle, given by name.

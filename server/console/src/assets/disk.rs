@@ -1,7 +1,8 @@
 //! Assets that are read from folders for every request, so that a changed style shows without a build.
 
-use std::fs;
+use std::ffi::OsStr;
 use std::path::PathBuf;
+use std::{env, fs};
 
 use app::Bundle;
 use axum::http::StatusCode;
@@ -12,9 +13,16 @@ use super::{Manifest, address, content_type};
 
 /// The folders, of which the first that has a file wins.
 #[derive(Debug)]
-pub(super) struct Folders(pub(super) Vec<PathBuf>);
+pub(super) struct Folders(Vec<PathBuf>);
 
 impl Folders {
+    /// Reads a search path; `None` if it names no folder. Only absolute paths count, because an empty or relative one
+    /// would publish the working directory.
+    pub(super) fn of(search_path: &OsStr) -> Option<Self> {
+        let folders: Vec<_> = env::split_paths(search_path).filter(|it| it.is_absolute()).collect();
+        (!folders.is_empty()).then_some(Self(folders))
+    }
+
     /// The style sheet is the source, whose imports the browser follows.
     pub(super) fn bundle(&self) -> Bundle {
         let program = || {
@@ -43,6 +51,14 @@ impl Folders {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_empty_or_relative_path_does_not_publish_the_working_directory() {
+        for text in ["", ":", " ", "."] {
+            assert!(Folders::of(text.as_ref()).is_none(), "{text:?}");
+        }
+        assert_eq!(Folders::of("/style:".as_ref()).unwrap().0, [PathBuf::from("/style")]);
+    }
 
     #[test]
     fn a_changed_file_is_served_at_once_and_no_file_outside_the_folders() {
