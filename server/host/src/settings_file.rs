@@ -1,12 +1,61 @@
-//! Reads files of settings as people save them: with a byte-order mark, any line endings, blank lines and comments.
+//! Reads files of settings as people save them: in any encoding that keeps ASCII or has a byte-order mark, and with any
+//! line endings, blank lines and comments.
 
 use std::path::Path;
+use std::{fs, io};
 
-/// The text of a file, with any byte-order mark and surrounding whitespace removed.
+/// The text of a file, with `\n` for every line ending, and without trailing whitespace. Bytes that are not UTF-8
+/// become [`char::REPLACEMENT_CHARACTER`], which does no harm in a comment.
+pub fn read(path: &Path) -> io::Result<String> {
+    Ok(decode(&fs::read(path)?, |_| char::REPLACEMENT_CHARACTER))
+}
+
+/// Like [`read`], without leading whitespace, and with the path in the error.
 pub fn text(path: &Path) -> Result<String, String> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| format!("could not read `{}`: {error}", path.display()))?;
-    Ok(text.trim_start_matches('\u{feff}').trim().to_owned())
+    read(path).map(|text| text.trim_start().to_owned()).map_err(|error| unreadable(path, &error))
+}
+
+/// The text of a Java properties file, in which bytes that are not UTF-8 are Latin-1.
+pub fn properties(path: &Path) -> Result<String, String> {
+    fs::read(path).map(|bytes| decode(&bytes, char::from)).map_err(|error| unreadable(path, &error))
+}
+
+/// The password or token in a file. A secret may start with `#`, so only `#` and a space start a comment.
+pub fn secret(path: &Path) -> Result<String, String> {
+    let text = text(path)?;
+    let is_comment = |line: &str| line.split_whitespace().next().is_none_or(|word| word == "#");
+    let lines: Vec<_> = text.lines().map(str::trim).filter(|line| !is_comment(line)).collect();
+    match lines.join("\n") {
+        secret if secret.is_empty() => {
+            Err(format!("`{}` is empty; write the secret into it", path.display()))
+        }
+        secret if secret.contains(char::REPLACEMENT_CHARACTER) => {
+            Err(format!("`{}` is not UTF-8; save it as UTF-8", path.display()))
+        }
+        secret => Ok(secret),
+    }
+}
+
+fn unreadable(path: &Path, error: &io::Error) -> String {
+    format!("could not read `{}`: {error}", path.display())
+}
+
+fn decode(bytes: &[u8], foreign: fn(u8) -> char) -> String {
+    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
+        let units: Vec<_> = bytes.as_chunks().0.iter().copied().map(unit).collect();
+        String::from_utf16_lossy(&units)
+    };
+    let text = match bytes {
+        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        _ => {
+            let chunks = bytes.utf8_chunks();
+            chunks
+                .flat_map(|it| it.valid().chars().chain(it.invalid().iter().copied().map(foreign)))
+                .collect()
+        }
+    };
+    text.trim_start_matches('\u{feff}').trim_end().replace("\r\n", "\n").replace('\r', "\n")
 }
 
 /// The lines of `text`, without comments and blank lines. A comment starts with a `#` at the beginning of a line or
@@ -20,4 +69,33 @@ pub fn settings(text: &str) -> impl Iterator<Item = &str> {
     };
     let lines = text.lines().map(move |line| line[..comment_start(line)].trim());
     lines.filter(|line| !line.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_gives_the_same_settings_in_every_encoding() {
+        let text = "\u{feff}# 说明\r\na=1\r\nb=2\r\n";
+        let utf16 =
+            |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<_>>();
+        let (gbk, latin1) = (b"# \xcb\xb5\xc3\xf7\na=1 # \xcb\xb5\nb=2", b"# caf\xe9\ra=1\rb=2\r");
+        for bytes in
+            [text.as_bytes(), &utf16(u16::to_le_bytes), &utf16(u16::to_be_bytes), gbk, latin1]
+        {
+            let text = decode(bytes, |_| char::REPLACEMENT_CHARACTER);
+            assert_eq!(settings(&text).collect::<Vec<_>>(), ["a=1", "b=2"], "{bytes:?}");
+        }
+        assert_eq!(decode(b"dataDir=/donn\xe9es", char::from), "dataDir=/données");
+    }
+
+    #[test]
+    fn a_secret_may_start_with_a_hash_but_must_not_be_missing() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let read = |bytes: &[u8]| fs::write(&file, bytes).map(|()| secret(file.path())).unwrap();
+        assert_eq!(read(b"# ann's\r\n#s3cret\r\n").unwrap(), "#s3cret");
+        assert!(read(b"# later\n\n").unwrap_err().contains("is empty"));
+        assert!(read(b"caf\xe9").unwrap_err().contains("save it as UTF-8"));
+    }
 }

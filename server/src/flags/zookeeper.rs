@@ -174,7 +174,7 @@ fn text_of(path: &Path, problems: &mut Vec<String>) -> Option<String> {
     if matches!(path.try_exists(), Ok(false)) {
         return None;
     }
-    settings_file::text(path).map_err(|problem| problems.push(problem)).ok()
+    settings_file::properties(path).map_err(|problem| problems.push(problem)).ok()
 }
 
 #[cfg(test)]
