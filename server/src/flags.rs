@@ -202,14 +202,15 @@ pub(crate) struct Read<T> {
 }
 
 impl<T> Read<T> {
-    /// Logs each effective value and its source. Also logs one warning for each flag that has no effect.
-    pub(crate) fn log(&self) {
+    /// Logs each effective value with its source, and one warning for each flag that has no effect. Returns the flags.
+    pub(crate) fn logged(self) -> T {
         for line in &self.effective_values {
             info!("{line}");
         }
         for warning in &self.warnings {
             warn!("{warning}");
         }
+        *self.flags
     }
 }
 

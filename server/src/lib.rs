@@ -8,6 +8,7 @@ mod flags;
 mod local;
 mod memory;
 mod nodes;
+mod service;
 mod zookeeper;
 
 use std::ffi::OsString;
@@ -16,29 +17,16 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Parser as _;
-use host::log::LogConfig;
-use net::tls::Role;
 use web::build_info::Build;
 
-use crate::flags::{
-    AgentFlags, Cli, Command, LocalFlags, MarathonNode, MasterNode, Read, Sources, Stop,
-};
+use crate::flags::{Cli, Command, Sources, Stop};
+use crate::service::Service;
 
 /// Exit status if the flags are invalid.
 const INVALID_FLAGS: u8 = 2;
 /// Exit status of an agent that the master has shut down. The agent's machine has been retired, so the agent should not
 /// be restarted: it would rejoin the cluster as a new agent.
 const DISMISSED: u8 = 3;
-
-/// The subcommand to run, with its flags.
-enum Task {
-    Master(Read<MasterNode>),
-    Agent(Read<AgentFlags>),
-    Dns(Read<flags::DnsFlags>),
-    Marathon(Read<MarathonNode>),
-    Lb(Read<flags::LbFlags>),
-    Local(LocalFlags),
-}
 
 /// What the build script of `ekiden` has put into the program.
 #[derive(Debug, Clone, Copy)]
@@ -64,15 +52,17 @@ pub fn main(embedded: Embedded) -> ExitCode {
         Ok(args) => args,
         Err(stop) => return finish(stop),
     };
-    let task = match Cli::parse_from(args).command {
-        Command::Master(args) => flags::master(&Sources::of_process(args.words)).map(Task::Master),
-        Command::Agent(args) => flags::agent(&Sources::of_process(args.words)).map(Task::Agent),
-        Command::Dns(args) => flags::dns(&Sources::of_process(args.words)).map(Task::Dns),
-        Command::Marathon(args) => {
-            flags::marathon(&Sources::of_process(args.words)).map(Task::Marathon)
+    let service = match Cli::parse_from(args).command {
+        Command::Master(args) => {
+            flags::master(&Sources::of_process(args.words)).map(Service::Master)
         }
-        Command::Lb(args) => flags::lb(&Sources::of_process(args.words)).map(Task::Lb),
-        Command::Local(flags) => Ok(Task::Local(flags)),
+        Command::Agent(args) => flags::agent(&Sources::of_process(args.words)).map(Service::Agent),
+        Command::Dns(args) => flags::dns(&Sources::of_process(args.words)).map(Service::Dns),
+        Command::Marathon(args) => {
+            flags::marathon(&Sources::of_process(args.words)).map(Service::Marathon)
+        }
+        Command::Lb(args) => flags::lb(&Sources::of_process(args.words)).map(Service::Lb),
+        Command::Local(flags) => Ok(Service::Local(flags)),
         Command::Cluster(command) => return manage(command),
         Command::Ca(flags) => Err(match cli::ca::run(flags, host::clock::Clock.wall()) {
             Ok(text) => Stop::Answer(text),
@@ -87,8 +77,8 @@ pub fn main(embedded: Embedded) -> ExitCode {
             }
         }),
     };
-    match task {
-        Ok(task) => run(task),
+    match service {
+        Ok(service) => run(service),
         Err(stop) => finish(stop),
     }
 }
@@ -139,31 +129,8 @@ async fn manage(command: cli::flags::ClusterCommand) -> ExitCode {
     }
 }
 
-/// Reads the certificates that the flags name. Runs before any socket is opened.
-fn install_tls(task: &Task) -> anyhow::Result<()> {
-    match task {
-        Task::Master(read) => read.tls.install_with_marathon(Role::Master, &read.flags.marathon),
-        // A standalone Marathon uses the agent's TLS role: it serves a port, but need not be trusted as a master.
-        Task::Marathon(read) => read.tls.install_with_marathon(Role::Agent, &read.flags.marathon),
-        Task::Agent(read) => read.tls.install(Role::Agent, read.flags.master.is_https()),
-        Task::Dns(read) => read.tls.install(Role::Client, read.flags.master.is_https()),
-        Task::Lb(read) => {
-            let is_https = read.flags.marathon.0.iter().any(|url| url.starts_with("https://"));
-            read.tls.install(Role::Client, is_https)
-        }
-        Task::Local(_) => Ok(()),
-    }
-}
-
-fn run(task: Task) -> ExitCode {
-    let log = match &task {
-        Task::Master(read) => LogConfig::from(&*read.flags),
-        Task::Agent(read) => LogConfig::from(&*read.flags),
-        Task::Dns(_) => LogConfig::default(),
-        Task::Marathon(read) => LogConfig::from(&*read.flags),
-        Task::Lb(_) | Task::Local(_) => LogConfig::default(),
-    };
-    if let Err(error) = log.open() {
+fn run(service: Service) -> ExitCode {
+    if let Err(error) = service.log_config().open() {
         return finish(Stop::Problems(vec![format!("{error:#}")]));
     }
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
@@ -173,32 +140,7 @@ fn run(task: Task) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let outcome = runtime.block_on(async {
-        install_tls(&task)?;
-        match task {
-            Task::Master(read) => {
-                read.log();
-                Box::pin(nodes::master(*read.flags)).await
-            }
-            Task::Agent(read) => {
-                read.log();
-                nodes::agent(*read.flags).await
-            }
-            Task::Dns(read) => {
-                read.log();
-                Box::pin(nodes::dns(*read.flags)).await
-            }
-            Task::Marathon(read) => {
-                read.log();
-                Box::pin(nodes::marathon(*read.flags)).await
-            }
-            Task::Lb(read) => {
-                read.log();
-                Box::pin(lb::run(read.flags.config()?)).await
-            }
-            Task::Local(flags) => local::run(flags).await,
-        }
-    });
+    let outcome = runtime.block_on(Box::pin(service.run()));
     // All services have been drained, so shut down without waiting. A thread may still be blocked reading standard
     // input, and that read may never return.
     runtime.shutdown_background();

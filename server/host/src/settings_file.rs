@@ -32,6 +32,12 @@ pub fn secret(path: &Path) -> Result<String, String> {
         secret if secret.contains(char::REPLACEMENT_CHARACTER) => {
             Err(format!("`{}` is not UTF-8; save it as UTF-8", path.display()))
         }
+        secret if secret.contains('\n') && !(secret.starts_with('{') && secret.ends_with('}')) => {
+            Err(format!(
+                "`{}` has several lines, but must have one secret; start comments with `# `",
+                path.display()
+            ))
+        }
         secret => Ok(secret),
     }
 }

@@ -55,6 +55,17 @@ pub struct Config {
     pub folder: PathBuf,
 }
 
+impl Config {
+    /// Checks the flags and the files that they name, without network access.
+    pub async fn check(&self) -> anyhow::Result<()> {
+        Authority::of(self)?;
+        for path in &self.files {
+            certificate_file::CertificateFile::load(path).await?;
+        }
+        Ok(())
+    }
+}
+
 /// Handle of the tasks that keep the certificates current.
 #[derive(Debug, Clone)]
 pub(crate) struct Certificates {

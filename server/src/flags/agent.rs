@@ -48,17 +48,17 @@ flags! {
         // need a DNS server that knows every machine.
         hostname_lookup: bool = "false";
         /// Rules for what each principal may do, as JSON or the path of a file.
-        acls: Option<WithText<Acls>>;
+        acls: Option<WithText<Acls>> => guard();
         /// Requires credentials for reading and for changes, even if there are no accounts.
         authenticate_http_readonly: bool = "false";
         /// Requires credentials for changes and for the operator API, even if there are no accounts.
         authenticate_http_readwrite: bool = "false";
         /// Principals and their passwords, as JSON or as lines of `NAME PASSWORD`. Can also be the path of a file in
         /// either format.
-        http_credentials: Option<Credentials> => secret(), free_text();
+        http_credentials: Option<Credentials> => guard(), secret(), free_text();
         /// The principal and password to send to a master that runs with `--authenticate_agents`. Takes JSON or the
         /// path of a file.
-        credential: Option<Credential> => secret(), free_text();
+        credential: Option<Credential> => guard(), secret(), free_text();
         /// Additional names under which browsers and clients reach this machine, such as `ekiden.example.com` or
         /// `*.example.com`, separated by commas; `*` accepts any name. These always work: IP addresses, the machine's
         /// own names, names without a dot, and private domains such as `.internal`.
@@ -115,10 +115,10 @@ flags! {
         frameworks_home: Option<PathBuf>;
         /// Credentials for registries: the text of a Docker `config.json`, or the path of such a file. Credentials in a
         /// task's sandbox take precedence over this flag. The credentials of the agent's own user are used last.
-        docker_config: Option<WithText<DockerConfigFile>> => secret();
+        docker_config: Option<WithText<DockerConfigFile>> => guard(), secret();
         /// File with the cluster secret, the same 32 bytes as on the master; required if the master is on another
         /// machine.
-        cluster_secret_file: Option<PathBuf> => variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
+        cluster_secret_file: Option<PathBuf> => guard(), variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
         /// Limits the CPU time of each task to its `cpus`, even if the machine has idle CPUs.
         cgroups_enable_cfs: bool = "false";
         /// How long an exited container is kept in the Docker Engine.
@@ -225,7 +225,14 @@ pub(crate) struct EnvironmentVariables(pub(crate) Vec<(String, String)>);
 
 impl FromText for EnvironmentVariables {
     fn from_text(text: &str) -> Result<Self, String> {
-        let invalid = |error| format!("expected a JSON object of strings: {error}");
+        // The parser's own message could contain part of a secret.
+        let invalid = |error: serde_json::Error| {
+            format!(
+                "expected a JSON object of strings; see line {}, column {}",
+                error.line(),
+                error.column()
+            )
+        };
         let all: BTreeMap<String, String> = serde_json::from_str(&json(text)?).map_err(invalid)?;
         if let Some(name) = all.keys().find(|name| name.is_empty() || name.contains(['=', '\0'])) {
             return Err(format!("`{name}` is not a valid variable name"));

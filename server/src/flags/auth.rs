@@ -32,6 +32,9 @@ impl FlagValue for Credential {
 
 impl FlagValue for Redacted {
     fn parse(text: &str) -> Result<Self, String> {
+        if text.contains('\n') {
+            return Err("expected a password on a single line".to_owned());
+        }
         Ok(Self(text.to_owned()))
     }
 
@@ -106,7 +109,7 @@ impl MarathonFlags {
         let secret = (&self.mesos_authentication_secret, &self.mesos_authentication_secret_file);
         match (&self.mesos_authentication_principal, secret) {
             (Some(name), (Some(secret), None)) => Ok(Some(Login::password(name, &secret.0))),
-            (Some(name), (None, Some(path))) => Ok(Some(Login::password(name, &settings_file::text(path)?))),
+            (Some(name), (None, Some(path))) => Ok(Some(Login::password(name, &settings_file::secret(path)?))),
             _ => Err("`--mesos_authentication` needs `--mesos_authentication_principal`, and either `--mesos_authentication_secret` or `--mesos_authentication_secret_file`".to_owned()),
         }
     }

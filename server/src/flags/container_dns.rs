@@ -141,7 +141,7 @@ mod tests {
                 r#"{"docker": [{"network_mode": "HOST", "dns": {}}, {"network_mode": "HOST", "dns": {}}]}"#,
                 "twice",
             ),
-            ("/no/such/file", "could not read `/no/such/file`"),
+            ("/no/such/file", "could not read the file"),
         ] {
             let error = invalid.parse::<FlagContainerDns>().unwrap_err();
             assert!(error.contains(message), "{invalid}: {error}");

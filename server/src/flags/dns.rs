@@ -53,7 +53,7 @@ flags! {
         config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
         /// A file that contains a token or `NAME:PASSWORD`, used to log in to the masters. It can be replaced without a
         /// restart.
-        credentials_file: Option<PathBuf>;
+        credentials_file: Option<PathBuf> => guard();
         /// Stops when standard input closes.
         follow_stdin: bool = "false" => hidden();
     }

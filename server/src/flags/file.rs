@@ -5,20 +5,52 @@
 
 use std::path::Path;
 
-use host::settings_file::{settings, text};
+use host::settings_file::{self, settings, text};
 
 use super::flag::Flag;
+
+pub(super) const NOT_UTF8: &str =
+    "the value is not UTF-8, so some of its characters are lost; save it as UTF-8";
+pub(super) const EMPTY: &str =
+    "the value is empty; give one, or remove the setting to run without it";
 
 /// Reads the value of `flag` from a file.
 pub(super) fn value(path: &Path, flag: &Flag) -> Result<String, String> {
     let text = text(path)?;
-    let lines: Vec<_> = if flag.is_free_text || text.starts_with(['{', '[']) {
-        let lines = text.lines().map(str::trim);
-        lines.filter(|line| !line.is_empty() && !line.starts_with('#')).collect()
+    let uncommented = without_comment_lines(&text);
+    if flag.is_free_text || uncommented.starts_with(['{', '[']) {
+        return Ok(uncommented);
+    }
+    Ok(settings(&text).collect::<Vec<_>>().join("\n"))
+}
+
+/// The JSON in a flag's value: the text itself or, if the text is an absolute path, the content of that file. Errors
+/// quote neither, because what looks like a path may be a secret.
+///
+/// Source: apache/mesos: src/common/parse.hpp (structured values also accept a plain path).
+pub(super) fn json(text: &str) -> Result<String, String> {
+    let is_foreign_comment =
+        |line: &str| line.starts_with("// ") || line.starts_with("/*") || line == "//";
+    let is_path = text.starts_with('/') && !text.contains('\n') && !is_foreign_comment(text);
+    let text = if is_path {
+        let content = settings_file::read(Path::new(text));
+        let content =
+            content.map_err(|error| format!("could not read the file that it names: {error}"))?;
+        let text =
+            Some(without_comment_lines(&content)).filter(|text| !text.is_empty()).ok_or(EMPTY)?;
+        Some(text).filter(|text| !text.contains(char::REPLACEMENT_CHARACTER)).ok_or(NOT_UTF8)?
     } else {
-        settings(&text).collect()
+        text.to_owned()
     };
-    Ok(lines.join("\n"))
+    if text.lines().any(|line| is_foreign_comment(line) || line.starts_with("//")) {
+        return Err("a line is a comment with `//` or `/*`; start comments with `#`".to_owned());
+    }
+    Ok(text)
+}
+
+fn without_comment_lines(text: &str) -> String {
+    let lines = text.lines().map(str::trim);
+    lines.filter(|line| !line.is_empty() && !line.starts_with('#')).collect::<Vec<_>>().join("\n")
 }
 
 #[cfg(test)]

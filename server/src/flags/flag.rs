@@ -30,6 +30,9 @@ pub(crate) struct Flag {
     pub(crate) variables: &'static [&'static str],
     /// Whether its value must not appear in logs.
     pub(crate) is_secret: bool,
+    /// Whether setting the flag turns a protection on. An empty value then stops the start, because it is more likely a
+    /// mistake than a wish to run without.
+    pub(crate) is_guard: bool,
     /// Whether the flag is only for this project's own tests and tools.
     pub(crate) is_hidden: bool,
     /// Whether `#` can be part of the value, rather than start a comment, when the value is read from a file.
@@ -47,6 +50,7 @@ impl Flag {
             aliases: &[],
             variables: &[],
             is_secret: false,
+            is_guard: false,
             is_hidden: false,
             is_free_text: false,
         }
@@ -91,6 +95,10 @@ impl Flag {
 
     pub(super) const fn secret(self) -> Self {
         Self { is_secret: true, ..self }
+    }
+
+    pub(super) const fn guard(self) -> Self {
+        Self { is_guard: true, ..self }
     }
 
     pub(super) const fn hidden(self) -> Self {

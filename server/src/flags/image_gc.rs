@@ -127,7 +127,7 @@ mod tests {
             (r#"{"image_disk_watch_interval": {"nanoseconds": 0}}"#, "0.1 s"),
             (r#"{"excluded": []}"#, "unknown field"),
             (r#"{"excluded_images": [{"type": "APPC", "docker": {"name": "x"}}]}"#, "type DOCKER"),
-            ("/no/such/file", "could not read `/no/such/file`"),
+            ("/no/such/file", "could not read the file"),
         ] {
             let error = invalid.parse::<FlagImageGc>().unwrap_err();
             assert!(error.contains(message), "{invalid}: {error}");

@@ -21,6 +21,9 @@ const ROOT_VARIABLES: [&str; 3] =
 /// not be reported as misspelt flags.
 pub(super) const TASK_PREFIX: &str = "MARATHON_APP_";
 
+const NOT_UTF8: &str =
+    "the value is not UTF-8, so some of its characters are lost; save it as UTF-8";
+
 /// Arguments and environment of a process.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Sources {
@@ -58,7 +61,17 @@ pub(super) struct Given {
 impl Given {
     /// The value and its source as the user wrote them; secrets are masked.
     fn label(&self, flag: &Flag) -> String {
-        let text = if flag.is_secret { "***".to_owned() } else { without_password(&self.text) };
+        self.labelled(flag.is_secret)
+    }
+
+    /// Like [`Self::label`], for a value that is wrong. Whatever is in a guard's file may be another file's secret.
+    fn label_in_problem(&self, flag: &Flag) -> String {
+        let is_path = self.text.starts_with("file://") || Path::new(&self.text).exists();
+        self.labelled(flag.is_secret || (flag.is_guard && !is_path && !self.text.is_empty()))
+    }
+
+    fn labelled(&self, is_masked: bool) -> String {
+        let text = if is_masked { "***".to_owned() } else { without_password(&self.text) };
         match &self.origin {
             Origin::File(path) => format!("`{text}` in {}", path.display()),
             Origin::Variable(name) => format!("`{name}={text}`"),
@@ -171,8 +184,15 @@ impl Layers {
     ) {
         let text = match (flag.is_switch, value) {
             (true, value) => switch_value(is_negated, value),
-            // An empty variable counts as unset: start scripts often leave variables empty.
-            (false, "") => return,
+            // An empty variable counts as unset: start scripts often leave variables empty. libprocess itself reads
+            // its variables so.
+            (false, "")
+                if !flag.is_guard
+                    || name.starts_with("SSL_")
+                    || name.starts_with("LIBPROCESS_") =>
+            {
+                return;
+            }
             (false, value) => value.to_owned(),
         };
         self.set_value(group, flag, text, Origin::Variable(name.to_owned()));
@@ -200,7 +220,8 @@ impl Layers {
     /// Returns a reader for the flag values of one group.
     pub(super) fn reader(&mut self, group: usize) -> Reader<'_> {
         let flags = &self.program.groups[group];
-        Reader { at: group, group: flags, given: &self.given, problems: &mut self.problems }
+        let (problems, warnings) = (&mut self.problems, &mut self.warnings);
+        Reader { at: group, group: flags, given: &self.given, problems, warnings }
     }
 
     /// Log lines that list the flags' effective values. There is one line for each source (files, environment, command
@@ -257,6 +278,7 @@ pub(crate) struct Reader<'a> {
     group: &'static Group,
     given: &'a BTreeMap<(usize, &'static str), Given>,
     problems: &'a mut Vec<String>,
+    warnings: &'a mut Vec<String>,
 }
 
 impl Reader<'_> {
@@ -265,12 +287,17 @@ impl Reader<'_> {
         let flag = self.group.flags().find(|flag| flag.name == name)?;
         let given = self.given.get(&(self.at, name));
         let outcome = match (given, flag.default) {
-            (Some(given), _) => text_of::<T>(flag, &given.text).and_then(|text| T::parse(&text)),
+            (Some(given), _) => text_of::<T>(flag, &given.text).and_then(|text| {
+                if text.contains(char::REPLACEMENT_CHARACTER) {
+                    self.warnings.push(format!("{}: {NOT_UTF8}", given.label(flag)));
+                }
+                T::parse(&text)
+            }),
             (None, Some(default)) => T::parse(default),
             (None, None) => T::absent().ok_or_else(|| flag.sentence()),
         };
         let describe = |why: String| match given {
-            Some(given) => format!("{}: {why}", given.label(flag)),
+            Some(given) => format!("{}: {why}", given.label_in_problem(flag)),
             None => format!("`--{name}` is missing: {why}"),
         };
         outcome.map_err(|why| self.problems.push(describe(why))).ok()
@@ -279,8 +306,15 @@ impl Reader<'_> {
 
 /// Replaces `file://PATH` with the content of that file; other values stay as they are.
 fn text_of<T: FlagValue>(flag: &Flag, text: &str) -> Result<String, String> {
-    match text.strip_prefix("file://") {
-        Some(path) if !T::IS_PATH => file::value(Path::new(path), flag),
-        Some(_) | None => Ok(text.to_owned()),
+    let text = match text.strip_prefix("file://") {
+        Some(path) if !T::IS_PATH => file::value(Path::new(path), flag)?,
+        Some(_) | None => text.to_owned(),
+    };
+    if flag.is_guard && text.trim().is_empty() {
+        return Err(file::EMPTY.to_owned());
     }
+    if (flag.is_guard || flag.is_secret) && text.contains(char::REPLACEMENT_CHARACTER) {
+        return Err(NOT_UTF8.to_owned());
+    }
+    Ok(text)
 }

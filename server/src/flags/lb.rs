@@ -54,23 +54,23 @@ flags! {
         /// Honours labels that contain HAProxy configuration. Anybody who can post an app then controls HAProxy.
         allow_raw_labels: bool = "false";
         /// Comma-separated list of PEM files. Each file contains a certificate chain and its key.
-        ssl_certs: CommaSeparated<PathBuf> = "";
+        ssl_certs: CommaSeparated<PathBuf> = "" => guard();
         /// Directory URL of the ACME certificate authority that issues certificates for the virtual hosts.
         acme_directory: Option<String>;
         /// Contact address for the ACME account.
         acme_email: Option<String>;
         /// PEM file that contains the root certificate of the ACME server. Needed if this machine does not already
         /// trust that certificate.
-        acme_ca_file: Option<PathBuf>;
+        acme_ca_file: Option<PathBuf> => guard();
         /// File with the cluster secret, which gives access to the certificates that the masters store.
-        cluster_secret_file: Option<PathBuf> => variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
+        cluster_secret_file: Option<PathBuf> => guard(), variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
         /// Additional names under which the admin port is reached, separated by commas; `*` accepts any name.
         allowed_hosts: List<AllowedHost> = "";
         /// Directory to use in place of `/` when looking for configuration files.
         config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
         /// A file that contains a token or `NAME:PASSWORD`, used to log in to Marathon. It can be replaced without a
         /// restart.
-        credentials_file: Option<PathBuf>;
+        credentials_file: Option<PathBuf> => guard();
         /// Stops when standard input closes.
         follow_stdin: bool = "false" => hidden();
     }
@@ -98,6 +98,10 @@ impl LbFlags {
     pub(crate) fn config(self) -> io::Result<Config> {
         let work_dir = std::path::absolute(&self.work_dir)?;
         Ok(Config {
+            certificates: CertificateConfig {
+                folder: work_dir.join("certificates"),
+                ..self.certificates()
+            },
             marathon: self.marathon.0,
             credentials_file: self.credentials_file,
             haproxy: self.haproxy,
@@ -111,18 +115,22 @@ impl LbFlags {
                 allows_raw_labels: self.allow_raw_labels,
                 challenges: None,
             },
-            certificates: CertificateConfig {
-                files: self.ssl_certs.0,
-                acme_directory: self.acme_directory,
-                acme_email: self.acme_email,
-                acme_ca_file: self.acme_ca_file,
-                cluster_secret_file: self.cluster_secret_file,
-                folder: work_dir.join("certificates"),
-            },
             work_dir,
             allowed_hosts: self.allowed_hosts.0,
             follow_stdin: self.follow_stdin,
         })
+    }
+
+    /// Where the balancer's certificates come from.
+    pub(crate) fn certificates(&self) -> CertificateConfig {
+        CertificateConfig {
+            files: self.ssl_certs.0.clone(),
+            acme_directory: self.acme_directory.clone(),
+            acme_email: self.acme_email.clone(),
+            acme_ca_file: self.acme_ca_file.clone(),
+            cluster_secret_file: self.cluster_secret_file.clone(),
+            folder: PathBuf::new(),
+        }
     }
 
     fn problems(&self) -> Vec<String> {

@@ -41,7 +41,7 @@ flags! {
         /// Port of Marathon and its console.
         http_port: u16 = "8080";
         /// PEM file with the certificate chain and private key for `--https_port`. Setting it opens that port.
-        ssl_keystore_path: Option<PathBuf> => variables(&["MESOSPHERE_KEYSTORE_PATH"]);
+        ssl_keystore_path: Option<PathBuf> => guard(), variables(&["MESOSPHERE_KEYSTORE_PATH"]);
         /// Address for `--https_port`; by default the same as for `--http_port`.
         https_address: Option<IpAddr>;
         /// Additional port for HTTPS. The default port is opened only if `--ssl_keystore_path`, `--https_address` or
@@ -60,7 +60,7 @@ flags! {
         /// Name under which Marathon registers with Mesos.
         framework_name: String = "marathon" => free_text();
         /// The `NAME:PASSWORD` that clients must send, unless they have an account.
-        http_credentials: Option<Credential> => secret(), free_text(), variables(&["MESOSPHERE_HTTP_CREDENTIALS"]);
+        http_credentials: Option<Credential> => guard(), secret(), free_text(), variables(&["MESOSPHERE_HTTP_CREDENTIALS"]);
         /// Realm that is sent to clients in the HTTP authentication challenge.
         http_realm: String = "Mesosphere";
         /// Authenticates to the Mesos master as a principal. The master accepts the built-in Marathon even without a
@@ -69,9 +69,9 @@ flags! {
         /// The principal for `--mesos_authentication`.
         mesos_authentication_principal: Option<String>;
         /// The password for `--mesos_authentication`.
-        mesos_authentication_secret: Option<Redacted> => secret(), free_text();
+        mesos_authentication_secret: Option<Redacted> => guard(), secret(), free_text();
         /// A file that contains the password for `--mesos_authentication`.
-        mesos_authentication_secret_file: Option<PathBuf>;
+        mesos_authentication_secret_file: Option<PathBuf> => guard();
         /// User under which an app's command runs if the app specifies no user.
         // Compat: the default in the original is the user that Marathon itself runs as.
         mesos_user: String = "root";

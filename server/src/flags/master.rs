@@ -70,14 +70,14 @@ flags! {
         /// round-trip time between them.
         election_timeout: FlagDuration = "400ms";
         /// Rules for what each principal may do, as JSON or the path of a file.
-        acls: Option<WithText<Acls>>;
+        acls: Option<WithText<Acls>> => guard();
         /// Requires credentials for reading and for changes, even if there are no accounts.
         authenticate_http_readonly: bool = "false";
         /// Requires credentials for changes and for the operator API, even if there are no accounts.
         authenticate_http_readwrite: bool = "false" => aliases(&["authenticate_http"]);
         /// Principals and their passwords, as JSON or as lines of `NAME PASSWORD`. Can also be the path of a file in
         /// either format.
-        credentials: Option<Credentials> => secret(), free_text();
+        credentials: Option<Credentials> => guard(), secret(), free_text();
         /// Requires a `--credential` from agents, in addition to the cluster secret.
         authenticate_agents: bool = "false" => aliases(&["authenticate_slaves"]);
         /// Requires credentials from frameworks, even if there are no accounts.
@@ -98,7 +98,7 @@ flags! {
         /// File that contains the cluster secret: 32 random bytes. All masters and agents must know the secret, unless
         /// they are on one machine. Defaults to the file `cluster_secret` in the work directory; the first master
         /// creates that file.
-        cluster_secret_file: Option<PathBuf> => variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
+        cluster_secret_file: Option<PathBuf> => guard(), variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
         /// Interval between pings of an agent, from 1secs to 15mins.
         // Compat: the Mesos default is 15 s, so with five missed pings Mesos takes 75 s to notice a lost machine.
         agent_ping_timeout: FlagDuration = "3secs" => aliases(&["slave_ping_timeout"]);
@@ -131,7 +131,7 @@ flags! {
         /// default.
         offer_timeout: Option<FlagDuration>;
         /// Roles that frameworks may use in addition to `*`, separated by commas. By default any role is allowed.
-        roles: Option<WithText<BTreeSet<Role>>>;
+        roles: Option<WithText<BTreeSet<Role>>> => guard();
         /// Weights of roles, such as `web=2,batch=0.5`. They apply until an operator first changes a weight.
         weights: Option<WithText<BTreeMap<Role, Weight>>>;
         /// Includes the calls, events, offers and tasks of each framework in the metrics.

@@ -110,7 +110,12 @@ fn read_entry(layers: &mut Layers, at: usize, path: &Path) {
 fn value(path: &Path, flag: &Flag) -> Result<String, String> {
     let text = file::value(path, flag)?;
     let lines = text.lines().count();
-    if lines > 1 && !text.starts_with(['{', '[']) && !LISTS.contains(&flag.name) {
+    // The errors of a guard's own parser are more precise, and credentials take a line each.
+    if lines > 1
+        && !text.starts_with(['{', '['])
+        && !LISTS.contains(&flag.name)
+        && !(flag.is_guard && flag.is_secret)
+    {
         return Err(format!(
             "{} has {lines} lines, but must contain a single value",
             path.display()

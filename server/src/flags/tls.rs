@@ -18,23 +18,23 @@ flags! {
     pub(crate) struct TlsFlags {
         /// Turns mutual TLS on, using a folder from `ekiden ca` or any folder that contains `ca.pem`, `cert.pem` and
         /// `key.pem`.
-        ssl_dir: Option<PathBuf>;
+        ssl_dir: Option<PathBuf> => guard();
         /// Turns TLS on, with the files that the other `--ssl_…` flags name.
         ssl_enabled: Option<bool> => variables(&["LIBPROCESS_SSL_ENABLED", "SSL_ENABLED"]);
         /// Also accepts plaintext connections, and falls back to plaintext for servers without TLS.
         ssl_support_downgrade: bool = "false"
             => variables(&["LIBPROCESS_SSL_SUPPORT_DOWNGRADE", "SSL_SUPPORT_DOWNGRADE"]);
         /// PEM file with the certificate of this process, followed by its issuers.
-        ssl_cert_file: Option<PathBuf> => variables(&["LIBPROCESS_SSL_CERT_FILE"]);
+        ssl_cert_file: Option<PathBuf> => guard(), variables(&["LIBPROCESS_SSL_CERT_FILE"]);
         /// Certificate to use if a key is set but `--ssl_cert_file` is not. This flag is read from `SSL_CERT_FILE`. It
         /// is only a fallback, because OpenSSL uses the same variable for trusted CA certificates.
         ssl_fallback_cert_file: Option<PathBuf> => variables(&["SSL_CERT_FILE"]), hidden();
         /// PEM file that contains the certificate's key. The key must not have a passphrase.
-        ssl_key_file: Option<PathBuf> => variables(&["LIBPROCESS_SSL_KEY_FILE", "SSL_KEY_FILE"]);
+        ssl_key_file: Option<PathBuf> => guard(), variables(&["LIBPROCESS_SSL_KEY_FILE", "SSL_KEY_FILE"]);
         /// PEM file that contains the certificate authorities to trust.
-        ssl_ca_file: Option<PathBuf> => variables(&["LIBPROCESS_SSL_CA_FILE", "SSL_CA_FILE"]);
+        ssl_ca_file: Option<PathBuf> => guard(), variables(&["LIBPROCESS_SSL_CA_FILE", "SSL_CA_FILE"]);
         /// Directory of PEM files that contain the certificate authorities to trust.
-        ssl_ca_dir: Option<PathBuf> => variables(&["LIBPROCESS_SSL_CA_DIR", "SSL_CA_DIR"]);
+        ssl_ca_dir: Option<PathBuf> => guard(), variables(&["LIBPROCESS_SSL_CA_DIR", "SSL_CA_DIR"]);
         /// Verifies server certificates. On by default, except on a master or agent that has no CA configured.
         ssl_verify_server_cert: Option<bool> => aliases(&["ssl_verify_cert"]),
             variables(&["LIBPROCESS_SSL_VERIFY_SERVER_CERT", "LIBPROCESS_SSL_VERIFY_CERT", "SSL_VERIFY_SERVER_CERT", "SSL_VERIFY_CERT"]);
@@ -46,7 +46,7 @@ flags! {
             variables(&["LIBPROCESS_SSL_VERIFY_DEPTH", "LIBPROCESS_SSL_VERIFICATION_DEPTH", "SSL_VERIFY_DEPTH", "SSL_VERIFICATION_DEPTH"]);
         /// Ciphers for TLS 1.2, as a colon-separated list of OpenSSL names. Only ECDHE ciphers with AES-GCM or ChaCha20
         /// are supported.
-        ssl_ciphers: Option<String> => variables(&["LIBPROCESS_SSL_CIPHERS", "SSL_CIPHERS"]);
+        ssl_ciphers: Option<String> => guard(), variables(&["LIBPROCESS_SSL_CIPHERS", "SSL_CIPHERS"]);
         /// Curves for the key exchange, separated by colons: `X25519`, `P-256` or `P-384`.
         ssl_ecdh_curves: String = "auto"
             => variables(&["LIBPROCESS_SSL_ECDH_CURVES", "LIBPROCESS_SSL_ECDH_CURVE", "SSL_ECDH_CURVES", "SSL_ECDH_CURVE"]);

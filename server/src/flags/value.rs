@@ -2,12 +2,13 @@
 
 use std::fmt;
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::str::FromStr;
 
 use host::address::{MasterAddress, ZkUrl};
-use host::settings_file;
 use model::{Attributes, Resources};
+
+pub(super) use super::file::json;
 
 /// Type of a flag's value.
 pub(crate) trait FlagValue: Sized {
@@ -234,13 +235,6 @@ impl FromText for allocator::MinimumAllocatable {
     fn from_text(text: &str) -> Result<Self, String> {
         Self::parse(text).map_err(|error| error.to_string())
     }
-}
-
-/// The JSON in a flag's value: the text itself or, if the text is an absolute path, the content of that file.
-///
-/// Source: apache/mesos: src/common/parse.hpp (structured values also accept a plain path).
-pub(super) fn json(text: &str) -> Result<String, String> {
-    if text.starts_with('/') { settings_file::text(Path::new(text)) } else { Ok(text.to_owned()) }
 }
 
 #[cfg(test)]

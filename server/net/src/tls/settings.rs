@@ -148,7 +148,13 @@ fn choose<T: Copy>(list: &str, known: &[(&str, T)]) -> anyhow::Result<Vec<T>> {
         let found = known.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted.trim()));
         found.map(|(_, value)| *value).with_context(|| {
             let names: Vec<_> = known.iter().map(|(name, _)| *name).collect();
-            format!("`{wanted}` is not supported; choose from {}", names.join(":"))
+            // Anything but a name may be the content of the wrong file.
+            let is_name = wanted.chars().all(|c| c.is_ascii_alphanumeric() || "-_+!@ ".contains(c));
+            format!(
+                "`{}` is not supported; choose from {}",
+                if is_name { wanted } else { "***" },
+                names.join(":")
+            )
         })
     };
     list.split([':', ',']).map(find).collect()

@@ -27,7 +27,13 @@ impl FromText for Rate {
 
 impl FromText for BTreeSet<Role> {
     fn from_text(text: &str) -> Result<Self, String> {
-        items(text).map(role).collect()
+        // The text may be the content of the wrong file, so it is not quoted.
+        let invalid = |number| {
+            format!(
+                "role number {number} is not valid; separate names such as `web` or `eng/web` with commas"
+            )
+        };
+        items(text).zip(1..).map(|(name, number)| role(name).map_err(|_| invalid(number))).collect()
     }
 }
 

@@ -49,7 +49,8 @@ impl Credential {
         let credential = if text.starts_with('{') {
             serde_json::from_str(text).ok()?
         } else {
-            let (name, password) = text.split_once([':', ' ', '\t'])?;
+            let (name, password) =
+                text.split_once([':', ' ', '\t']).filter(|_| !text.contains('\n'))?;
             Self::new(name, password.trim_start())
         };
         credential.is_usable().then_some(credential)
@@ -60,7 +61,10 @@ impl Credential {
     }
 
     fn is_usable(&self) -> bool {
-        !self.principal.is_empty() && !self.principal.contains(':') && !self.secret.0.is_empty()
+        !self.principal.is_empty()
+            && !self.principal.contains(':')
+            && !self.principal.starts_with('[')
+            && !self.secret.0.is_empty()
     }
 }
 

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use host::settings_file;
 use http::header::AUTHORIZATION;
 use http::{HeaderValue, Request, Uri};
 use tracing::warn;
@@ -40,11 +41,10 @@ impl Login {
 
     /// Reads a file that contains either a token, or a name and a password.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let text = std::fs::read_to_string(path)
-            .with_context(|| format!("cannot read the credentials in {}", path.display()))?;
-        let password = Credential::parse(text.trim()).as_ref().map(Self::from);
+        let text = settings_file::secret(path).map_err(anyhow::Error::msg)?;
+        let password = Credential::parse(&text).as_ref().map(Self::from);
         password
-            .or_else(|| Self::token(text.trim()))
+            .or_else(|| Self::token(&text))
             .with_context(|| format!("{} must contain a token or `NAME:PASSWORD`", path.display()))
     }
 

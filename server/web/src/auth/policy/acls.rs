@@ -8,6 +8,18 @@ use serde_json::{Map, Value};
 
 use super::action::{Action, UNAVAILABLE};
 
+/// The paths for which `get_endpoints` is checked.
+///
+/// Source: apache/mesos: src/common/authorization.cpp.
+const ENDPOINTS: [&str; 6] = [
+    "/containers",
+    "/containerizer/debug",
+    "/files/debug",
+    "/logging/toggle",
+    "/metrics/snapshot",
+    "/monitor/statistics",
+];
+
 /// The value of `--acls`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Acls {
@@ -73,11 +85,18 @@ impl FromStr for Acls {
     fn from_str(json: &str) -> Result<Self, String> {
         let mut fields: Map<String, Value> =
             serde_json::from_str(json.trim_start_matches('\u{feff}'))
-                .map_err(|error| format!("the ACLs must be a JSON object: {error}"))?;
+                // The parser's own message quotes the text, which may be a file of passwords given by mistake.
+                .map_err(|error| {
+                    format!(
+                        "the ACLs must be a JSON object; see line {}, column {}",
+                        error.line(),
+                        error.column()
+                    )
+                })?;
         let is_permissive = match fields.remove("permissive") {
             None => true,
             Some(Value::Bool(is_permissive)) => is_permissive,
-            Some(other) => return Err(format!("`permissive` must be true or false, not {other}")),
+            Some(_) => return Err("`permissive` must be true or false".to_owned()),
         };
         let mut rules = BTreeMap::<_, Vec<_>>::new();
         for (key, list) in fields.iter().filter(|(key, _)| !UNAVAILABLE.contains(&key.as_str())) {
@@ -118,13 +137,24 @@ impl Rule {
                 format!("a rule must have exactly the fields `principals` and `{objects_key}`")
             })?;
             Entity::parse(entity).ok_or_else(|| {
-                format!(r#"`{key}` must be {{"values":[…]}}, {{"type":"ANY"}} or {{"type":"NONE"}}, not {entity}"#)
+                format!(
+                    r#"`{key}` must be {{"values":[…]}}, {{"type":"ANY"}} or {{"type":"NONE"}}"#
+                )
             })
         };
         let rule = Self { principals: entity("principals")?, objects: entity(objects_key)? };
         if matches!(rule.objects, Entity::Named(_)) && !action.has_named_objects() {
             return Err(format!(
                 "`{objects_key}` cannot be listed by name; use the type ANY or NONE"
+            ));
+        }
+        if let (Action::GetEndpoint, Entity::Named(paths)) = (action, &rule.objects)
+            && let Some(at) = paths.iter().position(|path| !ENDPOINTS.contains(&path.as_str()))
+        {
+            return Err(format!(
+                "path {} is not one that this ACL can protect ({}); for others, use the `view_…` ACLs or `--authenticate_http_readonly`",
+                at + 1,
+                ENDPOINTS.join(", ")
             ));
         }
         Ok(rule)

@@ -76,6 +76,10 @@ fn errors_describe_the_mistake_in_the_acls() {
     for (acls, expected) in [
         (json!({"run_task": []}), "did you mean `run_tasks`?"),
         (json!({"permissive": 0}), "must be true or false"),
+        (
+            json!({"get_endpoints": [{"principals": any, "paths": {"values": ["/files/debug", "/state"]}}]}),
+            "path 2 is not one that this ACL can protect (/containers, ",
+        ),
         (json!({"run_tasks": [{"principals": any, "roles": any}]}), "`principals` and `users`"),
         (
             json!({"run_tasks": [{"principals": {"value": ["a"]}, "users": any}]}),

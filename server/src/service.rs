@@ -1,0 +1,81 @@
+//! The subcommands that take the originals' flags, and the checks that they pass before any socket is opened.
+
+use std::path::Path;
+
+use host::cluster_secret::ClusterSecret;
+use host::log::LogConfig;
+use net::tls::Role;
+use web::auth::Login;
+
+use crate::flags::{AgentFlags, DnsFlags, LbFlags, LocalFlags, MarathonNode, MasterNode, Read};
+use crate::{local, nodes};
+
+/// A subcommand that runs until it is stopped, with its flags.
+pub(crate) enum Service {
+    Master(Read<MasterNode>),
+    Agent(Read<AgentFlags>),
+    Dns(Read<DnsFlags>),
+    Marathon(Read<MarathonNode>),
+    Lb(Read<LbFlags>),
+    Local(LocalFlags),
+}
+
+impl Service {
+    pub(crate) fn log_config(&self) -> LogConfig {
+        match self {
+            Self::Master(read) => LogConfig::from(&*read.flags),
+            Self::Agent(read) => LogConfig::from(&*read.flags),
+            Self::Marathon(read) => LogConfig::from(&*read.flags),
+            Self::Dns(_) | Self::Lb(_) | Self::Local(_) => LogConfig::default(),
+        }
+    }
+
+    /// Turns TLS on, and checks the other files with secrets that the flags name.
+    pub(crate) async fn open_secrets(&self) -> anyhow::Result<()> {
+        match self {
+            Self::Master(Read { flags, tls, .. }) => {
+                check(flags.mesos.cluster_secret_file.as_deref(), None)?;
+                tls.install_with_marathon(Role::Master, &flags.marathon)
+            }
+            Self::Marathon(Read { flags, tls, .. }) => {
+                check(None, flags.process.credentials_file.as_deref())?;
+                // It uses the agent's TLS role: it serves a port, but need not be trusted as a master.
+                tls.install_with_marathon(Role::Agent, &flags.marathon)
+            }
+            Self::Agent(Read { flags, tls, .. }) => {
+                check(flags.cluster_secret_file.as_deref(), None)?;
+                tls.install(Role::Agent, flags.master.is_https())
+            }
+            Self::Dns(Read { flags, tls, .. }) => {
+                check(None, flags.credentials_file.as_deref())?;
+                tls.install(Role::Client, flags.master.is_https())
+            }
+            Self::Lb(Read { flags, tls, .. }) => {
+                check(flags.cluster_secret_file.as_deref(), flags.credentials_file.as_deref())?;
+                flags.certificates().check().await?;
+                let is_https = flags.marathon.0.iter().any(|url| url.starts_with("https://"));
+                tls.install(Role::Client, is_https)
+            }
+            Self::Local(_) => Ok(()),
+        }
+    }
+
+    pub(crate) async fn run(self) -> anyhow::Result<()> {
+        self.open_secrets().await?;
+        match self {
+            Self::Master(read) => Box::pin(nodes::master(read.logged())).await,
+            Self::Agent(read) => nodes::agent(read.logged()).await,
+            Self::Dns(read) => Box::pin(nodes::dns(read.logged())).await,
+            Self::Marathon(read) => Box::pin(nodes::marathon(read.logged())).await,
+            Self::Lb(read) => Box::pin(lb::run(read.logged().config()?)).await,
+            Self::Local(flags) => local::run(flags).await,
+        }
+    }
+}
+
+fn check(cluster_secret: Option<&Path>, credentials: Option<&Path>) -> anyhow::Result<()> {
+    cluster_secret.map(ClusterSecret::read).transpose()?;
+    // The credentials may be written later, once the cluster has accounts.
+    let written = credentials.filter(|path| !matches!(path.try_exists(), Ok(false)));
+    written.map(Login::read).transpose().map(drop)
+}
