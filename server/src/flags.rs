@@ -11,6 +11,7 @@ mod bytes;
 mod command_line;
 mod container_dns;
 mod declare;
+mod defaults;
 mod dns;
 mod file;
 mod flag;
@@ -28,6 +29,7 @@ mod reasons;
 mod reference;
 mod security;
 mod services;
+mod shell_file;
 mod tls;
 mod topology;
 mod value;
@@ -228,10 +230,12 @@ pub(crate) fn master(sources: &Sources) -> Result<Read<MasterNode>, Stop> {
     read(&MASTER, sources, |layers| {
         let mesos = MasterFlags::read(&mut layers.reader(0));
         let marathon = MarathonFlags::read(&mut layers.reader(1));
-        let zookeeper = zookeeper::read(&layers.root, &mut layers.problems, &mut layers.warnings);
+        let mut zookeeper =
+            zookeeper::read(&layers.root, &mut layers.problems, &mut layers.warnings);
         layers.problems.extend(mesos.iter().flat_map(MasterFlags::problems));
         layers.problems.extend(marathon.iter().flat_map(MarathonFlags::problems));
         layers.warnings.extend(marathon.iter().flat_map(MarathonFlags::warnings));
+        topology::replace_wildcard(mesos.as_ref()?, &mut zookeeper);
         let topology = Topology::new(mesos.as_ref()?, &zookeeper, &mut layers.problems);
         layers.warnings.extend(topology.warning());
         let mut mesos = mesos?;
@@ -274,7 +278,7 @@ fn read<T>(
         return Err(Stop::Answer(answer));
     }
     let mut layers = Layers::read(program, sources);
-    let security_problems = security::problems(&layers, &sources.variables);
+    let security_problems = security::problems(&layers, &layers.variables);
     layers.problems.extend(security_problems);
     let flags = parse(&mut layers);
     match flags.zip(TlsFlags::read(&mut layers.reader(0))) {

@@ -281,14 +281,15 @@ impl AgentFlags {
         problems
     }
 
-    /// Warns about requested isolators that are not available.
+    /// Warns about the parts of values that have no effect.
     pub(super) fn warnings(&self) -> Vec<String> {
         let missing = self.isolation.missing();
         let warning = format!(
             "ignoring unavailable isolators ({}): commands only get limits on CPU, memory and processes, and their own mounts",
             missing.join(", ")
         );
-        if missing.is_empty() { Vec::new() } else { vec![warning] }
+        let dns = self.default_container_dns.as_ref().and_then(FlagContainerDns::warning);
+        (!missing.is_empty()).then_some(warning).into_iter().chain(dns).collect()
     }
 
     /// Size limits of `stdout` and `stderr` in a sandbox.

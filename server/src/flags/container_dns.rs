@@ -15,12 +15,13 @@ use serde::Deserialize;
 pub(crate) struct FlagContainerDns {
     text: String,
     networks: Vec<NetworkDns>,
+    has_mesos_networks: bool,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Config {
-    /// Networks of the Mesos containerizer. This list must be empty, because command tasks use the host's network.
+    /// Networks of the Mesos containerizer. They have no effect, because command tasks use the host's network.
     #[serde(default)]
     mesos: Vec<serde_json::Value>,
     #[serde(default)]
@@ -59,6 +60,11 @@ impl FlagContainerDns {
     pub(crate) fn of_agent(&self) -> Vec<NetworkDns> {
         self.networks.clone()
     }
+
+    pub(super) fn warning(&self) -> Option<String> {
+        let warning = "`mesos` in `--default_container_dns` has no effect: commands use the network of the host";
+        self.has_mesos_networks.then(|| warning.to_owned())
+    }
 }
 
 impl FromStr for FlagContainerDns {
@@ -68,17 +74,14 @@ impl FromStr for FlagContainerDns {
         let json = super::value::json(text)?;
         let config: Config = serde_json::from_str(&json)
             .map_err(|error| format!("expected a ContainerDNSInfo: {error}"))?;
-        if !config.mesos.is_empty() {
-            let message = "`mesos` must be empty, because commands use the network of the host";
-            return Err(message.to_owned());
-        }
+        let has_mesos_networks = !config.mesos.is_empty();
         let networks =
             config.docker.into_iter().map(to_network_dns).collect::<Result<Vec<_>, _>>()?;
         let mut seen = BTreeSet::new();
         if networks.iter().any(|dns| !seen.insert(dns.network.clone())) {
             return Err("a network is listed twice".to_owned());
         }
-        Ok(Self { text: text.to_owned(), networks })
+        Ok(Self { text: text.to_owned(), networks, has_mesos_networks })
     }
 }
 
@@ -130,7 +133,6 @@ mod tests {
         assert_eq!(text.parse::<FlagContainerDns>().unwrap().of_agent(), expected);
         for (invalid, message) in [
             ("8.8.8.8", "expected a ContainerDNSInfo"),
-            (r#"{"mesos": [{}]}"#, "`mesos` must be empty"),
             (r#"{"docker": [{"network_mode": "CNI", "dns": {}}]}"#, "unknown variant"),
             (r#"{"docker": [{"network_mode": "HOST", "dns": {"nameservers": ["x"]}}]}"#, "invalid"),
             (

@@ -149,16 +149,21 @@ The first of these sources that has a value wins:
    it off (for Marathon's flags also `--disable_name`). If the Mesos master and Marathon have a flag of the same name,
    the plain name sets the Mesos master's, and `--marathon_name` sets Marathon's.
 2. **The environment**: `MESOS_NAME` and `MARATHON_NAME`, and the other variables that the tables list.
-3. **The files of the classic packages**: one file per flag in `/etc/mesos-master`, `/etc/mesos-slave` and
-   `/etc/marathon/conf`, named like the flag. An empty file `?name` turns a switch on, `?no-name` turns it off.
+3. **The same variables** in `/etc/default/ekiden-master` and `/etc/default/ekiden-agent`.
+4. **The files of the classic packages**: one file per flag in `/etc/mesos-master`, `/etc/mesos-slave`,
+   `/etc/mesos-agent` and `/etc/marathon/conf`, named like the flag.
+   An empty file `?name` turns a switch on, `?no-name` turns it off.
    `/etc/mesos-slave/attributes` and `/etc/mesos-slave/resources` can be directories with one file per item.
-4. **`/etc/mesos/zk`**: `--zk` of a master, `--master` of an agent and of `ekiden marathon`.
-5. The default.
+5. **The variables of those packages** in `/etc/default/mesos`, `mesos-master`, `mesos-slave`, `mesos-agent` and
+   `marathon`, with their start script's `ZK`, `MASTER`, `IP`, `PORT`, `CLUSTER`, `LOGS` and `ISOLATION`. Lines may use
+   `export`, quotes, earlier variables and `$(cat FILE)`. Nothing is run; a line without effect causes a warning.
+6. **`/etc/mesos/zk`**: `--zk` of a master, `--master` of an agent and of `ekiden marathon`.
+7. The default.
 
 Files can contain blank lines and comments: a `#` at the start of a line or after whitespace.
 `/etc/zookeeper/conf/zoo.cfg` and its `myid` are [read too](zookeeper.md#settings). With `--config_root=DIR`, all these
 files are read from below `DIR` instead of `/`; the nodes of `ekiden local` read them from below their data directory.
-`/etc/default/marathon` and similar files are meant for the service manager (`EnvironmentFile=`).
+Values must be UTF-8, or UTF-16 with a byte-order mark; comments may be in any encoding.
 
 A value `file:///PATH` is read from that file; flags that take JSON also accept the plain path.
 

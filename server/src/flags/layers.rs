@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 
 use host::address::split_credentials;
 
+use super::file::NOT_UTF8;
 use super::flag::{Flag, Group, Program, State};
 use super::value::FlagValue;
-use super::{command_line, file, packaged};
+use super::{command_line, defaults, file, packaged};
 
 /// Name of the flag whose value replaces `/` as the root directory for configuration files.
 pub(super) const ROOT_FLAG: &str = "config_root";
@@ -20,9 +21,6 @@ const ROOT_VARIABLES: [&str; 3] =
 /// Prefix of the variables that Marathon sets for its tasks. If Marathon itself runs as a task, these variables must
 /// not be reported as misspelt flags.
 pub(super) const TASK_PREFIX: &str = "MARATHON_APP_";
-
-const NOT_UTF8: &str =
-    "the value is not UTF-8, so some of its characters are lost; save it as UTF-8";
 
 /// Arguments and environment of a process.
 #[derive(Debug, Clone, Default)]
@@ -46,6 +44,11 @@ impl Sources {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Origin {
     File(PathBuf),
+    /// Set by a variable in a file. `place` names the file and the line.
+    Line {
+        name: String,
+        place: String,
+    },
     Variable(String),
     /// Set on the command line. Holds the flag's name as the user wrote it, which may be an old name.
     CommandLine(String),
@@ -74,6 +77,7 @@ impl Given {
         let text = if is_masked { "***".to_owned() } else { without_password(&self.text) };
         match &self.origin {
             Origin::File(path) => format!("`{text}` in {}", path.display()),
+            Origin::Line { name, place } => format!("`{name}={text}` in {place}"),
             Origin::Variable(name) => format!("`{name}={text}`"),
             Origin::CommandLine(name) => format!("`--{name}={text}`"),
         }
@@ -99,6 +103,8 @@ pub(crate) struct Layers {
     /// Keyed by the index of the group and the name of the flag.
     given: BTreeMap<(usize, &'static str), Given>,
     pub(crate) root: PathBuf,
+    /// The environment, followed by the variables that are only in files.
+    pub(super) variables: Vec<(String, String)>,
     pub(crate) problems: Vec<String>,
     pub(crate) warnings: Vec<String>,
 }
@@ -110,6 +116,7 @@ impl Layers {
             program,
             given: BTreeMap::new(),
             root: PathBuf::from("/"),
+            variables: sources.variables.clone(),
             problems: Vec::new(),
             warnings: Vec::new(),
         };
@@ -122,8 +129,12 @@ impl Layers {
         if let Some(root) = root_flag.or(variable) {
             layers.root = PathBuf::from(root);
         }
-        packaged::read(&mut layers);
-        layers.apply_variables(&sources.variables);
+        packaged::read_zk(&mut layers);
+        let theirs = defaults::read(&mut layers, defaults::OF_THE_ORIGINALS, &sources.variables);
+        packaged::read_folders(&mut layers);
+        let ours = defaults::read(&mut layers, defaults::OUR_OWN, &sources.variables);
+        layers.variables.extend(ours.into_iter().chain(theirs));
+        layers.apply_variables(&sources.variables, |name| Origin::Variable(name.to_owned()));
         for arg in args {
             layers.set_value(arg.group, arg.flag, arg.text, Origin::CommandLine(arg.name));
         }
@@ -146,7 +157,11 @@ impl Layers {
         self.given.insert((group, flag.name), Given { text, origin });
     }
 
-    fn apply_variables(&mut self, variables: &[(String, String)]) {
+    pub(super) fn apply_variables(
+        &mut self,
+        variables: &[(String, String)],
+        origin: impl Fn(&str) -> Origin,
+    ) {
         let program = self.program;
         for (at, group) in program.groups.iter().enumerate() {
             // Apply aliases such as `LIBPROCESS_IP` first, so that the variable named after the flag overrides them.
@@ -154,15 +169,16 @@ impl Layers {
                 // If several of a flag's alias variables are set, the first one in its list wins.
                 let lookup = |wanted: &&str| variables.iter().find(|(name, _)| name == wanted);
                 for (name, value) in flag.variables.iter().rev().filter_map(lookup) {
-                    self.apply_variable(at, flag, false, (name, value));
+                    self.apply_variable(at, flag, false, (name, value), origin(name));
                 }
             }
             for (name, value) in variables {
                 let Some(rest) = name.strip_prefix(group.variables) else { continue };
                 let rest = rest.to_lowercase();
                 if let Some((flag, is_negated)) = group.find(&rest) {
-                    self.apply_variable(at, flag, is_negated, (name, value));
+                    self.apply_variable(at, flag, is_negated, (name, value), origin(name));
                 } else if !name.starts_with(TASK_PREFIX)
+                    && matches!(origin(name), Origin::Variable(_))
                     && let Some(nearest) = similar_flag(group, &rest)
                 {
                     let suggestion = format!("{}{}", group.variables, nearest.to_uppercase());
@@ -181,6 +197,7 @@ impl Layers {
         flag: &'static Flag,
         is_negated: bool,
         (name, value): (&str, &str),
+        origin: Origin,
     ) {
         let text = match (flag.is_switch, value) {
             (true, value) => switch_value(is_negated, value),
@@ -195,7 +212,7 @@ impl Layers {
             }
             (false, value) => value.to_owned(),
         };
-        self.set_value(group, flag, text, Origin::Variable(name.to_owned()));
+        self.set_value(group, flag, text, origin);
     }
 
     /// Reports the flags that are not supported.
@@ -234,7 +251,7 @@ impl Layers {
                 match self.given.get(&(at, flag.name)) {
                     Some(given) => {
                         let source = match &given.origin {
-                            Origin::File(_) => "files",
+                            Origin::File(_) | Origin::Line { .. } => "files",
                             Origin::Variable(_) => "the environment",
                             Origin::CommandLine(_) => "the command line",
                         };

@@ -1,5 +1,5 @@
 //! Reads the configuration files of the Mesosphere packages: `/etc/mesos/zk`, and one file per flag in
-//! `/etc/mesos-master`, `/etc/mesos-slave` and `/etc/marathon/conf`.
+//! `/etc/mesos-master`, `/etc/mesos-slave` or `/etc/mesos-agent`, and `/etc/marathon/conf`.
 //!
 //! Each file is named after its flag and contains the value; a file named `?name` or `?no-name` sets a switch. The
 //! agent's directories `attributes` and `resources` contain one file per item.
@@ -30,8 +30,8 @@ const LEFTOVERS: [&str; 9] = [
 /// item.
 const LISTS: [&str; 2] = ["attributes", "resources"];
 
-/// Reads all of the program's configuration files, starting with the shared `/etc/mesos/zk`.
-pub(super) fn read(layers: &mut Layers) {
+/// Reads `/etc/mesos/zk`, which all programs share.
+pub(super) fn read_zk(layers: &mut Layers) {
     let program = layers.program;
     let zk = layers.root.join("etc/mesos/zk");
     if let Some((flag, _)) = program.groups[0].find(program.zk_file_sets) {
@@ -44,10 +44,20 @@ pub(super) fn read(layers: &mut Layers) {
             Err(error) => report_unless_missing(layers, &zk, &error),
         }
     }
-    for (at, group) in program.groups.iter().enumerate() {
-        let folder = layers.root.join(group.folder);
-        for path in entries(layers, &folder) {
-            read_entry(layers, at, &path);
+}
+
+/// Reads the program's folders with one file per flag.
+pub(super) fn read_folders(layers: &mut Layers) {
+    for (at, group) in layers.program.groups.iter().enumerate() {
+        // Apache's own packages have the newer name for the agent's folder, sometimes as a link to the older.
+        let mut folders = [group.folder.replace("slave", "agent"), group.folder.to_owned()]
+            .map(|it| layers.root.join(it))
+            .to_vec();
+        folders.dedup_by_key(|folder| folder.canonicalize().unwrap_or_else(|_| folder.clone()));
+        for folder in folders {
+            for path in entries(layers, &folder) {
+                read_entry(layers, at, &path);
+            }
         }
     }
 }
@@ -70,6 +80,10 @@ fn read_entry(layers: &mut Layers, at: usize, path: &Path) {
         Some(rest) => (true, rest.to_lowercase()),
         None => (false, name.to_lowercase()),
     };
+    // This one is for the start script, which would otherwise send the log to syslog.
+    if is_switch && name == "no-logger" {
+        return;
+    }
     let Some((flag, is_negated)) = program.groups[at].find(&name) else {
         let nearest = program.nearest(&name).map(|known| format!("; did you mean `{known}`?"));
         layers.problems.push(format!(
@@ -111,11 +125,8 @@ fn value(path: &Path, flag: &Flag) -> Result<String, String> {
     let text = file::value(path, flag)?;
     let lines = text.lines().count();
     // The errors of a guard's own parser are more precise, and credentials take a line each.
-    if lines > 1
-        && !text.starts_with(['{', '['])
-        && !LISTS.contains(&flag.name)
-        && !(flag.is_guard && flag.is_secret)
-    {
+    let takes_lines = LISTS.contains(&flag.name) || (flag.is_guard && flag.is_secret);
+    if lines > 1 && !text.starts_with(['{', '[']) && !takes_lines {
         return Err(format!(
             "{} has {lines} lines, but must contain a single value",
             path.display()

@@ -16,17 +16,6 @@ const EXECUTOR_TOKEN: &str = "MESOS_EXECUTOR_AUTHENTICATION_TOKEN";
 /// The environment variables from which the start scripts of ZooKeeper and Marathon take JVM options.
 const JAVA_VARIABLES: [&str; 3] = ["JAVA_OPTS", "JVMFLAGS", "SERVER_JVMFLAGS"];
 const JAVA_FILES: [&str; 3] = ["environment", "java.env", "zookeeper-env.sh"];
-/// Environment files below `/etc` that the service manager is expected to load. Each file is paired with the programs
-/// that it configures.
-const VARIABLE_FILES: [(&str, &[&Program]); 7] = [
-    ("default/mesos", &[&MASTER, &AGENT]),
-    ("default/mesos-master", &[&MASTER]),
-    ("default/mesos-slave", &[&AGENT]),
-    ("default/marathon", &[&MASTER, &MARATHON]),
-    ("sysconfig/marathon", &[&MASTER, &MARATHON]),
-    ("default/ekiden-master", &[&MASTER]),
-    ("default/ekiden-agent", &[&AGENT]),
-];
 
 pub(super) fn problems(layers: &Layers, variables: &[(String, String)]) -> Vec<String> {
     let program = layers.program;
@@ -43,34 +32,6 @@ pub(super) fn problems(layers: &Layers, variables: &[(String, String)]) -> Vec<S
         for path in JAVA_FILES.map(|name| layers.root.join("etc/zookeeper/conf").join(name)) {
             let text = settings_file::text(&path).unwrap_or_default();
             problems.extend(java_properties(&text, &path.display().to_string()));
-        }
-    }
-    problems.extend(unloaded_variables(layers, variables));
-    problems
-}
-
-/// Finds security settings that are in an environment file but missing from the process's environment. This can happen
-/// when a line starts with `export`. The original packages read these files with a shell, which accepts such lines, but
-/// systemd skips them.
-fn unloaded_variables(layers: &Layers, variables: &[(String, String)]) -> Vec<String> {
-    let mut problems = Vec::new();
-    for (file, programs) in VARIABLE_FILES {
-        if programs.iter().all(|program| program.name != layers.program.name) {
-            continue;
-        }
-        let path = layers.root.join("etc").join(file);
-        let text = settings_file::text(&path).unwrap_or_default();
-        for (before, value) in
-            settings_file::settings(&text).filter_map(|line| line.split_once('='))
-        {
-            let name = before.split_whitespace().next_back().unwrap_or_default();
-            let is_on = !matches!(value.trim_matches(['"', '\'']), "" | "0" | "false");
-            if is_on && is_about_security(name) && variables.iter().all(|(set, _)| set != name) {
-                problems.push(format!(
-                    "{} sets {name}, but it is not in the environment; load the file with `EnvironmentFile=`, and write the line without `export`",
-                    path.display()
-                ));
-            }
         }
     }
     problems
@@ -91,7 +52,7 @@ fn refusal(program: &Program, name: &str, value: &str) -> Option<&'static str> {
     }
 }
 
-fn is_about_security(name: &str) -> bool {
+pub(super) fn is_about_security(name: &str) -> bool {
     name.split('_').any(|word| TOPICS.iter().any(|topic| word.starts_with(topic)))
 }
 
@@ -99,6 +60,11 @@ fn is_about_security(name: &str) -> bool {
 fn is_unknown(program: &Program, name: &str) -> bool {
     let has_prefix = name.starts_with("LIBPROCESS_")
         || program.groups.iter().any(|group| name.starts_with(group.variables));
+    has_prefix && !name.starts_with(TASK_PREFIX) && !names_a_flag(program, name)
+}
+
+/// Whether an environment variable sets a flag of this program, of the master or of the agent.
+pub(super) fn names_a_flag(program: &Program, name: &str) -> bool {
     let knows = |group: &Group| {
         let rest = name.strip_prefix(group.variables);
         rest.is_some_and(|rest| group.find(&rest.to_lowercase()).is_some())
@@ -107,7 +73,7 @@ fn is_unknown(program: &Program, name: &str) -> bool {
     // Also accept any variable that belongs to the master or to the agent. Those two programs use the same `MESOS_`
     // prefix and often share an environment file.
     let mut groups = program.groups.iter().chain(MASTER.groups).chain(AGENT.groups);
-    has_prefix && !name.starts_with(TASK_PREFIX) && !groups.any(knows)
+    groups.any(knows)
 }
 
 /// Finds security settings on which two environment variables disagree: one variable turns the setting on, but a

@@ -1,4 +1,5 @@
 mod guards;
+mod originals;
 mod security;
 mod table;
 
@@ -432,7 +433,7 @@ fn the_guides_files_name_three_masters() {
 fn an_invalid_list_of_masters_causes_exactly_one_error() {
     let two = "server.1=a:2888:3888\nserver.2=b:2888:3888\n";
     for (args, zoo, hint) in [
-        ("--zk=zk://a,b,c/mesos --quorum=1", "", "which is 3; set it to 2"),
+        ("--zk=zk://a,b,c/mesos --quorum=1 --myid=1", "", "set it to 2, or list only this master"),
         ("--zk=zk://a,b,c/mesos --quorum=3 --myid=1", "", "which is 3; set it to 2"),
         ("--quorum=2", "", "which is 1; set it to 1"),
         ("--zk=zk://a:1,a:2,c/mesos", "", "two masters would use a:2888"),

@@ -64,7 +64,8 @@ impl Topology {
         let problem = topology.problem(flags.quorum);
         // Discover the other masters only if `myid` is not set. With `myid`, `--zk` is always taken as the list of
         // masters, even if none of the listed addresses belongs to this machine (behind NAT, for example).
-        if let Some(quorum @ 2..=128) = flags.quorum
+        if let Some(quorum @ 1..=128) = flags.quorum
+            && (quorum > 1 || topology.has_several())
             && flags.zk.is_some()
             && !is_numbered
             && topology.myid.is_none()
@@ -100,8 +101,9 @@ impl Topology {
         if let Some(given) = quorum.filter(|given| *given != self.quorum()) {
             let count = self.voters().count().max(1);
             return Some(format!(
-                "`--quorum={given}` does not match the number of masters, which is {count}; set it to {}, or list all masters in `--zk`",
-                self.quorum()
+                "`--quorum={given}` does not match the number of masters, which is {count}; set it to {}, or list {} in `--zk`",
+                self.quorum(),
+                if given == 1 { "only this master" } else { "all masters" }
             ));
         }
         if let Some(myid) = self
@@ -117,9 +119,8 @@ impl Topology {
                 "two masters would use {duplicate}; give each its own machine, or its own port in zoo.cfg"
             ));
         }
-        let is_wildcard =
-            |server: &&Server| server.host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
-        let wildcard = servers().find(is_wildcard).filter(|_| self.has_several())?;
+        let wildcard =
+            servers().find(|server| is_wildcard(server)).filter(|_| self.has_several())?;
         Some(format!(
             "other masters cannot connect to {wildcard}; list each master with its real address"
         ))
@@ -134,4 +135,25 @@ impl Topology {
             )
         })
     }
+}
+
+/// Gives the `server.N` line with a wildcard its real address. ZooKeeper's users write their own server so, to make it
+/// listen on all addresses. The real one is the host in `--zk` that has no line, or else what the flags call this master.
+pub(super) fn replace_wildcard(flags: &MasterFlags, files: &mut ZooKeeperFiles) {
+    let is_listed = |host: &String| files.servers.values().any(|server| server.host == *host);
+    let hosts = flags.zk.iter().flat_map(|url| url.servers()).map(|server| server.host.clone());
+    let unlisted: Vec<_> = hosts.filter(|host| !is_listed(host)).collect();
+    let ip = flags.advertise_ip.or(flags.ip).filter(|ip| !ip.is_unspecified());
+    let real = match &unlisted[..] {
+        [only] if flags.zk.iter().any(|url| url.servers().len() > 1) => Some(only.clone()),
+        _ => flags.hostname.clone().or(ip.map(|ip| ip.to_string())),
+    };
+    let mut wildcards = files.servers.values_mut().filter(|server| is_wildcard(server));
+    if let (Some(own), None, Some(real)) = (wildcards.next(), wildcards.next(), real) {
+        own.host = real;
+    }
+}
+
+fn is_wildcard(server: &Server) -> bool {
+    server.host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified())
 }

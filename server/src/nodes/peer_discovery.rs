@@ -31,8 +31,9 @@ pub(super) async fn discover_peers(
         return Ok(());
     };
     let hosts = url.servers();
-    let is_unreachable =
-        address.listen.is_loopback() && hosts.iter().any(|host| is_elsewhere(host, &ThisMachine));
+    let is_unreachable = peer_discovery.founders > 1
+        && address.listen.is_loopback()
+        && hosts.iter().any(|host| is_elsewhere(host, &ThisMachine));
     if is_unreachable || hosts.iter().any(|host| is_own(host, address, &ThisMachine)) {
         return peer_discovery.problem.map_or(Ok(()), |problem| Err(anyhow!(problem)));
     }

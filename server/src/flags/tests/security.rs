@@ -80,15 +80,18 @@ fn variables_of_other_programs_do_not_prevent_startup() {
 }
 
 #[test]
-fn a_security_variable_not_loaded_by_the_service_manager_prevents_startup() {
-    let line =
-        "PORT=5050\nexport MARATHON_HTTP_CREDENTIALS='a:hunter2'\nexport SSL_ENABLED=\"0\"\n";
+fn a_security_variable_in_a_file_works_or_prevents_startup() {
+    let line = "export MARATHON_HTTP_CREDENTIALS='a:hunter2'\nexport SSL_ENABLED=\"0\"\n";
     for path in ["etc/default/mesos", "etc/default/marathon", "etc/sysconfig/marathon"] {
-        let start = Start::default().file(path, line);
-        let [problem] = start.problems().try_into().unwrap();
-        assert!(problem.contains(path) && !problem.contains("hunter2"), "{problem}");
-        let loaded = start.variable("MARATHON_HTTP_CREDENTIALS", "a:hunter2");
-        assert!(loaded.master().marathon.rules().locks_writes);
+        assert!(Start::default().file(path, line).master().marathon.rules().locks_writes);
+        for useless in [
+            "MESOS_ACLS=$(fetch hunter2)",
+            "export MESOS_SSL_PASSWORD=hunter2",
+            "export MESOS_ACLS=",
+        ] {
+            let [problem] = Start::default().file(path, useless).problems().try_into().unwrap();
+            assert!(!problem.contains("hunter2"), "{problem}");
+        }
     }
     assert!(Start::default().file("etc/default/mesos-slave", line).warnings().is_empty());
 }

@@ -1,0 +1,178 @@
+//! Parses the variables in a file such as `/etc/default/mesos`, which a shell or systemd reads.
+//!
+//! Nothing is run, because a line for systemd, such as `MESOS_RESOURCES=cpus:4;mem:8192`, would be two commands to a
+//! shell. Quotes, earlier variables and `$(cat FILE)` cover what packages and configuration tools write.
+
+use std::iter::Peekable;
+use std::str::Chars;
+
+/// A line that is neither blank nor a comment.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Line {
+    /// Counted from 1.
+    pub(super) number: usize,
+    /// The variable that it sets, if it has the form of an assignment.
+    pub(super) name: Option<String>,
+    /// `None` if only a shell could tell.
+    pub(super) value: Option<String>,
+}
+
+/// What a value can refer to.
+pub(super) trait Surroundings {
+    fn variable(&self, name: &str) -> Option<String>;
+    fn file(&self, path: &str) -> Option<String>;
+}
+
+pub(super) fn parse(text: &str, outside: &impl Surroundings) -> Vec<Line> {
+    let (mut lines, mut parsed) = (text.lines().zip(1..), Vec::<Line>::new());
+    while let Some((line, number)) = lines.next() {
+        let line = line.trim();
+        let bare = line.strip_prefix("export ").unwrap_or(line).trim_start();
+        if line.is_empty() || line.starts_with(['#', ';']) || (bare != line && !bare.contains('='))
+        {
+            continue;
+        }
+        let Some((name, rest)) = bare.split_once('=').filter(|(name, _)| is_name(name.trim_end()))
+        else {
+            // A command may still be about a variable, as `declare -x NAME=value` is.
+            let name =
+                line.split_once('=').and_then(|(before, _)| before.split_whitespace().next_back());
+            parsed.push(Line {
+                number,
+                name: name.filter(|name| is_name(name)).map(str::to_owned),
+                value: None,
+            });
+            continue;
+        };
+        let variable =
+            |name: &str| match parsed.iter().rfind(|line| line.name.as_deref() == Some(name)) {
+                Some(earlier) => earlier.value.clone(),
+                None => outside.variable(name),
+            };
+        let mut rest = rest.trim_start().to_owned();
+        let value = loop {
+            match (evaluate(&rest, &variable, outside), lines.clone().next()) {
+                (Err(Gap::Unfinished), Some((next, _))) => rest = format!("{rest}\n{next}"),
+                (outcome, _) => break outcome.ok(),
+            }
+            lines.next();
+        };
+        parsed.push(Line { number, name: Some(name.trim_end().to_owned()), value });
+    }
+    parsed
+}
+
+fn is_name(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(is_in_name)
+}
+
+fn is_in_name(c: char) -> bool {
+    c.is_ascii_alphanumeric() || c == '_'
+}
+
+/// Why a value is not known.
+enum Gap {
+    /// It goes on in the next line.
+    Unfinished,
+    NeedsShell,
+}
+
+fn evaluate(
+    text: &str,
+    variable: &dyn Fn(&str) -> Option<String>,
+    outside: &impl Surroundings,
+) -> Result<String, Gap> {
+    let output = |command: String| {
+        let words: Vec<_> = command.split_whitespace().collect();
+        let ["cat" | "<", path] = words[..] else { return None };
+        outside.file(path.trim_matches(['"', '\'']))
+    };
+    let (mut chars, mut value, mut is_quoted) = (text.chars().peekable(), String::new(), false);
+    // Whitespace outside of quotes counts only if something follows it.
+    let mut spaces = String::new();
+    while let Some(c) = chars.next() {
+        let part = match c {
+            ' ' | '\t' if !is_quoted => {
+                spaces.push(c);
+                continue;
+            }
+            '#' if !spaces.is_empty() => break,
+            ';' if !is_quoted && chars.peek().is_none_or(|next| next.is_whitespace()) => None,
+            '"' => {
+                is_quoted = !is_quoted;
+                Some(String::new())
+            }
+            '\'' if !is_quoted => Some(until(&mut chars, '\'')?),
+            '\\' => Some(match chars.next().ok_or(Gap::Unfinished)? {
+                '\n' => String::new(),
+                next if !is_quoted || "$`\"\\".contains(next) => next.into(),
+                next => format!("\\{next}"),
+            }),
+            '`' => output(until(&mut chars, '`')?),
+            '$' if chars.next_if_eq(&'(').is_some() => output(until(&mut chars, ')')?),
+            '$' if chars.next_if_eq(&'{').is_some() => variable(&until(&mut chars, '}')?),
+            '$' if chars.peek().copied().is_some_and(is_in_name) => variable(
+                &std::iter::from_fn(|| chars.next_if(|c| is_in_name(*c))).collect::<String>(),
+            ),
+            other => Some(other.into()),
+        };
+        value.extend([std::mem::take(&mut spaces), part.ok_or(Gap::NeedsShell)?]);
+    }
+    if is_quoted { Err(Gap::Unfinished) } else { Ok(value) }
+}
+
+fn until(chars: &mut Peekable<Chars<'_>>, end: char) -> Result<String, Gap> {
+    let text = std::iter::from_fn(|| chars.next_if(|c| *c != end)).collect();
+    chars.next().map(|_| text).ok_or(Gap::Unfinished)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Example;
+
+    impl Surroundings for Example {
+        fn variable(&self, name: &str) -> Option<String> {
+            (name == "HOME").then(|| "/root".to_owned())
+        }
+
+        fn file(&self, path: &str) -> Option<String> {
+            (path == "/etc/mesos/zk").then(|| "zk://a/mesos".to_owned())
+        }
+    }
+
+    #[test]
+    fn values_are_those_that_a_shell_or_systemd_would_give() {
+        for (text, expected) in [
+            ("A=1", Some("1")),
+            ("export A=\"Rack #1\"  # name", Some("Rack #1")),
+            ("A='$HOME \"'", Some("$HOME \"")),
+            ("A=cpus:4;mem:8192", Some("cpus:4;mem:8192")),
+            ("A = two words ", Some("two words")),
+            ("A=`cat /etc/mesos/zk`", Some("zk://a/mesos")),
+            ("A=\"$(cat /etc/mesos/zk)\"", Some("zk://a/mesos")),
+            ("B=b\nexport B\nA=$B-${HOME}\\$", Some("b-/root$")),
+            ("A='{\n}'", Some("{\n}")),
+            ("A=one\\\ntwo", Some("onetwo")),
+            ("A=$(hostname -i)", None),
+            ("A=${B:-b}", None),
+            ("A=1; B=2", None),
+            ("A=\"open", None),
+            ("declare -x A=1", None),
+        ] {
+            let line = parse(text, &Example).pop().unwrap();
+            assert_eq!(
+                (line.name.as_deref(), line.value.as_deref()),
+                (Some("A"), expected),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn lines_keep_their_numbers() {
+        let lines = parse("\n# a\nA='\n'\nulimit -n 9\n", &Example);
+        assert_eq!(lines.iter().map(|line| line.number).collect::<Vec<_>>(), [3, 5]);
+    }
+}
