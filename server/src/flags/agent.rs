@@ -31,7 +31,8 @@ flags! {
         master: MasterAddress;
         /// Address to listen on. Containers' host ports are published on this address too. The default depends on
         /// `--hostname`: if it names one of this machine's addresses and other machines can reach that address, the
-        /// agent listens on all addresses. Otherwise it listens on 127.0.0.1.
+        /// agent listens on all addresses. It also does if the master is on another machine, and then announces the
+        /// address through which it reaches the master. Otherwise it listens on 127.0.0.1.
         ip: Option<IpAddr> => variables(&["LIBPROCESS_IP"]);
         /// Command that prints the address to listen on; an alternative to `--ip`.
         ip_discovery_command: Option<String> => free_text();

@@ -2,7 +2,7 @@
 //!
 //! A node listens only on loopback unless the operator passes either `--ip` or a host name that resolves to an
 //! externally reachable address of this machine. Given such a name, a node listens on all addresses, as Mesos and
-//! Marathon do.
+//! Marathon do. So does an agent whose master is on another machine, because that master has to reach it.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, ToSocketAddrs as _, UdpSocket};
 use std::process::Command;
@@ -49,6 +49,9 @@ pub(super) trait System {
     fn own_name(&self) -> Option<String>;
     /// The host name of an address.
     fn name_of(&self, ip: IpAddr) -> Option<String>;
+
+    /// The address of this machine from which it reaches `remote`.
+    fn route_to(&self, remote: IpAddr) -> Option<IpAddr>;
 
     /// Whether a name or address belongs to this machine.
     fn is_here(&self, host: &str) -> bool {
@@ -104,6 +107,20 @@ impl Address {
     }
 }
 
+/// The address through which this machine reaches the first of `hosts` that is another machine. An agent uses it if no
+/// flag gives it one. But it does not give up another address of this machine under which it has `registered`.
+pub(super) fn towards<'a>(
+    hosts: impl Iterator<Item = &'a str>,
+    registered: Option<IpAddr>,
+    system: &impl System,
+) -> Option<IpAddr> {
+    let remote = hosts.filter(|host| !system.is_here(host)).flat_map(|host| system.addresses(host));
+    let own = remote.filter_map(|ip| system.route_to(ip)).next()?;
+    let is_kept =
+        |ip: IpAddr| ip != own && !ip.is_loopback() && !ip.is_unspecified() && system.is_own(ip);
+    (!registered.is_some_and(is_kept)).then_some(own)
+}
+
 /// Runs the `--ip_discovery_command` and returns the address that it prints.
 pub(super) fn discovered(command: Option<&str>) -> anyhow::Result<Option<IpAddr>> {
     let Some(command) = command else { return Ok(None) };
@@ -154,6 +171,17 @@ impl System for ThisMachine {
         let text = String::from_utf8(output.stdout).ok()?;
         text.split_whitespace().nth(1).map(str::to_owned)
     }
+
+    fn route_to(&self, remote: IpAddr) -> Option<IpAddr> {
+        let any: IpAddr = if remote.is_ipv4() {
+            Ipv4Addr::UNSPECIFIED.into()
+        } else {
+            Ipv6Addr::UNSPECIFIED.into()
+        };
+        // Connecting a UDP socket chooses the route, and sends nothing.
+        let socket = UdpSocket::bind((any, 0)).ok()?;
+        socket.connect((remote, 9)).and_then(|()| socket.local_addr()).ok().map(|own| own.ip())
+    }
 }
 
 #[cfg(test)]
@@ -187,6 +215,10 @@ mod tests {
 
         fn name_of(&self, ip: IpAddr) -> Option<String> {
             (ip == OWN).then(|| "master-1.example".to_owned())
+        }
+
+        fn route_to(&self, _: IpAddr) -> Option<IpAddr> {
+            Some(OWN)
         }
     }
 
@@ -255,5 +287,13 @@ mod tests {
         let error = |command| discovered(Some(command)).unwrap_err().to_string();
         assert!(error("echo nothing").contains("printed `nothing`"));
         assert!(error("echo broken >&2; exit 3").contains("broken"));
+    }
+
+    #[test]
+    fn an_agent_uses_the_address_through_which_it_reaches_a_remote_master() {
+        let own = |hosts: &[&str], registered| towards(hosts.iter().copied(), registered, &Example);
+        assert_eq!(own(&["localhost", "far"], None), Some(OWN));
+        assert_eq!(own(&["far"], Some(LOOPBACK)), Some(OWN));
+        assert_eq!(own(&["localhost", "master-1", "unknown"], None), None);
     }
 }

@@ -57,8 +57,19 @@ fn agent_address(flags: &AgentFlags) -> anyhow::Result<Address> {
         other_names: Vec::new(),
         hostname_lookup: flags.hostname_lookup,
     };
-    let address = Address::choose(&address_flags, &ThisMachine);
+    let mut address = Address::choose(&address_flags, &ThisMachine);
     let admitted = agent_service::admitted_ip(&flags.work_dir);
+    let masters = flags.master.servers().iter().map(|server| server.host.as_str());
+    if address.own.is_loopback()
+        && address_flags.ip.is_none_or(|ip| ip.is_unspecified())
+        && let Some(own) = address::towards(masters, admitted, &ThisMachine)
+    {
+        let own = own.to_string();
+        address = Address::choose(
+            &AddressFlags { other_names: vec![&own], ..address_flags.clone() },
+            &ThisMachine,
+        );
+    }
     if let Some(ip) = address.lost_address(admitted, &address_flags, &ThisMachine) {
         anyhow::bail!(
             "this agent previously registered with the address {ip}, but no host name of this machine resolves to that address now; fix the name resolution, or set --ip"
