@@ -93,7 +93,18 @@ fn with_subcommand(mut args: Vec<OsString>) -> Result<Vec<OsString>, Stop> {
             let problem = "Marathon runs inside `mesos-master`, which takes Marathon's flags too; start only `mesos-master`, or run `ekiden marathon` for a standalone Marathon with its own state";
             return Err(Stop::Problems(vec![problem.to_owned()]));
         }
-        Some(_) | None => return Ok(args),
+        Some(_) | None => {
+            // `ekiden help COMMAND` and `ekiden version` stand for the flags.
+            if let Some(word) = args
+                .get(1)
+                .and_then(|word| word.to_str())
+                .filter(|word| matches!(*word, "help" | "version"))
+            {
+                args.push(format!("--{word}").into());
+                args.remove(1);
+            }
+            return Ok(args);
+        }
     };
     args.insert(1, subcommand.into());
     Ok(args)
@@ -170,6 +181,8 @@ mod tests {
         assert_eq!(expand("/usr/sbin/mesos-master --ip=a"), "/usr/sbin/mesos-master master --ip=a");
         assert_eq!(expand("mesos-slave --ip=a"), "mesos-slave agent --ip=a");
         assert_eq!(expand("ekiden local"), "ekiden local");
+        assert_eq!(expand("ekiden help member add"), "ekiden member add --help");
+        assert_eq!(expand("ekiden version"), "ekiden --version");
         let marathon = with_subcommand(vec!["/usr/bin/marathon".into()]);
         assert!(matches!(marathon, Err(Stop::Problems(_))));
     }

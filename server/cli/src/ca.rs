@@ -28,9 +28,11 @@ pub fn run(flags: CaFlags, now: Timestamp) -> Result<String> {
         writeln!(text, "created a new authority; keep {} secret", key.display())?;
     }
     let authority = Authority::open(dir, now)?;
+    let end = Timestamp::from_millis(now.as_millis() + i64::try_from(lifetime.as_millis())?)
+        .to_rfc3339_millis();
     for holder in &holders {
         let folder = authority.issue(holder, now, lifetime)?;
-        writeln!(text, "issued {}, valid for {}", folder.display(), flags.valid_for)?;
+        writeln!(text, "issued {}, valid until {end:.10}", folder.display())?;
     }
     writeln!(text, "Copy each folder to its machine, and pass its path there with --ssl_dir.")?;
     writeln!(text, "Browsers and curl need to trust {}.", dir.join(AUTHORITY_FILE).display())?;
@@ -58,7 +60,7 @@ mod tests {
             };
             let text = run(flags, Timestamp::from_millis(1_600_000_000_000)).unwrap();
             let certificate = std::fs::read(folder.path().join("client-ann/cert.pem")).unwrap();
-            (text.matches("issued ").count(), certificate)
+            (text.matches(", valid until 2021-09-13\n").count(), certificate)
         };
         let (_, first) = issue(&["ann", "bob"], false);
         let (issued, renewed) = issue(&["bob"], true);

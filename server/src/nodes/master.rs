@@ -4,7 +4,7 @@
 use std::iter;
 use std::net::SocketAddr;
 
-use host::address::Server;
+use host::address::{Server, ZkUrl, authority};
 use marathon_service::MarathonConfig;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -40,6 +40,11 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
     let peer_listener = joining::bind(&settings, &address, &position).await?;
     let secret = joining::secret(&settings, &address, &position)?;
     let client_port = client_port::choose(&settings, &address, &position)?;
+    let own_zk = client_port
+        .as_ref()
+        .map(|(_, process)| authority(&address.hostname, process.address.port()));
+    let own_zk = own_zk.and_then(|server| ZkUrl::parse(&format!("zk://{server}/mesos")).ok());
+    let config = marathon.config(flags.zk.as_ref().or(own_zk.as_ref()), &address.hostname);
     let node_config = joining::config(&settings, position, peer_listener, secret.as_deref());
     let Some(node) = joining::start(node_config, &ports, follow_stdin).await? else {
         return Ok(());

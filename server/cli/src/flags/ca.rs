@@ -47,9 +47,11 @@ pub(crate) struct ClientTls {
 }
 
 impl ClientTls {
-    /// Turns TLS on if a flag asks for it, or if an address starts with `https://`.
-    pub(crate) fn install(&self, is_https: bool) -> anyhow::Result<()> {
-        let mut settings = match &self.ssl_dir {
+    /// Turns TLS on if a flag asks for it, or if an address starts with `https://`. Without any of them, the folder
+    /// `otherwise` is used.
+    pub(crate) fn install(&self, is_https: bool, otherwise: Option<PathBuf>) -> anyhow::Result<()> {
+        let otherwise = otherwise.filter(|_| !is_https && self.ssl_ca_file.is_none());
+        let mut settings = match self.ssl_dir.as_ref().or(otherwise.as_ref()) {
             Some(folder) => Settings::of_folder(Role::Client, folder),
             None if is_https || self.ssl_ca_file.is_some() => Settings::new(Role::Client),
             None => return Ok(()),

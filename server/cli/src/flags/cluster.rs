@@ -87,7 +87,8 @@ fn master_number(text: &str) -> Result<u8, String> {
 // The cluster that a command is for. Not a doc comment, because clap would show it as the command's help.
 #[derive(Debug, Args)]
 pub struct Target {
-    /// Masters to ask: `HOST:PORT,…` or `zk://…`. Defaults to the masters in /etc/mesos/zk, or else to 127.0.0.1:5050.
+    /// Masters to ask: `HOST:PORT,…` or `zk://…`. Defaults to the masters in /etc/mesos/zk, or else to 127.0.0.1:5050;
+    /// those are asked with the certificates of this machine's master or agent, if it has any.
     #[arg(long, global = true, env = "MESOS_MASTER", hide_env_values = true, value_parser = MasterAddress::parse)]
     master: Option<MasterAddress>,
     #[command(flatten)]
@@ -97,12 +98,42 @@ pub struct Target {
 impl Target {
     /// The masters to ask. Also turns TLS on, if the flags call for it.
     pub fn masters(self) -> anyhow::Result<MasterAddress> {
-        self.tls.install(self.master.as_ref().is_some_and(MasterAddress::is_https))?;
         if let Some(masters) = self.master {
-            return Ok(masters);
+            return self.tls.install(masters.is_https(), None).map(|()| masters);
         }
-        let text = settings_file::text(Path::new("/etc/mesos/zk")).unwrap_or_default();
-        MasterAddress::parse(settings_file::settings(&text).next().unwrap_or("127.0.0.1"))
+        let root = PathBuf::from(std::env::var_os("EKIDEN_CONFIG_ROOT").unwrap_or_default());
+        let root = Path::new("/").join(root);
+        self.tls.install(false, own_ssl_dir(&root))?;
+        MasterAddress::parse(setting(&root, "etc/mesos/zk").as_deref().unwrap_or("127.0.0.1"))
             .map_err(|problem| anyhow::anyhow!("/etc/mesos/zk: {problem}"))
+    }
+}
+
+/// The certificates of the master or agent on this machine, if this user may use them.
+fn own_ssl_dir(root: &Path) -> Option<PathBuf> {
+    let files = ["master", "slave", "agent"].map(|node| format!("etc/mesos-{node}/ssl_dir"));
+    let mut folders = files.iter().filter_map(|file| setting(root, file)).map(PathBuf::from);
+    folders.find(|folder| std::fs::File::open(folder.join("key.pem")).is_ok())
+}
+
+fn setting(root: &Path, file: &str) -> Option<String> {
+    let text = settings_file::text(&root.join(file)).ok()?;
+    settings_file::settings(&text).next().map(str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn commands_on_a_master_use_its_certificates() {
+        let root = tempfile::tempdir().unwrap();
+        let folder = root.path().join("etc/mesos-master");
+        std::fs::create_dir_all(&folder).unwrap();
+        std::fs::write(folder.join("ssl_dir"), format!("{}  # ours\n", root.path().display()))
+            .unwrap();
+        assert_eq!(own_ssl_dir(root.path()), None);
+        std::fs::write(root.path().join("key.pem"), "").unwrap();
+        assert_eq!(own_ssl_dir(root.path()).as_deref(), Some(root.path()));
     }
 }
