@@ -39,8 +39,13 @@ pub const ZNODES: Format = Format {
     data_folder: "zookeeper",
 };
 
+/// The role `balancer`, and what masters of earlier versions would apply differently. Each such feature names itself in
+/// place of `feature`.
+pub const OPERATION: Format =
+    Format { level: 4, since: "0.2.0", feature: "this change", data_folder: "0.2.0" };
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 3] = [RECORDS, CHUNKS, ZNODES];
+pub const ALL: [Format; 4] = [RECORDS, CHUNKS, ZNODES, OPERATION];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];
 
