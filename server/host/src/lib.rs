@@ -14,3 +14,5 @@ pub mod readiness;
 pub mod settings_file;
 pub mod shutdown;
 pub mod tasks;
+pub mod text;
+pub mod trouble;

@@ -6,6 +6,7 @@
 mod levels;
 mod line;
 mod names;
+mod repeats;
 mod severity;
 
 use std::fs::{self, File, OpenOptions};
@@ -70,8 +71,8 @@ impl LogConfig {
         let (filter, levels) = Levels::of(&filter);
         LEVELS.get_or_init(|| levels);
         let stderr = (!self.is_quiet).then(|| {
-            let layer = fmt::layer().with_writer(io::stderr).event_format(Line);
-            if io::stderr().is_terminal() { layer } else { layer.with_ansi(false) }
+            let line = Line::coloured(io::stderr().is_terminal());
+            fmt::layer().with_ansi(false).with_writer(io::stderr).event_format(line)
         });
         let files = match &self.folder {
             Some(folder) => {
@@ -82,7 +83,10 @@ impl LogConfig {
                     // The INFO file is the most detailed log file. Let it accept DEBUG messages too, so that it
                     // receives the messages that `/logging/toggle` enables.
                     let level = if level == LevelFilter::INFO { LevelFilter::DEBUG } else { level };
-                    layer.with_writer(Mutex::new(file)).event_format(Line).with_filter(level)
+                    layer
+                        .with_writer(Mutex::new(file))
+                        .event_format(Line::default())
+                        .with_filter(level)
                 });
                 Some(layers.collect::<Vec<_>>())
             }
