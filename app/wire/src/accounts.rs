@@ -17,13 +17,15 @@ pub enum Role {
     },
     /// May do everything.
     Operator,
+    /// May do only what `ekiden lb` and `ekiden dns` need.
+    Balancer,
 }
 
 impl Role {
     /// Whether the role may change the app, group or secret with the absolute, normalised `id`.
     pub fn may_deploy(&self, id: &str) -> bool {
         match self {
-            Self::Viewer => false,
+            Self::Viewer | Self::Balancer => false,
             Self::Deployer { groups } => groups.iter().any(|group| {
                 let rest = id.strip_prefix(group.trim_end_matches('/'));
                 rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
@@ -39,6 +41,7 @@ impl fmt::Display for Role {
             Self::Viewer => f.write_str("viewer"),
             Self::Deployer { groups } => write!(f, "deployer of {}", groups.join(", ")),
             Self::Operator => f.write_str("operator"),
+            Self::Balancer => f.write_str("balancer"),
         }
     }
 }

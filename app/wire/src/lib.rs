@@ -19,6 +19,7 @@ pub mod accounts;
 pub mod audit;
 pub mod certificates;
 pub mod changes;
+pub mod consumers;
 pub mod directory;
 pub mod history;
 pub mod json_text;

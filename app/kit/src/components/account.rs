@@ -18,6 +18,8 @@ pub(super) fn AccountMenu() -> impl IntoView {
             Role::Viewer => words.viewer.to_owned(),
             Role::Deployer { groups } => format!("{} · {}", words.deployer, groups.join(", ")),
             Role::Operator => words.operator.to_owned(),
+// The consoles admit no such user.
+Role::Balancer => Role::Balancer.to_string(),
         };
         let (label, shown) = (format!("{} {name}", words.account), name.clone());
         view! {
