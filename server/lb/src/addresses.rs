@@ -10,6 +10,9 @@ use wire::routes::{App, Target};
 use super::labels::Options;
 use super::plan::{self, Plan, Settings};
 
+/// How many URLs of a port are shown. Their number is that of its hosts times that of its paths.
+const MAX_URLS: usize = 100;
+
 /// The addresses of the app's ports, and the warnings about its labels.
 pub fn addresses(app: &App) -> Addresses {
     let settings = Settings {
@@ -20,6 +23,7 @@ pub fn addresses(app: &App) -> Addresses {
         admin_port: 0,
         app_id_port: 0,
         allows_raw_labels: true,
+        trusted_proxies: Vec::new(),
         challenges: None,
     };
     let (mut plan, mut ports) = (Plan::default(), Vec::new());
@@ -55,10 +59,12 @@ fn endpoint(Target { host, port, .. }: &Target) -> String {
 
 fn urls(options: &Options) -> Vec<String> {
     let scheme = if options.redirects_to_https { "https" } else { "http" };
-    let paths =
-        || options.paths.iter().map(String::as_str).chain(options.paths.is_empty().then_some("/"));
+    let paths = || options.patterns().map(|path| if path.is_empty() { "/" } else { path });
     let hosts = options.vhosts.iter();
-    hosts.flat_map(|host| paths().map(move |path| format!("{scheme}://{host}{path}"))).collect()
+    hosts
+        .flat_map(|host| paths().map(move |path| format!("{scheme}://{host}{path}")))
+        .take(MAX_URLS)
+        .collect()
 }
 
 #[cfg(test)]
@@ -94,7 +100,7 @@ mod tests {
 
     #[test]
     fn a_port_that_is_not_served_has_no_balanced_address() {
-        for (label, warnings) in [(("0_ENABLED", "false"), 0), (("0_STICKY", "maybe"), 1)] {
+        for (label, warnings) in [(("0_ENABLED", "false"), 0), (("0_MODE", "maybe"), 1)] {
             let found = labelled(&[("0_VHOST", "a.test"), label]);
             let port = &found.ports[0];
             assert!(port.service_port.is_none() && port.virtual_hosts.is_empty(), "{found:?}");

@@ -89,12 +89,19 @@ async fn configuration(State(admin): State<Admin>) -> String {
 }
 
 async fn vhost_map(State(admin): State<Admin>) -> String {
-    admin
-        .plan()
-        .rules()
-        .iter()
-        .map(|(host, path, service)| format!("{host}{path} {}\n", service.backend))
-        .collect()
+    let plan = admin.plan();
+    let mut lines = Vec::new();
+    for (path, service) in plan.rules() {
+        lines.extend(
+            service
+                .options
+                .vhosts
+                .iter()
+                .map(|host| (host, format!("{host}{path} {}\n", service.backend))),
+        );
+    }
+    lines.sort_by_key(|(host, _)| *host);
+    lines.into_iter().map(|(_, line)| line).collect()
 }
 
 async fn app_map(State(admin): State<Admin>) -> String {

@@ -1,6 +1,5 @@
 //! The loop that applies the latest routes to HAProxy and detects which tasks have drained.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,17 +11,18 @@ use tracing::{debug, error, info, warn};
 use wire::routes::{Report, Routes};
 
 use super::admin::Status;
-use super::certificates::Certificates;
+use super::certificates::{Certificates, Served};
 use super::control::Control;
 use super::feed::Latest;
 use super::haproxy::Haproxy;
 use super::machine::{self, Machine};
 use super::plan::{Plan, Settings, identifier};
+use super::refusals::Refusals;
 use super::servers::Loaded;
 
 /// Retry interval for ports that are in use and for failed changes.
 const RETRY: Duration = Duration::from_secs(2);
-/// Interval for resolving host names again and for rechecking the labels that HAProxy rejected.
+/// Interval for resolving host names again and for rechecking the raw labels that HAProxy rejected.
 const REFRESH: Duration = Duration::from_secs(30);
 const DRAIN_POLL: Duration = Duration::from_millis(100);
 /// Pause before restarting HAProxy after its master process has died, so that the old workers can release their ports.
@@ -40,6 +40,7 @@ pub(super) struct Balancer {
     haproxy: Haproxy,
     certificates: Certificates,
     machine: Machine,
+    refusals: Refusals,
     loaded: Loaded,
     /// Set while the configuration of the running HAProxy worker may differ from `loaded`.
     must_reload: bool,
@@ -52,7 +53,15 @@ impl Balancer {
         certificates: Certificates,
     ) -> Self {
         let (machine, loaded) = (Machine::default(), Loaded::default());
-        Self { settings, haproxy, certificates, machine, loaded, must_reload: true }
+        Self {
+            settings,
+            haproxy,
+            certificates,
+            machine,
+            refusals: Refusals::default(),
+            loaded,
+            must_reload: true,
+        }
     }
 
     /// Runs the balancer loop. Returns only if the initial start of HAProxy fails.
@@ -64,6 +73,7 @@ impl Balancer {
         loop {
             if refreshed.elapsed() >= REFRESH {
                 self.machine.refresh();
+                self.refusals.refresh();
                 refreshed = Instant::now();
             }
             let latest = routes.borrow_and_update().clone();
@@ -103,18 +113,18 @@ impl Balancer {
                 tokio::time::sleep_until(started + RETRY).await;
             };
             tokio::select! {
-                () = wait => {}
-                Ok(()) = routes.changed() => {}
-                Ok(()) = files.changed() => {}
-                () = reload.notified() => {
-                    self.machine.refresh();
-                    self.must_reload = true;
-                }
-                exit = self.haproxy.ended() => {
-                    warn!("HAProxy ended with {exit}; starting it again");
-                    sleep(RESTART_PAUSE).await;
-                }
-            }
+                            () = wait => {}
+                            Ok(()) = routes.changed() => {}
+                            Ok(()) = files.changed() => {}
+                            () = reload.notified() => {
+                                self.machine.refresh();
+            (self.refusals, self.must_reload) = (Refusals::default(), true);
+                            }
+                            exit = self.haproxy.ended() => {
+                                warn!("HAProxy ended with {exit}; starting it again");
+                                sleep(RESTART_PAUSE).await;
+                            }
+                        }
         }
     }
 
@@ -122,16 +132,16 @@ impl Balancer {
         self.haproxy.stop().await;
     }
 
-    async fn apply(&mut self, routes: &Routes, certificates: &[PathBuf]) -> Result<()> {
+    async fn apply(&mut self, routes: &Routes, certificates: &[Served]) -> Result<()> {
         if !self.haproxy.is_running() {
             (self.loaded, self.must_reload) = (Loaded::default(), true);
         }
         let mut plan =
             Plan::new(&self.settings, routes, self.machine.resolve(&self.settings, routes).await);
-        plan.certificates = certificates.iter().map(|file| self.haproxy.name_of(file)).collect();
-        machine::remove_special_files(&mut plan).await;
+        plan.certificates = certificates.iter().map(|it| self.haproxy.relative(it)).collect();
+        self.refusals.review(&plan).await?;
+        self.refusals.remove_from(&mut plan);
         machine::close_taken_ports(&self.settings, &mut plan, &self.loaded.plan).await;
-        self.machine.remove_refused(&mut plan);
         if self.change_servers(&plan).await {
             return Ok(());
         }
@@ -151,8 +161,8 @@ impl Balancer {
     }
 
     async fn reload(&mut self, mut plan: Plan) -> Result<()> {
-        self.machine.find_refused(&self.haproxy, &self.settings, &plan).await?;
-        self.machine.remove_refused(&mut plan);
+        self.refusals.find(&self.haproxy, &self.settings, &plan).await?;
+        self.refusals.remove_from(&mut plan);
         if self.change_servers(&plan).await {
             return Ok(());
         }

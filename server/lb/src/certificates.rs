@@ -66,10 +66,25 @@ impl Config {
     }
 }
 
+/// A certificate in HAProxy's list.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Served {
+    /// A PEM file, with a name that is derived from its content.
+    pub(crate) file: PathBuf,
+    /// The hosts for which it is used, and with `!` those that its wildcards must leave to others.
+    pub(crate) filters: Vec<String>,
+}
+
+impl Served {
+    pub(crate) fn line(&self) -> String {
+        format!("{} {}\n", self.file.display(), self.filters.join(" "))
+    }
+}
+
 /// Handle of the tasks that keep the certificates current.
 #[derive(Debug, Clone)]
 pub(crate) struct Certificates {
-    files: watch::Receiver<Vec<PathBuf>>,
+    files: watch::Receiver<Vec<Served>>,
     state: watch::Receiver<Arc<State>>,
     vhosts: watch::Sender<BTreeSet<String>>,
 }
@@ -107,8 +122,8 @@ impl Certificates {
         Ok(Self { files, state, vhosts })
     }
 
-    /// PEM files for HAProxy's `crt`, with names derived from their content. The first is the default certificate.
-    pub(crate) fn files(&self) -> watch::Receiver<Vec<PathBuf>> {
+    /// The certificates for HAProxy. The first is the default.
+    pub(crate) fn files(&self) -> watch::Receiver<Vec<Served>> {
         self.files.clone()
     }
 

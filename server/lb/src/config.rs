@@ -5,6 +5,8 @@
 //! forwards any further request to the current worker through `handover.sock`, and closes the connection after the
 //! response.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::fmt::{self, Formatter};
 use std::net::SocketAddr;
 
@@ -16,6 +18,8 @@ global
   noreuseport
   fd-hard-limit 100000
   hard-stop-after 1h
+  # Since 3.3, the default ends a worker after 50 reloads, whatever its connections.
+  mworker-max-reloads 1000000
   set-var proc.leaving int(0)
   stats socket unix@worker.sock mode 600 level admin
   ssl-default-bind-options ssl-min-ver TLSv1.2
@@ -52,13 +56,12 @@ backend current_worker
   server current unix@handover.sock send-proxy-v2
 ";
 
-/// The last configuration lines of every public HAProxy HTTP frontend. These lines replace any forwarding headers that
-/// the client sent.
+/// The last lines of every public HTTP frontend. They replace the forwarding headers, unless a trusted proxy sent them.
 const FORWARD: &str = "  option idle-close-on-response
-  http-request del-header '^(forwarded|x.real.ip|x.forwarded.(for|host|port|proto))$' -m reg
-  http-request set-header X-Forwarded-For %[src]
-  http-request set-header X-Forwarded-Port %[dst_port]
-  http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
+  http-request del-header '^(forwarded|x.real.ip|x.forwarded.(for|host|port|proto))$' -m reg unless trusted
+  http-request add-header X-Forwarded-For %[src]
+  http-request set-header X-Forwarded-Port %[dst_port] unless { req.hdr(x-forwarded-port) -m found }
+  http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)] unless { req.hdr(x-forwarded-proto) -m found }
   use_backend current_worker if { stopping } { var(proc.leaving) -m int 0 }
   use_backend %[var(txn.backend)]
 ";
@@ -68,6 +71,8 @@ const CHECK: &str =
     " check inter 2s downinter 500ms fall 2 rise 1 observe layer4 error-limit 2 on-error mark-down";
 const CHOOSE: &str = "  http-request set-var(txn.backend)";
 const UNDECIDED: &str = "!{ var(txn.backend) -m found }";
+/// HAProxy reads at most 64 words from a line.
+const WORDS_PER_LINE: usize = 50;
 
 /// Renders HAProxy's configuration. `list` is the name of the file that lists the plan's certificates.
 pub(super) fn text(settings: &Settings, plan: &Plan, list: &str) -> String {
@@ -76,11 +81,23 @@ pub(super) fn text(settings: &Settings, plan: &Plan, list: &str) -> String {
         http(f, settings, plan)?;
         if !plan.certificates.is_empty() {
             let tls = format!(" ssl crt-list {list}");
-            frontend(f, "marathon_https_in", &settings.addresses(settings.https_port), &tls)?;
+            http_frontend(
+                f,
+                settings,
+                "marathon_https_in",
+                &settings.addresses(settings.https_port),
+                &tls,
+            )?;
             virtual_hosts(f, plan)?;
             f.write_str(FORWARD)?;
         }
-        frontend(f, "marathon_http_appid_in", &settings.addresses(settings.app_id_port), "")?;
+        http_frontend(
+            f,
+            settings,
+            "marathon_http_appid_in",
+            &settings.addresses(settings.app_id_port),
+            "",
+        )?;
         for (app, backend) in plan.by_app_id() {
             writeln!(
                 f,
@@ -89,7 +106,7 @@ pub(super) fn text(settings: &Settings, plan: &Plan, list: &str) -> String {
         }
         f.write_str(FORWARD)?;
         for service in &plan.services {
-            service_port(f, service)?;
+            service_port(f, settings, service)?;
             backend(f, service)?;
             for (name, to) in plan.servers.get(&service.backend).into_iter().flatten() {
                 writeln!(f, "  server {name} {}", server(service, to))?;
@@ -102,12 +119,13 @@ pub(super) fn text(settings: &Settings, plan: &Plan, list: &str) -> String {
 
 /// The text that follows a backend server's name. The same text is used in the HAProxy configuration and in the runtime
 /// command that adds the server.
-pub(super) fn server(service: &Service, Server { address, weight }: &Server) -> String {
+pub(super) fn server(service: &Service, Server { id, address, weight }: &Server) -> String {
     // Marathon decides which tasks are healthy. HAProxy's own check only serves to detect dead servers sooner, and it
     // keeps working while Marathon is unreachable.
     let check = if service.is_checked { CHECK } else { "" };
-    let proxy = service.options.send_proxy.map(|option| format!(" {option}")).unwrap_or_default();
-    format!("{address} weight {weight}{check}{proxy}")
+    let options: String =
+        service.options.server_options.iter().flat_map(|option| [" ", option]).collect();
+    format!("{address} id {id} weight {weight}{check}{options}")
 }
 
 fn frontend(f: &mut Formatter<'_>, name: &str, binds: &[SocketAddr], options: &str) -> fmt::Result {
@@ -120,6 +138,27 @@ fn frontend(f: &mut Formatter<'_>, name: &str, binds: &[SocketAddr], options: &s
     })
 }
 
+fn http_frontend(
+    f: &mut Formatter<'_>,
+    settings: &Settings,
+    name: &str,
+    binds: &[SocketAddr],
+    options: &str,
+) -> fmt::Result {
+    frontend(f, name, binds, options)?;
+    if settings.trusted_proxies.is_empty() {
+        return writeln!(f, "  acl trusted always_false");
+    }
+    acl(f, "trusted src", &settings.trusted_proxies)
+}
+
+/// Declares an ACL, given with its name and its way of matching, if it has any patterns.
+fn acl(f: &mut Formatter<'_>, head: &str, patterns: &[String]) -> fmt::Result {
+    patterns
+        .chunks(WORDS_PER_LINE)
+        .try_for_each(|line| writeln!(f, "  acl {head} {}", line.join(" ")))
+}
+
 fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result {
     if let Some(address) = settings.challenges {
         writeln!(
@@ -127,7 +166,7 @@ fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result 
             "\nbackend acme_challenges\n  http-request set-header Host {address}\n  server ekiden {address}"
         )?;
     }
-    frontend(f, "marathon_http_in", &settings.addresses(settings.http_port), "")?;
+    http_frontend(f, settings, "marathon_http_in", &settings.addresses(settings.http_port), "")?;
     if settings.challenges.is_some() {
         writeln!(
             f,
@@ -140,41 +179,76 @@ fn http(f: &mut Formatter<'_>, settings: &Settings, plan: &Plan) -> fmt::Result 
     } else {
         format!(":{}", settings.https_port)
     };
+    // A trusted proxy may have ended TLS already.
+    writeln!(
+        f,
+        "  http-request set-var(txn.secure) bool(1) if trusted {{ req.hdr(x-forwarded-proto) -i https }}"
+    )?;
     for Service { backend, .. } in
         plan.services.iter().filter(|service| service.options.redirects_to_https)
     {
         writeln!(
             f,
-            "  http-request redirect prefix https://%[var(txn.host)]{port} code 301 if {{ var(txn.backend) -m str {backend} }}"
+            "  http-request redirect prefix https://%[var(txn.host)]{port} code 301 if {{ var(txn.backend) -m str {backend} }} !{{ var(txn.secure) -m found }}"
         )?;
     }
     f.write_str(FORWARD)
 }
 
 fn virtual_hosts(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
-    writeln!(f, "  http-request set-var(txn.host) req.fhdr(host),field(1,:),lower")?;
-    for (host, path, Service { backend, .. }) in plan.rules() {
-        write!(f, "{CHOOSE} str({backend}) if {{ var(txn.host) -m str {host} }} {UNDECIDED}")?;
+    site(f, plan)?;
+    for Service { backend, options, .. } in &plan.services {
+        acl(f, &format!("{backend} var(txn.site) -m str"), &options.vhosts)?;
+    }
+    for (path, Service { backend, options, .. }) in plan.rules() {
+        write!(f, "{CHOOSE} str({backend}) if {UNDECIDED} {backend}")?;
         if !path.is_empty() {
-            write!(f, " {{ path_beg {path} }}")?;
+            let case = if options.paths.ignores_case { " -i" } else { "" };
+            let method = options.paths.method.as_deref().unwrap_or("beg");
+            write!(f, " {{ path{case} -m {method} '{path}' }}")?;
         }
         writeln!(f)?;
     }
     Ok(())
 }
 
-fn service_port(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
+/// Sets `txn.site` to the virtual host that fits a request best: one with its port, one without, or the longest wildcard.
+fn site(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
+    writeln!(f, "  http-request set-var(txn.host) req.fhdr(host),field(1,:),lower")?;
+    writeln!(f, "  http-request set-var(txn.site) var(txn.host)")?;
+    let hosts = Vec::from_iter(BTreeSet::from_iter(
+        plan.services.iter().flat_map(|it| it.options.vhosts.clone()),
+    ));
+    let with_port: Vec<_> = hosts.iter().filter(|host| host.contains(':')).cloned().collect();
+    if !with_port.is_empty() {
+        acl(f, "has_port req.fhdr(host) -i -m str", &with_port)?;
+        writeln!(f, "  http-request set-var(txn.site) req.fhdr(host),lower if has_port")?;
+    }
+    let mut suffixes: Vec<_> = hosts.iter().filter_map(|host| host.strip_prefix('*')).collect();
+    suffixes.sort_by_key(|suffix| Reverse(suffix.len()));
+    if !suffixes.is_empty() {
+        acl(f, "is_known var(txn.site) -m str", &hosts)?;
+    }
+    suffixes.into_iter().try_for_each(|suffix| {
+        writeln!(f, "  http-request set-var(txn.site) str(*{suffix}) if {{ var(txn.site) -m end {suffix} }} !is_known")
+    })
+}
+
+fn service_port(f: &mut Formatter<'_>, settings: &Settings, service: &Service) -> fmt::Result {
     let Service { backend, binds, options, .. } = service;
     if binds.is_empty() {
         return Ok(());
     }
-    let tls = options.certificate.iter().map(|file| format!(" ssl crt {file}"));
+    let tls = options.certificates.iter().map(|file| format!(" ssl crt '{file}'"));
     let bind_options: String =
         tls.chain(raw(service, "BIND_OPTIONS").map(|extra| format!(" {extra}"))).collect();
-    frontend(f, backend, binds, &bind_options)?;
+    // Since 3.3, HAProxy refuses a frontend that has the name of a backend.
+    let name = format!("{backend}_in");
     if service.is_http {
+        http_frontend(f, settings, &name, binds, &bind_options)?;
         write!(f, "{CHOOSE} str({backend})\n{FORWARD}")
     } else {
+        frontend(f, &name, binds, &bind_options)?;
         writeln!(f, "  mode tcp\n  default_backend {backend}")
     }
 }
@@ -182,22 +256,20 @@ fn service_port(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
 fn backend(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
     let Service { backend, options, .. } = service;
     if let Some([_, user, hash]) = &options.auth {
-        writeln!(f, "\nuserlist user_{backend}\n  user {user} password '{hash}'")?;
+        writeln!(f, "\nuserlist user_{backend}\n  user '{user}' password '{hash}'")?;
     }
     let head = raw(service, "BACKEND_HEAD").unwrap_or_else(|| {
         format!("backend {backend}\n  balance {}\n  mode {}", balance(service), mode(service))
     });
     writeln!(f, "\n{head}")?;
-    for network in &options.allowed_networks {
-        writeln!(f, "  acl network_allowed src {network}")?;
-    }
+    acl(f, "network_allowed src", &options.allowed_networks)?;
     if !options.allowed_networks.is_empty() {
         let refusal =
             if service.is_http { "http-request deny" } else { "tcp-request content reject" };
         writeln!(f, "  {refusal} unless network_allowed")?;
     }
     if let Some([realm, ..]) = &options.auth {
-        writeln!(f, "  http-request auth realm {realm} unless {{ http_auth(user_{backend}) }}")?;
+        writeln!(f, "  http-request auth realm '{realm}' unless {{ http_auth(user_{backend}) }}")?;
     }
     if options.is_sticky {
         // With `dynamic`, HAProxy derives the cookie from the server's address, so all balancers recognise the same
@@ -216,15 +288,16 @@ fn backend(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
 fn rewrites(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
     let options = &service.options;
     if let Some(path) = &options.root_redirect {
-        writeln!(f, "  http-request redirect location {path} code 301 if {{ path / }}")?;
+        let path = literal(path);
+        writeln!(f, "  http-request redirect location '{path}' code 301 if {{ path / }}")?;
     }
     if let Some(path) = &options.stripped_path {
-        let prefix = path.trim_end_matches('/').replace('.', "[.]");
+        let prefix = escaped(path.trim_end_matches('/'));
         writeln!(f, r"  http-request replace-path '^{prefix}/?(.*)' '/\1'")?;
     }
     if let Some(path) = &options.location_path {
-        let prefix = path.trim_end_matches('/');
-        let hosts = options.vhosts.join("|").replace('.', "[.]");
+        let prefix = literal(path.trim_end_matches('/'));
+        let hosts = options.vhosts.join("|").replace('.', "[.]").replace('*', "[^/]+");
         writeln!(
             f,
             r"  http-response replace-header Location '^(https?://({hosts})(:[0-9]+)?)?(/([^/].*)?)$' '{prefix}\4'"
@@ -234,6 +307,17 @@ fn rewrites(f: &mut Formatter<'_>, service: &Service) -> fmt::Result {
         writeln!(f, "  http-response set-header Strict-Transport-Security max-age=15768000")?;
     }
     raw(service, "BACKEND_HTTP_OPTIONS").map_or(Ok(()), |lines| writeln!(f, "  {lines}"))
+}
+
+/// `text` in a place where HAProxy expands `%`.
+fn literal(text: &str) -> String {
+    text.replace('%', "%%")
+}
+
+/// `text` in a regular expression.
+fn escaped(text: &str) -> String {
+    let is_special = |c: char| c.is_ascii_punctuation() && !"/-_".contains(c);
+    text.chars().flat_map(|c| is_special(c).then_some('\\').into_iter().chain([c])).collect()
 }
 
 fn balance(service: &Service) -> &str {

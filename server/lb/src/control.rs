@@ -30,6 +30,8 @@ pub(super) struct Control(Arc<File>);
 pub(super) struct Processes {
     /// Number of reloads, including failed ones.
     pub(super) reloads: u64,
+    /// Number of reloads that have failed in a row.
+    pub(super) failed: u64,
     pub(super) current: u32,
     pub(super) old: Vec<u32>,
 }
@@ -47,7 +49,9 @@ impl Processes {
                 _ => {}
             }
         }
-        Some(Self { reloads: reloads?, current: current?, old })
+        let failed =
+            text.split_once("[failed: ").and_then(|(_, rest)| rest.split_once(']')?.0.parse().ok());
+        Some(Self { reloads: reloads?, failed: failed.unwrap_or(0), current: current?, old })
     }
 
     pub(super) fn workers(self) -> impl Iterator<Item = u32> {
@@ -77,6 +81,12 @@ impl Control {
 
     pub(super) async fn processes(&self) -> Result<Processes> {
         Processes::parse(&self.master("show proc").await?).context("HAProxy has no worker")
+    }
+
+    /// The worker that answers. Since 3.2, the master lists a worker before it has loaded its configuration.
+    pub(super) async fn serving_worker(&self) -> Option<u32> {
+        let info = self.exchange("worker.sock", "show info\n", false).await.ok()?;
+        info.lines().find_map(|line| line.strip_prefix("Pid: "))?.parse().ok()
     }
 
     /// Runs commands on the current worker.

@@ -7,13 +7,14 @@ use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, bail};
 use host::durable;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::certificates::Served;
 use super::config;
 use super::control::Control;
 use super::plan::{Plan, Settings};
@@ -24,6 +25,11 @@ const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
 /// How long requests may take to finish when the balancer stops.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
+
+/// HAProxy does not accept its configuration, and no app can be blamed for that.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct Refused(pub(super) String);
 
 pub(super) struct Haproxy {
     program: PathBuf,
@@ -100,16 +106,16 @@ impl Haproxy {
                 status = self.ended() => bail!("HAProxy ended with {status}; see HAProxy's messages in the log for the reason"),
                 () = sleep(POLL) => {}
             }
-            match (&before, self.control.processes().await) {
-                (None, Ok(_)) => return Ok(()),
-                (Some(before), Ok(now)) if now.reloads != before.reloads => {
-                    ensure!(
-                        now.current != before.current,
-                        "HAProxy could not reload; see HAProxy's messages in the log for the reason"
-                    );
-                    return Ok(());
-                }
-                _ => {}
+            let Ok(now) = self.control.processes().await else { continue };
+            let is_new = before.as_ref().is_none_or(|before| now.current != before.current);
+            if !is_new && before.as_ref().is_some_and(|before| now.reloads != before.reloads) {
+                bail!(Refused(
+                    "HAProxy could not reload; see HAProxy's messages in the log for the reason"
+                        .to_owned()
+                ));
+            }
+            if is_new && self.control.serving_worker().await == Some(now.current) {
+                return Ok(());
             }
         }
         bail!("HAProxy did not load its configuration within {} s", LOAD_TIMEOUT.as_secs())
@@ -162,7 +168,7 @@ impl Haproxy {
     async fn write(&self, file: &str, list: &str, settings: &Settings, plan: &Plan) -> Result<()> {
         for (name, text) in [
             (file, config::text(settings, plan, list)),
-            (list, plan.certificates.join("\n") + "\n"),
+            (list, plan.certificates.iter().map(Served::line).collect()),
         ] {
             let path = self.folder.join(name);
             let written = async {
@@ -182,9 +188,10 @@ impl Haproxy {
         Ok(())
     }
 
-    /// Makes `file` relative to the work directory. An absolute path would not be safe: the directory's path may
+    /// Makes the file's path relative to the work directory. An absolute path would not be safe: the directory's path may
     /// contain spaces, and HAProxy's certificate list has no way to quote them.
-    pub(super) fn name_of(&self, file: &std::path::Path) -> String {
-        file.strip_prefix(&self.folder).unwrap_or(file).display().to_string()
+    pub(super) fn relative(&self, served: &Served) -> Served {
+        let file = served.file.strip_prefix(&self.folder).unwrap_or(&served.file).to_owned();
+        Served { file, ..served.clone() }
     }
 }

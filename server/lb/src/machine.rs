@@ -1,12 +1,9 @@
-//! Adapts a plan to this machine, by checking which host names resolve, which ports are free, and what HAProxy accepts.
-//!
-//! HAProxy rejects a whole configuration if any part fails, so failing parts are removed first, with a warning.
+//! Adapts a plan to this machine, by checking which host names resolve and which ports are free.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use anyhow::{Result, bail};
 use futures_util::future::join_all;
 use host::tasks;
 use tokio::time::{sleep, timeout};
@@ -14,8 +11,7 @@ use tokio_util::task::AbortOnDropHandle;
 use web::listen;
 use wire::routes::Routes;
 
-use super::haproxy::Haproxy;
-use super::plan::{Plan, Service, Settings};
+use super::plan::{Plan, Settings};
 
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
@@ -27,9 +23,6 @@ pub(super) struct Machine {
     looked_up: BTreeSet<String>,
     /// Retries of failed host name lookups. They run in the background, so that slow DNS does not delay route updates.
     retries: BTreeMap<String, AbortOnDropHandle<IpAddr>>,
-    /// Services that HAProxy rejected, keyed by backend. Each comes with the reason that HAProxy gave.
-    refused_services: BTreeMap<String, (Service, String)>,
-    refused_certificates: BTreeMap<String, String>,
 }
 
 impl Machine {
@@ -77,76 +70,6 @@ impl Machine {
         self.looked_up = names;
         &self.hosts
     }
-
-    /// Removes the services and certificates that HAProxy is known to reject.
-    pub(super) fn remove_refused(&self, plan: &mut Plan) {
-        for service in std::mem::take(&mut plan.services) {
-            match self.refused_services.get(&service.backend) {
-                Some((refused, reason)) if *refused == service => {
-                    plan.warn(
-                        &service.app,
-                        format!(
-                            "{} is not served: HAProxy refuses its labels: {reason}",
-                            service.backend
-                        ),
-                    );
-                }
-                Some(_) | None => plan.services.push(service),
-            }
-        }
-        for file in std::mem::take(&mut plan.certificates) {
-            match self.refused_certificates.get(&file) {
-                Some(reason) => {
-                    plan.warn("https", format!("HAProxy refuses the certificate {file}: {reason}"))
-                }
-                None => plan.certificates.push(file),
-            }
-        }
-    }
-
-    /// Bisects the plan to find the services and certificates that HAProxy rejects.
-    pub(super) async fn find_refused(
-        &mut self,
-        haproxy: &Haproxy,
-        settings: &Settings,
-        plan: &Plan,
-    ) -> Result<()> {
-        if haproxy.rejection_reason(settings, plan).await?.is_none() {
-            return Ok(());
-        }
-        if let Some(reason) = haproxy.rejection_reason(settings, &Plan::default()).await? {
-            bail!(
-                "HAProxy refuses even a configuration without apps; version 2.6 or later is needed: {reason}"
-            );
-        }
-        let mut parts: Vec<(&[Service], &[String])> =
-            vec![(&plan.services, &[]), (&[], &plan.certificates)];
-        while let Some((services, certificates)) = parts.pop() {
-            let part = Plan {
-                services: services.to_vec(),
-                certificates: certificates.to_vec(),
-                servers: plan.servers.clone(),
-                ..Plan::default()
-            };
-            let Some(reason) = haproxy.rejection_reason(settings, &part).await? else { continue };
-            match (services, certificates) {
-                ([], []) => bail!("HAProxy cannot check configurations: {reason}"),
-                ([service], _) => {
-                    self.refused_services
-                        .insert(service.backend.clone(), (service.clone(), reason));
-                }
-                (_, [file]) => {
-                    self.refused_certificates.insert(file.clone(), reason);
-                }
-                _ => {
-                    let services = services.split_at(services.len() / 2);
-                    let certificates = certificates.split_at(certificates.len() / 2);
-                    parts.extend([(services.0, certificates.0), (services.1, certificates.1)]);
-                }
-            }
-        }
-        Ok(())
-    }
 }
 
 async fn look_up(name: &str) -> Option<IpAddr> {
@@ -162,24 +85,6 @@ async fn look_up_until_found(name: String) -> IpAddr {
             return address;
         }
         sleep(LOOKUP_PAUSE).await;
-    }
-}
-
-/// Removes the services whose certificate is not a regular file. HAProxy could block forever reading a pipe or a
-/// device, which would stop route updates for all apps.
-pub(super) async fn remove_special_files(plan: &mut Plan) {
-    for service in std::mem::take(&mut plan.services) {
-        if let Some(file) = &service.options.certificate
-            && tokio::fs::metadata(file).await.is_ok_and(|found| !found.is_file())
-        {
-            let message = format!(
-                "{} is not served: its certificate {file} must be a regular file",
-                service.backend
-            );
-            plan.warn(&service.app, message);
-        } else {
-            plan.services.push(service);
-        }
     }
 }
 

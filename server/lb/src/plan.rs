@@ -9,6 +9,8 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use serde::Serialize;
 use wire::routes::{App, Routes};
 
+use super::certificates::Served;
+use super::colours;
 use super::labels::{self, Options};
 
 /// The settings that come from flags.
@@ -21,6 +23,8 @@ pub struct Settings {
     pub admin_port: u16,
     pub app_id_port: u16,
     pub allows_raw_labels: bool,
+    /// Networks whose forwarding headers are kept.
+    pub trusted_proxies: Vec<String>,
     /// The server that answers ACME challenges.
     pub challenges: Option<SocketAddr>,
 }
@@ -77,6 +81,8 @@ pub(super) struct Service {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Server {
+    /// The server's place in the ring of `balance source` and `uri`.
+    pub(super) id: u32,
     pub(super) address: SocketAddr,
     pub(super) weight: u16,
 }
@@ -97,8 +103,8 @@ pub(super) struct Warning {
 pub(super) struct Plan {
     pub(super) services: Vec<Service>,
     pub(super) servers: Servers,
-    /// Paths of the certificates of the virtual hosts.
-    pub(super) certificates: Vec<String>,
+    /// The certificates of the virtual hosts, with paths that are relative to the work directory.
+    pub(super) certificates: Vec<Served>,
     pub(super) warnings: BTreeSet<Warning>,
 }
 
@@ -110,7 +116,7 @@ impl Plan {
         hosts: &BTreeMap<String, IpAddr>,
     ) -> Self {
         let mut plan = Self::default();
-        for app in &routes.apps {
+        for app in &colours::merged(&routes.apps) {
             let served: Vec<_> =
                 (0..app.ports.len()).filter(|index| settings.serves(app, *index)).collect();
             if !served.is_empty() {
@@ -143,22 +149,10 @@ impl Plan {
         self.warnings.insert(Warning { subject: service.app.clone(), message });
     }
 
-    /// The virtual host rules, in the order in which they are tried. Each rule is a host, a path prefix and a service.
-    pub(super) fn rules(&self) -> Vec<(&str, &str, &Service)> {
-        let mut rules = Vec::new();
-        for service in &self.services {
-            let Options { vhosts, paths, .. } = &service.options;
-            for host in vhosts {
-                let paths = paths.iter().map(String::as_str).chain(paths.is_empty().then_some(""));
-                rules.extend(paths.map(|path| (host.as_str(), path, service)));
-            }
-        }
-        rules.sort_by_key(|&(host, path, service)| {
-            // Compat: in marathon-lb, the default weight is 1 for a rule that has a path, and 0 otherwise.
-            let weight = service.options.weight.unwrap_or(i32::from(!path.is_empty()));
-            (host, Reverse(weight), Reverse(path.len()))
-        });
-        rules
+    /// The rules for virtual hosts, in the order in which they are tried. Each is a path, and the service to whose hosts
+    /// it applies.
+    pub(super) fn rules(&self) -> Vec<(&str, &Service)> {
+        rules(self.services.iter().filter(|service| !service.options.vhosts.is_empty()))
     }
 
     /// The backend of each app's first HTTP port.
@@ -177,9 +171,7 @@ impl Plan {
                 Some((index, _)) => {
                     format!("the app has no port {index}; ports are counted from 0")
                 }
-                None if label.starts_with("HAPROXY_DEPLOYMENT_") => {
-                    "use the blue/green strategy instead".to_owned()
-                }
+                None if colours::LABELS.contains(&label.as_str()) => continue,
                 None => "this label is not supported".to_owned(),
             };
             self.warn(&app.id, format!("{} has no effect: {reason}", label.escape_debug()));
@@ -198,12 +190,9 @@ impl Plan {
             let Some((_, name)) = labels::split(label).filter(|(at, _)| *at == index) else {
                 continue;
             };
-            let is_known = options.take(name, value, settings.allows_raw_labels);
-            if !is_known.map_err(|reason| format!("{label} {reason}"))? {
-                self.warn(
-                    &app.id,
-                    format!("{} has no effect: this label is not supported", label.escape_debug()),
-                );
+            let warning = options.take(name, value, settings.allows_raw_labels);
+            if let Some(warning) = warning.map_err(|reason| format!("{label} {reason}"))? {
+                self.warn(&app.id, format!("{} {warning}", label.escape_debug()));
             }
         }
         if options.is_disabled {
@@ -216,14 +205,18 @@ impl Plan {
         for (name, other) in options.incomplete() {
             self.warn(&app.id, format!("{prefix}{name} has no effect without {prefix}{other}"));
         }
-        let is_http = match (options.is_http, options.needing_http()) {
-            (Some(false), Some(name)) => {
-                return Err(format!("{prefix}{name} needs HTTP, but {prefix}MODE is tcp"));
-            }
-            (Some(is_http), _) => is_http,
-            (None, Some(_)) => true,
-            (None, None) => matches!(declared.health_check.as_deref(), Some("HTTP" | "MESOS_HTTP")),
-        };
+        let lent =
+            options.checked_port.and_then(|index| app.ports.get(index)?.health_check.as_deref());
+        let check = declared.health_check.as_deref().or(lent);
+        let is_http = options.is_http.unwrap_or_else(|| {
+            options.needs_http() || matches!(check, Some("HTTP" | "MESOS_HTTP"))
+        });
+        if !is_http && options.auth.is_some() {
+            return Err(format!("{prefix}AUTH needs HTTP, but {prefix}MODE is tcp"));
+        }
+        for name in if is_http { Vec::new() } else { options.remove_http() } {
+            self.warn(&app.id, format!("{prefix}{name} has no effect while {prefix}MODE is tcp"));
+        }
         let port = options.port.unwrap_or(declared.service_port);
         let binds = match options.bind_address {
             None => settings.addresses(port),
@@ -242,7 +235,7 @@ impl Plan {
                 "it needs a service port of its own, not {port}; set {prefix}PORT"
             ));
         }
-        let is_checked = declared.health_check.is_some();
+        let is_checked = check.is_some();
         options.port.take_if(|port| *port == declared.service_port);
         Ok(Some(Service {
             app: app.id.clone(),
@@ -269,8 +262,12 @@ impl Plan {
                 continue;
             };
             let server =
-                Server { address: SocketAddr::new(*ip, target.port), weight: target.weight };
+                Server { id: 0, address: SocketAddr::new(*ip, target.port), weight: target.weight };
             servers.insert(identifier(&target.task), server);
+        }
+        let mut taken = BTreeSet::new();
+        for (name, server) in &mut servers {
+            server.id = (server_id(name)..).find(|id| taken.insert(*id)).unwrap_or_default();
         }
         self.servers.insert(service.backend.clone(), servers);
         self.services.push(service);
@@ -300,19 +297,50 @@ impl Plan {
     }
 
     fn warn_about_shadowed_rules(&mut self) {
-        let (mut owners, mut warnings) = (BTreeMap::new(), Vec::new());
-        for (host, path, service) in self.rules() {
-            let owner = *owners.entry((host, path)).or_insert(service);
-            if owner.backend != service.backend {
-                let message = format!(
-                    "requests for {host}{path} go to {}, which claims the same route",
-                    owner.app
-                );
-                warnings.push(Warning { subject: service.app.clone(), message });
+        let mut claims = BTreeMap::<_, BTreeSet<_>>::new();
+        for (at, service) in self.services.iter().enumerate() {
+            for host in &service.options.vhosts {
+                claims.entry(host).or_default().insert(at);
             }
         }
-        self.warnings.extend(warnings);
+        // Hosts that the same services claim have the same conflicts, so one stands for all.
+        let contested: BTreeMap<_, _> =
+            claims.into_iter().rev().map(|(host, rivals)| (rivals, host)).collect();
+        let mut warnings = BTreeMap::new();
+        for (rivals, host) in contested.into_iter().filter(|(rivals, _)| rivals.len() > 1) {
+            let mut owners = BTreeMap::new();
+            for (path, service) in rules(rivals.into_iter().map(|at| &self.services[at])) {
+                let owner = *owners.entry(path).or_insert(service);
+                if owner.backend != service.backend {
+                    warnings.entry((&service.backend, &owner.backend)).or_insert_with(|| Warning {
+                        subject: service.app.clone(),
+                        message: format!(
+                            "requests for {host}{path} go to {}, which claims the same route",
+                            owner.app
+                        ),
+                    });
+                }
+            }
+        }
+        self.warnings.extend(warnings.into_values());
     }
+}
+
+fn rules<'a>(services: impl Iterator<Item = &'a Service>) -> Vec<(&'a str, &'a Service)> {
+    let mut rules: Vec<_> = services
+        .flat_map(|service| service.options.patterns().map(move |path| (path, service)))
+        .collect();
+    rules.sort_by_key(|&(path, service)| {
+        // Compat: in marathon-lb, the default weight is 1 for a rule that has a path, and 0 otherwise.
+        let weight = service.options.weight.unwrap_or(i32::from(!path.is_empty()));
+        (Reverse(weight), Reverse(path.len()))
+    });
+    rules
+}
+
+/// An id that is the same on all balancers and after every reload. HAProxy's ring uses only its lowest 20 bits.
+fn server_id(name: &str) -> u32 {
+    1 + u32::from_str_radix(&net::certificate::digest(name.as_bytes())[..5], 16).unwrap_or_default()
 }
 
 /// Converts an app or task id to a valid HAProxy identifier.

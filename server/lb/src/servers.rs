@@ -54,7 +54,9 @@ impl Loaded {
             for (name, server) in new {
                 let path = format!("{backend}/{name}");
                 match old.get(name).copied().or_else(|| disabled.remove(&path)) {
-                    Some(known) if known.address != server.address => return None,
+                    Some(known) if (known.id, known.address) != (server.id, server.address) => {
+                        return None;
+                    }
                     Some(known) if known.weight == server.weight => {}
                     Some(_) => switch.push(format!("set weight {path} {}", server.weight)),
                     None => {

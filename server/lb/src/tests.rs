@@ -1,5 +1,7 @@
 //! Tests how routes are turned into plans, HAProxy configurations and runtime commands.
 
+mod haproxy;
+
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
@@ -7,8 +9,8 @@ use wire::routes::{App, Port, Routes, Target};
 
 use super::config;
 use super::control::Processes;
-use super::machine::remove_special_files;
 use super::plan::{Plan, Settings, without_overlap};
+use super::refusals::Refusals;
 use super::servers::Loaded;
 
 fn ips(text: &str) -> Vec<IpAddr> {
@@ -24,6 +26,7 @@ fn settings() -> Settings {
         admin_port: 9090,
         app_id_port: 9091,
         allows_raw_labels: false,
+        trusted_proxies: Vec::new(),
         challenges: Some("127.0.0.1:4000".parse().unwrap()),
     }
 }
@@ -83,10 +86,10 @@ fn groups_select_ports_and_backends_are_named_as_in_marathon_lb() {
 
 #[test]
 fn an_invalid_label_affects_only_its_app_and_is_named_in_a_warning() {
-    let names = "VHOST PATH PORT MODE BALANCE STICKY AUTH SSL_CERT BIND_ADDR BACKEND_WEIGHT BACKEND_HEAD \
+    let names = "PATH PORT MODE BALANCE AUTH SSL_CERT BIND_ADDR BACKEND_WEIGHT BACKEND_HEAD \
                  BACKEND_NETWORK_ALLOWED_ACL HTTP_BACKEND_REDIR PROXY_PROTOCOL";
     for name in names.split(' ') {
-        for value in ["", "/a\nglobal", "a'b", "/%[src]", "/a }", "-f", "a#b"] {
+        for value in ["/a\nglobal", "a'b", "/a }", "-f", "/a\\ b"] {
             let plan =
                 plan(vec![app("/bad", 1, &[(&format!("0_{name}"), value)]), app("/good", 2, &[])]);
             assert_eq!(backends(&plan), ["good_2"], "{name}={value:?}");
@@ -102,7 +105,14 @@ fn an_invalid_label_affects_only_its_app_and_is_named_in_a_warning() {
 
 #[test]
 fn no_label_is_ignored_silently() {
-    for name in ["0_VHOTS", "1_VHOST", "0_PATH", "00_GROUP", "DEPLOYMENT_GROUP"] {
+    for name in [
+        "0_VHOTS",
+        "1_VHOST",
+        "0_PATH",
+        "00_GROUP",
+        "DEPLOYMENT_GRUPPE",
+        "0_BACKEND_SERVER_OPTIONS",
+    ] {
         let plan = plan(vec![app("/a", 1, &[(name, "/x")])]);
         assert_eq!(backends(&plan), ["a_1"]);
         assert!(
@@ -134,7 +144,7 @@ fn rules_are_tried_by_weight_and_then_by_the_length_of_the_path() {
         app("/c", 3, &[host, ("0_PATH", "/api/v2")]),
         app("/d", 4, &[host, ("0_PATH", "/api"), ("0_BACKEND_WEIGHT", "5")]),
     ]);
-    assert_eq!(plan.rules().iter().map(|rule| rule.2.port).collect::<Vec<_>>(), [4, 3, 2, 1]);
+    assert_eq!(plan.rules().iter().map(|rule| rule.1.port).collect::<Vec<_>>(), [4, 3, 2, 1]);
     assert_eq!(
         warnings(&plan),
         ["/b: requests for shop.example/api go to /d, which claims the same route"]
@@ -149,10 +159,7 @@ fn placeholders_in_raw_labels_are_filled_in_if_raw_labels_are_allowed() {
         vec![app("/a", 1, &[("0_BACKEND_HEAD", "backend {backend}\n  mode {mode}\n")])],
     );
     let text = config::text(&settings, &plan, "list");
-    assert!(
-        text.ends_with("backend a_1\n  mode tcp\n  server t1 [fd00::7]:31000 weight 1\n"),
-        "{text}"
-    );
+    assert!(text.contains("backend a_1\n  mode tcp\n  server t1 [fd00::7]:31000 id "), "{text}");
 }
 
 #[test]
@@ -164,8 +171,9 @@ fn servers_change_without_a_reload_and_new_ones_are_enabled_first() {
     };
     let (commands, loaded) =
         Loaded::new(with(target("t1", 1))).change_to(&with(target("t2", 1))).unwrap();
-    let added = "add server a_1/t2 [fd00::7]:31000 weight 1 send-proxy-v2";
-    assert_eq!(commands, [added, "enable server a_1/t2", "disable server a_1/t1"]);
+    let id = loaded.plan.servers["a_1"]["t2"].id;
+    let added = format!("add server a_1/t2 [fd00::7]:31000 id {id} weight 1 send-proxy-v2");
+    assert_eq!(commands, [&added, "enable server a_1/t2", "disable server a_1/t1"]);
     let (commands, loaded) = loaded.change_to(&with(target("t1", 9))).unwrap();
     assert_eq!(commands, ["set weight a_1/t1 9", "enable server a_1/t1", "disable server a_1/t2"]);
     assert!(loaded.change_to(&loaded.plan).unwrap().0.is_empty());
@@ -184,6 +192,9 @@ fn old_workers_are_distinguished_from_the_current_one() {
     let text =
         "7 master 2 [failed: 1] 3s\n# workers\n9 worker 1 1s\n# old workers\n8 worker 2 3s\n";
     assert_eq!(Processes::parse(text), Some(Processes { reloads: 2, current: 9, old: vec![8] }));
+    let failed =
+        "7 master 2 [failed: 1] 3s\n# workers\n# old workers\n9 worker 1 1s\n8 worker 2 3s\n";
+    assert_eq!(Processes::parse(failed), Processes::parse(text));
     assert_eq!(Processes::parse("7 master 0\n# workers\n"), None);
 }
 
@@ -200,11 +211,119 @@ fn unchanged_services_follow_their_tasks_while_a_reload_is_impossible() {
 }
 
 #[tokio::test]
-async fn a_certificate_must_be_a_regular_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let label = ("0_SSL_CERT", folder.path().to_str().unwrap());
-    let mut plan = plan(vec![app("/a", 1, &[label]), app("/b", 2, &[])]);
-    remove_special_files(&mut plan).await;
-    assert_eq!(backends(&plan), ["b_2"]);
-    assert!(warnings(&plan).concat().ends_with("must be a regular file"), "{plan:?}");
+async fn a_certificate_is_judged_without_haproxy_and_again_when_it_changes() {
+    let (folder, mut refusals) = (tempfile::tempdir().unwrap(), Refusals::default());
+    let file = folder.path().join("a.pem");
+    let mut verdict = async |file: &str| {
+        let mut plan = plan(vec![app("/a", 1, &[("0_SSL_CERT", file)]), app("/b", 2, &[])]);
+        refusals.review(&plan).await.unwrap();
+        refusals.remove_from(&mut plan);
+        assert_eq!(backends(&plan).len() + warnings(&plan).len(), 2, "{plan:?}");
+        warnings(&plan).concat()
+    };
+    assert!(verdict("/dev/null").await.ends_with("must be a regular file or a folder"));
+    assert!(verdict("/etc/passwd").await.ends_with("must hold a certificate and its key as PEM"));
+    assert!(verdict(file.to_str().unwrap()).await.contains("cannot be read"));
+    std::fs::write(&file, fixtures::tls::self_signed("a").concat()).unwrap();
+    assert_eq!(verdict(file.to_str().unwrap()).await, "");
+}
+
+#[test]
+fn a_doubtful_value_causes_a_warning_and_the_port_is_served() {
+    for (labels, expected) in [
+        (&[("0_STICKY", "1")][..], "HAPROXY_0_STICKY counts as false"),
+        (&[("0_VHOST", "<ELB>\nglobal, shop")], "HAPROXY_0_VHOST has an item without effect"),
+        (&[("0_BACKEND_NETWORK_ALLOWED_ACL", " ")], "every network may connect"),
+        (&[("0_MODE", "TCP"), ("0_VHOST", "shop")], "HAPROXY_0_VHOST has no effect while"),
+        (
+            &[("0_BACKEND_SERVER_OPTIONS", "server {serverName} ssl ca-file /a")],
+            "--allow_raw_labels",
+        ),
+    ] {
+        let plan = plan(vec![app("/a", 1, labels)]);
+        assert_eq!(backends(&plan), ["a_1"]);
+        assert!(
+            matches!(&warnings(&plan)[..], [one] if one.contains(expected) && !one.contains('\n')),
+            "{plan:?}"
+        );
+    }
+}
+
+#[test]
+fn only_hashes_that_haproxy_can_check_quickly_are_accepted() {
+    let is_served = |hash: &str| {
+        !plan(vec![app("/a", 1, &[("0_AUTH", &format!("r:u:{hash}"))])]).services.is_empty()
+    };
+    for hash in
+        ["$6$s$h", "$5$rounds=5000$s$h", "$1$s$h", "$2y$05$h", "$y$j9T$s$h", "abcdefghijklm"]
+    {
+        assert!(is_served(hash), "{hash}");
+    }
+    for hash in [
+        "$6$rounds=656000$s$h",
+        "$6$rounds=656000$s",
+        "$2b$12$h",
+        "$y$jFT$s$h",
+        "$apr1$s$h",
+        "$7$h",
+        "plain",
+    ] {
+        assert!(!is_served(hash), "{hash}");
+    }
+}
+
+#[test]
+fn a_server_keeps_its_place_in_the_ring_whatever_other_servers_there_are() {
+    let id = |tasks: &[&str]| {
+        let mut app = app("/a", 1, &[("0_BALANCE", "source")]);
+        app.ports[0].targets = tasks.iter().map(|task| target(task, 1)).collect();
+        let text = config::text(&settings(), &plan(vec![app]), "list");
+        text.lines()
+            .find(|line| line.starts_with("  server t3 ") && line.contains(" id "))
+            .unwrap()
+            .to_owned()
+    };
+    assert_eq!(id(&["t3"]), id(&["t1", "t2", "t3", "t4"]));
+}
+
+#[test]
+fn hosts_are_not_multiplied_by_paths() {
+    let size = |count: usize| {
+        let list = |start: &str| {
+            (0..count).map(|n| format!("{start}{n:03}")).collect::<Vec<_>>().join(",")
+        };
+        let labels = [("0_VHOST", &*list("host")), ("0_PATH", &list("/path"))];
+        let plan = plan(vec![app("/a", 1, &labels), app("/b", 2, &labels)]);
+        assert_eq!(plan.warnings.len(), 1);
+        config::text(&settings(), &plan, "list").len()
+    };
+    assert!(size(1_000) < 10 * size(100));
+}
+
+#[test]
+fn apps_of_one_deployment_group_are_served_as_one() {
+    let colour = |id: &str, at: &str, tasks: &[&str]| {
+        let labels = [
+            ("DEPLOYMENT_GROUP", "a"),
+            ("DEPLOYMENT_STARTED_AT", at),
+            ("DEPLOYMENT_TARGET_INSTANCES", "2"),
+            ("0_PORT", "9"),
+            ("0_VHOST", "a"),
+        ];
+        let mut app = app(id, 1, &labels);
+        app.ports[0].targets = tasks.iter().map(|task| target(task, 1)).collect();
+        app
+    };
+    let served = |blue: &[&str], green: &[&str], green_id| {
+        let plan = plan(vec![
+            colour("/a-blue", "2016-02-01T14:13:42.499089", blue),
+            colour(green_id, "2016-02-02T00:00:00Z", green),
+        ]);
+        (plan.servers["a_9"].keys().cloned().collect::<Vec<_>>().join(" "), plan.warnings.len())
+    };
+    assert_eq!(served(&["b1", "b2"], &[], "/a-green"), ("b1 b2".to_owned(), 0));
+    assert_eq!(served(&["b1", "b2"], &["g1"], "/a-green"), ("b2 g1".to_owned(), 0));
+    assert_eq!(served(&["b1", "b2"], &["g1", "g2"], "/a-green"), ("g1 g2".to_owned(), 0));
+    assert_eq!(served(&[], &["g1"], "/a-green"), ("g1".to_owned(), 0));
+    assert_eq!(served(&["b1", "b2"], &["g1"], "/other-team/a-green"), ("b1 b2".to_owned(), 1));
 }

@@ -53,6 +53,9 @@ flags! {
         haproxy: PathBuf = "/usr/sbin/haproxy";
         /// Honours labels that contain HAProxy configuration. Anybody who can post an app then controls HAProxy.
         allow_raw_labels: bool = "false";
+/// Addresses or networks of proxies in front of this balancer, separated by commas. Apps get the forwarding headers
+/// that these send; those of other clients are removed.
+trusted_proxies: CommaSeparated<String> = "";
         /// Comma-separated list of PEM files. Each file contains a certificate chain and its key.
         ssl_certs: CommaSeparated<PathBuf> = "" => guard();
         /// Directory URL of the ACME certificate authority that issues certificates for the virtual hosts.
@@ -113,6 +116,7 @@ impl LbFlags {
                 admin_port: self.admin_port,
                 app_id_port: self.app_id_port,
                 allows_raw_labels: self.allow_raw_labels,
+                trusted_proxies: self.trusted_proxies.0,
                 challenges: None,
             },
             work_dir,
@@ -140,6 +144,9 @@ impl LbFlags {
         }
         if self.group.0.is_empty() {
             problems.push("`--group` is empty: name a group, or give `*` for all apps".to_owned());
+        }
+        for other in self.trusted_proxies.0.iter().filter(|it| !lb::is_network(it)) {
+            problems.push(format!("`{other}` in `--trusted_proxies`: expected an address, or a network such as 10.0.0.0/8"));
         }
         if self.ip.0.is_empty() {
             problems.push("`--ip` is empty: give an address to listen on".to_owned());

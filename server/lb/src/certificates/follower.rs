@@ -3,7 +3,6 @@
 //! Invariant: a failure never removes a certificate. The last known certificates are served until they are replaced.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,7 +17,7 @@ use wire::certificates::{Record, State};
 use super::certificate_file::CertificateFile;
 use super::folder::Folder;
 use super::store::Store;
-use super::{Config, policy};
+use super::{Config, Served, policy};
 
 /// How often files and Marathon are checked when no route changes.
 const POLL: Duration = Duration::from_secs(2);
@@ -35,7 +34,7 @@ pub(super) struct Follower {
     cached_tag: String,
     /// Publishes the state after every successful exchange with Marathon, even if nothing has changed.
     state: watch::Sender<Arc<State>>,
-    files: watch::Sender<Vec<PathBuf>>,
+    files: watch::Sender<Vec<Served>>,
 }
 
 impl Follower {
@@ -63,7 +62,7 @@ impl Follower {
 
     /// Returns two watch receivers: one for the list of certificate files that HAProxy loads, and one for the state
     /// that the balancers share.
-    pub(super) fn subscribe(&self) -> (watch::Receiver<Vec<PathBuf>>, watch::Receiver<Arc<State>>) {
+    pub(super) fn subscribe(&self) -> (watch::Receiver<Vec<Served>>, watch::Receiver<Arc<State>>) {
         (self.files.subscribe(), self.state.subscribe())
     }
 
@@ -113,8 +112,10 @@ impl Follower {
     async fn provide(&mut self) -> Result<()> {
         let state = Arc::clone(&self.state.borrow());
         let own: Vec<_> = self.own.iter().map(|file| &file.certificate).collect();
-        let served = policy::served(&own, &state, Clock.wall());
-        let files = self.folder.provide(&served, Clock.now()).await?;
+        let (served, filters): (Vec<_>, Vec<_>) =
+            policy::served(&own, &state, Clock.wall()).into_iter().unzip();
+        let files = self.folder.provide(&served, Clock.now()).await?.into_iter().zip(filters);
+        let files: Vec<_> = files.map(|(file, filters)| Served { file, filters }).collect();
         if *self.files.borrow() != files {
             self.files.send_replace(files);
         }

@@ -49,13 +49,13 @@ pub(super) fn replaces(own: &Certificate, is_edited: bool, stored: Option<&Certi
 }
 
 /// Selects the best certificate for each host. The preferences, in order: valid over invalid, operator-supplied over
-/// ACME, exact name over wildcard, and newer over older. All other certificates are omitted. HAProxy ignores validity
-/// dates, so it might pick an expired certificate if it were given a choice.
+/// ACME, exact name over wildcard, and newer over older. Each comes with the filters that leave HAProxy no choice,
+/// because HAProxy ignores dates, and prefers an ECDSA wildcard even to an exact name with RSA.
 pub(super) fn served<'a>(
     own: &[&'a Certificate],
     state: &'a State,
     now: Timestamp,
-) -> Vec<&'a Certificate> {
+) -> Vec<(&'a Certificate, Vec<String>)> {
     let stored =
         state.certificates.iter().map(|(name, certificate)| (is_issued(name), certificate));
     let mut ranked: Vec<_> = stored
@@ -63,21 +63,32 @@ pub(super) fn served<'a>(
         .map(|(is_issued, certificate)| ((!is_valid(certificate, now), is_issued), certificate))
         .collect();
     ranked.sort_by_key(|(rank, certificate)| (*rank, Reverse(certificate.not_before_ms)));
-    let (mut covered, mut served) = (BTreeMap::new(), Vec::new());
+    let (mut winners, mut served) = (BTreeMap::new(), Vec::new());
     for (rank, certificate) in ranked {
-        let has_better = |host: &String| {
-            let wildcard = wildcard_for(host).and_then(|name| covered.get(&name).copied());
-            covered.contains_key(host) || wildcard.is_some_and(|other| other < rank)
-        };
-        if !certificate.hosts.iter().all(has_better) {
-            served.push(certificate);
-            for host in &certificate.hosts {
-                covered.entry(host.clone()).or_insert(rank);
-            }
+        let mut won = certificate.hosts.clone();
+        won.retain(|host| {
+            let wildcard = wildcard_for(host).and_then(|name| winners.get(&name));
+            !winners.contains_key(host) && wildcard.is_none_or(|(other, _)| *other >= rank)
+        });
+        if !won.is_empty() {
+            winners.extend(won.iter().map(|host| (host.clone(), (rank, served.len()))));
+            served.push((certificate, won));
         }
     }
+    for (host, (_, at)) in &winners {
+        if let Some((_, wider)) =
+            wildcard_for(host).and_then(|name| winners.get(&name)).filter(|(_, wider)| wider != at)
+        {
+            served[*wider].1.push(format!("!{host}"));
+        }
+    }
+    for (_, filters) in &mut served {
+        // A common name can be any text.
+        filters
+            .retain(|name| name.chars().all(|c| c.is_ascii_alphanumeric() || "!*.-_".contains(c)));
+    }
     // Compat: as in marathon-lb, the first of `--ssl_certs` is the default.
-    served.sort_by_key(|certificate| {
+    served.sort_by_key(|(certificate, _)| {
         own.first().is_none_or(|first| first.hosts != certificate.hosts)
     });
     served
@@ -182,10 +193,16 @@ mod tests {
         let (exact, all) = (certificate("a.test", 0, 50), certificate("*.test", 1, 70));
         let issued = certificate("a.test", 2, 90);
         let state = state(&[("exact", &exact), ("all", &all), ("acme:a.test", &issued)]);
-        assert_eq!(served(&[], &state, at(10)), [&all, &exact]);
-        assert_eq!(served(&[&exact], &state, at(10)), [&exact, &all]);
-        assert_eq!(served(&[], &state, at(60)), [&all]);
-        assert_eq!(served(&[], &state, at(80)), [&issued, &all]);
+        assert_eq!(
+            served(&[], &state, at(10)),
+            [
+                (&all, vec!["*.test".to_owned(), "!a.test".to_owned()]),
+                (&exact, exact.hosts.clone())
+            ]
+        );
+        assert_eq!(filters(&[&exact], &state, 10), ["a.test", "*.test !a.test"]);
+        assert_eq!(served(&[], &state, at(60)), [(&all, all.hosts.clone())]);
+        assert_eq!(served(&[], &state, at(80))[0].0, &issued);
     }
 
     #[test]
@@ -193,7 +210,10 @@ mod tests {
         let (old, new) = (certificate("a.test", 0, 90), certificate("a.test", 5, 90));
         assert!(replaces(&new, false, Some(&old)) && !replaces(&old, false, Some(&new)));
         assert!(replaces(&old, true, Some(&new)) && !replaces(&old, true, Some(&old)));
-        assert_eq!(served(&[&old], &state(&[("file:a", &new)]), at(10)), [&new]);
+        assert_eq!(
+            served(&[&old], &state(&[("file:a", &new)]), at(10)),
+            [(&new, new.hosts.clone())]
+        );
     }
 
     #[test]
@@ -201,5 +221,25 @@ mod tests {
         assert_eq!(host_of("Shop.Test.:8443"), "shop.test");
         assert!(is_orderable("shop-1.test"));
         assert!(!["*.test", "192.0.2.1", "[::1]"].into_iter().any(is_orderable));
+    }
+
+    fn filters(own: &[&Certificate], state: &State, millis: i64) -> Vec<String> {
+        served(own, state, at(millis)).into_iter().map(|(_, filters)| filters.join(" ")).collect()
+    }
+
+    #[test]
+    fn an_expired_certificate_is_served_only_for_hosts_that_have_no_other() {
+        let hosts = vec!["st.test".to_owned(), "www.st.test".to_owned()];
+        let (file, issued) =
+            (Certificate { hosts, ..certificate("", 0, 5) }, certificate("st.test", 4, 90));
+        assert_eq!(
+            filters(&[&file], &state(&[("acme:st.test", &issued)]), 10),
+            ["www.st.test", "st.test"]
+        );
+        let (all, exact) = (certificate("*.shop.test", 0, 5), certificate("www.shop.test", 0, 90));
+        assert_eq!(
+            filters(&[], &state(&[("all", &all), ("www", &exact)]), 10),
+            ["www.shop.test", "*.shop.test !www.shop.test"]
+        );
     }
 }

@@ -14,7 +14,7 @@ Maintainer: Ekiden maintainers <maintainers@ekiden.invalid>
 Installed-Size: {installed_kibibytes}
 Depends: {packages}
 Recommends: docker.io | docker-ce, ca-certificates
-Suggests: haproxy
+Suggests: haproxy (>= 2.6)
 Conflicts: mesos, marathon
 Replaces: mesos, marathon
 Section: admin
