@@ -5,6 +5,7 @@
 //! of them answer ACME challenges.
 
 mod acme;
+mod advice;
 mod certificate_file;
 mod folder;
 mod follower;

@@ -8,9 +8,11 @@ pub mod seal;
 use sha2::{Digest as _, Sha256};
 use wire::certificates::Certificate;
 
-/// When renewal is due, in milliseconds since 1970: two thirds of the way through the certificate's lifetime.
+/// When renewal is due, in milliseconds since 1970: after two thirds of the certificate's lifetime, or after half of a
+/// lifetime of less than ten days, as Let's Encrypt asks.
 pub fn renewal_ms(certificate: &Certificate) -> i64 {
-    certificate.not_after_ms - (certificate.not_after_ms - certificate.not_before_ms) / 3
+    let lifetime = certificate.not_after_ms - certificate.not_before_ms;
+    certificate.not_after_ms - lifetime / if lifetime < 10 * 86_400_000 { 2 } else { 3 }
 }
 
 /// 32 hexadecimal digits that identify `content`.

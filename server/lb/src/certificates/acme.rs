@@ -22,6 +22,7 @@ use tokio::sync::watch;
 use tracing::{info, warn};
 use wire::certificates::{Certificate, Confidential, Order, Record, State};
 
+use super::advice::{self, Advice};
 use super::store::{self, Store};
 use super::{Config, policy};
 
@@ -97,9 +98,17 @@ impl Orderer {
         mut states: watch::Receiver<Arc<State>>,
         hosts: watch::Receiver<BTreeSet<String>>,
     ) {
+        let mut advice = Advice::default();
         while states.changed().await.is_ok() {
             let state = Arc::clone(&states.borrow_and_update());
-            let due = policy::due(&hosts.borrow(), &state, Clock.wall()).cloned();
+            if let Some((name, certificate)) = advice.next(&state, Clock.wall()) {
+                let ask =
+                    async { advice::ask(&self.account(&state).await.ok()?, certificate).await };
+                let renew_ms =
+                    tokio::time::timeout(ORDER_TIMEOUT, Box::pin(ask)).await.ok().flatten();
+                advice.record(name, certificate, renew_ms, Clock.wall());
+            }
+            let due = policy::due(&hosts.borrow(), &state, &advice, Clock.wall()).cloned();
             if let Some(host) = due
                 && let Err(error) = self.attempt(&host, &state).await
             {

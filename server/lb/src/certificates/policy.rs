@@ -10,10 +10,15 @@ use model::Timestamp;
 use net::certificate::{names, renewal_ms};
 use wire::certificates::{Certificate, Order, Source, State};
 
+use super::advice::Advice;
+
 /// Back-off after the first failure. It triples with each further failure, so that retries stay within Let's Encrypt's
 /// limit of five failures an hour.
 const FIRST_BACKOFF: Duration = Duration::from_secs(30);
-const MAX_BACKOFF: Duration = Duration::from_secs(6 * 3_600);
+/// Let's Encrypt pauses a host that keeps failing more often than once a day.
+const MAX_BACKOFF: Duration = Duration::from_secs(24 * 3_600);
+/// How long before an operator's certificate expires another is ordered. Tools such as certbot renew earlier.
+const MAX_LEAD_MS: i64 = 7 * 86_400_000;
 
 /// The name that a certificate for this virtual host must cover.
 pub(super) fn host_of(vhost: &str) -> String {
@@ -98,14 +103,16 @@ pub(super) fn served<'a>(
 pub(super) fn due<'a>(
     hosts: &'a BTreeSet<String>,
     state: &State,
+    advice: &Advice,
     now: Timestamp,
 ) -> Option<&'a String> {
     let mut covered = BTreeSet::new();
     for (name, certificate) in &state.certificates {
         let is_current = if is_issued(name) {
-            now.as_millis() < renewal_ms(certificate)
+            now.as_millis() < renewal_ms(certificate) && !advice.urges(name, certificate, now)
         } else {
-            is_valid(certificate, now)
+            let lead = MAX_LEAD_MS.min((certificate.not_after_ms - certificate.not_before_ms) / 10);
+            is_valid(certificate, now) && now.as_millis() < certificate.not_after_ms - lead
         };
         if is_current {
             covered.extend(&certificate.hosts);
@@ -130,9 +137,20 @@ pub(super) fn blocked(order: Order, now: Timestamp, time: Duration) -> Order {
 
 /// Returns the order updated with one more failed attempt.
 pub(super) fn failed(order: Order, error: &str, now: Timestamp) -> Order {
-    let backoff = FIRST_BACKOFF.saturating_mul(3_u32.saturating_pow(order.failures));
+    let backoff =
+        FIRST_BACKOFF.saturating_mul(3_u32.saturating_pow(order.failures)).min(MAX_BACKOFF);
+    let backoff =
+        retry_after(error, now).map_or(backoff, |wait| wait.clamp(FIRST_BACKOFF, 7 * MAX_BACKOFF));
     let (failures, error) = (order.failures.saturating_add(1), Some(format!("{error:.1000}")));
-    blocked(Order { failures, error, ..order }, now, backoff.min(MAX_BACKOFF))
+    blocked(Order { failures, error, ..order }, now, backoff)
+}
+
+/// How long a rate limit lasts. Let's Encrypt repeats `Retry-After` in its message, and the ACME library passes on only
+/// the message.
+fn retry_after(error: &str, now: Timestamp) -> Option<Duration> {
+    let (time, _) = error.split_once("retry after ")?.1.split_once(" UTC")?;
+    let until = Timestamp::parse(&format!("{time}Z")).ok()?;
+    Some(Duration::from_millis(u64::try_from(until.as_millis() - now.as_millis()).ok()?))
 }
 
 #[cfg(test)]
@@ -140,6 +158,8 @@ mod tests {
     use wire::certificates::Confidential;
 
     use super::*;
+
+    const DAY: i64 = 86_400_000;
 
     fn at(millis: i64) -> Timestamp {
         Timestamp::from_millis(millis)
@@ -156,19 +176,48 @@ mod tests {
     }
 
     fn is_due(host: &str, state: &State, millis: i64) -> bool {
-        due(&BTreeSet::from([host.to_owned()]), state, at(millis)).is_some()
+        due(&BTreeSet::from([host.to_owned()]), state, &Advice::default(), at(millis)).is_some()
     }
 
     #[test]
-    fn a_certificate_is_renewed_at_two_thirds_of_its_lifetime() {
-        let state = state(&[("acme:a.test", &certificate("a.test", 100, 190))]);
-        assert_eq!([99, 159, 160].map(|now| is_due("a.test", &state, now)), [false, false, true]);
+    fn a_certificate_is_renewed_at_two_thirds_of_its_lifetime_or_half_of_a_short_one() {
+        for (days, due) in [(90, 60), (6, 3)] {
+            let state = state(&[("acme:a.test", &certificate("a.test", 0, days * DAY))]);
+            assert_eq!(
+                [due * DAY - 1, due * DAY].map(|now| is_due("a.test", &state, now)),
+                [false, true]
+            );
+        }
+    }
+
+    #[test]
+    fn a_certificate_is_renewed_early_if_the_authority_advises_it() {
+        let (hosts, mut advice) = (BTreeSet::from(["a.test".to_owned()]), Advice::default());
+        let [revoked, successor] = [0, 5 * DAY]
+            .map(|start| state(&[("acme:a.test", &certificate("a.test", start, 90 * DAY))]));
+        let (name, certificate) = advice.next(&revoked, at(4 * DAY)).unwrap();
+        advice.record(name, certificate, Some(5 * DAY), at(4 * DAY));
+        assert_eq!(
+            [4 * DAY + 1, 5 * DAY].map(|now| advice.next(&revoked, at(now)).is_some()),
+            [false, true]
+        );
+        let is_due = |state, now| due(&hosts, state, &advice, at(now)).is_some();
+        assert_eq!(
+            [is_due(&revoked, 4 * DAY), is_due(&revoked, 5 * DAY), is_due(&successor, 6 * DAY)],
+            [false, true, false]
+        );
+    }
+
+    #[test]
+    fn a_rate_limit_is_waited_for() {
+        let error = "too many certificates (50) already issued, retry after 1970-01-01 03:22:00 UTC: see the limits";
+        assert_eq!(failed(Order::default(), error, at(0)).blocked_until_ms, 202 * 60_000);
     }
 
     #[test]
     fn nothing_is_ordered_while_the_operators_certificate_covers_the_host() {
         let state = state(&[("all", &certificate("*.test", 0, 90))]);
-        assert!(!is_due("a.test", &state, 89) && is_due("a.test", &state, 90));
+        assert!(!is_due("a.test", &state, 80) && is_due("a.test", &state, 81));
         assert!(is_due("b.a.test", &state, 1) && is_due("test", &state, 1));
     }
 
@@ -181,11 +230,11 @@ mod tests {
     }
 
     #[test]
-    fn the_backoff_triples_after_each_failure_up_to_six_hours() {
+    fn the_backoff_triples_after_each_failure_up_to_a_day() {
         let wait = |failures| {
             failed(Order { failures, ..Order::default() }, "no", at(0)).blocked_until_ms / 1_000
         };
-        assert_eq!([0, 1, 2, 6, u32::MAX].map(wait), [30, 90, 270, 21_600, 21_600]);
+        assert_eq!([0, 1, 2, 6, u32::MAX].map(wait), [30, 90, 270, 21_870, 86_400]);
     }
 
     #[test]
