@@ -23,7 +23,6 @@ pub use self::explain::with_causes;
 pub use self::role::Role;
 pub use self::settings::{AUTHORITY_FILE, ClientCheck, Identity, ServerCheck, Settings, provider};
 pub use self::stream::Stream;
-pub(crate) use self::verifier::Verifier;
 
 static CLUSTER: OnceLock<Arc<Endpoint>> = OnceLock::new();
 static MARATHON_HTTPS: OnceLock<MarathonHttps> = OnceLock::new();

@@ -70,7 +70,7 @@ pub fn parse(bytes: &[u8]) -> Result<Certificate, Invalid> {
     let key = private_key(&text)?;
     let blocks: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     let blocks = blocks.map_err(|_| Invalid::Damaged)?;
-    let chain = chain(&blocks, &key)?;
+    let chain = chain(&blocks, &super::key::completed(&key, &blocks))?;
     if let Some(weak) = chain.iter().find(|certificate| is_weak(certificate)) {
         return Err(Invalid::Weak(weak.subject().to_string()));
     }
@@ -224,6 +224,25 @@ mod tests {
             (key, Invalid::NoCertificate),
         ] {
             assert_eq!(parse(text.as_bytes()), Err(error));
+        }
+    }
+
+    #[test]
+    fn an_elliptic_key_without_its_public_half_is_accepted_with_its_certificate() {
+        for curve in ["prime256v1", "secp384r1"] {
+            let script = format!(
+            "openssl ecparam -name {curve} -genkey -noout | openssl ec -no_public | openssl pkcs8 -topk8 -nocrypt > key
+             cat key; openssl req -x509 -key key -subj /CN=a"
+        );
+            let folder = tempfile::tempdir().unwrap();
+            let made = std::process::Command::new("sh")
+                .args(["-c", &script])
+                .current_dir(&folder)
+                .output()
+                .unwrap();
+            assert_eq!(parse(&made.stdout).unwrap().hosts, ["a"], "{curve}");
+            let key = std::fs::read_to_string(folder.path().join("key")).unwrap();
+            assert!(parse((key + &self_signed("a")[0]).as_bytes()).is_err());
         }
     }
 }

@@ -66,3 +66,34 @@ async fn an_https_probe_accepts_an_invalid_certificate() {
         assert_eq!(request.send(stream).await.unwrap().status, 204, "{host}");
     }
 }
+
+#[tokio::test]
+async fn an_https_probe_accepts_the_certificates_that_curl_accepts() {
+    use tokio::io::AsyncBufReadExt as _;
+
+    for key in
+        ["rsa:1024", "ec -pkeyopt ec_paramgen_curve:P-521", "ec -pkeyopt ec_paramgen_curve:P-256"]
+    {
+        // `openssl x509 -req` makes X.509 version 1.
+        let script = format!(
+            "openssl req -newkey {key} -nodes -keyout key -subj /CN=a 2>/dev/null | openssl x509 -req -signkey key -out cert 2>/dev/null
+             exec openssl s_server -accept 127.0.0.1:0 -www -key key -cert cert -cipher DEFAULT@SECLEVEL=0"
+        );
+        let (folder, mut server) =
+            (tempfile::tempdir().unwrap(), tokio::process::Command::new("sh"));
+        server.args(["-c", &script]).current_dir(&folder).stdout(std::process::Stdio::piped());
+        let mut server = server.kill_on_drop(true).spawn().unwrap();
+        let mut lines = tokio::io::BufReader::new(server.stdout.take().unwrap()).lines();
+        let port = loop {
+            if let Some(port) =
+                lines.next_line().await.unwrap().expect(key).strip_prefix("ACCEPT 127.0.0.1:")
+            {
+                break port.parse().unwrap();
+            }
+        };
+        let stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
+        let request =
+            HttpRequest { is_tls: true, host: "127.0.0.1", port, path: "/", body_limit: 0 };
+        assert_eq!(request.send(stream).await.expect(key).status, 200);
+    }
+}

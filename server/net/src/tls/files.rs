@@ -98,6 +98,7 @@ impl Own {
         let key = PrivateKeyDer::from_pem_slice(&pem(&files.key)?).ok().with_context(|| {
             format!("{key_path} has no readable private key; if the key has a passphrase, remove that with `openssl pkey`")
         })?;
+        let key = crate::certificate::key::completed(&key, &chain[..1]);
         match CertifiedKey::from_der(chain, key, &settings.provider) {
             Ok(certified) => Ok(Self { certified: Arc::new(certified), role, expiry }),
             Err(rustls::Error::InconsistentKeys(_)) => {

@@ -10,24 +10,12 @@ use rustls::{DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 use super::ServerCheck;
 
 #[derive(Debug)]
-pub(crate) struct Verifier {
+pub(super) struct Verifier {
     pub(super) check: ServerCheck,
     pub(super) roots: RootCertStore,
     /// This process's own certificate. A server that holds the matching private key is trusted under any host name.
     pub(super) pinned: Option<CertificateDer<'static>>,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
-}
-
-impl Verifier {
-    /// Accepts every certificate.
-    pub(crate) fn accepting_all(algorithms: WebPkiSupportedAlgorithms) -> Self {
-        Self {
-            check: ServerCheck::Nothing,
-            roots: RootCertStore::empty(),
-            pinned: None,
-            algorithms,
-        }
-    }
 }
 
 impl ServerCertVerifier for Verifier {

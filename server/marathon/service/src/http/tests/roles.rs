@@ -50,6 +50,7 @@ async fn every_described_operation_respects_every_role() {
                 let is_reserved = reserved.iter().any(|word| template.contains(word))
                     || (template == "/v2/leader" && method != "GET");
                 let is_ruled_out = match role {
+                    Role::Balancer => unreachable!("the gate decides for this role"),
                     Role::Viewer => is_reserved || method != "GET",
                     Role::Deployer { .. } => is_reserved,
                     Role::Operator => false,
