@@ -4,9 +4,10 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use end2end::curl::{curl, get};
+use end2end::curl::{curl, get, send};
 use end2end::nodes::Nodes;
 use end2end::waiting::until;
+use serde_json::{Value, json};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -77,4 +78,85 @@ async fn agent_marathon_balancer_and_name_server_send_their_credentials() -> Res
         Ok(())
     })
     .await
+}
+
+#[tokio::test]
+async fn a_balancer_and_a_name_server_that_are_locked_out_say_so_and_are_missed() -> Result<()> {
+    let (nodes, folder) = (Nodes::prepare()?, tempfile::tempdir()?);
+    let (_master, file) = (nodes.master(&[])?, folder.path().join("token"));
+    let (master, marathon) = (
+        format!("--master={}:5050", nodes.address(1)),
+        format!("--marathon={}", nodes.marathon("")),
+    );
+    let login = format!("--credentials_file={}", file.display());
+    let _dns = nodes.start("dns", 31, &[&master, &login, "--port=8053"])?;
+    let _balancer =
+        nodes.start("lb", 21, &[&marathon, &login, "--http_port=8880", "--https_port=8443"])?;
+    let (balancer, dns) = (
+        format!("http://{}:9090", nodes.address(21)),
+        format!("http://{}:8123", nodes.address(31)),
+    );
+    let operator = async |args: &[&str]| {
+        curl(&[&["--user", "ann:password1", "-H", "Content-Type: application/json"], args].concat())
+            .await
+    };
+    let both_are = async |status: u16| {
+        until("both are as expected", TIMEOUT, async || {
+            let health = [
+                get(&format!("{balancer}/_haproxy_health_check")).await?,
+                get(&format!("{dns}/health")).await?,
+            ];
+            let list = operator(&[&nodes.marathon(wire::consumers::PATH)]).await?.expect(200)?;
+            let listed = [0, 1].map(|at| list["consumers"][at].get("problem").map(Value::is_null));
+            ensure!(
+                health.iter().all(|it| it.status == status) && listed == [Some(status == 200); 2],
+                "{health:?} {list}"
+            );
+            Ok(())
+        })
+        .await
+        .with_context(|| nodes.log("lb") + nodes.log("dns").as_str())
+    };
+    both_are(200).await?;
+
+    let users = nodes.mesos("/ekiden/v1/users");
+    send("POST", &users, &json!({"name": "ann", "password": "password1", "role": "operator"}))
+        .await?;
+    both_are(503).await?;
+    for (node, cure) in [
+        ("lb", "--credentials_file"),
+        ("dns", "--credentials_file"),
+        ("master", "no longer hear from it"),
+    ] {
+        ensure!(nodes.log(node).contains(cure), "{}", nodes.log(node));
+    }
+    let scraped = [
+        operator(&[&nodes.marathon("/metrics/prometheus")]).await?,
+        operator(&[&nodes.mesos("/metrics")]).await?,
+        get(&format!("{balancer}/metrics")).await?,
+        get(&format!("{dns}/metrics")).await?,
+    ];
+    let scraped = scraped.map(|reply| reply.body).concat();
+    for sample in [
+        "marathon_balancers_failing_gauge 1",
+        "mesos_master_name_servers_failing 1",
+        "ekiden_lb_healthy 0",
+        "ekiden_lb_masters_reachable 0",
+        "ekiden_dns_healthy 0",
+        "ekiden_dns_masters_reachable 0",
+        "haproxy_process_nbproc 1",
+    ] {
+        ensure!(scraped.contains(sample), "no {sample} in {scraped}");
+    }
+
+    let user = json!({"name": "lb", "password": "password2", "role": "balancer"}).to_string();
+    ensure!(operator(&["-d", &user, &users]).await?.status == 201);
+    let token = operator(&["-X", "POST", &format!("{users}/lb/tokens/a")]).await?.expect(201)?;
+    let token = token["token"].as_str().context("no token")?;
+    fs::write(&file, token)?;
+    both_are(200).await?;
+    for url in [nodes.marathon("/v2/apps"), nodes.mesos("/state"), users] {
+        curl(&["-H", &format!("Authorization: Bearer {token}"), &url]).await?.expect(403)?;
+    }
+    Ok(())
 }

@@ -15,7 +15,9 @@ pub use self::ca::CaFlags;
 pub(crate) use self::ca::ClientTls;
 pub use self::cluster::{ClusterCommand, MemberCommand};
 pub(crate) use self::secret::{SecretCommand, SecretFlags};
-pub(crate) use self::switches::{AgentsCommand, MaintenanceCommand, RolesCommand, SwitchCommand};
+pub(crate) use self::switches::{
+    AgentsCommand, ConsumersCommand, MaintenanceCommand, RolesCommand, SwitchCommand,
+};
 pub(crate) use self::user::UserCommand;
 pub use self::zk::ZkFlags;
 pub(crate) use self::zk::{ZkCommand, ZkCreate, ZkEnsemble};

@@ -9,8 +9,10 @@ pub mod flags;
 pub mod members;
 mod secrets;
 mod switches;
+mod table;
 mod users;
 pub mod zk;
 
 pub use self::client::Client;
 pub use self::members::run as manage;
+use self::table::table;

@@ -9,8 +9,11 @@ use http::Method;
 use web::auth::Redacted;
 use web::auth::users::{NewPassword, NewRole, NewToken, NewUser, PATH, User, Users};
 
+use wire::consumers::{Consumer, Kind};
+
 use crate::Client;
 use crate::flags::UserCommand;
+use crate::switches::consumers;
 
 /// Runs a command, and returns what to print.
 pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String> {
@@ -26,11 +29,18 @@ pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String>
         }
         UserCommand::Add { name, role, groups } => {
             let is_first = client.get::<Users>(PATH).await?.users.is_empty();
+            // An earlier version of the masters has no such list.
+            let consumers = if is_first {
+                consumers::list(client).await.unwrap_or_default()
+            } else {
+                Vec::new()
+            };
             let user = NewUser { password: new_password(&name)?, name: name.clone(), role, groups };
             client.send(Method::POST, PATH, &user).await?;
             Ok(if is_first {
                 format!(
-                    "added {name}; the cluster now requires credentials, so set EKIDEN_USER={name} for further commands\n"
+                    "added {name}; the cluster now requires credentials, so set EKIDEN_USER={name} for further commands\n{}",
+                    locked_out(&consumers)
                 )
             } else {
                 format!("added {name}\n")
@@ -59,6 +69,19 @@ pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String>
             Ok(serde_json::from_slice::<NewToken>(&body)?.token.0 + "\n")
         }
     }
+}
+
+/// Names the balancers and name servers, which the first account locks out.
+fn locked_out(consumers: &[Consumer]) -> String {
+    let listed = consumers.iter().filter(|it| it.kind != Kind::Webhook);
+    let names: String = listed.map(|it| format!("  {} {}\n", it.kind, it.name)).collect();
+    if names.is_empty() {
+        return names;
+    }
+    format!(
+        "warning: these get no updates until they have a token in --credentials_file:\n{names}\
+         make one with `ekiden user add lb --role balancer` and `ekiden user token lb`\n"
+    )
 }
 
 fn read_password(prompt: &str) -> Result<Redacted> {

@@ -12,7 +12,8 @@ use anyhow::Context as _;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use host::clock::Clock;
-use http::{Request, StatusCode, header};
+use host::trouble::Trouble;
+use http::{Method, Request, StatusCode, header};
 use http_body_util::BodyExt as _;
 use net::detector::Detector;
 use net::{client, tls};
@@ -21,6 +22,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 use web::auth::Login;
+use wire::consumers::Heartbeat;
 use wire::directory::{Key, PATH, Update};
 use wire::members::{self, Member, Members, Role};
 
@@ -39,11 +41,43 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(30);
 /// Maximum size of one line of the master's stream, enough for about a million tasks.
 const MAX_LINE: usize = 512 << 20;
 
-/// Applies updates from whichever master is the leader; never returns.
-pub async fn run(server: Arc<Server>, detector: Detector, login: Login) {
+const REFUSED: &str = "the masters refuse this name server; put a valid token of the role `balancer` into --credentials_file";
+
+/// Applies updates from whichever master is the leader, and reports to it at `listed_at`, until `stop` resolves.
+pub async fn run(
+    server: Arc<Server>,
+    detector: Detector,
+    login: Login,
+    listed_at: String,
+    stop: impl Future<Output = ()>,
+) {
     let (leader, changes) = watch::channel(String::new());
-    let follower = Follower { server: &server, login: &login, leader, has_warned: false };
-    tokio::join!(follower.run(detector), look_up_hosts(&server, &login, changes));
+    let follower = Follower { server: &server, login: &login, leader, trouble: Trouble::default() };
+    let report = async |method: Method| {
+        let (master, heartbeat) =
+            (changes.borrow().clone(), Heartbeat { problem: server.health().problem() });
+        let request = Request::builder()
+            .method(method)
+            .uri(&listed_at)
+            .header(header::CONTENT_TYPE, "application/json");
+        let request =
+            login.sign(request.body(Bytes::from(serde_json::to_vec(&heartbeat).ok()?)).ok()?);
+        client::send(tls::connect(&master).await.ok()?, request).await.ok()
+    };
+    let beat = async {
+        let _ = changes.clone().changed().await;
+        loop {
+            let _ = timeout(REQUEST_TIMEOUT, report(Method::PUT)).await;
+            sleep(web::consumers::HEARTBEAT).await;
+        }
+    };
+    tokio::select! {
+        () = follower.run(detector) => {}
+        () = look_up_hosts(&server, &login, changes.clone()) => {}
+        () = beat => {}
+        () = stop => {}
+    }
+    let _ = timeout(Duration::from_secs(1), report(Method::DELETE)).await;
 }
 
 struct Follower<'a> {
@@ -52,7 +86,7 @@ struct Follower<'a> {
     /// A channel that carries the leading master's address. The address is sent again whenever there may be new host
     /// names to resolve.
     leader: watch::Sender<String>,
-    has_warned: bool,
+    trouble: Trouble,
 }
 
 impl Follower<'_> {
@@ -65,13 +99,14 @@ impl Follower<'_> {
             };
             match outcome {
                 Ok(leader) if detector.redirect(&leader) => continue,
-                Err(error) if !self.has_warned => {
-                    warn!(
-                        "cannot get updates from the master {master}, serving the last known records: {error:#}"
-                    );
-                    self.has_warned = true;
+                Ok(_) => {}
+                Err(error) => {
+                    let problem = format!("cannot get updates from the master {master}: {error:#}");
+                    if self.trouble.failed(&problem) {
+                        warn!("{problem}; serving the last known records");
+                    }
+                    self.server.health().master_problem = Some(problem);
                 }
-                Ok(_) | Err(_) => {}
             }
             detector.note_failure();
             let _ = timeout(RETRY, detector.leader_changed()).await;
@@ -88,6 +123,10 @@ impl Follower<'_> {
         if let Some(location) = head.headers.get(header::LOCATION) {
             let leader = location.to_str()?.split('/').nth(2);
             return Ok(leader.context("the redirect has no leader address")?.to_owned());
+        }
+        if matches!(head.status.as_u16(), 401 | 403 | 429) {
+            self.server.health().is_unauthorized = true;
+            anyhow::bail!(REFUSED);
         }
         anyhow::ensure!(head.status == StatusCode::OK, "GET {PATH} returned {}", head.status);
         let mut line = Vec::new();
@@ -112,7 +151,9 @@ impl Follower<'_> {
         change(self.server, |zone, now| zone.apply(&update, now));
         if update.is_first {
             info!("receiving updates from the leading master {master}");
-            self.has_warned = false;
+            self.trouble.ended();
+            let mut health = self.server.health();
+            (health.master_problem, health.is_unauthorized) = (None, false);
         }
         if update.changes.iter().any(|(key, _)| matches!(key, Key::Leader | Key::Framework(_))) {
             self.leader.send_replace(master.to_owned());

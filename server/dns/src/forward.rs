@@ -7,9 +7,10 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use hickory_proto::op::{Header, Message, MessageType, Query, ResponseCode};
 use hickory_proto::serialize::binary::{BinDecodable as _, BinDecoder};
+use host::clock::Clock;
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
-use tracing::debug;
+use tracing::{info, warn};
 
 use super::Server;
 use super::answer::{Forward, MAX_DATAGRAM, Transport};
@@ -17,25 +18,35 @@ use super::sockets::{read_message, write_message};
 
 /// Forwards a query to the upstream resolvers, and returns the reply to send to the client.
 pub(super) async fn forward(server: &Server, query: Box<Forward>, transport: Transport) -> Vec<u8> {
-    let Forward { mut request, resolvers, failure } = *query;
+    let Forward { mut request, mut resolvers, failure } = *query;
     let Ok(_permit) = server.forwarded.try_acquire() else { return failure };
     let original_id = request.id.to_be_bytes();
     if let Some(edns) = &mut request.edns {
         edns.set_max_payload(edns.max_payload().min(MAX_DATAGRAM));
     }
+    server.health().order(&mut resolvers, Clock.now());
     for resolver in resolvers {
         request.metadata.id = rand::random();
-        match timeout(server.settings.timeout, query_resolver(resolver, &request, transport)).await
+        let outcome =
+            timeout(server.settings.timeout, query_resolver(resolver, &request, transport)).await;
+        let reason = match &outcome {
+            Ok(Ok((ResponseCode::Refused, _))) => Some("it refuses queries".to_owned()),
+            Ok(Ok(_)) => None,
+            Ok(Err(error)) => Some(error.to_string()),
+            Err(_) => Some("it does not answer in time".to_owned()),
+        };
+        match (server.health().note(resolver, reason.clone(), Clock.now()), reason) {
+            (true, Some(reason)) => {
+                warn!("the resolver {resolver} is asked last for a while: {reason}")
+            }
+            (true, None) => info!("the resolver {resolver} answers again"),
+            (false, _) => {}
+        }
+        if let Ok(Ok((code, mut reply))) = outcome
+            && !matches!(code, ResponseCode::ServFail | ResponseCode::Refused)
         {
-            Ok(Ok((code @ (ResponseCode::ServFail | ResponseCode::Refused), _))) => {
-                debug!("the resolver {resolver} returned {code}");
-            }
-            Ok(Ok((_, mut reply))) => {
-                reply[..2].copy_from_slice(&original_id);
-                return reply;
-            }
-            Ok(Err(error)) => debug!("cannot query the resolver {resolver}: {error}"),
-            Err(_) => debug!("the resolver {resolver} has not answered in time"),
+            reply[..2].copy_from_slice(&original_id);
+            return reply;
         }
     }
     failure
@@ -74,8 +85,25 @@ async fn query_resolver(
 fn code_of(reply: &[u8], request: &Message) -> Option<ResponseCode> {
     let mut decoder = BinDecoder::new(reply);
     let header = Header::read(&mut decoder).ok()?;
-    let is_engine_response = header.message_type == MessageType::Response
+    // Some servers refuse with a bare header. Such a reply is never passed on, so a forged one could do little.
+    let is_bare_error = reply.len() == 12
+        && matches!(header.response_code, ResponseCode::ServFail | ResponseCode::Refused);
+    let is_response = header.message_type == MessageType::Response
         && header.id == request.id
-        && request.queries == [Query::read(&mut decoder).ok()?];
-    is_engine_response.then_some(header.response_code)
+        && (is_bare_error || request.queries == [Query::read(&mut decoder).ok()?]);
+    is_response.then_some(header.response_code)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bare_header_counts_only_as_an_error_with_the_right_id() {
+        let mut request = Message::query();
+        request.metadata.id = 7;
+        let code =
+            |id: u8, code: u8| code_of(&[0, id, 0x80, code, 0, 0, 0, 0, 0, 0, 0, 0], &request);
+        assert_eq!([code(7, 5), code(8, 5), code(7, 3)], [Some(ResponseCode::Refused), None, None]);
+    }
 }

@@ -14,6 +14,7 @@ use axum::routing::get;
 use axum::{Json, Router};
 use host::address::MasterAddress;
 use serde_json::{Value, json};
+use web::operator::prometheus::{Exposition, Kind};
 use wire::directory::Entry;
 
 use super::answer::kind;
@@ -41,6 +42,8 @@ pub fn router(server: Arc<Server>, addresses: &Addresses) -> Router {
         .route("/v1/axfr", get(whole_zone))
         .route_layer(from_fn_with_state(Arc::clone(&server), require_loaded_zone))
         .route("/v1/version", get(Json(version)))
+        .route("/health", get(health))
+        .route("/metrics", get(metrics))
         .route("/v1/config", get(Json(config(&server.settings, addresses))))
         .fallback(unknown)
         .with_state(server)
@@ -49,6 +52,36 @@ pub fn router(server: Arc<Server>, addresses: &Addresses) -> Router {
 async fn unknown(uri: Uri) -> Response {
     let message = format!("there is no endpoint {}", uri.path());
     (StatusCode::NOT_FOUND, Json(json!({ "message": message }))).into_response()
+}
+
+/// Whether clients should use this server. Masters or resolvers that are merely out of reach are the same for all.
+fn is_healthy(server: &Server) -> bool {
+    server.zone.load().is_loaded() && !server.health().is_unauthorized
+}
+
+async fn health(State(server): State<Arc<Server>>) -> (StatusCode, Json<Value>) {
+    let status = if is_healthy(&server) { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    let health = server.health();
+    (
+        status,
+        Json(
+            json!({ "master_problem": health.master_problem, "resolver_problems": health.resolver_problems() }),
+        ),
+    )
+}
+
+async fn metrics(State(server): State<Arc<Server>>) -> Exposition {
+    let (mut text, is_healthy) = (Exposition::default(), is_healthy(&server));
+    let health = server.health();
+    text.add(Kind::Gauge, "ekiden_dns_healthy", &[], u8::from(is_healthy));
+    text.add(
+        Kind::Gauge,
+        "ekiden_dns_masters_reachable",
+        &[],
+        u8::from(health.master_problem.is_none()),
+    );
+    text.add(Kind::Gauge, "ekiden_dns_resolvers_failing", &[], health.resolver_problems().len());
+    text
 }
 
 async fn require_loaded_zone(

@@ -9,6 +9,7 @@
 mod answer;
 pub mod follow;
 mod forward;
+mod health;
 pub mod http;
 mod names;
 mod settings;
@@ -17,9 +18,12 @@ pub mod sockets;
 mod tests;
 mod zone;
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use arc_swap::ArcSwap;
 use tokio::sync::Semaphore;
 
+use self::health::Health;
 pub use self::names::app_name;
 pub use self::settings::{Domain, Resolver, Settings};
 use self::zone::Zone;
@@ -33,11 +37,16 @@ pub struct Server {
     settings: Settings,
     zone: ArcSwap<Zone>,
     forwarded: Semaphore,
+    health: Mutex<Health>,
 }
 
 impl Server {
     pub fn new(settings: Settings) -> Self {
         let zone = ArcSwap::from_pointee(Zone::new(settings.domain.clone(), settings.own_ip));
-        Self { settings, zone, forwarded: Semaphore::new(MAX_FORWARDED) }
+        Self { settings, zone, forwarded: Semaphore::new(MAX_FORWARDED), health: Mutex::default() }
+    }
+
+    fn health(&self) -> MutexGuard<'_, Health> {
+        self.health.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use axum::body::Body;
+use axum::body::{Body, to_bytes};
 use axum::extract::State;
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use http::{StatusCode, Uri};
 use serde_json::{Value, json};
 use tokio::sync::{Notify, watch};
+use web::operator::prometheus::{Exposition, Kind};
 
 use super::control::Control;
 use super::plan::{Plan, Settings};
@@ -22,7 +23,27 @@ pub(super) struct Status {
     pub(super) revision: Option<u64>,
     pub(super) plan: Arc<Plan>,
     pub(super) marathon_problem: Option<String>,
+    /// Whether the masters refuse this balancer's credentials.
+    pub(super) is_unauthorized: bool,
     pub(super) haproxy_problem: Option<String>,
+    /// Whether that problem is that HAProxy refuses its configuration.
+    pub(super) is_refused: bool,
+}
+
+impl Status {
+    /// Why the health check fails. Masters that are merely out of reach are no reason: all balancers would fail at once.
+    fn failure(&self) -> Option<&str> {
+        let refusal = self.haproxy_problem.as_deref().filter(|_| self.is_refused);
+        let locked_out = self.marathon_problem.as_deref().filter(|_| self.is_unauthorized);
+        refusal
+            .or(locked_out)
+            .or(self.revision.is_none().then_some("this balancer has no routes yet"))
+    }
+
+    /// Why HAProxy does not follow the apps.
+    pub(super) fn problem(&self) -> Option<String> {
+        self.haproxy_problem.clone().or_else(|| self.marathon_problem.clone())
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -48,7 +69,7 @@ impl Admin {
             .route("/_mlb_signal/hup", post(reload))
             .route("/_mlb_signal/usr1", post(reload))
             .route("/haproxy", get(statistics))
-            .route("/metrics", get(statistics))
+            .route("/metrics", get(metrics))
             .with_state(self)
     }
 
@@ -72,8 +93,8 @@ async fn status(State(admin): State<Admin>) -> Json<Value> {
 }
 
 async fn health(State(admin): State<Admin>) -> Answer<&'static str> {
-    if admin.status.borrow().revision.is_none() {
-        return Err(unavailable("this balancer has no routes yet"));
+    if let Some(failure) = admin.status.borrow().failure() {
+        return Err(unavailable(failure));
     }
     // Query HAProxy's worker, because its master process does not respond during a reload.
     admin.control.statistics("/").await.map(|_| "OK\n").map_err(unavailable)
@@ -122,4 +143,47 @@ async fn statistics(State(admin): State<Admin>, uri: Uri) -> Answer<Response> {
     let target = format!("{}?{}", uri.path(), uri.query().unwrap_or("stats"));
     let answer = admin.control.statistics(&target).await.map_err(unavailable)?;
     Ok(answer.map(Body::new))
+}
+
+/// The balancer's own metrics, and then HAProxy's.
+async fn metrics(State(admin): State<Admin>, uri: Uri) -> Response {
+    let status = admin.status.borrow().clone();
+    let theirs = async {
+        to_bytes(statistics(State(admin), uri).await.ok()?.into_body(), usize::MAX).await.ok()
+    };
+    let (theirs, mut ours) = (theirs.await, Exposition::default());
+    for (name, value) in [
+        ("healthy", usize::from(status.failure().is_none() && theirs.is_some())),
+        ("masters_reachable", status.marathon_problem.is_none().into()),
+        ("configuration_current", status.haproxy_problem.is_none().into()),
+        ("warnings", status.plan.warnings.len()),
+    ] {
+        ours.add(Kind::Gauge, &format!("ekiden_lb_{name}"), &[], value);
+    }
+    let (head, ours) = ours.into_response().into_parts();
+    let ours = to_bytes(ours, usize::MAX).await.unwrap_or_default();
+    Response::from_parts(head, [ours, theirs.unwrap_or_default()].concat().into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_health_check_fails_only_without_routes_or_after_a_refusal() {
+        let (serving, problem) =
+            (Status { revision: Some(1), ..Status::default() }, || Some("why".to_owned()));
+        for (status, failure) in [
+            (Status::default(), Some("this balancer has no routes yet")),
+            (Status { marathon_problem: problem(), ..serving.clone() }, None),
+            (Status { haproxy_problem: problem(), ..serving.clone() }, None),
+            (
+                Status { marathon_problem: problem(), is_unauthorized: true, ..serving.clone() },
+                Some("why"),
+            ),
+            (Status { haproxy_problem: problem(), is_refused: true, ..serving }, Some("why")),
+        ] {
+            assert_eq!(status.failure(), failure, "{status:?}");
+        }
+    }
 }

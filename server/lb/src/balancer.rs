@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use host::readiness;
+use host::trouble::Trouble;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 use tracing::{debug, error, info, warn};
@@ -14,7 +15,7 @@ use super::admin::Status;
 use super::certificates::{Certificates, Served};
 use super::control::Control;
 use super::feed::Latest;
-use super::haproxy::Haproxy;
+use super::haproxy::{Haproxy, Refused};
 use super::machine::{self, Machine};
 use super::plan::{Plan, Settings, identifier};
 use super::refusals::Refusals;
@@ -69,6 +70,7 @@ impl Balancer {
         let Channels { mut routes, drained, status, reload } = channels;
         routes.changed().await.context("the feed of routes has ended")?;
         let (mut files, control) = (self.certificates.files(), self.haproxy.control.clone());
+        let mut trouble = Trouble::default();
         let (mut is_ready, mut refreshed) = (false, Instant::now());
         loop {
             if refreshed.elapsed() >= REFRESH {
@@ -82,14 +84,20 @@ impl Balancer {
                 (latest.unwrap_or_default(), files.borrow_and_update().clone());
             let draining: &[String] = match self.apply(&latest, &certificates).await {
                 Ok(()) => {
+                    trouble.ended();
                     self.publish(revision, &status);
                     &latest.draining
                 }
                 Err(error) if !is_ready => return Err(error),
                 Err(error) => {
-                    error!("could not apply the routes: {error:#}");
-                    status
-                        .send_modify(|status| status.haproxy_problem = Some(format!("{error:#}")));
+                    let problem = format!("{error:#}");
+                    if trouble.failed(&problem) {
+                        error!("could not apply the routes: {problem}");
+                    }
+                    status.send_modify(|status| {
+                        (status.haproxy_problem, status.is_refused) =
+                            (Some(problem), error.is::<Refused>())
+                    });
                     &[]
                 }
             };
@@ -201,6 +209,7 @@ impl Balancer {
         let plan = Arc::new(plan.clone());
         status.send_modify(|status| {
             (status.revision, status.plan, status.haproxy_problem) = (revision, plan, None);
+            status.is_refused = false;
         });
     }
 }

@@ -20,6 +20,13 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const HEAD_TIMEOUT: Duration = Duration::from_secs(7);
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Marathon does not accept this balancer's credentials.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "Marathon refuses this balancer; put a valid token of the role `balancer` into --credentials_file"
+)]
+pub(crate) struct Unauthorized;
+
 /// Marathon's API; cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Client {

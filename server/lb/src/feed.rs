@@ -6,19 +6,21 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow};
 use bytes::Bytes;
 use host::durable;
+use host::trouble::Trouble;
 use http::{HeaderMap, Method};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
+use wire::consumers::Heartbeat;
 use wire::routes::{BALANCERS_PATH, ROUTES_PATH, Report, Routes};
 
 use super::admin::Status;
-use super::client::Client;
+use super::client::{Client, Unauthorized};
 
 /// Interval between reports to Marathon. A new leader does not know this balancer until the balancer's next report.
 const HEARTBEAT: Duration = Duration::from_secs(1);
@@ -35,14 +37,21 @@ pub(super) struct Feed {
     /// API path to which this balancer sends its reports. The path contains the balancer's name. The balancer generates
     /// a new name each time it starts, so that balancers on cloned machines never share a name.
     own_path: String,
+    /// Where this balancer stands in the masters' list of consumers, under a name that outlasts restarts.
+    listed_at: String,
     file: PathBuf,
     status: watch::Sender<Status>,
 }
 
 impl Feed {
-    pub(super) fn new(client: Client, folder: &Path, status: watch::Sender<Status>) -> Self {
+    pub(super) fn new(
+        client: Client,
+        folder: &Path,
+        listed_at: String,
+        status: watch::Sender<Status>,
+    ) -> Self {
         let own_path = format!("{BALANCERS_PATH}/lb-{}", uuid::Uuid::new_v4());
-        Self { client, own_path, file: folder.join("routes.json"), status }
+        Self { client, own_path, listed_at, file: folder.join("routes.json"), status }
     }
 
     /// Starts a task that watches Marathon's routes and sends this load balancer's reports. When `stop` is cancelled,
@@ -57,35 +66,41 @@ impl Feed {
         let stop = stop.clone();
         tracker.spawn(async move {
             tokio::select! {
-                () = stop.cancelled() => {}
-                () = self.follow(publish) => {}
-                () = self.keep_reporting(reports) => {}
-            }
+                            () = stop.cancelled() => {}
+                            () = self.follow(publish) => {}
+                            () = self.keep_reporting(reports) => {}
+            () = self.keep_beating() => {}
+                        }
             // If deregistering fails, Marathon expires this balancer shortly afterwards.
-            let _ = timeout(HEARTBEAT, self.request(Method::DELETE, &self.own_path, None)).await;
+            let leave = |path| timeout(HEARTBEAT, self.request(Method::DELETE, path, None));
+            let _ = tokio::join!(leave(&self.own_path), leave(&self.listed_at));
         });
         (routes, drained)
     }
 
     async fn follow(&self, publish: watch::Sender<Latest>) {
-        let mut known = None;
+        let (mut known, mut trouble) = (None, Trouble::default());
         loop {
-            let problem =
-                self.poll(&mut known, &publish).await.err().map(|error| format!("{error:#}"));
-            let was_failing = self.status.borrow().marathon_problem.is_some();
+            let error = self.poll(&mut known, &publish).await.err();
+            let problem = error.as_ref().map(|error| format!("{error:#}"));
             match &problem {
-                Some(problem) if !was_failing => {
+                Some(problem) if trouble.failed(problem) => {
                     warn!("cannot update the routes; still using the last known ones: {problem}");
                     if publish.borrow().is_none() {
                         let stored = tokio::fs::read(&self.file).await.unwrap_or_default();
                         publish.send_replace(serde_json::from_slice(&stored).ok().map(Arc::new));
                     }
                 }
-                None if was_failing => info!("Marathon is reachable again"),
+                None if trouble.ended() => info!("Marathon is reachable again"),
                 Some(_) | None => {}
             }
             let pause = if problem.is_some() { RETRY } else { PAUSE };
-            self.status.send_modify(|status| status.marathon_problem = problem);
+            self.status.send_modify(|status| {
+                // A refusal stands until Marathon has accepted a request.
+                status.is_unauthorized =
+                    error.is_some_and(|error| status.is_unauthorized || error.is::<Unauthorized>());
+                status.marathon_problem = problem;
+            });
             sleep(pause).await;
         }
     }
@@ -131,6 +146,18 @@ impl Feed {
         }
     }
 
+    async fn keep_beating(&self) {
+        loop {
+            let json = serde_json::to_vec(&Heartbeat { problem: self.status.borrow().problem() });
+            if let Err(error) =
+                self.request(Method::PUT, &self.listed_at, json.ok().map(Bytes::from)).await
+            {
+                debug!("could not tell Marathon how this balancer is: {error:#}");
+            }
+            sleep(web::consumers::HEARTBEAT).await;
+        }
+    }
+
     async fn report(&self, report: &Report) -> Result<()> {
         let json = serde_json::to_vec(report)?;
         self.request(Method::PUT, &self.own_path, Some(json.into())).await.map(drop)
@@ -139,11 +166,15 @@ impl Feed {
     async fn request(&self, method: Method, path: &str, json: Option<Bytes>) -> Result<Bytes> {
         let (status, body) =
             Box::pin(self.client.send(method, path, HeaderMap::new(), json)).await?;
-        ensure!(
-            status.is_success(),
-            "Marathon answered {path} with {status}: {:.200}",
-            String::from_utf8_lossy(&body)
-        );
-        Ok(body)
+        if status.is_success() {
+            return Ok(body);
+        }
+        let error =
+            anyhow!("Marathon answered with {status}: {:.200}", String::from_utf8_lossy(&body));
+        Err(if matches!(status.as_u16(), 401 | 403 | 429) {
+            error.context(Unauthorized)
+        } else {
+            error
+        })
     }
 }

@@ -115,7 +115,13 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
         tracker.spawn(listen::serve(listener, site, tracker.clone(), stop.clone()));
     }
 
-    let (routes, drained) = Feed::new(client, &folder, status.clone()).start(&tracker, &stop);
+    let listed_at = web::consumers::path_of(
+        wire::consumers::Kind::Balancer,
+        settings.ips[0],
+        settings.admin_port,
+    );
+    let (routes, drained) =
+        Feed::new(client, &folder, listed_at, status.clone()).start(&tracker, &stop);
     let haproxy = Haproxy::new(std::path::absolute(&config.haproxy)?, folder, control);
     let mut balancer = Balancer::new(settings, haproxy, certificates);
     let outcome = tokio::select! {

@@ -21,6 +21,7 @@ pub use self::latch::Latch;
 pub use self::master_info::master_address;
 pub use self::roster::{Applicant, Roster};
 use host::address::ZkUrl;
+use host::trouble::Trouble;
 
 /// Pause between a failed session and the next.
 const RETRY: Duration = Duration::from_secs(1);
@@ -44,15 +45,14 @@ impl ZooKeeper {
     where
         F: Future<Output = anyhow::Result<T>>,
     {
-        let mut reported = String::new();
+        let mut trouble = Trouble::default();
         loop {
             let reason = match Box::pin(async { work(Connection::open(self).await?).await }).await {
                 Ok(outcome) => return outcome,
                 Err(error) => explain(&error),
             };
-            if reason != reported {
+            if trouble.failed(&reason) {
                 warn!("cannot {purpose} in {}, retrying: {reason}", self.url);
-                reported = reason;
             }
             tokio::time::sleep(RETRY).await;
         }

@@ -248,6 +248,7 @@ impl MarathonFlags {
                 allows_subscriptions: self.event_subscriber.is_some(),
                 fixed: self.http_endpoints.0.clone(),
                 timeout: Duration::from_millis(self.http_event_request_timeout),
+                ..WebhookConfig::default()
             },
             login: self.mesos_login().ok().flatten().unwrap_or_default(),
             principal: self

@@ -42,7 +42,10 @@ pub(crate) async fn dns(flags: DnsFlags) -> anyhow::Result<()> {
     let (masters, zk) = (flags.master.addresses(), flags.master.url().cloned());
     let detector = Detector::start(masters, zk, &process.tracker, &process.stop);
     let login = Login::following(flags.credentials_file.as_deref());
-    process.spawn(follow::run(Arc::clone(&server), detector, login));
+    let listed_at =
+        web::consumers::path_of(wire::consumers::Kind::NameServer, flags.ip, socket.port());
+    let stop = process.stop.clone().cancelled_owned();
+    process.tracker.spawn(follow::run(Arc::clone(&server), detector, login, listed_at, stop));
     process.spawn(sockets::serve_udp(Arc::clone(&server), udp));
     process.spawn(sockets::serve_tcp(Arc::clone(&server), tcp));
     let (dns, http_port) = (SocketAddr::new(flags.ip, flags.port), flags.http_port);

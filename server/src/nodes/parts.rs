@@ -26,6 +26,7 @@ use tokio::sync::watch;
 use web::audit::Trail;
 use web::auth::{self, Accounts, Exposure, Gate, Login, Rules, Source};
 use web::build_info::{Build, MESOS_VERSION};
+use web::consumers::Consumers;
 use web::{Access, Site};
 
 use super::address::Address;
@@ -54,6 +55,7 @@ pub(super) struct Parts<'a> {
     /// The key that only masters know.
     key: Arc<ClusterSecret>,
     accounts: Accounts,
+    consumers: Consumers,
     /// The authentication gate for each port, in port order.
     gates: Vec<Arc<Gate>>,
     exposure: Exposure,
@@ -82,8 +84,8 @@ impl<'a> Parts<'a> {
         process.spawn(history::share(node.cluster(), history.clone()));
         let key = Arc::new(ClusterSecret::of_masters(secret, node.cluster().id()));
         let accounts = Accounts::new(node.session(), Arc::clone(&key));
-        let (gates, exposure) = Default::default();
-        Self { work_dir, ports, accounts, node, process, history, key, gates, exposure }
+        let (consumers, gates, exposure) = Default::default();
+        Self { work_dir, ports, accounts, consumers, node, process, history, key, gates, exposure }
     }
 
     /// Creates an authentication gate for each port, using the matching entry in `rules`. The service on the first port
@@ -108,7 +110,13 @@ impl<'a> Parts<'a> {
     /// Makes the leader of `election` manage the user accounts, and returns the routes for changing accounts.
     fn manage_accounts(&self, election: Election) -> Router {
         self.process.spawn(self.accounts.clone().run(election, self.work_dir.to_owned()));
-        auth::user_routes(self.accounts.clone(), election)
+        auth::user_routes(self.accounts.clone(), election, self.node.cluster())
+    }
+
+    /// Makes the leader of `election` keep the list of its consumers, and returns the routes of that list.
+    fn manage_consumers(&self, election: Election) -> Router {
+        self.process.spawn(self.consumers.clone().run(self.node.session(), election));
+        self.consumers.routes(election)
     }
 
     /// Pairs each listener with its router, and adds access control and auditing.
@@ -144,6 +152,7 @@ impl<'a> Parts<'a> {
         config.cluster = flags.cluster.clone();
         config.cluster_secret = secret;
         config.accounts = Some(self.accounts.clone());
+        config.consumers = self.consumers.clone();
         config.flags = flags::shown(&flags::MASTER, flags, address.listen);
         flags.set_core(&mut config.core);
         let server = authority(&address.hostname, port);
@@ -189,6 +198,7 @@ impl<'a> Parts<'a> {
         let forwarder = self.forwarder(Election::Mesos, server, is_ready);
         let accounts = self
             .manage_accounts(Election::Mesos)
+            .merge(self.manage_consumers(Election::Mesos))
             .merge(auth::session_routes(self.accounts.clone(), Election::Mesos));
         service
             .router
@@ -232,6 +242,7 @@ impl<'a> Parts<'a> {
         if config.principal.is_none() {
             config.login = login.clone();
         }
+        config.webhooks.consumers = self.consumers.clone();
         let backups = Backups::new(node.cluster(), self.work_dir);
         let marathon_service::Service { router, handle } = marathon_service::start(
             node.session(),
@@ -256,8 +267,9 @@ impl<'a> Parts<'a> {
             console::apps_router(Arc::new(apps), changes, self.consoles(Some(router.clone())));
         let is_ready = move || handle.snapshot().is_some();
         self.announce(Election::Marathon, zk, is_ready.clone());
-        self.forwarder(Election::Marathon, address, is_ready)
-            .before(router.merge(console).merge(accounts))
+        self.forwarder(Election::Marathon, address, is_ready).before(
+            router.merge(console).merge(accounts).merge(self.manage_consumers(Election::Marathon)),
+        )
     }
 
     fn announce(

@@ -9,6 +9,7 @@ pub mod auth;
 mod body;
 pub mod build_info;
 mod bulk;
+pub mod consumers;
 mod error;
 pub mod files;
 pub mod fragments;

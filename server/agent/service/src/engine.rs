@@ -246,11 +246,16 @@ impl Containers {
     pub(super) fn find(&self, label: &'static str, value: String) {
         let this = self.clone();
         self.spawn(async move {
+            let mut trouble = host::trouble::Trouble::default();
             let found = loop {
                 match this.engine.containers(label, &value).await {
                     Ok(found) => break found,
                     Err(error) => {
-                        debug!("could not list this agent's containers; retrying: {error}")
+                        if trouble.failed(&error) {
+                            tracing::warn!(
+                                "could not list this agent's containers; retrying: {error}"
+                            );
+                        }
                     }
                 }
                 tokio::time::sleep(RETRY).await;

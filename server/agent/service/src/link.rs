@@ -176,6 +176,7 @@ struct Client {
 
 impl Client {
     async fn run(&mut self) {
+        let mut trouble = host::trouble::Trouble::default();
         loop {
             let address = self.detector.next_address();
             let newer = self.detector.leader_other_than(&address);
@@ -183,6 +184,9 @@ impl Client {
                 connected = self.connect(&address) => connected,
                 () = newer => continue,
             };
+            if connected.is_ok() {
+                trouble.ended();
+            }
             let retry_after = match connected {
                 Ok(opened) => match self.run_connection(&address, opened).await {
                     Some(retry_after) => retry_after,
@@ -191,7 +195,7 @@ impl Client {
                 Err(Error::Redirected(leader)) if self.detector.redirect(&leader) => continue,
                 Err(error) => {
                     self.detector.note_failure();
-                    if self.failures == 0 {
+                    if trouble.failed(format_args!("{address} {error}")) {
                         warn!("could not connect to the master at {address}; retrying: {error}");
                     }
                     self.failures = self.failures.saturating_add(1);

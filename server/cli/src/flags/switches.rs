@@ -23,12 +23,31 @@ pub enum SwitchCommand {
         #[command(flatten)]
         target: Target,
     },
+    /// Shows whether the balancers, name servers and webhooks can do their work.
+    Consumers {
+        #[command(subcommand)]
+        command: ConsumersCommand,
+        #[command(flatten)]
+        target: Target,
+    },
     /// Lists the roles of frameworks, and sets their weights.
     Roles {
         #[command(subcommand)]
         command: RolesCommand,
         #[command(flatten)]
         target: Target,
+    },
+}
+
+/// What to do with the balancers, name servers and webhooks.
+#[derive(Debug, Subcommand)]
+pub enum ConsumersCommand {
+    /// Shows each with its problem, if it has one.
+    List,
+    /// Takes a balancer or name server off the list, after its machine has gone for good.
+    Forget {
+        /// Its name in the list.
+        name: String,
     },
 }
 

@@ -12,7 +12,7 @@ pub enum UserCommand {
         /// The user's name.
         name: String,
         /// What the user may do. The first user must be an operator.
-        #[arg(long, value_parser = ["viewer", "deployer", "operator"])]
+        #[arg(long, value_parser = ["viewer", "deployer", "operator", "balancer"])]
         role: String,
         /// The groups of a deployer, such as `/shop,/blog`.
         #[arg(long, value_delimiter = ',')]
@@ -28,7 +28,7 @@ pub enum UserCommand {
         /// The user's name.
         name: String,
         /// What the user may do from now on.
-        #[arg(value_parser = ["viewer", "deployer", "operator"])]
+        #[arg(value_parser = ["viewer", "deployer", "operator", "balancer"])]
         role: String,
         /// The groups of a deployer, such as `/shop,/blog`.
         #[arg(long, value_delimiter = ',')]

@@ -29,7 +29,7 @@ pub(super) async fn run(client: &Client, command: AgentsCommand) -> Result<Strin
             ));
         }
         AgentsCommand::Drain { name, max_grace_period, mark_gone, wait } => {
-            let agent = find(&agents, &name.agent)?;
+            let agent = find(&agents, &resolved(&agents, &name.agent).await)?;
             let mut arguments = json!({"mark_gone": mark_gone});
             if let Some(FlagDuration(period)) = max_grace_period {
                 arguments["max_grace_period"] =
@@ -42,13 +42,13 @@ pub(super) async fn run(client: &Client, command: AgentsCommand) -> Result<Strin
             )
         }
         AgentsCommand::CancelDrain(name) => {
-            let agent = find(&agents, &name.agent)?;
+            let agent = find(&agents, &resolved(&agents, &name.agent).await)?;
             let body = json!({"agent_id": {"value": agent.id}});
             client.send(Method::POST, "/ekiden/v1/drain/cancel", &body).await?;
             (agent, AgentState::Active)
         }
         AgentsCommand::Deactivate(name) => {
-            let agent = find(&agents, &name.agent)?;
+            let agent = find(&agents, &resolved(&agents, &name.agent).await)?;
             call(client, "DEACTIVATE_AGENT", agent, json!({})).await?;
             // Deactivation changes the state only if the agent was active. For example, a draining agent keeps
             // draining.
@@ -62,7 +62,7 @@ pub(super) async fn run(client: &Client, command: AgentsCommand) -> Result<Strin
             )
         }
         AgentsCommand::Reactivate(name) => {
-            let agent = find(&agents, &name.agent)?;
+            let agent = find(&agents, &resolved(&agents, &name.agent).await)?;
             ensure!(
                 agent.state != AgentState::Draining,
                 "{} is still draining; wait, or use `ekiden agents cancel-drain`",
@@ -72,7 +72,7 @@ pub(super) async fn run(client: &Client, command: AgentsCommand) -> Result<Strin
             (agent, AgentState::Active)
         }
         AgentsCommand::Gone { name, force } => {
-            let agent = find(&agents, &name.agent)?;
+            let agent = find(&agents, &resolved(&agents, &name.agent).await)?;
             let is_busy = agent.connected && agent.tasks != Some(0);
             ensure!(
                 force || !is_busy,
@@ -93,6 +93,16 @@ pub(super) async fn list(client: &Client) -> Result<Vec<ListedAgent>> {
 /// Whether `name` is the machine's host name or address.
 pub(super) fn is_named(machine: &MachineId, name: &str) -> bool {
     !name.is_empty() && (machine.hostname().eq_ignore_ascii_case(name) || machine.ip() == name)
+}
+
+/// `name`, or else the address behind it if only that names an agent. An agent is often told its address as its name.
+async fn resolved(agents: &[ListedAgent], name: &str) -> String {
+    let is_known =
+        |name: &str| agents.iter().any(|it| it.id == name || is_named(&it.machine, name));
+    let addresses =
+        if is_known(name) { None } else { tokio::net::lookup_host((name, 0)).await.ok() };
+    let mut ips = addresses.into_iter().flatten().map(|address| address.ip().to_string());
+    ips.find(|ip| is_known(ip)).unwrap_or_else(|| name.to_owned())
 }
 
 fn find<'a>(agents: &'a [ListedAgent], name: &str) -> Result<&'a ListedAgent> {
@@ -176,6 +186,14 @@ pub(super) mod tests {
                 tasks: Some(0),
             }
         })
+    }
+
+    #[tokio::test]
+    async fn a_name_may_resolve_to_an_agents_address() {
+        let mut agents = agents();
+        agents[0].machine.ip = Some("127.0.0.1".to_owned());
+        assert_eq!(resolved(&agents, "localhost").await, "127.0.0.1");
+        assert_eq!(resolved(&agents[1..], "localhost").await, "localhost");
     }
 
     #[test]

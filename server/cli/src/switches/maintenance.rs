@@ -112,7 +112,7 @@ fn is_same(one: &MachineId, other: &MachineId) -> bool {
 }
 
 fn label(machine: &MachineId) -> String {
-    format!("{}/{}", machine.hostname(), machine.ip())
+    format!("{}/{}", host::text::inert(machine.hostname()), machine.ip())
 }
 
 fn report(machines: &[MachineId], outcome: &str) -> String {

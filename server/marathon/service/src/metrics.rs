@@ -13,6 +13,8 @@ use http::{Method, StatusCode};
 use marathon_core::effect::{Call, Refusal, Reply};
 use marathon_core::{Command, Effect, Snapshot};
 use model::{Instant, PathId, TaskState};
+use web::consumers::Consumers;
+use wire::consumers::Kind;
 use wire::marathon::Event;
 
 pub(super) use self::report::Report;
@@ -161,7 +163,15 @@ impl Metrics {
     }
 
     /// All metrics at `now`. `readers` is the number of event stream readers.
-    pub(super) fn report(&self, snapshot: &Snapshot, readers: usize, now: Instant) -> Report {
+    pub(super) fn report(
+        &self,
+        snapshot: &Snapshot,
+        readers: usize,
+        consumers: &Consumers,
+        now: Instant,
+    ) -> Report {
+        let [balancers, webhooks] =
+            [Kind::Balancer, Kind::Webhook].map(|kind| consumers.count(kind));
         let measured = self.lock().clone();
         let counters = measured.counters.iter().map(|(name, count)| ((*name).to_owned(), *count));
         let updates = measured.task_updates.iter().map(|(state, count)| {
@@ -182,6 +192,8 @@ impl Metrics {
             counters: counters.chain(updates).collect(),
             gauges: vec![
                 ("marathon.apps.active.gauge", snapshot.apps.len() as u64),
+                ("marathon.balancers.active.gauge", balancers.0 as u64),
+                ("marathon.balancers.failing.gauge", balancers.1 as u64),
                 ("marathon.deployments.active.gauge", snapshot.deployments.len() as u64),
                 ("marathon.groups.active.gauge", groups as u64),
                 ("marathon.http.event-streams.active.gauge", readers as u64),
@@ -193,6 +205,8 @@ impl Metrics {
                 ("marathon.instances.staged.gauge", counts().map(|it| u64::from(it.staged)).sum()),
                 ("marathon.leadership.duration.gauge.seconds", since(measured.elected)),
                 ("marathon.uptime.gauge.seconds", since(measured.started)),
+                ("marathon.webhooks.active.gauge", webhooks.0 as u64),
+                ("marathon.webhooks.failing.gauge", webhooks.1 as u64),
             ],
             meters: meters.collect(),
             timers: timers.collect(),

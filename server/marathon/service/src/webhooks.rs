@@ -17,6 +17,7 @@ use marathon_core::Snapshot;
 use marathon_core::document::Collection;
 use tokio::sync::{mpsc, watch};
 use tracing::error;
+use web::consumers::Consumers;
 
 pub use self::callback_url::CallbackUrl;
 use self::delivery::{Courier, Queue};
@@ -35,11 +36,14 @@ pub struct WebhookConfig {
     pub fixed: Vec<CallbackUrl>,
     /// `--http_event_request_timeout`.
     pub timeout: Duration,
+    /// The list in which each URL has its state.
+    pub consumers: Consumers,
 }
 
 impl Default for WebhookConfig {
     fn default() -> Self {
-        Self { allows_subscriptions: false, fixed: Vec::new(), timeout: Duration::from_secs(10) }
+        let (timeout, consumers) = (Duration::from_secs(10), Consumers::default());
+        Self { allows_subscriptions: false, fixed: Vec::new(), timeout, consumers }
     }
 }
 
@@ -78,7 +82,7 @@ async fn courier(config: &MarathonConfig, lease: Lease) -> Option<Courier> {
     let client =
         client.inspect_err(|error| error!("cannot post events to webhooks: {error}")).ok()?;
     let form = Form { is_light: false, has_old_apps: config.core.old_app_form };
-    Some(Courier { client, form, lease })
+    Some(Courier { client, form, lease, consumers: config.webhooks.consumers.clone() })
 }
 
 async fn distribute(
@@ -96,7 +100,9 @@ async fn distribute(
         if stored.has_changed().unwrap_or(false) {
             let snapshot = Arc::clone(&stored.borrow_and_update());
             let urls = config.urls(&snapshot);
-            queues.retain(|url, _| urls.contains(url));
+            for (url, _) in queues.extract_if(.., |url, _| !urls.contains(url)) {
+                courier.consumers.forget(wire::consumers::Kind::Webhook, &url.name());
+            }
             for url in urls {
                 queues.entry(url).or_insert_with_key(|url| courier.start(url, QUEUE));
             }

@@ -30,6 +30,8 @@ pub struct MasterConfig {
     pub cluster_secret: Option<Arc<ClusterSecret>>,
     /// The user accounts. The master tells its agents whether any exist.
     pub accounts: Option<Accounts>,
+    /// For the metrics of the name servers.
+    pub consumers: web::consumers::Consumers,
     /// The settings of the master's core that come from flags. Within these settings, `MasterInfo` and the epoch are
     /// replaced each time this master becomes the leader.
     pub core: master_core::Config,
@@ -47,6 +49,7 @@ impl MasterConfig {
             build,
             cluster_secret: None,
             accounts: None,
+            consumers: web::consumers::Consumers::default(),
             core: master_core::Config::new(MasterInfo::default(), Epoch::default()),
         }
     }

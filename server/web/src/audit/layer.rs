@@ -51,7 +51,8 @@ fn wanted(method: &Method, uri: &Uri) -> AuditMode {
             AuditMode::Never
         };
     }
-    let is_report = *method == Method::PUT && path.starts_with(BALANCERS_PATH);
+    let is_report = *method == Method::PUT
+        && [BALANCERS_PATH, wire::consumers::PATH].iter().any(|it| path.starts_with(it));
     if is_report || [CHECK_PATH, "/ui/api/v1/app/review"].contains(&path) {
         return AuditMode::Never;
     }

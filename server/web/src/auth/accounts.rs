@@ -193,8 +193,8 @@ impl Accounts {
         let writing = timeout(STORE_TIMEOUT, Arc::clone(&self.0.writing).lock_owned()).await;
         let writing =
             writing.map_err(|_| unavailable("an earlier change is still pending; try again"))?;
-        let fence =
-            self.fence(election).ok_or_else(|| unavailable("there is no leader; try again"))?;
+        let fence = own_fence(&self.0.session, election)
+            .ok_or_else(|| unavailable("there is no leader; try again"))?;
         let records = load(&self.0.session);
         let writes = plan(&records)?;
         if writes.is_empty() {
@@ -215,12 +215,13 @@ impl Accounts {
             }
         }
     }
+}
 
-    fn fence(&self, election: Election) -> Option<Fence> {
-        let leader = self.0.session.election(election).borrow().clone()?;
-        let session = leader.session.filter(|id| *id == self.0.session.id())?;
-        Some(Fence { session, node: leader.node, epoch: leader.epoch })
-    }
+/// The fence for writes of this process, if it leads `election`.
+pub(crate) fn own_fence(session: &Session, election: Election) -> Option<Fence> {
+    let leader = session.election(election).borrow().clone()?;
+    let session = leader.session.filter(|id| *id == session.id())?;
+    Some(Fence { session, node: leader.node, epoch: leader.epoch })
 }
 
 fn load(session: &Session) -> Arc<Records> {

@@ -207,6 +207,11 @@ pub(crate) async fn identify(
     };
     audit::admitted(&identity);
     let caller = Caller { identity, acls: gate.rules.acls.clone() };
+    if !matches!(realm, Realm::Public)
+        && let Err(forbidden) = caller.check_balancer(&head.method, head.uri.path())
+    {
+        return ApiError::from(forbidden).into_response();
+    }
     if realm == Realm::Administration
         && let Err(forbidden) = caller.check_administrator(gate.has_accounts())
     {

@@ -53,6 +53,8 @@ pub enum Forbidden {
         "browsers must use POST to change the log level, because any site can make them send a GET"
     )]
     ToggleFromPage,
+    #[error("`{0}` is a balancer, and may only do what `ekiden lb` and `ekiden dns` need")]
+    OnlyABalancer(String),
 }
 
 impl Caller {
@@ -126,7 +128,9 @@ impl Caller {
 
     /// Whether the caller may see an app, or a group with everything in it.
     pub fn may_see(&self, id: &PathId) -> bool {
-        self.role().is_none_or(|role| *role == Role::Viewer || role.may_deploy(id.as_str()))
+        self.role().is_none_or(|role| {
+            matches!(role, Role::Viewer | Role::Balancer) || role.may_deploy(id.as_str())
+        })
     }
 
     fn applicable_acls(&self) -> Option<&Acls> {

@@ -47,7 +47,7 @@ impl Master {
             Body::from_stream(futures_util::stream::pending::<Result<Bytes, Infallible>>())
         };
         let gate = Arc::new(Gate { rules, source: Source::Replica(accounts.clone()) });
-        let router = user_routes(accounts.clone(), election)
+        let router = user_routes(accounts.clone(), election, node.cluster())
             .merge(session_routes(accounts.clone(), election))
             .route("/events", get(endless))
             .fallback(|| async {})

@@ -6,10 +6,11 @@ use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post, put};
 use axum::{Extension, Json, Router};
-use coordination::Election;
+use coordination::{Cluster, Election};
 use http::request::Parts;
 use http::{StatusCode, Uri};
 use model::PathId;
+use model::formats::{self, Format};
 use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 
@@ -85,7 +86,7 @@ pub struct NewToken {
 type Done = Result<(StatusCode, Stored), ApiError>;
 
 /// Requests to these routes must be forwarded to the leader of `election`.
-pub fn routes(accounts: Accounts, election: Election) -> Router {
+pub fn routes(accounts: Accounts, election: Election, cluster: Cluster) -> Router {
     Router::new()
         .route(PATH, get(list).post(add))
         .route(&format!("{PATH}/{{name}}"), get(show).delete(remove))
@@ -93,6 +94,7 @@ pub fn routes(accounts: Accounts, election: Election) -> Router {
         .route(&format!("{PATH}/{{name}}/password"), put(set_password))
         .route(&format!("{PATH}/{{name}}/tokens/{{label}}"), post(add_token).delete(revoke_token))
         .route_layer(from_fn(authorize))
+        .layer(Extension(cluster))
         .with_state((accounts, election))
 }
 
@@ -133,11 +135,11 @@ async fn list(State((accounts, _)): Server) -> Json<Users> {
 async fn add(
     State((accounts, election)): Server,
     Extension(caller): Extension<Caller>,
+    Extension(cluster): Extension<Cluster>,
     body: Result<Json<NewUser>, JsonRejection>,
 ) -> Done {
     let NewUser { name, password, role, groups } = body?.0;
-    let role = parse_role(&role, &groups)
-        .map_err(|message| failure(StatusCode::UNPROCESSABLE_ENTITY, message))?;
+    let role = storable_role(&role, &groups, &cluster)?;
     audit::note(Note::new("ADD_USER").with_subject(format!("{name} ({role})")));
     let hash = accounts.passwords().hash(password).await?;
     let stored =
@@ -167,11 +169,23 @@ async fn change(
     accounts.change(election, checked).await
 }
 
+fn storable_role(role: &str, groups: &[String], cluster: &Cluster) -> Result<Role, ApiError> {
+    let role = parse_role(role, groups)
+        .map_err(|message| failure(StatusCode::UNPROCESSABLE_ENTITY, message))?;
+    if role == Role::Balancer {
+        cluster.require(Format { feature: "the role `balancer`", ..formats::OPERATION })?;
+    }
+    Ok(role)
+}
+
 fn parse_role(role: &str, groups: &[String]) -> Result<Role, String> {
     match (role, groups.len()) {
         ("viewer", 0) => Ok(Role::Viewer),
         ("operator", 0) => Ok(Role::Operator),
-        ("viewer" | "operator", _) => Err("only a deployer can be limited to groups".to_owned()),
+        ("balancer", 0) => Ok(Role::Balancer),
+        ("viewer" | "operator" | "balancer", _) => {
+            Err("only a deployer can be limited to groups".to_owned())
+        }
         ("deployer", 1..=MAX_GROUPS) => {
             let groups = groups.iter().map(|group| match PathId::parse(group) {
                 Ok(id) if group.starts_with('/') => Ok(id.as_str().to_owned()),
@@ -182,7 +196,7 @@ fn parse_role(role: &str, groups: &[String]) -> Result<Role, String> {
             Ok(Role::Deployer { groups: groups.collect::<Result<_, _>>()? })
         }
         ("deployer", _) => Err(format!("a deployer needs 1 to {MAX_GROUPS} groups, such as /shop")),
-        _ => Err(format!("`{role}` is not a role; use viewer, deployer or operator")),
+        _ => Err(format!("`{role}` is not a role; use viewer, deployer, operator or balancer")),
     }
 }
 
@@ -247,11 +261,11 @@ async fn set_role(
     State((accounts, election)): Server,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
+    Extension(cluster): Extension<Cluster>,
     body: Result<Json<NewRole>, JsonRejection>,
 ) -> Done {
     let NewRole { role, groups } = body?.0;
-    let role = parse_role(&role, &groups)
-        .map_err(|message| failure(StatusCode::UNPROCESSABLE_ENTITY, message))?;
+    let role = storable_role(&role, &groups, &cluster)?;
     audit::note(Note::new("SET_ROLE").with_subject(format!("{name} ({role})")));
     let stored =
         change(&accounts, election, &caller, |records| records.set_role(&name, role)).await?;

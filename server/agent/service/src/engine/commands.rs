@@ -35,10 +35,14 @@ impl Containers {
     pub(crate) fn find_processes(&self) {
         let this = self.clone();
         self.spawn(async move {
+            let mut trouble = host::trouble::Trouble::default();
             let found = loop {
                 match this.engine.processes().await {
                     Ok(found) => break found,
-                    Err(error) => debug!("could not list this agent's commands; retrying: {error}"),
+                    Err(error) if trouble.failed(&error) => {
+                        tracing::warn!("could not list this agent's commands; retrying: {error}")
+                    }
+                    Err(_) => {}
                 }
                 tokio::time::sleep(RETRY).await;
             };

@@ -37,7 +37,8 @@ pub(super) async fn prometheus(
 async fn report(api: &Api, method: &Method) -> Result<Report, ApiError> {
     require_read_method(method)?;
     let snapshot = api.snapshot().await?;
-    Ok(api.metrics.report(&snapshot, api.backend.readers(), api.backend.now()))
+    let consumers = &api.backend.config().webhooks.consumers;
+    Ok(api.metrics.report(&snapshot, api.backend.readers(), consumers, api.backend.now()))
 }
 
 /// Records metrics for a request, timing it until the response headers are ready.

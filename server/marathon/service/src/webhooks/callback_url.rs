@@ -23,8 +23,13 @@ impl CallbackUrl {
     }
 
     /// Scheme, host and port, which are safe to log.
-    pub(super) fn origin(&self) -> String {
+    fn origin(&self) -> String {
         self.url.origin().ascii_serialization()
+    }
+
+    /// The origin, and four digits that tell it from other URLs there.
+    pub(super) fn name(&self) -> String {
+        format!("{}#{:.4}", self.origin(), net::certificate::digest(self.text.as_bytes()))
     }
 }
 

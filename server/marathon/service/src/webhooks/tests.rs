@@ -67,7 +67,12 @@ fn push(queue: &mut Queue, numbers: std::ops::Range<u32>) {
 
 fn trusting(authority: Option<reqwest::Certificate>) -> Courier {
     let client = delivery::builder(TIMEOUT).tls_certs_only(authority).build().unwrap();
-    Courier { client, form: Form::default(), lease: Lease::always() }
+    Courier {
+        client,
+        form: Form::default(),
+        lease: Lease::always(),
+        consumers: Consumers::default(),
+    }
 }
 
 #[tokio::test]
@@ -144,4 +149,28 @@ async fn https_needs_a_trusted_certificate_and_carries_the_password() {
     outcome.unwrap();
     assert_eq!(headers["authorization"], "Basic bWU6c2VjcmV0");
     assert_eq!(headers["content-type"], "application/json");
+}
+
+#[tokio::test]
+async fn a_refused_event_is_not_repeated_and_a_failing_receiver_is_listed() {
+    let ((listener, url), courier) = (listen("http://").await, trusting(None));
+    let mut queue = courier.start(&url, 8);
+    push(&mut queue, 0..6);
+    // Each request shows that the outcome of the event before it has been noted.
+    let (mut problems, name) = (Vec::new(), url.name());
+    for (number, status) in
+        [(0, 200), (1, 400), (2, 500), (2, 500), (2, 500), (3, 503), (4, 200), (5, 200)]
+    {
+        let stream = accept(&listener).await;
+        problems.push(
+            courier.consumers.problem(wire::consumers::Kind::Webhook, &name).unwrap_or_default(),
+        );
+        assert_eq!(answer(stream, status).await.1["timestamp"], number.to_string());
+    }
+    problems.dedup();
+    let returned = |status| format!("the receiver returned {status}");
+    assert_eq!(
+        problems,
+        ["", &returned("500 Internal Server Error"), &returned("503 Service Unavailable"), ""]
+    );
 }

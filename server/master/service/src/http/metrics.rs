@@ -47,6 +47,9 @@ pub(super) fn all(shared: &Shared, caller: &Caller) -> BTreeMap<String, f64> {
     metrics.insert("master/http_cache_hits".to_owned(), hits as f64);
     let subscribers = snapshot.map_or(0, |snapshot| snapshot.subscribers);
     metrics.insert("master/operator_event_stream_subscribers".to_owned(), subscribers as f64);
+    let (all, failing) = shared.config.consumers.count(wire::consumers::Kind::NameServer);
+    metrics.insert("master/name_servers".to_owned(), all as f64);
+    metrics.insert("master/name_servers_failing".to_owned(), failing as f64);
     metrics.extend(shared.meters.read());
     metrics.extend(system::metrics());
     metrics

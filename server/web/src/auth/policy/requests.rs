@@ -1,9 +1,10 @@
 //! Authorization checks for HTTP requests, shared by masters and agents.
 
 use http::header::{ORIGIN, REFERER, USER_AGENT};
-use http::{Extensions, HeaderMap, Request, StatusCode};
+use http::{Extensions, HeaderMap, Method, Request, StatusCode};
+use wire::{certificates, consumers, directory, members, routes};
 
-use super::{Action, Caller, Forbidden};
+use super::{Action, Caller, Forbidden, Role};
 use crate::operator::transport::Rejection;
 
 impl Caller {
@@ -13,6 +14,23 @@ impl Caller {
     /// the caller from the client's request.
     pub fn of(extensions: &Extensions) -> Self {
         extensions.get::<Self>().cloned().unwrap_or_default()
+    }
+
+    /// Keeps the role `balancer` to its few routes, on every port. Its token lies on the most exposed machines.
+    pub(crate) fn check_balancer(&self, method: &Method, path: &str) -> Result<(), Forbidden> {
+        let is_below =
+            |folder: &str| path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'));
+        let is_needed = path == certificates::STORE_PATH
+            || if method.is_safe() {
+                [routes::ROUTES_PATH, directory::PATH, members::PATH, "/ekiden/v1/whoami"]
+                    .contains(&path)
+            } else {
+                is_below(routes::BALANCERS_PATH) || is_below(consumers::PATH)
+            };
+        match self.name().filter(|_| self.role() == Some(&Role::Balancer) && !is_needed) {
+            Some(name) => Err(Forbidden::OnlyABalancer(name.to_owned())),
+            None => Ok(()),
+        }
     }
 
     /// Checks the `get_endpoints` ACL. `path` must be the canonical path, even if the request used an alias.

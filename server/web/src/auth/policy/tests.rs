@@ -115,3 +115,29 @@ fn no_page_can_change_the_log_level_with_a_get() {
         );
     }
 }
+
+#[test]
+fn a_balancer_may_use_only_the_routes_of_balancers_and_name_servers() {
+    let caller = Caller { identity: user(Role::Balancer), acls: None };
+    let may = |request: &&str| {
+        let (method, path) = request.split_once(' ').unwrap();
+        caller.check_balancer(&method.parse().unwrap(), path).is_ok()
+    };
+    let needed = [
+        "GET /ekiden/v1/routes",
+        "GET /ekiden/v1/directory",
+        "PUT /ekiden/v1/balancers/a",
+        "POST /ekiden/v1/certificate_store",
+        "DELETE /ekiden/v1/consumers/balancer/a",
+    ];
+    let others = [
+        "GET /v2/apps",
+        "GET /state",
+        "GET /files/read",
+        "POST /ekiden/v1/members",
+        "GET /ekiden/v1/consumers",
+        "POST /ekiden/v1/users/a/tokens/b",
+        "GET /ui/",
+    ];
+    assert!(needed.iter().all(may) && !others.iter().any(may));
+}

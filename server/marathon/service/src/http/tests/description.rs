@@ -25,10 +25,13 @@ pub(super) async fn routes() -> Router {
     routes
 }
 
-/// The OpenAPI document. `whoami` is left out, because the separate accounts router serves it.
+/// The OpenAPI document. The paths that separate routers serve are left out.
 pub(super) async fn document() -> Value {
     let mut document = get(&TestMarathon::standby(), "/ekiden/v1/openapi.json").await.json();
-    document["paths"].as_object_mut().unwrap().retain(|path, _| path != "/ekiden/v1/whoami");
+    document["paths"]
+        .as_object_mut()
+        .unwrap()
+        .retain(|path, _| path != "/ekiden/v1/whoami" && !path.starts_with(wire::consumers::PATH));
     document
 }
 

@@ -14,12 +14,15 @@ async fn offering() -> (TestService, String, (Agent, Events)) {
     (cluster, stream, (agent, events))
 }
 
+/// How many metrics Mesos does not have.
+const OWN_METRICS: usize = 2;
+
 #[tokio::test]
 async fn a_follower_has_all_fixed_metrics_but_the_four_timers() {
     let metrics = follower().get_json("/metrics/snapshot").await;
     let mut names: Vec<_> = metrics.as_object().unwrap().keys().collect();
     names.sort();
-    assert_eq!(names.len(), 129 - 4, "{metrics:#}");
+    assert_eq!(names.len(), 129 - 4 + OWN_METRICS, "{metrics:#}");
     assert_golden("metric-names.json", JSON, names.into_iter().map(|name| json!(name)).collect());
 }
 

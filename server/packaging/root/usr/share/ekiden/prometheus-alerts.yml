@@ -104,3 +104,36 @@ groups:
           severity: warning
         annotations:
           summary: Agent {{ $labels.instance }} fails to start containers. Check Docker and the images.
+  - name: ekiden-consumers
+    rules:
+      - alert: EkidenBalancerFailing
+        expr: max(marathon_balancers_failing_gauge) > 0 or ekiden_lb_healthy == 0 or ekiden_lb_masters_reachable == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A load balancer does not follow the apps. `ekiden consumers list` and its log say why.
+      - alert: EkidenNameServerFailing
+        expr: max(mesos_master_name_servers_failing) > 0 or ekiden_dns_healthy == 0 or ekiden_dns_masters_reachable == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A name server gets no updates, or a resolver fails. `ekiden consumers list` and its log say why.
+      - alert: EkidenWebhookFailing
+        expr: max(marathon_webhooks_failing_gauge) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A webhook misses events. `ekiden consumers list` says why.
+  - name: ekiden-targets
+    rules:
+      # With accounts, an agent that is cut off from the masters cannot check the scraper's token, so it has no metrics.
+      - alert: EkidenTargetDown
+        expr: up{job=~"ekiden.*"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Prometheus gets no metrics from {{ $labels.instance }}. It is down or cut off from the masters.
