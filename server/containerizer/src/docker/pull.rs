@@ -19,7 +19,8 @@ use crate::{Error, Pull, PullOutcome};
 impl Docker {
     pub(super) async fn pull_image(&self, pull: &Pull<'_>) -> Result<PullOutcome, Error> {
         let image = pull.image;
-        if !pull.force && self.has_image(image).await? {
+        let local = self.platform_of(image).await?;
+        if !pull.force && local.as_ref().is_some_and(|local| fits(local, pull.platform)) {
             return Ok(PullOutcome::Nothing);
         }
         tracing::info!(image, "pulling image `{image}`");
@@ -31,6 +32,8 @@ impl Docker {
             (Err(Error::Pull { image, message }), Some(note)) => {
                 Err(Error::Pull { image, message: format!("{message} ({note})") })
             }
+            // Podman does not say that it has downloaded an image.
+            (Ok(_), _) if local.is_none() => Ok(PullOutcome::Image),
             (pulled, _) => pulled,
         }
     }
@@ -67,7 +70,8 @@ impl Docker {
         pulled
     }
 
-    async fn has_image(&self, image: &str) -> Result<bool, Error> {
+    /// The system, architecture and variant of an image; `None` if the engine does not have it.
+    async fn platform_of(&self, image: &str) -> Result<Option<[String; 3]>, Error> {
         let operation = format!("look up image `{image}`");
         let (name, tag) = with_tag(image);
         let reference = tag.map_or_else(|| name.to_owned(), |tag| format!("{name}:{tag}"));
@@ -77,11 +81,27 @@ impl Docker {
             })
             .await;
         match found {
-            Ok(_) => Ok(true),
-            Err(Error::Refused { status: 404, .. }) => Ok(false),
+            Ok(found) => Ok(Some(
+                [found.os, found.architecture, found.variant].map(Option::unwrap_or_default),
+            )),
+            Err(Error::Refused { status: 404, .. }) => Ok(None),
             Err(other) => Err(as_pull(image, other)),
         }
     }
+}
+
+/// Whether an image serves for `wanted`, such as `linux/arm/v7`. Parts that the engine does not name fit anything.
+fn fits(local: &[String; 3], wanted: Option<&str>) -> bool {
+    let wanted = wanted
+        .unwrap_or_default()
+        .to_ascii_lowercase()
+        .replace("x86_64", "amd64")
+        .replace("aarch64", "arm64");
+    let skipped = usize::from(!wanted.contains('/') && wanted != local[0]);
+    local[skipped..]
+        .iter()
+        .zip(wanted.split('/'))
+        .all(|(has, wants)| has.is_empty() || wants.is_empty() || has == wants)
 }
 
 /// Reads the progress of a pull until it has finished.
@@ -170,5 +190,16 @@ mod tests {
     #[test]
     fn a_digest_is_left_alone() {
         assert_eq!(with_tag("nginx@sha256:00"), ("nginx@sha256:00", None));
+    }
+
+    #[test]
+    fn an_image_for_another_platform_does_not_count() {
+        let fits = |wanted| super::fits(&["linux", "amd64", ""].map(str::to_owned), wanted);
+        assert!(
+            [None, Some("linux"), Some("amd64"), Some("linux/x86_64"), Some("linux/amd64/v2")]
+                .into_iter()
+                .all(fits)
+        );
+        assert!(![Some("linux/arm64"), Some("arm64"), Some("windows/amd64")].into_iter().any(fits));
     }
 }
