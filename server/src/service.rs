@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use anyhow::Context as _;
 use host::cluster_secret::ClusterSecret;
 use host::log::LogConfig;
 use net::tls::Role;
@@ -60,8 +61,20 @@ impl Service {
         }
     }
 
+    fn close_work_dir(&self) -> anyhow::Result<()> {
+        let folder = match self {
+            Self::Master(read) => &read.flags.mesos.work_dir,
+            Self::Marathon(read) => &read.flags.process.work_dir,
+            Self::Agent(_) | Self::Dns(_) | Self::Lb(_) | Self::Local(_) => return Ok(()),
+        };
+        host::private::by_default();
+        host::private::master_folder(folder)
+            .with_context(|| format!("cannot use {} as --work_dir", folder.display()))
+    }
+
     pub(crate) async fn run(self) -> anyhow::Result<()> {
         self.open_secrets().await?;
+        self.close_work_dir()?;
         match self {
             Self::Master(read) => Box::pin(nodes::master(read.logged())).await,
             Self::Agent(read) => nodes::agent(read.logged()).await,

@@ -58,6 +58,18 @@ pub async fn find(name: &str) -> io::Result<Option<Account>> {
     Ok(Some(Account { user, group, groups: all }))
 }
 
+/// Finds the id of a group by name or number.
+///
+/// # Errors
+/// When the look-up fails or takes too long.
+pub async fn group(name: &str) -> io::Result<Option<u32>> {
+    if let Ok(number) = name.parse() {
+        return Ok(Some(number));
+    }
+    let entry = run_lookup("getent", &["group", "--", name]).await?;
+    Ok(entry.and_then(|line| line.split(':').nth(2)?.parse().ok()))
+}
+
 /// Whether the password file `users` lists the name.
 pub(crate) fn is_local(users: &str, name: &str) -> bool {
     users.lines().any(|line| line.split(':').next() == Some(name))

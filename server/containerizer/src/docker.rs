@@ -68,6 +68,8 @@ pub struct DockerConfig {
     pub stdout_limit: Option<OutputLimit>,
     /// How large `stderr` in a sandbox may grow; unlimited if absent.
     pub stderr_limit: Option<OutputLimit>,
+    /// How many bytes the engine's own log of a container may have; unlimited if absent.
+    pub log_limit: Option<u64>,
 }
 
 impl Default for DockerConfig {
@@ -81,6 +83,7 @@ impl Default for DockerConfig {
             credentials: CredentialFiles::default(),
             stdout_limit: None,
             stderr_limit: None,
+            log_limit: None,
         }
     }
 }

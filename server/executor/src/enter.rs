@@ -173,8 +173,12 @@ fn streams(sandbox: &Path, account: Option<&Account>) -> Result<[File; 2], Strin
     let streams = [open("stdout")?, open("stderr")?];
     if let Some(account) = account.filter(|account| account.user != geteuid().as_raw()) {
         let (user, group) = (Uid::from_raw(account.user), Gid::from_raw(account.group));
+        // If the agent has given a group access to the sandbox, that group stays.
+        let has_readers =
+            rustix::fs::stat(sandbox).is_ok_and(|found| found.st_mode & 0o777 == 0o750);
         for path in [sandbox.to_owned(), sandbox.join("stdout"), sandbox.join("stderr")] {
-            chownat(CWD, &path, Some(user), Some(group), AtFlags::SYMLINK_NOFOLLOW)
+            let group = (!has_readers || path != sandbox).then_some(group);
+            chownat(CWD, &path, Some(user), group, AtFlags::SYMLINK_NOFOLLOW)
                 .map_err(|error| failed(&path, &error))?;
         }
     }

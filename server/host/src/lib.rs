@@ -10,6 +10,7 @@ pub mod durable;
 pub mod duration;
 pub mod file_lock;
 pub mod log;
+pub mod private;
 pub mod readiness;
 pub mod settings_file;
 pub mod shutdown;

@@ -1,5 +1,6 @@
 //! Talks to HAProxy's master and workers through the sockets in the work directory.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File};
 use std::os::fd::AsRawFd as _;
@@ -30,28 +31,33 @@ pub(super) struct Control(Arc<File>);
 pub(super) struct Processes {
     /// Number of reloads, including failed ones.
     pub(super) reloads: u64,
-    /// Number of reloads that have failed in a row.
-    pub(super) failed: u64,
     pub(super) current: u32,
     pub(super) old: Vec<u32>,
 }
 
 impl Processes {
-    /// Reads the answer to `show proc`; `None` while there is no current worker.
+    /// Reads the answer to `show proc`; `None` while there is no worker.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let (mut reloads, mut current, mut old, mut is_old) = (None, None, Vec::new(), false);
         for line in text.lines() {
             match line.split_whitespace().collect::<Vec<_>>()[..] {
                 ["#", "old", ..] => is_old = true,
                 [_, "master", count, ..] => reloads = count.parse().ok(),
-                [pid, "worker", ..] if is_old => old.push(pid.parse().ok()?),
+                [pid, "worker", age, ..] if is_old => {
+                    old.push((age.parse::<u64>().ok()?, pid.parse().ok()?))
+                }
                 [pid, "worker", ..] => current = pid.parse().ok(),
                 _ => {}
             }
         }
-        let failed =
-            text.split_once("[failed: ").and_then(|(_, rest)| rest.split_once(']')?.0.parse().ok());
-        Some(Self { reloads: reloads?, failed: failed.unwrap_or(0), current: current?, old })
+        // After a failed reload, newer versions list even the worker that still serves as an old one.
+        old.sort_by_key(|(age, _)| Reverse(*age));
+        let current = current.or_else(|| Some(old.pop()?.1))?;
+        Some(Self {
+            reloads: reloads?,
+            current,
+            old: old.into_iter().map(|(_, pid)| pid).collect(),
+        })
     }
 
     pub(super) fn workers(self) -> impl Iterator<Item = u32> {
@@ -65,6 +71,7 @@ impl Processes {
 impl Control {
     /// Creates and locks the work directory.
     pub(super) fn open(folder: &Path) -> Result<Self> {
+        // In a folder that exists already, each file protects itself.
         let created = DirBuilder::new().recursive(true).mode(0o700).create(folder);
         let file = created.and_then(|()| File::open(folder)).with_context(|| {
             format!("cannot open {}; choose another `--work_dir`", folder.display())

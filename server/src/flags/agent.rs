@@ -69,6 +69,8 @@ flags! {
         access_control_allow_origin: List<AllowedOrigin> = "";
         /// Directory for the sandboxes and the agent's journal.
         work_dir: PathBuf = "/var/lib/ekiden/agent";
+/// Group that may read all sandboxes, such as that of a log shipper. Otherwise only a task and the agent can.
+sandbox_group: Option<String>;
         /// Resources to offer. Takes text such as `cpus:4;cpus(web):2;mem:8192;ports:[31000-32000]`, a JSON array of
         /// resources, or the path of a file that contains such an array. Resources that are not listed are detected.
         resources: WithText<Resources> = "";
@@ -138,6 +140,9 @@ flags! {
         container_logger_max_stdout_size: FlagBytes = "0B";
         /// Size at which `stderr` in the sandbox of a Docker container is rotated to `stderr.1`; 0B means no limit.
         container_logger_max_stderr_size: FlagBytes = "0B";
+/// Size limit of the Docker Engine's own log of a container, unless the task sets `max-size`; 0B means no limit.
+/// With a limit, what a container writes while the agent is down does not reach its sandbox.
+docker_log_max_size: FlagBytes = "0B";
         /// Number of rotated files to keep for each of `stdout` and `stderr`.
         container_logger_rotate: u32 = "9";
         /// Time between stopping a container and killing it, unless its task sets its own grace period.

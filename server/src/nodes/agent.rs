@@ -41,6 +41,16 @@ async fn agent_secret(flags: &AgentFlags) -> anyhow::Result<Option<Arc<ClusterSe
     Ok(None)
 }
 
+async fn sandbox_group(flags: &AgentFlags) -> anyhow::Result<Option<u32>> {
+    let Some(name) = &flags.sandbox_group else { return Ok(None) };
+    let found = containerizer::account::group(name).await?;
+    anyhow::ensure!(
+        found.is_some(),
+        "--sandbox_group: this machine has no group `{name}`; create it with `groupadd`"
+    );
+    Ok(found)
+}
+
 /// Files in which the agent finds registry credentials.
 fn credentials(flags: &AgentFlags) -> CredentialFiles {
     let given = flags.docker_config.as_ref().map(|config| config.value.0.clone());
@@ -84,6 +94,7 @@ fn agent_config(
     flags: &AgentFlags,
     address: &Address,
     cluster_secret: Option<Arc<ClusterSecret>>,
+    sandbox_group: Option<u32>,
 ) -> AgentConfig {
     AgentConfig {
         ip: address.own,
@@ -123,6 +134,8 @@ fn agent_config(
         limits_cpu: flags.cgroups_enable_cfs,
         credentials: credentials(flags),
         output_limits: flags.output_limits(),
+        engine_log_limit: Some(flags.docker_log_max_size.0).filter(|bytes| *bytes > 0),
+        sandbox_group,
         remove_delay: flags.docker_remove_delay.0,
         kill_grace: flags.executor_shutdown_grace_period.0,
         docker_stop_timeout: flags.docker_stop_timeout.0,
@@ -143,7 +156,8 @@ fn agent_config(
 /// Runs an agent until it is told to stop.
 pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
     let address = agent_address(&flags)?;
-    let config = agent_config(&flags, &address, agent_secret(&flags).await?);
+    let config =
+        agent_config(&flags, &address, agent_secret(&flags).await?, sandbox_group(&flags).await?);
     let address = SocketAddr::new(address.listen, flags.port);
     let listener = listen::bind(address).await?;
     let process = Process::new(flags.follow_stdin);

@@ -62,6 +62,10 @@ pub struct AgentConfig {
     pub credentials: CredentialFiles,
     /// Size limits of `stdout` and `stderr` in a sandbox.
     pub output_limits: [Option<OutputLimit>; 2],
+    /// Size limit of the engine's own log of a container.
+    pub engine_log_limit: Option<u64>,
+    /// The id of the group that may read all sandboxes.
+    pub sandbox_group: Option<u32>,
     /// How long an exited container is kept in the engine.
     pub remove_delay: Duration,
     /// The executor shutdown grace period.

@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use agent_core::container::Exit;
+use agent_core::container::Kind;
 use agent_core::{Command, Launch, LaunchFailure, TaskKey, Watched};
 use containerizer::{Containerizer as _, Engines, Error, Fetcher, Pull, PullOutcome};
 use futures_util::future::BoxFuture;
@@ -28,6 +29,7 @@ use self::fetching::FetchJob;
 pub(super) use self::secret_files::SecretFolder;
 use super::activity::Activity;
 use super::images::Images;
+use super::sandbox_access::SandboxAccess;
 use super::work_dir;
 
 /// Maximum number of concurrent container starts. The engine only handles a few at a time anyway.
@@ -63,6 +65,7 @@ pub(super) struct Containers {
     images: Option<Images>,
     activity: Activity,
     secrets: SecretFolder,
+    access: SandboxAccess,
     inbox: mpsc::Sender<Command>,
     starts: Arc<Semaphore>,
     process_starts: Arc<Semaphore>,
@@ -83,6 +86,8 @@ pub(super) struct LaunchServices {
     pub(super) activity: Activity,
     /// Holds the files of secret volumes.
     pub(super) secrets: SecretFolder,
+    /// Keeps other users out of the sandboxes.
+    pub(super) access: SandboxAccess,
 }
 
 impl Containers {
@@ -99,6 +104,7 @@ impl Containers {
             activity: services.activity,
             images: services.images,
             secrets: services.secrets,
+            access: services.access,
             inbox,
             starts: Arc::new(Semaphore::new(MAX_CONCURRENT_STARTS)),
             process_starts: Arc::new(Semaphore::new(MAX_CONCURRENT_PROCESS_STARTS)),
@@ -289,6 +295,7 @@ impl Containers {
     ) -> Result<agent_core::container::Inspection, LaunchFailure> {
         let spec = &launch.spec;
         create_sandbox(&spec.sandbox, spec.sandbox_owner.as_deref()).await?;
+        protect(self.access, &spec.sandbox, Kind::Docker).await?;
         // Fetch the files before pulling the image, because they may include the registry's credentials.
         let fetching = FetchJob {
             task: &launch.task,
@@ -478,6 +485,15 @@ async fn create_sandbox(sandbox: &str, owner: Option<&str>) -> Result<(), Launch
         owner.map_or(Ok(()), |owner| work_dir::chown_sandbox(sandbox, owner))
     });
     created.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))
+}
+
+async fn protect(access: SandboxAccess, sandbox: &str, kind: Kind) -> Result<(), LaunchFailure> {
+    let path = Path::new(sandbox).to_owned();
+    let protected = tokio::task::spawn_blocking(move || access.protect(&path, kind)).await;
+    let failed = |error| {
+        LaunchFailure::Failed(format!("could not set the permissions of `{sandbox}`: {error}"))
+    };
+    protected.unwrap_or_else(|error| Err(error.into())).map_err(failed)
 }
 
 /// Retries `call` until the container engine responds. An error response from the engine also ends the retries.

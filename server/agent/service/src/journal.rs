@@ -93,7 +93,7 @@ impl Journal {
         let (owned_path, bytes) = (path.to_owned(), format::encode_file(records));
         let length = bytes.len() as u64;
         let file = blocking(path, "write", move || {
-            let replaced = durable::replace(&owned_path, &bytes, durable::SHARED);
+            let replaced = durable::replace(&owned_path, &bytes, durable::PRIVATE);
             replaced.map(Arc::new).map_err(failed("write", &owned_path))
         })
         .await?;

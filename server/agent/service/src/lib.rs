@@ -19,6 +19,7 @@ mod link;
 mod machine;
 mod prober;
 mod reconfiguration;
+mod sandbox_access;
 mod sandboxes;
 mod work_dir;
 
@@ -153,11 +154,14 @@ async fn recover_and_start(
         tracker.spawn(until_stopped(async move { images.collect(gc).await }, stop.clone()));
     }
     let secrets = engine::SecretFolder::open(work_dir.path(), &core.snapshot());
+    let access = sandbox_access::SandboxAccess { readers: config.sandbox_group };
+    access.protect_all(work_dir.path(), &core.snapshot());
     let services = LaunchServices {
         fetcher: Arc::clone(&fetcher),
         images,
         activity: activity.clone(),
         secrets,
+        access,
     };
     let containers = Containers::new(engines, services, inbox, tracker.clone(), stop.clone());
     let label = ("ekiden.agent-dir", work_dir.identity().to_owned());
@@ -287,6 +291,7 @@ fn engines(
                 call_timeout: config.engine_timeout,
                 cgroup: Some(format!("agent-{}", work_dir.identity())),
                 credentials: config.credentials.clone(),
+                log_limit: config.engine_log_limit,
                 stdout_limit: config.output_limits[0],
                 stderr_limit: config.output_limits[1],
                 ..DockerConfig::default()

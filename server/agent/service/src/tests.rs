@@ -10,6 +10,7 @@ mod many_tasks;
 mod master;
 mod permissions;
 mod registration;
+mod sandbox_access;
 mod sandbox_gc;
 pub(super) mod small_disk;
 mod usage;
@@ -103,6 +104,8 @@ fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
         login: Default::default(),
         callers: web::auth::MasterCheck::new(folder.path()),
         output_limits: [None; 2],
+        engine_log_limit: None,
+        sandbox_group: None,
         remove_delay: Duration::from_secs(6 * 3_600),
         kill_grace: Duration::from_secs(5),
         docker_stop_timeout: Duration::ZERO,

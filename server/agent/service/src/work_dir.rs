@@ -111,7 +111,13 @@ impl WorkDir {
     /// Creates the work directory if it does not exist, and locks it.
     pub(crate) fn open(config: &AgentConfig) -> Result<Self, Error> {
         let meta = config.work_dir.join("meta");
+        let protect = || {
+            host::private::agent_folder(&config.work_dir)
+                .map_err(failed("create", &config.work_dir))
+        };
+        protect()?;
         fs::create_dir_all(meta.join("slaves")).map_err(failed("create", &meta))?;
+        protect()?;
         let path = fs::canonicalize(&config.work_dir).map_err(failed("find", &config.work_dir))?;
         let meta = path.join("meta");
         let lock = File::create(meta.join("lock")).map_err(failed("open", &meta.join("lock")))?;
@@ -320,7 +326,7 @@ pub(super) fn make_folder(folder: &Path) -> Result<(), Error> {
 }
 
 pub(super) fn write_synced(path: &Path, content: &[u8]) -> Result<(), Error> {
-    durable::replace(path, content, durable::SHARED).map(drop).map_err(failed("write", path))
+    durable::replace(path, content, durable::PRIVATE).map(drop).map_err(failed("write", path))
 }
 
 fn failed(operation: &'static str, path: &Path) -> impl FnOnce(std::io::Error) -> Error {

@@ -91,7 +91,7 @@ fn container(
     let options = &spec.options;
     let published = spec.ports.iter().map(|port| key(port.container_port, port.protocol.name()));
     let environment = spec.environment.iter().map(|(name, value)| format!("{name}={value}"));
-    let log_config = super::log::config(options, &facts.log_driver);
+    let log_config = super::log::config(options, &facts.log_driver, facts.log_limit);
     ContainerCreateBody {
         image: Some(spec.image.clone()),
         hostname: spec.hostname.clone(),
@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     fn body(spec: &ContainerSpec) -> ContainerCreateBody {
-        let facts = Facts { cgroup_driver: None, log_driver: String::new() };
+        let facts = Facts { log_limit: None, cgroup_driver: None, log_driver: String::new() };
         container(spec, &FileOptions::default(), &facts, None)
     }
 

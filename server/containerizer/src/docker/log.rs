@@ -5,7 +5,7 @@
 //! machine therefore find the container's output in the usual place.
 //!
 //! After a restart, the agent reads any output that it missed from the engine's log. That works only if the log is
-//! complete. So a log that is stored on this machine has no size limit, unless the task sets one. The log is removed
+//! complete. So a log that is stored on this machine has no size limit, unless the task or a flag sets one. The log is removed
 //! together with its container.
 
 use std::collections::{BTreeMap, HashMap};
@@ -40,13 +40,19 @@ pub(super) enum LogCoverage {
 }
 
 /// The log configuration for a new container on an engine whose default driver is `default`.
-pub(super) fn config(options: &EngineOptions, default: &str) -> HostConfigLogConfig {
+pub(super) fn config(
+    options: &EngineOptions,
+    default: &str,
+    limit: Option<u64>,
+) -> HostConfigLogConfig {
     let named = options.log_driver.as_deref().filter(|driver| !driver.is_empty());
     let driver = named.unwrap_or(default);
     let mut config: HashMap<_, _> = options.log_options.clone().into_iter().collect();
     if [BINARY_DRIVER, TEXT_DRIVER].contains(&driver) {
         // Override any engine-wide `max-size` default, which would drop the container's oldest output.
-        config.entry("max-size".to_owned()).or_insert_with(|| NO_LIMIT.to_owned());
+        config.entry("max-size".to_owned()).or_insert_with(|| {
+            limit.map_or_else(|| NO_LIMIT.to_owned(), |bytes| bytes.to_string())
+        });
     }
     let typ = Some(driver.to_owned()).filter(|driver| !driver.is_empty());
     HostConfigLogConfig { typ, config: (!config.is_empty()).then_some(config) }
@@ -98,7 +104,7 @@ mod tests {
             log_options: pairs.collect(),
             ..EngineOptions::default()
         };
-        let log_config = config(&options, "journald");
+        let log_config = config(&options, "journald", None);
         let (driver, options) = (log_config.typ.unwrap(), log_config.config.unwrap_or_default());
         let kept = kept(&driver, &options.into_iter().collect());
         (driver, kept)
@@ -129,5 +135,18 @@ mod tests {
         assert_eq!(of("日".repeat(6_000).as_bytes()), 6);
         assert_eq!(of(b"line\n\xe6\x97"), 0, "the rest of the character comes later");
         assert_eq!(of(b"\xff"), 2);
+    }
+
+    #[test]
+    fn the_agents_limit_applies_unless_the_task_has_its_own() {
+        let size = |options| {
+            config(&options, "json-file", Some(4_096)).config.unwrap().remove("max-size").unwrap()
+        };
+        let log_options = [("max-size".to_owned(), "1m".to_owned())].into_iter().collect();
+        assert_eq!(
+            [EngineOptions::default(), EngineOptions { log_options, ..EngineOptions::default() }]
+                .map(size),
+            ["4096", "1m"]
+        );
     }
 }

@@ -27,6 +27,8 @@ const START_TIME_PER_PORT: Duration = Duration::from_secs(2);
 /// Cached engine settings. They are queried again only if the engine may have been replaced.
 #[derive(Debug, Clone)]
 pub(super) struct Facts {
+    /// From the configuration.
+    pub(super) log_limit: Option<u64>,
     pub(super) cgroup_driver: Option<SystemInfoCgroupDriverEnum>,
     /// The log driver of containers that do not choose one.
     pub(super) log_driver: String,
@@ -101,6 +103,7 @@ impl Docker {
             let operation = "report its cgroup driver and log driver";
             let info = self.call(operation, limit, async |client| client.info().await).await?;
             Ok(Facts {
+                log_limit: self.config.log_limit,
                 cgroup_driver: info.cgroup_driver,
                 log_driver: info.logging_driver.unwrap_or_default(),
             })
@@ -180,7 +183,8 @@ mod tests {
         let socket = "/nonexistent/docker.sock".into();
         let docker = Docker::new(DockerConfig { socket, ..DockerConfig::default() });
         let cache_driver = |log_driver: &str| {
-            let facts = Facts { cgroup_driver: None, log_driver: log_driver.to_owned() };
+            let facts =
+                Facts { log_limit: None, cgroup_driver: None, log_driver: log_driver.to_owned() };
             docker.known_facts().set(facts).unwrap();
         };
         cache_driver("json-file");

@@ -90,6 +90,7 @@ impl Cache {
             Err(error) => return Err(error),
         }
         std::fs::create_dir_all(&folder)?;
+        std::fs::set_permissions(&folder, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
         Ok(Self {
             folder,
             capacity,

@@ -47,6 +47,7 @@ const SAMPLES: &[(&str, &str)] = &[
     ("quorum", "1"),
     ("resources", "cpus:4"),
     ("roles", "web,batch"),
+    ("sandbox_group", "adm"),
     ("ssl_ca_dir", "/nowhere"),
     ("ssl_ca_file", "/nowhere"),
     ("ssl_cert_file", "/nowhere"),

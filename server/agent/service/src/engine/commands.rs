@@ -5,7 +5,7 @@ use agent_core::container::{Inspection, ProcessSpec};
 use agent_core::{Command, Launch, LaunchFailure};
 use containerizer::Containerizer as _;
 use tokio_util::sync::CancellationToken;
-use tracing::debug;
+use tracing::warn;
 
 use super::fetching::FetchJob;
 use super::{Containers, RETRY, secret_files};
@@ -40,7 +40,7 @@ impl Containers {
                 match this.engine.processes().await {
                     Ok(found) => break found,
                     Err(error) if trouble.failed(&error) => {
-                        tracing::warn!("could not list this agent's commands; retrying: {error}")
+                        warn!("could not list this agent's commands; retrying: {error}")
                     }
                     Err(_) => {}
                 }
@@ -61,6 +61,8 @@ impl Containers {
         };
         // The executor will later make the task's user the owner of the sandbox.
         super::create_sandbox(&spec.sandbox, None).await?;
+        let protect = || super::protect(self.access, &spec.sandbox, super::Kind::Process);
+        protect().await?;
         let fetching = FetchJob {
             task: &launch.task,
             container: &launch.container,
@@ -69,6 +71,9 @@ impl Containers {
             user: spec.user.as_deref(),
         };
         self.fetch(fetching, cancel).await?;
+        if !launch.fetch.is_empty() {
+            protect().await?;
+        }
         if cancel.is_cancelled() {
             return Err(LaunchFailure::Cancelled);
         }

@@ -35,7 +35,7 @@ pub(super) fn shell_task(id: &str, script: &str) -> v1::TaskInfo {
 
 pub(super) struct World {
     pub(super) folder: TempDir,
-    master: Master,
+    pub(super) master: Master,
 }
 
 impl World {
@@ -53,7 +53,7 @@ impl World {
         (agent, connection)
     }
 
-    fn work_dir(&self) -> PathBuf {
+    pub(super) fn work_dir(&self) -> PathBuf {
         self.folder.path().join("work")
     }
 
