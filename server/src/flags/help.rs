@@ -157,7 +157,8 @@ The first of these sources that has a value wins:
 5. **The variables of those packages** in `/etc/default/mesos`, `mesos-master`, `mesos-slave`, `mesos-agent` and
    `marathon`, with their start script's `ZK`, `MASTER`, `IP`, `PORT`, `CLUSTER`, `LOGS` and `ISOLATION`. Lines may use
    `export`, quotes, earlier variables and `$(cat FILE)`. Nothing is run; a line without effect causes a warning.
-6. **`/etc/mesos/zk`**: `--zk` of a master, `--master` of an agent and of `ekiden marathon`.
+6. **`/etc/mesos/zk`**: `--zk` of a master, `--master` of an agent, `ekiden marathon` and `ekiden dns`, and
+   `--marathon` of `ekiden lb`.
 7. The default.
 
 Files can contain blank lines and comments: a `#` at the start of a line or after whitespace.

@@ -5,6 +5,7 @@ use std::io;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use host::address::ZkUrl;
 use lb::client::Client;
 use lb::{CertificateConfig, Config, Settings};
 use web::AllowedHost;
@@ -17,7 +18,7 @@ use super::{FlagSet, Group, Program, Read, Sources, Stop, TlsFlags, tls};
 pub(crate) static LB: Program = Program {
     name: "ekiden lb",
     about: "Runs a load balancer: HAProxy, configured from Marathon's apps.",
-    zk_file_sets: "",
+    zk_file_sets: "marathon",
     groups: &[Group {
         title: "the load balancer",
         variables: "EKIDEN_LB_",
@@ -31,8 +32,9 @@ pub(crate) static LB: Program = Program {
 flags! {
     /// Flags of the load balancer.
     pub(crate) struct LbFlags {
-        /// Comma-separated URLs of Marathon. Any of the masters may be listed.
-        marathon: CommaSeparated<String> = "http://127.0.0.1:8080";
+        /// Comma-separated URLs of Marathon. Any of the masters may be listed. A `zk://` URL, as in `/etc/mesos/zk`,
+/// stands for port 8080 on its hosts, and then on this machine.
+marathon: MarathonUrls = "http://127.0.0.1:8080";
         /// Comma-separated list of groups. An app is served if its `HAPROXY_GROUP` label names one of them; `*` serves
         /// all apps.
         group: CommaSeparated<String> = "external";
@@ -76,6 +78,26 @@ trusted_proxies: CommaSeparated<String> = "";
         credentials_file: Option<PathBuf> => guard();
         /// Stops when standard input closes.
         follow_stdin: bool = "false" => hidden();
+    }
+}
+
+/// Value of `--marathon`.
+#[derive(Debug, Clone)]
+pub(crate) struct MarathonUrls(pub(crate) Vec<String>);
+
+impl FlagValue for MarathonUrls {
+    fn parse(text: &str) -> Result<Self, String> {
+        if !text.starts_with("zk://") {
+            return CommaSeparated::parse(text).map(|urls| Self(urls.0));
+        }
+        let url = ZkUrl::parse(text)?;
+        let hosts =
+            url.on_port(8080).map(|server| server.to_string()).chain(["127.0.0.1:8080".to_owned()]);
+        Ok(Self(hosts.map(|host| format!("http://{host}")).collect()))
+    }
+
+    fn shown(&self) -> String {
+        self.0.join(",")
     }
 }
 
@@ -186,7 +208,7 @@ mod tests {
         let flags = lb(&sources).unwrap().flags;
         assert_eq!(flags.group.0, ["a", "b"]);
         assert_eq!(flags.ip.shown(), "127.0.0.2,::1");
-        sources.args.extend(["--marathon=zk://a".to_owned(), "--http_port=443".to_owned()]);
+        sources.args.extend(["--marathon=ftp://a".to_owned(), "--http_port=443".to_owned()]);
         assert!(matches!(lb(&sources), Err(Stop::Problems(problems)) if problems.len() == 2));
     }
 }

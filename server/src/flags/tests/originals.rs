@@ -103,3 +103,11 @@ fn name_servers_for_commands_cause_a_warning() {
         agent(&Start::with(&["--master=a", dns]).sources()).unwrap().warnings.try_into().unwrap();
     assert!(warning.starts_with("`mesos` in `--default_container_dns` has no effect"), "{warning}");
 }
+
+#[test]
+fn a_balancer_finds_the_masters_where_agents_do() {
+    let urls =
+        |start: Start| lb(&start.file("etc/mesos/zk", THREE).sources()).unwrap().flags.marathon.0;
+    assert_eq!(urls(Start::default())[2..], ["http://10.0.0.3:8080", "http://127.0.0.1:8080"]);
+    assert_eq!(urls(Start::with(&["--marathon=http://a:1"])), ["http://a:1"]);
+}
