@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use end2end::curl::{curl, get, send};
+use end2end::curl::{curl, get};
 use end2end::nodes::Nodes;
 use end2end::waiting::until;
 use serde_json::{Value, json};
@@ -120,8 +120,20 @@ async fn a_balancer_and_a_name_server_that_are_locked_out_say_so_and_are_missed(
     both_are(200).await?;
 
     let users = nodes.mesos("/ekiden/v1/users");
-    send("POST", &users, &json!({"name": "ann", "password": "password1", "role": "operator"}))
-        .await?;
+    let ekiden = async |line: &str| {
+        let line =
+            format!("echo password1 | {} {line} {master}", end2end::cluster::program()?.display());
+        let output = tokio::process::Command::new("sh").args(["-c", &line]).output().await?;
+        anyhow::Ok(String::from_utf8([output.stdout, output.stderr].concat())?)
+    };
+    let names = [
+        format!("balancer {}:9090", nodes.address(21)),
+        format!("name_server {}:8053", nodes.address(31)),
+    ];
+    let listed = ekiden("consumers list").await?;
+    ensure!(listed.matches(" ok ").count() == 2, "{listed}");
+    let added = ekiden("user add ann --role operator").await?;
+    ensure!(names.iter().all(|name| added.contains(name)), "{added}");
     both_are(503).await?;
     for (node, cure) in [
         ("lb", "--credentials_file"),
@@ -157,6 +169,36 @@ async fn a_balancer_and_a_name_server_that_are_locked_out_say_so_and_are_missed(
     both_are(200).await?;
     for url in [nodes.marathon("/v2/apps"), nodes.mesos("/state"), users] {
         curl(&["-H", &format!("Authorization: Bearer {token}"), &url]).await?.expect(403)?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_master_closes_its_folder_to_other_users_and_names_its_own_zookeeper() -> Result<()> {
+    let nodes = Nodes::prepare()?;
+    let (folder, url) = (nodes.work_dir("master"), format!("zk://{}:2181/mesos", nodes.address(1)));
+    for _ in ["a new folder", "that of an earlier version"] {
+        let mut master = nodes.master(&[])?;
+        shows(&nodes.marathon("/v2/info"), "/marathon_config/master", &url).await?;
+        let open = std::process::Command::new("find")
+            .arg(&folder)
+            .args(["-maxdepth", "1", "-perm", "/077"])
+            .output()?;
+        ensure!(
+            open.status.success() && open.stdout.is_empty(),
+            "{}",
+            String::from_utf8_lossy(&open.stdout)
+        );
+        master.kill().await?;
+        ensure!(
+            std::process::Command::new("chmod")
+                .args(["-R", "go+rX"])
+                .arg(folder.join("log"))
+                .arg(folder.join("identity"))
+                .status()?
+                .success()
+        );
+        fs::set_permissions(&folder, std::os::unix::fs::PermissionsExt::from_mode(0o755))?;
     }
     Ok(())
 }

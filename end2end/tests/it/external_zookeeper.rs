@@ -241,3 +241,17 @@ async fn wait_for_three_voters(daemons: &Daemons, host: u8) -> Result<()> {
     .await
     .with_context(|| daemons.log(host))
 }
+
+#[tokio::test]
+async fn a_single_master_leads_with_three_zookeepers_elsewhere_and_a_second_is_refused()
+-> Result<()> {
+    let daemons = Daemons::prepare().await?;
+    let servers = vec![daemons.apache.address(0).to_string(); 3].join(",");
+    let start = |host| {
+        daemons.start("master", host, &[&format!("--zk=zk://{servers}/mesos"), "--quorum=1"])
+    };
+    let _first = start(1)?;
+    daemons.node("/mesos", "json.info_").await?;
+    let _second = start(2)?;
+    daemons.wait_for_log(2, "--join").await
+}
