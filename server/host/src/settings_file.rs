@@ -7,7 +7,14 @@ use std::{fs, io};
 /// The text of a file, with `\n` for every line ending, and without trailing whitespace. Bytes that are not UTF-8
 /// become [`char::REPLACEMENT_CHARACTER`], which does no harm in a comment.
 pub fn read(path: &Path) -> io::Result<String> {
-    Ok(decode(&fs::read(path)?, |_| char::REPLACEMENT_CHARACTER))
+    read_with(path, |_| char::REPLACEMENT_CHARACTER)
+}
+
+fn read_with(path: &Path, foreign: fn(u8) -> char) -> io::Result<String> {
+    let text = Some(decode(&fs::read(path)?, foreign)).filter(|text| !text.contains('\0'));
+    text.ok_or_else(|| {
+        io::Error::new(io::ErrorKind::InvalidData, "it has NUL bytes; save it as UTF-8")
+    })
 }
 
 /// Like [`read`], without leading whitespace, and with the path in the error.
@@ -17,7 +24,7 @@ pub fn text(path: &Path) -> Result<String, String> {
 
 /// The text of a Java properties file, in which bytes that are not UTF-8 are Latin-1.
 pub fn properties(path: &Path) -> Result<String, String> {
-    fs::read(path).map(|bytes| decode(&bytes, char::from)).map_err(|error| unreadable(path, &error))
+    read_with(path, char::from).map_err(|error| unreadable(path, &error))
 }
 
 /// The password or token in a file. A secret may start with `#`, so only `#` and a space start a comment.

@@ -26,6 +26,9 @@ pub(super) fn read(
     let mut args = args.iter().peekable();
     while let Some(arg) = args.next() {
         let Some(body) = arg.strip_prefix("--").filter(|body| !body.is_empty()) else {
+            // A secret with a space in it arrives in two pieces.
+            let arg =
+                if parsed.last().is_some_and(|last| last.flag.is_secret) { "***" } else { arg };
             problems.push(format!("`{arg}` is not a flag; write flags as `--name=value`"));
             continue;
         };

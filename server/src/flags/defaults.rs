@@ -68,13 +68,16 @@ pub(super) fn read(
     {
         let path = root.join("etc").join(file);
         let text = settings_file::read(&path).unwrap_or_else(|error| {
-            if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) {
+            let message = format!("could not read `{}`: {error}", path.display());
+            match error.kind() {
+                ErrorKind::NotFound | ErrorKind::NotADirectory => {}
                 // systemd reads the file as root, and may start the program as another user.
-                layers.warnings.push(format!("could not read `{}`: {error}", path.display()));
+                ErrorKind::PermissionDenied => layers.warnings.push(message),
+                _ => layers.problems.push(message),
             }
             String::new()
         });
-        for Line { number, name, value } in shell_file::parse(&text, &outside) {
+        for Line { number, name, value, text: written } in shell_file::parse(&text, &outside) {
             let place = format!("line {number} of {}", path.display());
             let name = name.unwrap_or_default();
             let short = SHORT_NAMES
@@ -85,7 +88,8 @@ pub(super) fn read(
             }
             let Some(value) = value else {
                 let cure = "only a shell could evaluate it; write `NAME=VALUE`, or start the program from a script";
-                match security::is_about_security(&name) {
+                let mut words = written.split(|c: char| !c.is_ascii_alphanumeric());
+                match words.any(security::is_about_security) {
                     true => layers.problems.push(format!("{place} cannot be honoured: {cure}")),
                     false => layers.warnings.push(format!("{place} has no effect: {cure}")),
                 }

@@ -151,7 +151,7 @@ The first of these sources that has a value wins:
 2. **The environment**: `MESOS_NAME` and `MARATHON_NAME`, and the other variables that the tables list.
 3. **The same variables** in `/etc/default/ekiden-master` and `/etc/default/ekiden-agent`.
 4. **The files of the classic packages**: one file per flag in `/etc/mesos-master`, `/etc/mesos-slave`,
-   `/etc/mesos-agent` and `/etc/marathon/conf`, named like the flag.
+   `/etc/mesos-agent` (which yields to that) and `/etc/marathon/conf`, named like the flag.
    An empty file `?name` turns a switch on, `?no-name` turns it off.
    `/etc/mesos-slave/attributes` and `/etc/mesos-slave/resources` can be directories with one file per item.
 5. **The variables of those packages** in `/etc/default/mesos`, `mesos-master`, `mesos-slave`, `mesos-agent` and
@@ -174,7 +174,8 @@ A value `file:///PATH` is read from that file; flags that take JSON also accept 
 | size | a number and `B`, `KB`, `MB`, `GB` or `TB` |
 | switch | `true`, `false`, `1` or `0` |
 
-All problems are reported at once, before any port is opened, and the program exits with status 2. The log starts with
+All problems are reported at once, before any port is opened, and the program exits with status 2. A certificate or
+secret that cannot be used is found next, and gives status 1. The log starts with
 the effective values and their sources; secrets are masked. `GET /flags` shows the values while the program runs.
 
 ## The masters

@@ -76,6 +76,7 @@ impl Given {
     fn labelled(&self, is_masked: bool) -> String {
         let text = if is_masked { "***".to_owned() } else { without_password(&self.text) };
         match &self.origin {
+            Origin::File(path) if self.text.is_empty() => path.display().to_string(),
             Origin::File(path) => format!("`{text}` in {}", path.display()),
             Origin::Line { name, place } => format!("`{name}={text}` in {place}"),
             Origin::Variable(name) => format!("`{name}={text}`"),
@@ -142,19 +143,20 @@ impl Layers {
         layers
     }
 
+    /// Returns the value that is replaced.
     pub(super) fn set_value(
         &mut self,
         group: usize,
         flag: &'static Flag,
         text: String,
         origin: Origin,
-    ) {
+    ) -> Option<Given> {
         let text = match text.as_str() {
             "1" if flag.is_switch => true.to_string(),
             "0" if flag.is_switch => false.to_string(),
             _ => text,
         };
-        self.given.insert((group, flag.name), Given { text, origin });
+        self.given.insert((group, flag.name), Given { text, origin })
     }
 
     pub(super) fn apply_variables(

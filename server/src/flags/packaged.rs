@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use super::file;
 use super::flag::Flag;
-use super::layers::{Layers, Origin, ROOT_FLAG, switch_value};
+use super::layers::{Given, Layers, Origin, ROOT_FLAG, switch_value};
 
 /// Suffixes of files that package managers and editors leave behind.
 const LEFTOVERS: [&str; 9] = [
@@ -38,7 +38,7 @@ pub(super) fn read_zk(layers: &mut Layers) {
         match fs::metadata(&zk) {
             Ok(_) => match value(&zk, flag) {
                 Ok(text) if text.is_empty() => {}
-                Ok(text) => layers.set_value(0, flag, text, Origin::File(zk)),
+                Ok(text) => drop(layers.set_value(0, flag, text, Origin::File(zk))),
                 Err(problem) => layers.problems.push(problem),
             },
             Err(error) => report_unless_missing(layers, &zk, &error),
@@ -71,8 +71,14 @@ fn read_entry(layers: &mut Layers, at: usize, path: &Path) {
         {
             let items = items(layers, path, flag);
             if !items.is_empty() {
-                layers.set_value(at, flag, items.join(";"), Origin::File(path.to_owned()));
+                set(layers, at, flag, items.join(";"), path);
             }
+        } else if let Some((flag, _)) = program.groups[at].find(&name) {
+            let messages = if flag.is_guard { &mut layers.problems } else { &mut layers.warnings };
+            messages.push(format!(
+                "{} is a directory, so it sets nothing; make it a file",
+                path.display()
+            ));
         }
         return;
     }
@@ -117,7 +123,21 @@ fn read_entry(layers: &mut Layers, at: usize, path: &Path) {
         }
         (false, false) => text,
     };
-    layers.set_value(at, flag, text, Origin::File(path.to_owned()));
+    set(layers, at, flag, text, path);
+}
+
+fn set(layers: &mut Layers, at: usize, flag: &'static Flag, text: String, path: &Path) {
+    let earlier = layers.set_value(at, flag, text.clone(), Origin::File(path.to_owned()));
+    if let Some(Given { origin: Origin::File(other), text: lost }) = earlier
+        && lost != text
+        && !other.ends_with("mesos/zk")
+    {
+        layers.warnings.push(format!(
+            "{} has no effect: {} sets the same flag",
+            other.display(),
+            path.display()
+        ));
+    }
 }
 
 /// The value in a file; only lists and JSON may have more than one line.

@@ -46,7 +46,7 @@ fn refusal(program: &Program, name: &str, value: &str) -> Option<&'static str> {
         ("LIBPROCESS_METRICS_SNAPSHOT_ENDPOINT_RATE_LIMIT", _) => {
             Some("requests for metrics are not rate-limited; remove it")
         }
-        _ => (is_about_security(name) && is_unknown(program, name)).then_some(
+        _ => ((is_about_security(name) || has_security_flag(value)) && is_unknown(program, name)).then_some(
             "it looks like a security setting, but matches no flag in `--help`; correct or remove it",
         ),
     }
@@ -54,6 +54,13 @@ fn refusal(program: &Program, name: &str, value: &str) -> Option<&'static str> {
 
 pub(super) fn is_about_security(name: &str) -> bool {
     name.split('_').any(|word| TOPICS.iter().any(|topic| word.starts_with(topic)))
+}
+
+/// Whether a value such as that of `MARATHON_OPTS` is meant to add a security flag to the command line.
+fn has_security_flag(value: &str) -> bool {
+    let flags =
+        value.split_whitespace().filter_map(|word| word.strip_prefix("--")?.split('=').next());
+    flags.map(str::to_uppercase).any(|name| is_about_security(&name))
 }
 
 /// Whether an environment variable has one of this program's prefixes but matches no flag.

@@ -6,7 +6,7 @@
 use std::iter::Peekable;
 use std::str::Chars;
 
-/// A line that is neither blank nor a comment.
+/// An assignment, or a command with whatever follows it on its line.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Line {
     /// Counted from 1.
@@ -15,6 +15,8 @@ pub(super) struct Line {
     pub(super) name: Option<String>,
     /// `None` if only a shell could tell.
     pub(super) value: Option<String>,
+    /// As it was written, from its start to the end of the line.
+    pub(super) text: String,
 }
 
 /// What a value can refer to.
@@ -25,7 +27,10 @@ pub(super) trait Surroundings {
 
 pub(super) fn parse(text: &str, outside: &impl Surroundings) -> Vec<Line> {
     let (mut lines, mut parsed) = (text.lines().zip(1..), Vec::<Line>::new());
-    while let Some((line, number)) = lines.next() {
+    let mut following: Option<(String, usize)> = None;
+    while let Some((line, number)) =
+        following.take().or_else(|| lines.next().map(|(line, number)| (line.to_owned(), number)))
+    {
         let line = line.trim();
         let bare = line.strip_prefix("export ").unwrap_or(line).trim_start();
         if line.is_empty() || line.starts_with(['#', ';']) || (bare != line && !bare.contains('='))
@@ -34,14 +39,7 @@ pub(super) fn parse(text: &str, outside: &impl Surroundings) -> Vec<Line> {
         }
         let Some((name, rest)) = bare.split_once('=').filter(|(name, _)| is_name(name.trim_end()))
         else {
-            // A command may still be about a variable, as `declare -x NAME=value` is.
-            let name =
-                line.split_once('=').and_then(|(before, _)| before.split_whitespace().next_back());
-            parsed.push(Line {
-                number,
-                name: name.filter(|name| is_name(name)).map(str::to_owned),
-                value: None,
-            });
+            parsed.push(Line { number, name: None, value: None, text: line.to_owned() });
             continue;
         };
         let variable =
@@ -50,14 +48,17 @@ pub(super) fn parse(text: &str, outside: &impl Surroundings) -> Vec<Line> {
                 None => outside.variable(name),
             };
         let mut rest = rest.trim_start().to_owned();
-        let value = loop {
+        let outcome = loop {
             match (evaluate(&rest, &variable, outside), lines.clone().next()) {
                 (Err(Gap::Unfinished), Some((next, _))) => rest = format!("{rest}\n{next}"),
                 (outcome, _) => break outcome.ok(),
             }
             lines.next();
         };
-        parsed.push(Line { number, name: Some(name.trim_end().to_owned()), value });
+        let (value, more) = outcome.unzip();
+        following = more.map(|more| (more, number));
+        let name = name.trim_end().to_owned();
+        parsed.push(Line { number, value, text: format!("{name}={rest}"), name: Some(name) });
     }
     parsed
 }
@@ -77,11 +78,12 @@ enum Gap {
     NeedsShell,
 }
 
+/// The value at the start of `text`, and what follows it on the line.
 fn evaluate(
     text: &str,
     variable: &dyn Fn(&str) -> Option<String>,
     outside: &impl Surroundings,
-) -> Result<String, Gap> {
+) -> Result<(String, String), Gap> {
     let output = |command: String| {
         let words: Vec<_> = command.split_whitespace().collect();
         let ["cat" | "<", path] = words[..] else { return None };
@@ -91,13 +93,21 @@ fn evaluate(
     // Whitespace outside of quotes counts only if something follows it.
     let mut spaces = String::new();
     while let Some(c) = chars.next() {
+        if !is_quoted && matches!(c, ' ' | '\t' | ';') {
+            let rest: String = chars.clone().collect();
+            let is_assignment = rest
+                .split_once('=')
+                .is_some_and(|(name, _)| is_name(name.strip_prefix("export ").unwrap_or(name)));
+            if is_assignment || (c == ';' && rest.chars().next().is_none_or(char::is_whitespace)) {
+                return Ok((value, rest));
+            }
+        }
         let part = match c {
             ' ' | '\t' if !is_quoted => {
                 spaces.push(c);
                 continue;
             }
             '#' if !spaces.is_empty() => break,
-            ';' if !is_quoted && chars.peek().is_none_or(|next| next.is_whitespace()) => None,
             '"' => {
                 is_quoted = !is_quoted;
                 Some(String::new())
@@ -118,7 +128,7 @@ fn evaluate(
         };
         value.extend([std::mem::take(&mut spaces), part.ok_or(Gap::NeedsShell)?]);
     }
-    if is_quoted { Err(Gap::Unfinished) } else { Ok(value) }
+    if is_quoted { Err(Gap::Unfinished) } else { Ok((value, String::new())) }
 }
 
 fn until(chars: &mut Peekable<Chars<'_>>, end: char) -> Result<String, Gap> {
@@ -157,9 +167,9 @@ mod tests {
             ("A=one\\\ntwo", Some("onetwo")),
             ("A=$(hostname -i)", None),
             ("A=${B:-b}", None),
-            ("A=1; B=2", None),
+            ("B=1; export A=2;", Some("2")),
+            ("export B=1  A='2 C=3'", Some("2 C=3")),
             ("A=\"open", None),
-            ("declare -x A=1", None),
         ] {
             let line = parse(text, &Example).pop().unwrap();
             assert_eq!(

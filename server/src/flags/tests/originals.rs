@@ -59,6 +59,14 @@ fn the_agents_folder_may_have_either_name() {
         .file("etc/mesos-agent/port", "1")
         .file("etc/mesos-slave/port", "2");
     assert_eq!((start.agent().shown()["attributes"].as_str(), start.agent().port), ("rack:b", 2));
+    let [warning] = agent(&start.sources()).unwrap().warnings.try_into().unwrap();
+    assert!(warning.contains("mesos-agent/port has no effect"), "{warning}");
+    let [problem] = Start::default()
+        .file("etc/marathon/conf/http_credentials/a", "a:b")
+        .problems()
+        .try_into()
+        .unwrap();
+    assert!(problem.contains("is a directory"), "{problem}");
 }
 
 #[test]

@@ -84,10 +84,21 @@ fn a_security_variable_in_a_file_works_or_prevents_startup() {
     let line = "export MARATHON_HTTP_CREDENTIALS='a:hunter2'\nexport SSL_ENABLED=\"0\"\n";
     for path in ["etc/default/mesos", "etc/default/marathon", "etc/sysconfig/marathon"] {
         assert!(Start::default().file(path, line).master().marathon.rules().locks_writes);
+        let master = Start::default()
+            .file(path, "export MESOS_CLUSTER=a MARATHON_HTTP_CREDENTIALS=a:b")
+            .master();
+        assert!(
+            master.marathon.rules().locks_writes && master.mesos.cluster.as_deref() == Some("a")
+        );
         for useless in [
             "MESOS_ACLS=$(fetch hunter2)",
             "export MESOS_SSL_PASSWORD=hunter2",
             "export MESOS_ACLS=",
+            "declare -x MESOS_ACLS=hunter2",
+            "A=\"open\nMESOS_ACLS=hunter2",
+            "MESOS_ACLS＝hunter2",
+            "M\0E\0",
+            "MARATHON_OPTS='--http_credentials a:hunter2'",
         ] {
             let [problem] = Start::default().file(path, useless).problems().try_into().unwrap();
             assert!(!problem.contains("hunter2"), "{problem}");
