@@ -109,16 +109,28 @@ impl Address {
 
 /// The address through which this machine reaches the first of `hosts` that is another machine. An agent uses it if no
 /// flag gives it one. But it does not give up another address of this machine under which it has `registered`.
-pub(super) fn towards<'a>(
-    hosts: impl Iterator<Item = &'a str>,
+///
+/// # Errors
+/// If that cannot be told yet, because the network or the name service is not up.
+pub(super) fn towards(
+    hosts: &[&str],
     registered: Option<IpAddr>,
     system: &impl System,
-) -> Option<IpAddr> {
-    let remote = hosts.filter(|host| !system.is_here(host)).flat_map(|host| system.addresses(host));
-    let own = remote.filter_map(|ip| system.route_to(ip)).next()?;
-    let is_kept =
-        |ip: IpAddr| ip != own && !ip.is_loopback() && !ip.is_unspecified() && system.is_own(ip);
-    (!registered.is_some_and(is_kept)).then_some(own)
+) -> Result<Option<IpAddr>, String> {
+    let (here, remote): (Vec<&str>, Vec<&str>) =
+        hosts.iter().partition(|host| system.is_here(host));
+    let own =
+        remote.iter().flat_map(|host| system.addresses(host)).find_map(|ip| system.route_to(ip));
+    let is_kept = |ip: IpAddr| {
+        Some(ip) != own && !ip.is_loopback() && !ip.is_unspecified() && system.is_own(ip)
+    };
+    match own {
+        _ if registered.is_some_and(is_kept) => Ok(None),
+        None if here.is_empty() => {
+            Err(format!("this machine cannot resolve, or has no route to, {}", remote.join(" or ")))
+        }
+        own => Ok(own),
+    }
 }
 
 /// Runs the `--ip_discovery_command` and returns the address that it prints.
@@ -291,7 +303,8 @@ mod tests {
 
     #[test]
     fn an_agent_uses_the_address_through_which_it_reaches_a_remote_master() {
-        let own = |hosts: &[&str], registered| towards(hosts.iter().copied(), registered, &Example);
+        let own = |hosts: &[&str], registered| towards(hosts, registered, &Example).unwrap();
+        assert!(towards(&["unknown"], None, &Example).is_err());
         assert_eq!(own(&["localhost", "far"], None), Some(OWN));
         assert_eq!(own(&["far"], Some(LOOPBACK)), Some(OWN));
         assert_eq!(own(&["localhost", "master-1", "unknown"], None), None);

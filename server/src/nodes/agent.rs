@@ -1,13 +1,16 @@
 //! `ekiden agent`: starts an agent from its flags.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use agent_service::{AgentConfig, Retention};
 use containerizer::CredentialFiles;
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
+use host::trouble::Trouble;
+use tracing::warn;
 use web::auth::{Gate, Login, MasterCheck, Source};
 use web::{Access, Site, listen};
 
@@ -59,7 +62,7 @@ fn credentials(flags: &AgentFlags) -> CredentialFiles {
 }
 
 /// Chooses the address of an agent.
-fn agent_address(flags: &AgentFlags) -> anyhow::Result<Address> {
+async fn agent_address(flags: &AgentFlags) -> anyhow::Result<Address> {
     let address_flags = AddressFlags {
         ip: flags.ip.or(address::discovered(flags.ip_discovery_command.as_deref())?),
         advertised: flags.advertise_ip,
@@ -69,10 +72,9 @@ fn agent_address(flags: &AgentFlags) -> anyhow::Result<Address> {
     };
     let mut address = Address::choose(&address_flags, &ThisMachine);
     let admitted = agent_service::admitted_ip(&flags.work_dir);
-    let masters = flags.master.servers().iter().map(|server| server.host.as_str());
     if address.own.is_loopback()
         && address_flags.ip.is_none_or(|ip| ip.is_unspecified())
-        && let Some(own) = address::towards(masters, admitted, &ThisMachine)
+        && let Some(own) = route(flags, admitted).await
     {
         let own = own.to_string();
         address = Address::choose(
@@ -87,6 +89,23 @@ fn agent_address(flags: &AgentFlags) -> anyhow::Result<Address> {
     }
     warn_if_loopback_only(&address, &address_flags);
     Ok(address)
+}
+
+/// Waits until the machine can tell how it reaches the masters.
+async fn route(flags: &AgentFlags, admitted: Option<IpAddr>) -> Option<IpAddr> {
+    let masters: Vec<_> =
+        flags.master.servers().iter().map(|server| server.host.as_str()).collect();
+    let mut trouble = Trouble::default();
+    loop {
+        match address::towards(&masters, admitted, &ThisMachine) {
+            Ok(own) => return own,
+            Err(reason) if trouble.failed(&reason) => warn!(
+                "waiting for the network to tell this agent's address, which --ip would set: {reason}"
+            ),
+            Err(_) => {}
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
 }
 
 /// Translates the flags into the agent's configuration.
@@ -155,7 +174,7 @@ fn agent_config(
 
 /// Runs an agent until it is told to stop.
 pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
-    let address = agent_address(&flags)?;
+    let address = agent_address(&flags).await?;
     let config =
         agent_config(&flags, &address, agent_secret(&flags).await?, sandbox_group(&flags).await?);
     let address = SocketAddr::new(address.listen, flags.port);
