@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 use model::Timestamp;
 use wire::routes::App;
 
+use super::labels::encoded;
+
 /// The labels that marathon-lb and its script `zdd.py` use.
 pub(super) const LABELS: [&str; 6] = [
     GROUP,
@@ -29,11 +31,11 @@ pub(super) fn merged(apps: &[App]) -> Vec<Cow<'_, App>> {
         // Only apps of one folder are merged, so that no team can take the place of another team's tasks.
         let folder = app.id.rsplit_once('/').map_or("", |(folder, _)| folder);
         let name = app.labels.get(GROUP).map(|name| name.trim().trim_start_matches('/'));
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || "/-._".contains(c);
         match name.filter(|name| (1..=253).contains(&name.len())) {
-            Some(name) => {
-                groups.entry((name.replace(|c| !is_plain(c), "_"), folder)).or_default().push(app)
-            }
+            Some(name) => groups
+                .entry((encoded(name, "/-._").replace('%', ""), folder))
+                .or_default()
+                .push(app),
             None => plain.push(Cow::Borrowed(app)),
         }
     }
@@ -47,6 +49,14 @@ pub(super) fn merged(apps: &[App]) -> Vec<Cow<'_, App>> {
         Some(Cow::Owned(merged))
     });
     plain.into_iter().chain(merged).collect()
+}
+
+/// A warning if the app has a date that cannot be read.
+pub(super) fn doubt(app: &App) -> Option<String> {
+    let warning = format!(
+        "{STARTED_AT} must be like 2030-01-12T10:00:00Z; without it, this app counts as the older one"
+    );
+    (app.labels.contains_key(STARTED_AT) && started_at(app).is_none()).then_some(warning)
 }
 
 fn started_at(app: &App) -> Option<Timestamp> {

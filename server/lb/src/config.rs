@@ -214,7 +214,7 @@ fn virtual_hosts(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
 
 /// Sets `txn.site` to the virtual host that fits a request best: one with its port, one without, or the longest wildcard.
 fn site(f: &mut Formatter<'_>, plan: &Plan) -> fmt::Result {
-    writeln!(f, "  http-request set-var(txn.host) req.fhdr(host),field(1,:),lower")?;
+    writeln!(f, "  http-request set-var(txn.host) req.fhdr(host),field(1,:),lower,rtrim(.)")?;
     writeln!(f, "  http-request set-var(txn.site) var(txn.host)")?;
     let hosts = Vec::from_iter(BTreeSet::from_iter(
         plan.services.iter().flat_map(|it| it.options.vhosts.clone()),

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::mem::take;
 use std::net::IpAddr;
 
-pub(crate) use self::values::Paths;
 pub use self::values::is_network;
+pub(crate) use self::values::{Paths, encoded};
 use self::values::{expected, needs_raw};
 
 /// Labels whose value is HAProxy configuration.
@@ -87,7 +87,8 @@ impl Options {
                 let text = text.to_ascii_lowercase();
                 let (hosts, others): (Vec<_>, Vec<_>) =
                     values::items(&text)?.into_iter().partition(|it| values::is_host(it));
-                self.vhosts = hosts.into_iter().map(str::to_owned).collect();
+                self.vhosts =
+                    hosts.into_iter().map(|host| host.trim_end_matches('.').to_owned()).collect();
                 let forms = "such as shop.example.com, shop.example.com:8000 or *.example.com";
                 return Ok(others.first().map(|it| {
                     format!(
@@ -145,9 +146,9 @@ impl Options {
                     values::items(text)?.into_iter().map(|it| values::network(it, allows_raw));
                 self.allowed_networks = networks.collect::<Result<_, _>>()?;
             }
-            "HTTP_BACKEND_PROXYPASS_PATH" => self.stripped_path = Some(values::word(text)?),
-            "HTTP_BACKEND_REVPROXY_PATH" => self.location_path = Some(values::word(text)?),
-            "HTTP_BACKEND_REDIR" => self.root_redirect = Some(values::word(text)?),
+            "HTTP_BACKEND_PROXYPASS_PATH" => self.stripped_path = Some(values::path(text)?),
+            "HTTP_BACKEND_REVPROXY_PATH" => self.location_path = Some(values::path(text)?),
+            "HTTP_BACKEND_REDIR" => self.root_redirect = Some(values::path(text)?),
             "PROXY_PROTOCOL" => self.server_options.push(match lower.as_str() {
                 "v1" => "send-proxy".to_owned(),
                 "v2" => "send-proxy-v2".to_owned(),

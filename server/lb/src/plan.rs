@@ -165,6 +165,9 @@ impl Plan {
     }
 
     pub(super) fn warn_about_stray_labels(&mut self, app: &App) {
+        if let Some(warning) = colours::doubt(app) {
+            self.warn(&app.id, warning);
+        }
         for label in app.labels.keys().filter(|label| *label != "HAPROXY_GROUP") {
             let reason = match labels::split(label) {
                 Some((index, _)) if index < app.ports.len() => continue,
@@ -207,6 +210,9 @@ impl Plan {
         }
         let lent =
             options.checked_port.and_then(|index| app.ports.get(index)?.health_check.as_deref());
+        if options.checked_port.is_some() && lent.is_none() {
+            self.warn(&app.id, format!("{prefix}BACKEND_HEALTHCHECK_PORT_INDEX has no effect: that port has no health check"));
+        }
         let check = declared.health_check.as_deref().or(lent);
         let is_http = options.is_http.unwrap_or_else(|| {
             options.needs_http() || matches!(check, Some("HTTP" | "MESOS_HTTP"))

@@ -233,6 +233,8 @@ fn a_doubtful_value_causes_a_warning_and_the_port_is_served() {
     for (labels, expected) in [
         (&[("0_STICKY", "1")][..], "HAPROXY_0_STICKY counts as false"),
         (&[("0_VHOST", "<ELB>\nglobal, shop")], "HAPROXY_0_VHOST has an item without effect"),
+        (&[("DEPLOYMENT_STARTED_AT", "昨天")], "counts as the older one"),
+        (&[("0_BACKEND_HEALTHCHECK_PORT_INDEX", "7")], "that port has no health check"),
         (&[("0_BACKEND_NETWORK_ALLOWED_ACL", " ")], "every network may connect"),
         (&[("0_MODE", "TCP"), ("0_VHOST", "shop")], "HAPROXY_0_VHOST has no effect while"),
         (
@@ -326,4 +328,11 @@ fn apps_of_one_deployment_group_are_served_as_one() {
     assert_eq!(served(&["b1", "b2"], &["g1", "g2"], "/a-green"), ("g1 g2".to_owned(), 0));
     assert_eq!(served(&[], &["g1"], "/a-green"), ("g1".to_owned(), 0));
     assert_eq!(served(&["b1", "b2"], &["g1"], "/other-team/a-green"), ("b1 b2".to_owned(), 1));
+}
+
+#[test]
+fn deployment_groups_with_different_names_stay_apart() {
+    let apps = [("/shop", "商店"), ("/pay", "支付")]
+        .map(|(id, group)| app(id, 1, &[("DEPLOYMENT_GROUP", group)]));
+    assert_eq!(plan(apps.into()).servers.len(), 2);
 }

@@ -48,8 +48,24 @@ fn is_quotable(text: &str) -> bool {
         && !matches!(text, "{" | "}")
 }
 
-/// A path or a URL.
-pub(super) fn word(text: &str) -> Result<String, String> {
+/// `text` with every byte percent-encoded that is neither a letter or digit of ASCII nor in `kept`.
+pub(crate) fn encoded(text: &str, kept: &str) -> String {
+    let is_kept = |c: char| c.is_ascii_alphanumeric() || kept.contains(c);
+    text.bytes()
+        .map(
+            |byte| {
+                if is_kept(byte.into()) { char::from(byte).into() } else { format!("%{byte:02X}") }
+            },
+        )
+        .collect()
+}
+
+/// A path or a URL, as it stands in a request.
+pub(super) fn path(text: &str) -> Result<String, String> {
+    word(text).map(|word| encoded(&word, "!#$%&()*+,-./:;<=>?@[]^_`{|}~"))
+}
+
+fn word(text: &str) -> Result<String, String> {
     let is_valid = is_quotable(text) && !text.starts_with('-') && !text.contains(' ');
     is_valid
         .then(|| text.to_owned())
@@ -89,7 +105,7 @@ pub(super) fn paths(text: &str, allows_raw: bool) -> Result<Paths, String> {
             _ => return Err(expected("paths, after `-i` or `-m METHOD` at most", text)),
         }
     }
-    paths.patterns = items.map(word).collect::<Result<_, _>>()?;
+    paths.patterns = items.map(path).collect::<Result<_, _>>()?;
     if paths.patterns.is_empty() {
         return Err(expected("at least one path", text));
     }

@@ -47,7 +47,7 @@ const LABELS: &[&[(&str, &str)]] = &[
     &[
         ("0_BALANCE", "source"),
         ("0_BACKEND_NETWORK_ALLOWED_ACL", "10.0.0.0/255.0.0.0 ::1"),
-        ("0_BACKEND_HEALTHCHECK_PORT_INDEX", "0"),
+        ("0_BACKEND_HEALTHCHECK_PORT_INDEX", ""),
     ],
     &[(
         "0_BACKEND_SERVER_OPTIONS",
@@ -139,7 +139,7 @@ async fn requests_follow_wildcards_ports_proxies_and_certificates() {
     let mut apps = Vec::new();
     for (id, labels) in [
         ("/wide", &[("0_VHOST", "*.test")][..]),
-        ("/narrow", &[("0_VHOST", "*.shop.test"), ("0_PATH", "-i /Cart")]),
+        ("/narrow", &[("0_VHOST", "*.shop.test"), ("0_PATH", "-i /Cart /商店")]),
         ("/exact", &[("0_VHOST", "www.shop.test"), ("0_REDIRECT_TO_HTTPS", "true")]),
         ("/port", &[("0_VHOST", "www.shop.test:9000")]),
     ] {
@@ -176,6 +176,10 @@ async fn requests_follow_wildcards_ports_proxies_and_certificates() {
     };
     assert_eq!(get("127.0.0.3", "a.b.test", "/").await, "/wide http 127.0.0.3 200");
     assert_eq!(get("127.0.0.3", "A.shop.test:80", "/cart/1").await, "/narrow http 127.0.0.3 200");
+    assert_eq!(
+        get("127.0.0.3", "a.shop.test.", "/%E5%95%86%E5%BA%97").await,
+        "/narrow http 127.0.0.3 200"
+    );
     assert_eq!(get("127.0.0.3", "www.shop.test:9000", "/").await, "/port http 127.0.0.3 200");
     assert_eq!(get("127.0.0.3", "www.shop.test", "/cart").await, " 301");
     assert_eq!(
