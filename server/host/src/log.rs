@@ -11,6 +11,7 @@ mod severity;
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IsTerminal as _};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -112,7 +113,8 @@ fn files(folder: &Path, program: &str) -> io::Result<Vec<(LevelFilter, File)>> {
     let create = |(name, level): (&str, LevelFilter)| {
         let pid = std::process::id();
         let file = format!("{program}.{}.{user}.log.{name}.{date}-{time}.{pid}", host.trim());
-        let opened = OpenOptions::new().create(true).append(true).open(folder.join(&file))?;
+        let opened =
+            OpenOptions::new().create(true).append(true).mode(0o640).open(folder.join(&file))?;
         let link = folder.join(format!("{program}.{name}"));
         match fs::remove_file(&link) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),

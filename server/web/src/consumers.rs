@@ -177,7 +177,7 @@ fn record(((kind, name), consumer): &(Key, Option<Consumer>)) -> RecordWrite {
 fn log(((kind, name), consumer): &(Key, Option<Consumer>)) {
     match consumer.as_ref().map(|it| &it.problem) {
         Some(Some(problem)) => warn!("the {kind} {name} cannot do its work: {problem}"),
-        Some(None) => info!("the {kind} {name} is working"),
+        Some(None) => info!("the {kind} {name} is listed, with no known problem"),
         None => info!("the {kind} {name} has left"),
     }
 }

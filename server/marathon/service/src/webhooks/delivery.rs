@@ -135,8 +135,9 @@ impl Courier {
             missed = if failure.is_none() { 0 } else { missed + 1 };
             let is_slow = has_overflowed.fetch_and(!events.is_empty(), Ordering::Relaxed)
                 && !events.is_empty();
-            let problem =
-                failure.map(|error| format!("{error:#}")).or(is_slow.then(|| TOO_SLOW.to_owned()));
+            let problem = failure
+                .map(|error| format!("{}; repair it, or remove its URL", error.root_cause()))
+                .or(is_slow.then(|| TOO_SLOW.to_owned()));
             self.consumers.report(Kind::Webhook, &name, problem);
         }
     }

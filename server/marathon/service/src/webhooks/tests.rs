@@ -168,7 +168,7 @@ async fn a_refused_event_is_not_repeated_and_a_failing_receiver_is_listed() {
         assert_eq!(answer(stream, status).await.1["timestamp"], number.to_string());
     }
     problems.dedup();
-    let returned = |status| format!("the receiver returned {status}");
+    let returned = |status| format!("the receiver returned {status}; repair it, or remove its URL");
     assert_eq!(
         problems,
         ["", &returned("500 Internal Server Error"), &returned("503 Service Unavailable"), ""]
