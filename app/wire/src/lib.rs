@@ -21,6 +21,7 @@ pub mod certificates;
 pub mod changes;
 pub mod consumers;
 pub mod directory;
+pub mod hidden;
 pub mod history;
 pub mod json_text;
 pub mod marathon;

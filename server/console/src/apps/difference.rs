@@ -1,9 +1,10 @@
 //! Prepares the differences between two definitions of an application for display, shortening long values.
 
 use console_data::{AppChange, ChangeKind, FieldChange};
+use marathon_core::difference::between;
 pub(super) use marathon_core::difference::json;
-use marathon_core::difference::{between, without_secrets};
 use serde_json::Value;
+use wire::hidden::without_secrets;
 
 /// Longest value shown, in characters; longer ones are cut.
 const MAX_VALUE_LENGTH: usize = 120;

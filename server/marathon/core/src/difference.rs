@@ -4,6 +4,7 @@
 
 use serde_json::Value;
 use wire::changes::Difference;
+use wire::hidden::{child_path, without_secrets};
 
 use crate::render;
 use crate::run_spec::VersionedRunSpec;
@@ -23,10 +24,6 @@ const IGNORED_FIELDS: [&str; 12] = [
     "readinessCheckResults",
     "taskStats",
 ];
-/// If an environment variable's name contains one of these words, the variable's value is hidden.
-const SECRETS: [&str; 6] = ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
-/// Shown in place of a hidden value.
-const HIDDEN: &str = "•••";
 
 /// JSON of a stored definition, as API clients see it.
 pub fn json(definition: &VersionedRunSpec) -> Value {
@@ -66,51 +63,4 @@ fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec
             found.push(Difference { path: path.to_owned(), before: value(from), after: value(to) });
         }
     }
-}
-
-/// The path of a member or an element of the value at `path`.
-fn child_path(path: &str, name: &str) -> String {
-    if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
-}
-
-/// Returns `value` with all secrets redacted, including nested ones. Nested values matter because a diff may contain a
-/// whole object, such as a newly added `env`.
-pub fn without_secrets(path: &str, value: &Value) -> Value {
-    // A secret reference is safe to show: it holds the secret's name, not its value.
-    if path.starts_with("env.")
-        && let Some(name) = value.get("secret")
-    {
-        return serde_json::json!({"secret": name});
-    }
-    if path.strip_prefix("env.").is_some_and(is_secret) {
-        return Value::from(HIDDEN);
-    }
-    match value {
-        Value::Object(members) => {
-            let member = |(name, value): (&String, &Value)| {
-                (name.clone(), without_secrets(&child_path(path, name), value))
-            };
-            Value::Object(members.iter().map(member).collect())
-        }
-        Value::Array(items) => {
-            let item = |(index, item): (usize, &Value)| {
-                without_secrets(&child_path(path, &index.to_string()), item)
-            };
-            Value::Array(items.iter().enumerate().map(item).collect())
-        }
-        // `--env NAME=VALUE` among the options of `docker run` sets a variable too.
-        Value::String(text) if path.starts_with("container.docker.parameters.") => {
-            match text.split_once('=') {
-                Some((name, _)) if is_secret(name) => Value::from(format!("{name}={HIDDEN}")),
-                Some(_) | None => value.clone(),
-            }
-        }
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value.clone(),
-    }
-}
-
-/// Whether a variable with this name probably holds a secret.
-fn is_secret(name: &str) -> bool {
-    let name = name.to_uppercase();
-    SECRETS.iter().any(|part| name.contains(part))
 }

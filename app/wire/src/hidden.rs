@@ -1,0 +1,104 @@
+//! The one rule by which the values of a definition that look like passwords are hidden, in the API's differences and on
+//! every page of the consoles.
+
+use serde_json::Value;
+
+use crate::marathon::App;
+
+/// If an environment variable's name contains one of these words, the variable's value is hidden.
+const SECRETS: [&str; 6] = ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
+/// Shown in place of a hidden value.
+pub const HIDDEN: &str = "•••";
+
+/// The path of a member or an element of the value at `path`.
+pub fn child_path(path: &str, name: &str) -> String {
+    if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
+}
+
+/// Returns `value` with all secrets redacted, including nested ones. Nested values matter because a diff may contain a
+/// whole object, such as a newly added `env`.
+pub fn without_secrets(path: &str, value: &Value) -> Value {
+    // A secret reference is safe to show: it holds the secret's name, not its value.
+    if path.starts_with("env.")
+        && let Some(name) = value.get("secret")
+    {
+        return serde_json::json!({"secret": name});
+    }
+    if path.strip_prefix("env.").is_some_and(is_secret) {
+        return Value::from(HIDDEN);
+    }
+    match value {
+        Value::Object(members) => {
+            let member = |(name, value): (&String, &Value)| {
+                (name.clone(), without_secrets(&child_path(path, name), value))
+            };
+            Value::Object(members.iter().map(member).collect())
+        }
+        Value::Array(items) => {
+            let item = |(index, item): (usize, &Value)| {
+                without_secrets(&child_path(path, &index.to_string()), item)
+            };
+            Value::Array(items.iter().enumerate().map(item).collect())
+        }
+        // `--env NAME=VALUE` among the options of `docker run` sets a variable too.
+        Value::String(text) if path.starts_with("container.docker.parameters.") => {
+            match text.split_once('=') {
+                Some((name, _)) if is_secret(name) => Value::from(format!("{name}={HIDDEN}")),
+                Some(_) | None => value.clone(),
+            }
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value.clone(),
+    }
+}
+
+/// Whether a variable with this name probably holds a secret.
+pub fn is_secret(name: &str) -> bool {
+    let name = name.to_uppercase();
+    SECRETS.iter().any(|part| name.contains(part))
+}
+
+/// `app` with its secrets hidden. One that has another value in `other` gets a fourth dot, so that a comparison of the
+/// two still shows that it has changed.
+pub fn masked(app: &App, other: &App) -> App {
+    let [real, other] = [app, other].map(|app| serde_json::to_value(app).unwrap_or_default());
+    let mut shown = without_secrets("", &real);
+    mark_changed(&mut shown, &real, &other);
+    serde_json::from_value(shown).unwrap_or_default()
+}
+
+fn mark_changed(shown: &mut Value, real: &Value, other: &Value) {
+    match shown {
+        Value::Object(members) => {
+            members.iter_mut().for_each(|(name, it)| mark_changed(it, &real[name], &other[name]));
+        }
+        Value::Array(items) => {
+            items
+                .iter_mut()
+                .enumerate()
+                .for_each(|(at, it)| mark_changed(it, &real[at], &other[at]));
+        }
+        Value::String(text) if real != text.as_str() && other.is_string() && real != other => {
+            text.push('•')
+        }
+        _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_changed_password_is_hidden_and_still_differs() {
+        let app = |value: &str| -> App {
+            serde_json::from_value(
+                json!({"env": {"A": value, "DB_PASSWORD": value, "KEY": "same"}}),
+            )
+            .unwrap()
+        };
+        let shown = masked(&app("new"), &app("old"));
+        assert_eq!(json!(shown.env), json!({"A": "new", "DB_PASSWORD": "••••", "KEY": "•••"}));
+    }
+}
