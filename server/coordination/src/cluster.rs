@@ -1,5 +1,7 @@
 //! The operator's interface for inspecting and changing the cluster of masters.
 
+mod roll_call;
+
 use std::fmt;
 use std::sync::{Arc, Weak};
 
