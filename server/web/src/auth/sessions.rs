@@ -3,9 +3,12 @@
 //! Browsers send a cookie to every port of the cookie's host, and `SameSite` ignores ports. A page served from another
 //! port could therefore send requests with the user's cookie. So if a request comes from another origin, we accept the
 //! cookie only if the request is a read and the browser will hide the response from the requesting page.
+//!
+//! A plain page may not replace a `Secure` cookie of the same name, whichever port has set it. So sessions over HTTPS have
+//! a cookie of their own.
 
 use axum::extract::{Request, State};
-use axum::response::{IntoResponse as _, Redirect, Response};
+use axum::response::{AppendHeaders, IntoResponse as _, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use console_data::escape;
@@ -33,6 +36,7 @@ pub(super) const SIGN_IN: &str = "/ui/do/sign-in";
 pub(super) const SIGN_OUT: &str = "/ui/do/sign-out";
 const HOME: &str = "/ui/";
 const COOKIE_PREFIX: &str = "ekiden_session=";
+const HTTPS_COOKIE_PREFIX: &str = "__Host-ekiden_session=";
 const MAX_FORM: usize = 16 << 10;
 
 /// The accounts, and the election whose leader stores the changes.
@@ -98,21 +102,39 @@ async fn sign_in(
     let stored =
         accounts.change(election, |records| Ok(records.sign_in(password, &cookie, now_ms))).await;
     let Ok(stored) = stored else { return Ok(back_to_form("unavailable")) };
-    Ok((stored, [(SET_COOKIE, set_cookie(&cookie.0, SESSION_SECONDS))], Redirect::to(next))
+    let prefix = if is_https(&head) && accounts.has_https_cookie() {
+        HTTPS_COOKIE_PREFIX
+    } else {
+        COOKIE_PREFIX
+    };
+    Ok((stored, [(SET_COOKIE, set_cookie(prefix, &cookie.0, SESSION_SECONDS))], Redirect::to(next))
         .into_response())
 }
 
 async fn sign_out(State((accounts, election)): Server, head: Parts) -> Result<Response, ApiError> {
-    let digest = sent_cookie(&head.headers).unwrap_or_default().digest();
-    let owner = accounts.identity(&Basis::Session(digest.clone()));
+    // Over HTTPS a browser sends both cookies, and either would keep the user signed in.
+    let digests: Vec<_> = sent_cookies(&head.headers).map(|cookie| cookie.digest()).collect();
+    let owner =
+        digests.iter().find_map(|digest| accounts.identity(&Basis::Session(digest.clone())));
     match &owner {
         Some(owner) => audit::admitted(owner),
         None => audit::note(Note::default().ended(Outcome::Failed)),
     }
     audit::note(Note::new("SIGN_OUT"));
-    let stored =
-        accounts.change(election, |records| Ok(Vec::from_iter(records.sign_out(&digest)))).await?;
-    Ok((stored, [(SET_COOKIE, set_cookie("", 0))], Redirect::to(PAGE)).into_response())
+    let stored = accounts
+        .change(election, |records| {
+            Ok(digests.iter().filter_map(|digest| records.sign_out(digest)).collect())
+        })
+        .await?;
+    let prefixes =
+        [COOKIE_PREFIX].into_iter().chain(is_https(&head).then_some(HTTPS_COOKIE_PREFIX));
+    let removals = AppendHeaders(prefixes.map(|prefix| (SET_COOKIE, set_cookie(prefix, "", 0))));
+    Ok((stored, removals, Redirect::to(PAGE)).into_response())
+}
+
+/// Whether the browser uses HTTPS, directly or through a proxy.
+fn is_https(head: &Parts) -> bool {
+    head.extensions.get::<Encrypted>().is_some() || crate::forwarded(&head.headers).0 == "https"
 }
 
 /// Whether a redirect to `target` keeps the browser on this server.
@@ -122,8 +144,9 @@ fn is_local(target: &str) -> bool {
         && target.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\')
 }
 
-fn set_cookie(value: &str, seconds: i64) -> String {
-    format!("{COOKIE_PREFIX}{value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax")
+fn set_cookie(prefix: &str, value: &str, seconds: i64) -> String {
+    let secure = if prefix == HTTPS_COOKIE_PREFIX { "; Secure" } else { "" };
+    format!("{prefix}{value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}")
 }
 
 /// Redirects a browser to the sign-in page, which later redirects back to the requested page.
@@ -136,7 +159,7 @@ pub(super) fn redirect_to_sign_in(head: &Parts) -> Response {
 
 /// The session cookie, if it may be used to authenticate this request.
 pub(super) fn cookie(head: &Parts, realm: Realm) -> Option<Redacted> {
-    let cookie = sent_cookie(&head.headers)?;
+    let cookie = sent_cookies(&head.headers).next()?;
     let is_hidden_read = head.method.is_safe()
         && realm != Realm::Write
         && !head.headers.contains_key(ORIGIN)
@@ -144,14 +167,17 @@ pub(super) fn cookie(head: &Parts, realm: Realm) -> Option<Redacted> {
     (is_hidden_read || is_same_origin(&head.headers)).then_some(cookie)
 }
 
-fn sent_cookie(headers: &HeaderMap) -> Option<Redacted> {
-    // Parse the header as bytes, because other programs on this host may set cookies that are not valid text.
-    let mut pairs = headers
-        .get_all(COOKIE)
-        .into_iter()
-        .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
-    let value = pairs.find_map(|pair| pair.trim_ascii().strip_prefix(COOKIE_PREFIX.as_bytes()))?;
-    Some(Redacted(String::from_utf8_lossy(value).into_owned()))
+/// The session cookies of a request, that of HTTPS first.
+fn sent_cookies(headers: &HeaderMap) -> impl Iterator<Item = Redacted> {
+    [HTTPS_COOKIE_PREFIX, COOKIE_PREFIX].into_iter().filter_map(|prefix| {
+        // Parse the header as bytes, because other programs on this host may set cookies that are not valid text.
+        let mut pairs = headers
+            .get_all(COOKIE)
+            .into_iter()
+            .flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+        let value = pairs.find_map(|pair| pair.trim_ascii().strip_prefix(prefix.as_bytes()))?;
+        Some(Redacted(String::from_utf8_lossy(value).into_owned()))
+    })
 }
 
 /// The facts about a request that determine which security headers the response needs in order to protect the user's
@@ -165,11 +191,9 @@ pub(super) struct Protection {
 
 impl Protection {
     pub(super) fn of(head: &Parts) -> Self {
-        let is_https = head.extensions.get::<Encrypted>().is_some()
-            || crate::forwarded(&head.headers).0 == "https";
         Self {
-            has_cookie: sent_cookie(&head.headers).is_some(),
-            is_encrypted: is_https && head.extensions.get::<Relayed>().is_none(),
+            has_cookie: sent_cookies(&head.headers).next().is_some(),
+            is_encrypted: is_https(head) && head.extensions.get::<Relayed>().is_none(),
         }
     }
 

@@ -223,6 +223,36 @@ async fn revoking_a_token_ends_its_open_streams() {
 }
 
 #[tokio::test]
+async fn sessions_over_https_and_http_have_different_cookies_and_signing_out_ends_both() {
+    let master = Master::with_users().await;
+    while !master.accounts.has_https_cookie() {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    let secure = master.sign_in().await;
+    let answer =
+        master.send(&NOBODY, "POST /ui/do/sign-in", &[], "name=bob&password=long+enough").await;
+    let (plain, attributes) =
+        answer.headers()["set-cookie"].to_str().unwrap().split_once(';').unwrap();
+    assert!(secure.starts_with("__Host-ekiden_session="), "{secure}");
+    assert!(plain.starts_with("ekiden_session=") && !attributes.contains("Secure"), "{plain}");
+    let send = async |line, cookie: &str| {
+        master.send(&NOBODY, line, &[("cookie", cookie), ("x-forwarded-proto", "https")], "").await
+    };
+    // Sessions that earlier versions began over HTTPS have the plain name.
+    for cookie in [&secure, plain, &format!("ekiden_session=ended; {secure}")] {
+        assert_eq!(send("GET /state", cookie).await.status(), 200, "{cookie}");
+    }
+    let ended = send("POST /ui/do/sign-out", &format!("{plain}; {secure}")).await;
+    let removals: Vec<_> = ended.headers().get_all("set-cookie").iter().collect();
+    assert!(
+        removals.len() == 2 && removals.iter().all(|it| it.as_bytes().ends_with(b"Lax; Secure"))
+    );
+    for cookie in [&secure, plain] {
+        assert_eq!(send("GET /state", cookie).await.status(), 401, "{cookie}");
+    }
+}
+
+#[tokio::test]
 async fn pages_on_other_ports_cannot_use_the_cookie() {
     let master = Master::with_users().await;
     let cookie = master.sign_in().await;
