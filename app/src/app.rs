@@ -4,7 +4,7 @@ use kit::boot::{Boot, ConsoleKind, Now};
 use kit::components::{Frame, NotFound, Times, ToastHost, Toasts};
 use kit::live::Stream;
 use leptos::prelude::*;
-use leptos_meta::{Title, provide_meta_context};
+use leptos_meta::provide_meta_context;
 use leptos_router::components::{Route, Router, Routes};
 use leptos_router::path;
 use sandbox_pages::SandboxPage;
@@ -29,7 +29,6 @@ pub fn App(
     let _ = stream;
 
     view! {
-        <Title formatter=page_title/>
         <Router>
             <Frame>
                 {match kind {
@@ -39,11 +38,6 @@ pub fn App(
             </Frame>
         </Router>
     }
-}
-
-/// Title of the browser tab.
-fn page_title(text: String) -> String {
-    if text.is_empty() { "Ekiden".to_owned() } else { format!("{text} · Ekiden") }
 }
 
 #[component]

@@ -1,6 +1,7 @@
 //! The HTML document around the app. Only the server renders it.
 
 use kit::boot::Boot;
+use kit::i18n::ShellWords;
 use leptos::nonce::use_nonce;
 use leptos::prelude::*;
 use leptos_meta::MetaTags;
@@ -11,9 +12,13 @@ use crate::pages::sign_in::SignInPage;
 /// All icons, embedded once in every page.
 const SPRITE: &str = include_str!("../public/icons.svg");
 
-/// A script that redirects URLs of the original Mesos and Marathon UIs (`/#/agents`). This has to happen in the
-/// browser, because fragments are not sent to the server.
-const OLD_ADDRESSES: &str = include_str!("../public/old-addresses.js");
+/// What has to work without the WebAssembly program: redirecting URLs of the original Mesos and Marathon UIs
+/// (`/#/agents`), whose fragments the server never sees; typing before the program has arrived; and reporting its end.
+const SCRIPT: &str = concat!(
+    include_str!("../public/old-addresses.js"),
+    include_str!("../public/typing.js"),
+    include_str!("../public/stopped.js"),
+);
 
 /// URLs of the files that a page loads.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -40,6 +45,7 @@ pub fn Document(
     let data = serde_json::to_string(&boot).unwrap_or_default();
     let script = if boot.has_script { "any" } else { "none" };
     let (lang, theme) = (boot.lang.tag(), boot.theme.name());
+    let words = ShellWords::of(boot.lang);
     let styles = bundle
         .styles
         .iter()
@@ -63,6 +69,10 @@ pub fn Document(
             </head>
             <body>
                 <div class="sprite" aria-hidden="true" inner_html=SPRITE></div>
+                <div id="stopped" class="strip danger with-action" role="alert" hidden data-testid="stopped" data-reloading=words.stopped_reloading data-waiting=words.stopped>
+                    <span></span>
+                    <a class="btn sm" href="">{words.reload}</a>
+                </div>
                 <div id="console">
                     {if is_sign_in { view! { <SignInPage boot=boot/> }.into_any() } else { view! { <App boot=boot/> }.into_any() }}
                 </div>
@@ -78,10 +88,10 @@ fn Scripts(
     program: Option<(String, String)>,
 ) -> impl IntoView {
     let nonce = use_nonce();
-    let old = view! { <script nonce=nonce.clone() inner_html=OLD_ADDRESSES></script> };
+    let inline = view! { <script nonce=nonce.clone() inner_html=SCRIPT></script> };
     let program = program.map(|(module, wasm)| {
         let start = format!(
-            "import start, {{ hydrate }} from {module:?}; start({{ module_or_path: {wasm:?} }}).then(() => hydrate());"
+            "import start, {{ hydrate }} from {module:?}; start({{ module_or_path: {wasm:?} }}).then(() => keepingInput(hydrate));"
         );
         view! {
             <link rel="modulepreload" href=module nonce=nonce.clone()/>
@@ -89,5 +99,5 @@ fn Scripts(
             <script type="module" nonce=nonce inner_html=start></script>
         }
     });
-    view! { {old}{program} }
+    view! { {inline}{program} }
 }

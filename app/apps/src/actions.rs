@@ -19,6 +19,7 @@ use crate::api::batch::parent_of;
 use crate::api::{Change, Outcome, curl, send};
 use crate::i18n::AppWords;
 use crate::i18n::phrases::{self, Done};
+use crate::i18n::timeline::TimelineWords;
 use action::{Action, last_part};
 use preview::{Preview, allows};
 
@@ -227,12 +228,18 @@ fn ActionInput(action: Action, subject: String, typed: RwSignal<String>) -> impl
     Effect::new(move |_| {
         if let Some(input) = input_ref.get() {
             let _ = input.focus();
-            input.select();
+            // The next key must not replace what was typed before hydration.
+            if input.value() == input.default_value() {
+                input.select();
+            }
         }
     });
     let label = match &action {
         Action::Scale(_) => words.instances.to_owned(),
         Action::Destroy => phrases::type_to_confirm(lang, last_part(&subject)),
+        Action::Restore(..) if subject == "/" => {
+            phrases::type_to_confirm(lang, TimelineWords::of(lang).everything)
+        }
         Action::Kill { tasks, .. } => return task_list(tasks).into_any(),
         Action::Restart | Action::Suspend | Action::Rollback { .. } | Action::Restore(..) => {
             return ().into_any();

@@ -45,7 +45,7 @@ pub fn AppPage() -> impl IntoView {
 /// Renders the app page. The tab content is chosen from the loaded data rather than from the URL, so it switches only
 /// once the new tab's data has arrived.
 fn page(live: Live<Option<AppDetail>>, query: Memo<AppQuery>) -> impl IntoView {
-    let found = live.pick(Clone::clone);
+    let found = live.pick(|detail| detail.clone().map(AppDetail::with_all_labels));
     let exists = Memo::new(move |_| found.with(Option::is_some));
     let detail = Memo::new(move |last: Option<&AppDetail>| {
         found.get().or_else(|| last.cloned()).unwrap_or_default()
@@ -199,13 +199,7 @@ fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
 fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
     let tally = Memo::new(move |_| detail.with(|detail| detail.row.tally));
     let labels = Memo::new(move |_| detail.with(|detail| detail.row.labels.clone()));
-    let labels = move || {
-        let labels = labels
-            .get()
-            .into_iter()
-            .map(|label| view! { <span class="label" title=label>{label.clone()}</span> });
-        labels.collect_view()
-    };
+    let labels = move || labels.with(|all| kit::components::labels(all));
     view! {
         <div class="hline">
             <HealthBar tally=tally is_large=true/>

@@ -1,15 +1,19 @@
 //! The "Configuration" tab of an app: its definition and earlier versions.
 
-use console_data::{AppDetail, VersionRow};
+use console_data::{AppDetail, VersionRow, shortened};
+use kit::boot::{Boot, Lang};
 use kit::components::{CopyButton, Icon, Modal, TimeAgo};
 use kit::format;
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
-use wire::marathon::App;
+use wire::hidden::{is_secret, masked};
+use wire::marathon::{App, HealthCheck};
 
 use super::new::text as json;
 use super::review::Comparison;
-use crate::i18n::{AppWords, FormWords};
+use super::secrets::MoveToSecret;
+use crate::api::secrets::MOVE;
+use crate::i18n::{AppWords, FormWords, SecretWords};
 use crate::json_editor::JsonLines;
 
 /// Constraints such as "hostname:UNIQUE", one per line.
@@ -34,8 +38,34 @@ fn secrets(app: &App) -> String {
     variables.chain(files).collect::<Vec<_>>().join("\n")
 }
 
+/// Folders and files of the agent, such as "/data ← /srv/data RW", one per line.
+fn volumes(app: &App) -> String {
+    let volumes = app.container.iter().flat_map(|container| &container.volumes);
+    let lines = volumes
+        .filter(|it| it.secret.is_none())
+        .map(|it| format!("{} ← {} {}", it.container_path, it.host_path, it.mode));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// A health check, such as "HTTP $PORT0 /health".
+fn health_check(check: &HealthCheck) -> String {
+    let port = check
+        .port
+        .map(|port| format!(":{port}"))
+        .or(check.port_index.map(|index| format!("$PORT{index}")));
+    let command = check.command.as_ref().map(|command| command.value.clone());
+    let parts = [
+        Some(check.protocol.clone()),
+        port.filter(|_| command.is_none()),
+        check.path.clone(),
+        command,
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
+}
+
 /// A definition's settings as label-value pairs, in the same order as in the original Marathon console.
-fn facts(words: &AppWords, app: &App) -> Vec<(&'static str, String)> {
+fn facts(lang: Lang, app: &App) -> Vec<(&'static str, String)> {
+    let (words, form) = (AppWords::of(lang), FormWords::of(lang));
     let container = app.container.as_ref();
     let image = container
         .and_then(|container| container.docker.as_ref())
@@ -52,7 +82,7 @@ fn facts(words: &AppWords, app: &App) -> Vec<(&'static str, String)> {
     let definitions = definitions.map(|port| format!("{} {}", port.port, port.protocol));
     let env =
         app.env.iter().filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?)));
-    let labels = app.labels.iter().map(|(key, value)| format!("{key}={value}"));
+    let labels = app.labels.iter().map(|(key, value)| format!("{key}={}", shortened(value)));
     let command = app.cmd.clone().or_else(|| (!app.args.is_empty()).then(|| app.args.join(" ")));
     vec![
         (words.id, app.id.clone()),
@@ -69,6 +99,12 @@ fn facts(words: &AppWords, app: &App) -> Vec<(&'static str, String)> {
             app.networks.iter().map(|network| network.mode.clone()).collect::<Vec<_>>().join("\n"),
         ),
         (words.ports, mappings.chain(definitions).collect::<Vec<_>>().join("\n")),
+        (
+            form.health_checks,
+            app.health_checks.iter().map(health_check).collect::<Vec<_>>().join("\n"),
+        ),
+        (form.volumes, volumes(app)),
+        (form.secrets, secrets(app)),
     ]
 }
 
@@ -81,14 +117,15 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
     let versions = Memo::new(move |_| detail.with(|detail| detail.versions.clone()));
     let current =
         Memo::new(move |_| versions.with(|versions| versions.first().cloned().unwrap_or_default()));
-    let text = Signal::derive(move || current.with(|current| json(&current.definition)));
+    let (lang, real) = (Boot::here().lang, Memo::new(move |_| current.get().definition));
+    let is_revealed = RwSignal::new(false);
+    let shown = Memo::new(move |_| {
+        real.with(|app| if is_revealed.get() { app.clone() } else { masked(app, app) })
+    });
+    let (text, copied) =
+        (Signal::derive(move || shown.with(json)), Signal::derive(move || real.with(json)));
     let list = move || {
-        let mut facts = current.with(|current| facts(words, &current.definition));
-        facts.push((
-            FormWords::here().secrets,
-            current.with(|current| secrets(&current.definition)),
-        ));
-        let facts = facts.into_iter().map(|(name, value)| {
+        let facts = shown.with(|app| facts(lang, app)).into_iter().map(|(name, value)| {
             let value = match value.as_str() {
                 "" => view! { <span class="muted">{words.unspecified}</span> }.into_any(),
                 _ => value.into_any(),
@@ -116,12 +153,13 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
                     <ForDeployers><a class="btn sm" href=move || modal.href("edit", "") data-noscroll="" data-testid="btn-edit"><Icon name="edit"/>{FormWords::here().edit}</a></ForDeployers>
                 </div>
                 <dl class="facts panel-body" data-testid="configuration">{list}</dl>
+                <ForDeployers><Hidden app=real is_revealed=is_revealed/></ForDeployers>
             </section>
             <section class="panel">
                 <div class="panel-head">
                     <h2>"JSON"</h2>
                     <span class="grow"></span>
-                    <span class="copy-as"><CopyButton text=text label=words.copy_json/>{words.copy_json}</span>
+                    <span class="copy-as"><CopyButton text=copied label=words.copy_json/>{words.copy_json}</span>
                 </div>
                 <div class="code" data-testid="definition"><JsonLines text=text/></div>
             </section>
@@ -130,6 +168,31 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
             <div class="panel-head"><h2>{words.older_versions}</h2></div>
             {older}
         </section>
+        <ForDeployers><MoveToSecret app=real/></ForDeployers>
+    }
+}
+
+/// Offers to show the values that look like passwords, and to move each into a secret.
+#[component]
+fn Hidden(app: Memo<App>, is_revealed: RwSignal<bool>) -> impl IntoView {
+    let (words, modal) = (SecretWords::here(), Modal::here());
+    let link = move |name: String| {
+        let variable = name.clone();
+        let href = move || modal.href_with(MOVE, "secret", &variable);
+        view! { <a class="btn sm" href=href data-noscroll="" data-testid="btn-move-to-secret">{words.move_to_secret}" "<code>{name}</code></a> }
+    };
+    let label = move || if is_revealed.get() { words.hide } else { words.reveal };
+    move || {
+        let app = app.get();
+        (masked(&app, &app) != app).then(|| {
+            let plain = app.env.into_iter().filter(|(name, value)| value.is_string() && is_secret(name));
+            view! {
+                <p class="row panel-body scripted hidden-values">
+                    <button type="button" class="btn sm" data-testid="btn-reveal" on:click=move |_| is_revealed.update(|it| *it = !*it)>{label}</button>
+                    {plain.map(|(name, _)| link(name)).collect_view()}
+                </p>
+            }
+        })
     }
 }
 
@@ -179,8 +242,6 @@ fn Older(row: VersionRow, current: Memo<VersionRow>, running: Memo<u32>) -> impl
 
 #[cfg(test)]
 mod tests {
-    use kit::boot::Lang;
-
     use super::*;
 
     #[test]
@@ -188,17 +249,21 @@ mod tests {
         let app: App = serde_json::from_value(serde_json::json!({
             "id": "/nginx", "cpus": 0.2, "mem": 32.0, "instances": 2,
             "constraints": [["hostname", "UNIQUE", ""]],
+            "healthChecks": [{"protocol": "HTTP", "portIndex": 0, "path": "/health"}],
             "container": {"type": "DOCKER", "docker": {"image": "docker.io/nginx"},
+                "volumes": [{"containerPath": "/data", "hostPath": "/srv", "mode": "RW"}],
                 "portMappings": [{"containerPort": 80, "hostPort": 31030, "servicePort": 33180, "protocol": "tcp"}]},
             "env": {"A": "1", "DB": {"secret": "db"}}, "secrets": {"db": {"source": "/db"}},
             "networks": [{"mode": "container/bridge"}],
         }))
         .unwrap();
-        let facts = facts(AppWords::of(Lang::En), &app);
+        let facts = facts(Lang::En, &app);
         let value_of = |name| &facts.iter().find(|(label, _)| *label == name).unwrap().1;
         assert_eq!(value_of("Constraints"), "hostname:UNIQUE");
         assert_eq!(value_of("Ports"), "80 → 31030 (service 33180) tcp");
         assert_eq!(secrets(&app), "$DB ← /db");
+        assert_eq!(value_of("Volumes"), "/data ← /srv RW");
+        assert_eq!(value_of("Health Checks"), "HTTP $PORT0 /health");
         assert_eq!(value_of("Command"), "");
         assert_eq!(value_of("Memory"), "32 MiB");
     }

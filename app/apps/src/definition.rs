@@ -16,6 +16,7 @@ mod summary;
 mod template;
 #[cfg(test)]
 mod tests;
+mod unknown;
 mod update;
 
 pub use compare::{Change, Line, changes, lines};
@@ -25,4 +26,5 @@ pub use lists::{Column, List};
 pub use problem::Problem;
 pub use summary::{Summary, summary};
 pub use template::template;
+pub use unknown::{Unknown, unknown};
 pub use update::{Update, is_other_app, update};

@@ -29,7 +29,7 @@ use crate::json_editor::{JsonEditor, Note};
 use draft::Draft;
 use editing::{Editing, ExistingApp};
 use no_script::NoScriptFallback;
-use outcome::{Discard, Problems};
+use outcome::{Discard, Problems, UnknownMembers};
 use summary_panel::SummaryPanel;
 
 /// An existing app.
@@ -154,6 +154,7 @@ pub(super) fn Editor(
         <Dialog title=purpose.title(words).to_owned() size="wide" on_close=request_close head=switch>
             <form class="dialog-form" method="post" action="/ui/do/create" novalidate on:submit=submit>
                 <Problems editing=editing issues=form_state.issues/>
+                <UnknownMembers definition=draft.definition/>
                 <NoScriptFallback is_new=purpose == Purpose::Create definition=draft.definition command=command/>
                 <div class="fill" class:scripted=takes_input>{body}</div>
                 <Discard is_asking=is_asking leave=leave/>

@@ -5,6 +5,7 @@ use kit::boot::Boot;
 use kit::components::Icon;
 use kit::format;
 use leptos::prelude::*;
+use wire::hidden::masked;
 use wire::marathon::App;
 
 use super::new::text;
@@ -40,6 +41,7 @@ pub(super) fn Comparison(
     let words = FormWords::here();
     let lang = Boot::here().lang;
     let effect = Effect::between(&before, &after, running);
+    let (before, after) = (masked(&before, &before), masked(&after, &before));
     let value = |app: &App| serde_json::to_value(app).unwrap_or_default();
     let all: Vec<Change> = changes(&value(&before), &value(&after));
     let is_same = all.is_empty();
@@ -52,7 +54,7 @@ pub(super) fn Comparison(
     let ended = effect.restarted + effect.stopped;
     let is_harmless = ended == 0;
     let ended = (ended > 0).then(|| view! { <Ended tasks=tasks count=ended/> });
-    let compared = diff(&text(&before), &text(&after));
+    let compared = diff([words.before, words.after], &text(&before), &text(&after));
     view! {
         <ul class="sumline" data-testid="changes">
             {is_same.then_some(words.nothing_differs)}
@@ -70,13 +72,13 @@ pub(super) fn Comparison(
     }
 }
 
-/// Renders a side-by-side diff of two definitions.
-pub(super) fn diff(before: &str, after: &str) -> AnyView {
+/// Renders a side-by-side diff of two definitions, below the `heads` of its two columns.
+pub(super) fn diff(heads: [&'static str; 2], before: &str, after: &str) -> AnyView {
     let words = FormWords::here();
     let lang = Boot::here().lang;
     let rows = lines(before, after).into_iter().map(move |line| row(lang, line));
     view! {
-        <div class="dh"><span>{words.before}</span><span>{words.after}</span></div>
+        <div class="dh"><span>{heads[0]}</span><span>{heads[1]}</span></div>
         <div class="diff" data-testid="diff" tabindex="0" role="group" aria-label=words.difference>{rows.collect_view()}</div>
     }.into_any()
 }

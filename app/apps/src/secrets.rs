@@ -18,6 +18,8 @@ use crate::api::batch::parent_of;
 use crate::api::secrets::{self, DELETE, SET};
 use crate::i18n::{AppWords, SecretWords};
 
+pub(crate) use dialog::MoveToSecret;
+
 /// The list of secrets.
 #[component]
 pub fn SecretsPage() -> impl IntoView {

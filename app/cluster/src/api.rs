@@ -76,8 +76,8 @@ mod side {
     pub(super) fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
         ask::<dyn ClusterBackend, _, _>(move |backend| backend.znode(query))
     }
-    pub(super) fn maintenance(filter: String) -> Pending<MaintenancePlan> {
-        ask::<dyn ClusterBackend, _, _>(move |backend| backend.maintenance(filter))
+    pub(super) fn maintenance(query: console_data::MaintenanceQuery) -> Pending<MaintenancePlan> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.maintenance(query))
     }
     pub(super) fn roles() -> Pending<RoleList> {
         ask::<dyn ClusterBackend, _, _>(|backend| backend.roles())
@@ -116,8 +116,8 @@ mod side {
     pub(super) fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
         fetch::json(format!("/ui/api/v1/zookeeper?{}", query.to_query()))
     }
-    pub(super) fn maintenance(filter: String) -> Pending<MaintenancePlan> {
-        fetch::json(format!("/ui/api/v1/maintenance?q={}", escape(&filter)))
+    pub(super) fn maintenance(query: console_data::MaintenanceQuery) -> Pending<MaintenancePlan> {
+        fetch::json(format!("/ui/api/v1/maintenance?{}", query.to_query()))
     }
     pub(super) fn roles() -> Pending<RoleList> {
         fetch::json("/ui/api/v1/roles".to_owned())
@@ -165,9 +165,9 @@ pub fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
     side::znode(query)
 }
 
-/// Loads the maintenance schedule of the machines that match `filter`.
-pub fn maintenance(filter: String) -> Pending<MaintenancePlan> {
-    side::maintenance(filter)
+/// Loads the maintenance schedule.
+pub fn maintenance(query: console_data::MaintenanceQuery) -> Pending<MaintenancePlan> {
+    side::maintenance(query)
 }
 
 /// Lists roles.

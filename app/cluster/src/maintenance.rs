@@ -3,9 +3,12 @@
 mod calendar;
 mod forms;
 
-use console_data::{FrameworkAnswer, MachineRow, MaintenancePlan, Topic};
+use console_data::{
+    DEFAULT_PAGE_SIZE, FrameworkAnswer, MachineRow, MaintenancePlan, MaintenanceQuery, PageNumbers,
+    Topic,
+};
 use kit::boot::{Boot, Now};
-use kit::components::{Crumb, Crumbs, Find, ListLinks, Modal, PageTitle, Status, Tone};
+use kit::components::{Crumb, Crumbs, Find, ListLinks, Modal, PageTitle, Pager, Status, Tone};
 use kit::format;
 use kit::i18n::ShellWords;
 use kit::live::{Live, Rows, live_page};
@@ -21,7 +24,15 @@ use crate::i18n::switches::{self, SwitchWords};
 /// The maintenance schedule.
 #[component]
 pub fn MaintenancePage() -> impl IntoView {
-    live_page(Modal::here().value("q"), &[Topic::Agent], api::maintenance, maintenance)
+    let modal = Modal::here();
+    let (list, subject, month) =
+        (ListLinks::here("").query(), modal.value("subject"), calendar::month(modal));
+    let query = Memo::new(move |_| {
+        let mut list = list.get();
+        list.size = if list.size == 0 { DEFAULT_PAGE_SIZE } else { list.size };
+        MaintenanceQuery { list, from: Some(month.get().first_day()), subject: subject.get() }
+    });
+    live_page(query, &[Topic::Agent], api::maintenance, maintenance)
 }
 
 fn maintenance(live: Live<MaintenancePlan>) -> AnyView {
@@ -39,8 +50,8 @@ fn maintenance(live: Live<MaintenancePlan>) -> AnyView {
                     <Find links=ListLinks::here("")/>
                     {Action::AddWindow.link(Action::AddWindow.href(modal, ""), "btn primary")}
                 </div>
-                {calendar::calendar(rows, modal)}
-                {table(rows, modal)}
+                {calendar::calendar(live.pick(|plan| plan.calendar.clone()), modal)}
+                {table(rows, live.pick(|plan| plan.numbers), modal)}
                 {settings(vec![(SwitchWords::here().removal_interval, "--agent_removal_rate_limit", interval)])}
             </main>
         </div>
@@ -49,7 +60,7 @@ fn maintenance(live: Live<MaintenancePlan>) -> AnyView {
     .into_any()
 }
 
-fn table(rows: Memo<Vec<MachineRow>>, modal: Modal) -> AnyView {
+fn table(rows: Memo<Vec<MachineRow>>, numbers: Memo<PageNumbers>, modal: Modal) -> AnyView {
     let (cluster, words) = (ClusterWords::here(), SwitchWords::here());
     let heads =
         [words.machine, words.window, cluster.state, cluster.agents, cluster.tasks, words.answers];
@@ -70,6 +81,7 @@ fn table(rows: Memo<Vec<MachineRow>>, modal: Modal) -> AnyView {
                 </table>
             </div>
             {empty}
+            <div class="panel-foot"><Pager links=ListLinks::here("") numbers=numbers/></div>
         </section>
     }
     .into_any()

@@ -145,6 +145,9 @@ pub struct VersionRow {
     pub version_ms: u64,
     /// The definition, without runtime fields.
     pub definition: App,
+    /// Names of long labels that `definition` leaves out, because the next newer version has the same values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shared_labels: Vec<String>,
 }
 
 /// A task, that is, one attempt to run an instance.
@@ -221,6 +224,35 @@ pub struct AppDetail {
 impl AppDetail {
     /// Maximum number of versions in a response.
     pub const VERSIONS: usize = 20;
+    /// Labels of more bytes are not repeated for every version.
+    const LONG_LABEL: usize = 10_000;
+
+    /// Leaves out of each version the long labels that it shares with the next newer one.
+    pub fn share_long_labels(&mut self) {
+        for at in (1..self.versions.len()).rev() {
+            let [newer, row] = &mut self.versions[at - 1..=at] else { continue };
+            row.definition.labels.retain(|name, value| {
+                let is_shared = value.len() > Self::LONG_LABEL
+                    && newer.definition.labels.get(name) == Some(value);
+                row.shared_labels.extend(is_shared.then(|| name.clone()));
+                !is_shared
+            });
+        }
+    }
+
+    /// Reverses [`Self::share_long_labels`].
+    #[must_use]
+    pub fn with_all_labels(mut self) -> Self {
+        for at in 1..self.versions.len() {
+            let [newer, row] = &mut self.versions[at - 1..=at] else { continue };
+            let shared = row
+                .shared_labels
+                .drain(..)
+                .filter_map(|name| newer.definition.labels.get_key_value(&name));
+            row.definition.labels.extend(shared.map(|(name, value)| (name.clone(), value.clone())));
+        }
+        self
+    }
 }
 
 #[cfg(test)]

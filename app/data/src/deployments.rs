@@ -229,6 +229,9 @@ pub struct DeploymentList {
     /// The error that prevents ended deployments from being loaded, if any.
     #[serde(default)]
     pub problem: Option<String>,
+    /// Whether a page was rendered without waiting any longer for the ended deployments.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_history_late: bool,
     /// The rollback preview, if the query asked for one.
     #[serde(default)]
     pub preview: Option<RollbackPreview>,

@@ -19,6 +19,13 @@ pub fn escape(text: &str) -> String {
     utf8_percent_encode(text, ESCAPED).to_string()
 }
 
+/// As much of a user's text as a list shows: 200 characters, and "…" if there are more.
+pub fn shortened(text: &str) -> String {
+    text.char_indices()
+        .nth(200)
+        .map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}
+
 /// Reverses [`escape`] and replaces `+` by a space, as in HTML forms. Invalid UTF-8 becomes U+FFFD.
 pub fn unescape(text: &str) -> String {
     percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned()

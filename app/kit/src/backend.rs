@@ -6,8 +6,8 @@ use std::sync::Arc;
 use console_data::{
     AgentDetail, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery,
     DeploymentList, DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, Frameworks,
-    Home, ListQuery, MaintenancePlan, Overview, Page, PartQuery, Review, RoleList, SandboxPath,
-    SearchQuery, TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
+    Home, ListQuery, MaintenancePlan, MaintenanceQuery, Overview, Page, PartQuery, Review,
+    RoleList, SandboxPath, SearchQuery, TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
 };
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -106,8 +106,8 @@ pub trait ClusterBackend: FilesBackend {
     fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail>;
     /// Lists frameworks.
     fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks>;
-    /// Lists the machines whose host name or address contains `filter`, with their maintenance windows.
-    fn maintenance(&self, filter: String) -> BackendFuture<'_, MaintenancePlan>;
+    /// Lists machines with their maintenance windows.
+    fn maintenance(&self, query: MaintenanceQuery) -> BackendFuture<'_, MaintenancePlan>;
     /// Lists roles.
     fn roles(&self) -> BackendFuture<'_, RoleList>;
     /// Looks up a node of the ZooKeeper tree.

@@ -2,6 +2,7 @@
 //!
 //! The server writes this into `<html data-boot>` and the browser reads it back, so that their initial renders match.
 
+use console_data::Quorum;
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
@@ -141,6 +142,10 @@ pub struct Boot {
     /// The shell command that creates the first user account. Once that account exists, users must sign in. This field
     /// is set only while remote clients can change the cluster without signing in.
     pub lock_command: Option<String>,
+    /// The origins of this console on all masters; empty if there is only one.
+    pub masters: Vec<String>,
+    /// Whether enough masters ran when the page was rendered.
+    pub quorum: Quorum,
 }
 
 /// A form submission that the server rejected.
@@ -174,6 +179,8 @@ impl Boot {
             refused: None,
             user: None,
             lock_command: None,
+            masters: Vec::new(),
+            quorum: Quorum::default(),
         }
     }
 }
@@ -220,11 +227,13 @@ mod browser {
     /// After the initial render, starts the browser's clock and the event stream, and sets `<html data-hydrated>`.
     pub fn start_after_hydration(stream: Stream) {
         let now = Now::here();
+        let masters = Boot::here().masters;
         Effect::new(move |_| {
             let tick = move || now.set(browser_clock());
             tick();
             set_interval(tick, TICK);
             stream.connect();
+            stream.watch_contact(masters.clone());
             // The `load` event can fire before hydration, so browser tests wait for this attribute instead.
             if let Some(root) = document().document_element() {
                 let _ = root.set_attribute("data-hydrated", "");

@@ -6,6 +6,8 @@
 
 #[cfg(feature = "hydrate")]
 mod browser;
+#[cfg(any(feature = "hydrate", test))]
+mod contact;
 mod rows;
 mod stream;
 
@@ -213,7 +215,10 @@ where
         let (query, count) = (query.get(), changes.get());
         match seen {
             None if live.error.get_untracked().is_some() => reloader.reload(),
-            Some((last_query, _)) if last_query != query => reloader.reload(),
+            // A page that is being left sees the next page's address first. After the pause it is gone.
+            Some((last_query, _)) if last_query != query => {
+                set_timeout(move || reloader.reload(), Duration::ZERO);
+            }
             Some((_, seen)) if seen != count => reloader.on_change(),
             None | Some(_) => {}
         }

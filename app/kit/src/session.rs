@@ -4,7 +4,7 @@
 //! form stays open instead, so that no input is lost. Such a page asks the user to sign in from another tab.
 
 #[cfg(feature = "hydrate")]
-pub(crate) use browser::{has_ended, observe};
+pub(crate) use browser::{address, has_ended, has_form, observe};
 
 /// Always false on the server, which renders pages only for valid sessions.
 #[cfg(not(feature = "hydrate"))]
@@ -30,6 +30,17 @@ mod browser {
         HAS_ENDED.with(|has_ended| has_ended.get())
     }
 
+    /// Whether leaving the page could lose input.
+    pub(crate) fn has_form() -> bool {
+        !matches!(document().query_selector(FORMS), Ok(None))
+    }
+
+    /// The path and query of the page.
+    pub(crate) fn address() -> String {
+        let location = window().location();
+        [location.pathname().unwrap_or_default(), location.search().unwrap_or_default()].concat()
+    }
+
     /// Uses a response to update the session's state. Returns whether the user has to sign in.
     pub(crate) fn observe(response: &web_sys::Response) -> bool {
         // A 401 response to a console request includes `WWW-Authenticate` only if the server has no user accounts. Such
@@ -41,11 +52,9 @@ mod browser {
                 has_ended.set(is_ended);
             }
         });
-        if is_ended && matches!(document().query_selector(FORMS), Ok(None)) {
-            let location = window().location();
-            let here =
-                [location.pathname().unwrap_or_default(), location.search().unwrap_or_default()];
-            let _ = location.replace(&format!("{SIGN_IN_PAGE}?next={}", escape(&here.concat())));
+        if is_ended && !has_form() {
+            let _ =
+                window().location().replace(&format!("{SIGN_IN_PAGE}?next={}", escape(&address())));
         }
         is_ended
     }

@@ -10,8 +10,8 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use console_data::{
-    AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ListQuery, PartQuery, SearchQuery,
-    TaskScope, ZnodeQuery, query_pairs,
+    AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ListQuery, MaintenanceQuery, PartQuery,
+    SearchQuery, TaskScope, ZnodeQuery, query_pairs_with,
 };
 use kit::backend::{AppsBackend, ClusterBackend, ConsoleError, FilesBackend};
 use serde::Serialize;
@@ -46,9 +46,9 @@ pub(super) async fn unknown(uri: Uri) -> Response {
     refusal(&ConsoleError::NotFound { what: format!("`{}`", uri.path()) })
 }
 
-/// Value of a query parameter; empty when it is missing.
+/// Value of a query parameter; empty when it is missing. Bytes that are not UTF-8 are kept, as in the names of files.
 fn value(query: Option<&str>, name: &str) -> String {
-    query_pairs(query.unwrap_or_default())
+    query_pairs_with(query.unwrap_or_default(), web::files::names::shown)
         .find(|(key, _)| key == name)
         .map(|(_, value)| value)
         .unwrap_or_default()
@@ -98,7 +98,7 @@ pub(super) fn cluster_routes() -> Router {
         .route(
             "/maintenance",
             get(|backend: Shared, RawQuery(query): RawQuery| async move {
-                reply(backend.maintenance(value(query.as_deref(), "q")).await)
+                reply(backend.maintenance(MaintenanceQuery::from_query(query.as_deref().unwrap_or_default())).await)
             }),
         )
         .route(

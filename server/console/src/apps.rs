@@ -229,6 +229,12 @@ impl AppsBackend for AppsConsole {
             let Some(mut detail) = detail::app(&snapshot, now, &id, &query) else {
                 return Ok(None);
             };
+            if self.caller.role().is_some_and(|role| !role.may_deploy(id.as_str())) {
+                detail::hide_secrets(&mut detail.versions);
+            }
+            if query.part == AppPart::Configuration {
+                detail.share_long_labels();
+            }
             if matches!(query.part, AppPart::All | AppPart::Instances) {
                 detail.addresses = addresses::of(&snapshot, &id, &self.marathon.framework_name());
             }
@@ -249,7 +255,8 @@ impl AppsBackend for AppsConsole {
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
             let mut list = deployments::running(&snapshot, now, &query);
-            let wants_ended = query.with_ended || !query.id.is_empty();
+            let wants_ended =
+                if query.id.is_empty() { query.with_ended } else { list.rows.is_empty() };
             if let Some(history) = self.history.as_ref().filter(|_| wants_ended) {
                 deployments::add_ended(&mut list, &snapshot, history, &query, self.scope.as_ref())
                     .await;

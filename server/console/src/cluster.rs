@@ -14,8 +14,8 @@ use std::sync::Arc;
 
 use console_data::{
     AgentDetail, AgentRow, FileEntry, FilePart, FindResults, Folder, Found, Frameworks, Home,
-    ListQuery, MaintenancePlan, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery,
-    TaskRow, TaskScope, Topic, ZnodeLookup, ZnodeQuery,
+    ListQuery, MaintenancePlan, MaintenanceQuery, Overview, Page, PartQuery, RoleList, SandboxPath,
+    SearchQuery, TaskRow, TaskScope, Topic, ZnodeLookup, ZnodeQuery,
 };
 use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
 use master_core::Snapshot;
@@ -254,8 +254,8 @@ impl ClusterBackend for ClusterConsole {
         self.read(|snapshot| rows::agent(snapshot, &self.facts, &id).ok_or_else(|| no_agent(&id)))
     }
 
-    fn maintenance(&self, filter: String) -> BackendFuture<'_, MaintenancePlan> {
-        self.read(|snapshot| Ok(switches::maintenance(snapshot, &filter)))
+    fn maintenance(&self, query: MaintenanceQuery) -> BackendFuture<'_, MaintenancePlan> {
+        self.read(|snapshot| Ok(switches::maintenance(snapshot, query)))
     }
 
     fn roles(&self) -> BackendFuture<'_, RoleList> {

@@ -19,8 +19,8 @@ use tokio_util::sync::CancellationToken;
 
 /// Minimum time between two bursts of events on one stream.
 const SPACING: Duration = Duration::from_millis(100);
-/// Interval between heartbeats on an idle stream.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
+/// Interval between heartbeats on an idle stream. By their absence a page notices that its master is gone.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(1_500);
 
 /// Reconnect delay for browsers. Their default delay is longer than a failover takes.
 const RECONNECT: Duration = Duration::from_secs(1);

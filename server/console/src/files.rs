@@ -21,7 +21,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use console_data::{
     FileEntry, FilePart, Folder, Found, ListQuery, Page, PartQuery, SearchQuery, escape,
-    query_pairs,
+    query_pairs_with,
 };
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
@@ -61,10 +61,11 @@ pub struct DownloadRequest {
 impl DownloadRequest {
     /// Reads a download request.
     pub(super) fn of(agent: String, query: &str, headers: &HeaderMap) -> Self {
-        let value =
-            |name: &str| query_pairs(query).find(|(key, _)| key == name).map(|(_, value)| value);
-        let wait = value("wait").and_then(|text| text.parse().ok()).unwrap_or(0);
-        let path = value("path").unwrap_or_default();
+        let value = |name: &str| {
+            query_pairs_with(query, web::files::names::shown).find(|(key, _)| key == name)
+        };
+        let wait = value("wait").and_then(|(_, text)| text.parse().ok()).unwrap_or(0);
+        let path = value("path").map(|(_, path)| path).unwrap_or_default();
         Self { agent, path, wait, headers: select_headers(headers, FORWARDED_REQUEST_HEADERS) }
     }
 }
@@ -299,6 +300,12 @@ mod tests {
         for other in ["", "bytes", "bytes 5-9/*", "lines 1-2/3", "bytes x-9/100"] {
             assert_eq!(parse_content_range(other), None, "{other}");
         }
+    }
+
+    #[test]
+    fn a_name_that_is_not_utf8_is_passed_on_as_listings_show_it() {
+        let request = DownloadRequest::of("S1".to_owned(), "path=/a/%C8%D5.txt", &HeaderMap::new());
+        assert_eq!(request.path, "/a/\u{fffd}C8\u{fffd}D5.txt");
     }
 
     #[test]

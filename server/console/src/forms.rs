@@ -121,6 +121,9 @@ impl Fields {
 
     fn restore(&self, side: Side) -> Result<Change, ConsoleError> {
         let scope = if self.get("subject") == "/" { "/".to_owned() } else { self.app()? };
+        if !apps_pages::i18n::timeline::confirms_restore(&scope, self.get("typed")) {
+            return Err(refused("type `Everything` to roll back all applications".to_owned()));
+        }
         let text = self.get("version");
         let version = Timestamp::parse(text)
             .map_err(|_| refused(format!("`{text}` is not the version of a change")))?;
@@ -366,7 +369,8 @@ mod tests {
             ("rollback", "subject=..%2Fapps"),
             ("pause", "subject="),
             ("restore-before", "subject=&version=2026-01-31T08:00:00.000Z"),
-            ("restore-after", "subject=%2F&version=yesterday"),
+            ("restore-after", "subject=%2F&typed=everything&version=yesterday"),
+            ("restore-after", "subject=%2F&version=2026-01-31T08:00:00.000Z"),
             ("destroy", "subject=%2Fa"),
             ("kill", "subject=%2Fa"),
             ("explode", "subject=%2Fa"),

@@ -15,6 +15,7 @@ pub(crate) mod files;
 mod forms;
 pub mod history;
 pub(crate) mod lists;
+mod masters;
 mod pages;
 mod request;
 #[cfg(test)]
@@ -60,6 +61,8 @@ pub struct ConsoleConfig {
     pub marathon: Option<Router>,
     /// The master to which the cluster console's forms send operator actions; `None` on the application console.
     pub master: Option<master_service::MasterHandle>,
+    /// The cluster of masters that this process belongs to.
+    pub masters: Option<coordination::Cluster>,
     /// Decides whether the start pages show a warning that the cluster is open to everybody.
     pub exposure: web::auth::Exposure,
 }
@@ -161,6 +164,7 @@ fn router(
             get(pages::task_sandbox),
         )
         .route("/ui/do/{action}", get(pages::page).post(forms::post))
+        .route("/ui/api/v1/quorum", get(masters::get))
         .route("/ui/preferences", get(request::preferences))
         .route("/ui/assets/{file}", get(assets::file))
         .with_state(site)

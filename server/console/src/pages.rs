@@ -13,7 +13,7 @@ use kit::boot::Boot;
 use leptos::nonce::Nonce;
 use leptos::prelude::*;
 
-use super::{Backend, Site, api, forms, request, security};
+use super::{Backend, Site, api, forms, masters, request, security};
 
 /// Serves any page of the console.
 pub(super) async fn page(State(site): State<Site>, request: Request) -> Response {
@@ -31,10 +31,18 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
         Boot { form_token: String::new(), lock_command: None, ..boot }
     } else {
         let user = request::user(&request);
-        Boot { deployments: running_deployments(&site, &backend).await, user, ..boot }
+        let quorum = masters::quorum(&site).await;
+        let masters = masters::origins(&site, &quorum);
+        Boot {
+            deployments: running_deployments(&site, &backend).await,
+            user,
+            masters,
+            quorum,
+            ..boot
+        }
     };
     let nonce = security::nonce();
-    let policy = security::page_policy(&nonce);
+    let policy = security::page_policy(&nonce, &boot.masters);
     let (bundle, deadline) = (site.bundle.clone(), site.config.deadline);
     let audit = crate::history::audit_backend(request.extensions());
     let secrets = forms::secrets::backend(&site, &request);

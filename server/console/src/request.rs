@@ -50,6 +50,8 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
         form_token: site.config.form_token.to_string(),
         refused: None,
         user: None,
+        masters: Vec::new(),
+        quorum: console_data::Quorum::default(),
         lock_command: site.config.exposure.lock_command().map(str::to_owned),
     }
 }
@@ -70,7 +72,7 @@ fn cookie<'a>(header: &'a str, name: &str) -> Option<&'a str> {
 }
 
 /// Host name in a `Host` header, without its port; `localhost` if the header contains anything other than a host name.
-fn host_name(header: &str) -> &str {
+pub(super) fn host_name(header: &str) -> &str {
     let name = match header.strip_prefix('[') {
         Some(rest) => rest.find(']').map_or("", |end| &header[..end + 2]),
         None => header.split(':').next().unwrap_or_default(),

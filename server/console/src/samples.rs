@@ -297,7 +297,7 @@ impl ClusterBackend for SampleCluster {
         ))
     }
 
-    fn maintenance(&self, _filter: String) -> BackendFuture<'_, MaintenancePlan> {
+    fn maintenance(&self, _: console_data::MaintenanceQuery) -> BackendFuture<'_, MaintenancePlan> {
         ready(Ok(MaintenancePlan::default()))
     }
 

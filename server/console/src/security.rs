@@ -27,11 +27,14 @@ pub(super) async fn harden(mut response: Response) -> Response {
 
 /// Content security policy of a page: scripts need this page's nonce, and nothing is loaded from other origins.
 ///
-/// `style` attributes are allowed because bar charts need them; `<style>` elements are not.
-pub(super) fn page_policy(nonce: &str) -> String {
+/// `style` attributes are allowed because bar charts need them; `<style>` elements are not. The page may ask the other
+/// `masters` whether they run, except at IPv6 addresses, which a policy cannot name.
+pub(super) fn page_policy(nonce: &str, masters: &[String]) -> String {
+    let masters = masters.iter().filter(|origin| !origin.contains('['));
+    let masters: String = masters.flat_map(|origin| [" ", origin]).collect();
     format!(
         "default-src 'none'; script-src 'nonce-{nonce}' 'self' 'wasm-unsafe-eval'; style-src 'self'; \
-         style-src-attr 'unsafe-inline'; img-src 'self' data:; connect-src 'self'; form-action 'self'; \
+         style-src-attr 'unsafe-inline'; img-src 'self' data:; connect-src 'self'{masters}; form-action 'self'; \
          base-uri 'none'; frame-ancestors 'none'"
     )
 }

@@ -26,6 +26,7 @@ pub(super) fn config() -> ConsoleConfig {
         stop: CancellationToken::new(),
         marathon: None,
         master: None,
+        masters: None,
         exposure: web::auth::Exposure::default(),
     }
 }

@@ -292,6 +292,7 @@ impl<'a> Parts<'a> {
     fn consoles(&self, marathon: Option<Router>) -> ConsoleConfig {
         ConsoleConfig {
             master: None,
+            masters: Some(self.node.cluster()),
             cluster_port: self.ports.cluster,
             apps_port: self.ports.apps,
             deadline: PAGE_DEADLINE,

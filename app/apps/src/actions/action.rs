@@ -144,9 +144,8 @@ impl Action {
                 (typed.trim() == name || typed.trim() == subject).then_some(Change::Destroy { app })
             }
             Self::Rollback { .. } => Some(Change::Rollback { deployment: app }),
-            Self::Restore(side, version) => {
-                Some(Change::Restore { scope: app, version: version.clone(), side: *side })
-            }
+            Self::Restore(side, version) => timeline::confirms_restore(subject, typed)
+                .then(|| Change::Restore { scope: app, version: version.clone(), side: *side }),
             Self::Kill { tasks, scales_to } => {
                 Some(Change::Kill { app, tasks: tasks.clone(), scales: scales_to.is_some() })
             }
@@ -198,6 +197,15 @@ mod tests {
         assert_eq!(Action::Destroy.change("/prod/web", "web"), destroyed);
         assert_eq!(Action::Destroy.change("/prod/web", "/prod/web"), destroyed);
         assert_eq!(Action::Destroy.change("/prod/web", "prod"), None);
+    }
+
+    #[test]
+    fn only_rolling_back_everything_needs_a_typed_word() {
+        let is_ready = |scope, typed| {
+            Action::Restore(Side::Before, "v".to_owned()).change(scope, typed).is_some()
+        };
+        assert!(is_ready("/a", "") && is_ready("/", "everything") && is_ready("/", "全部"));
+        assert!(!is_ready("/", ""));
     }
 
     #[test]

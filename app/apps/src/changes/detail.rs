@@ -18,7 +18,9 @@ pub(super) fn page(live: Live<ChangeList>, page_query: Memo<ChangesQuery>) -> An
     let words = TimelineWords::here();
     let scope = live.pick(|list| list.scope.clone());
     let row = live.pick(|list| list.rows.first().cloned());
-    let version = live.pick(|list| list.rows.first().map(|row| row.version.clone()));
+    let target = live.pick(|list| {
+        list.rows.first().map(|row| (narrowest(&list.scope, row), row.version.clone()))
+    });
     let definitions = live.pick(|list| list.definitions.clone());
     let preview = live.pick(move |list| {
         list.preview
@@ -26,7 +28,9 @@ pub(super) fn page(live: Live<ChangeList>, page_query: Memo<ChangesQuery>) -> An
             .filter(|loaded| loaded.query == page_query.with(ChangesQuery::to_query))
     });
     let top = move || row.get().map_or_else(unknown, |row| head(&scope.get(), &row));
-    let buttons = move || version.get().map(|version| rollbacks(&scope.get(), &version));
+    let buttons = move || {
+        target.get().map(|(narrowest, version)| rollbacks(&scope.get(), &narrowest, &version))
+    };
     let changed = move || row.get().map(|row| diffs(&row, &definitions.get()));
     let facts = Callback::new(|_: String| Facts::default());
     view! {
@@ -64,17 +68,31 @@ fn head(scope: &str, row: &ChangeRow) -> AnyView {
     .into_any()
 }
 
-/// Rollback buttons for `scope`, for each of its ancestor groups, and for everything.
-fn rollbacks(scope: &str, version: &str) -> AnyView {
+/// The only app that the change has touched within `scope`, or else the innermost group that holds all of it.
+fn narrowest(scope: &str, row: &ChangeRow) -> String {
+    let apps = row.apps.iter().map(|app| app.app.as_str());
+    let ids: Vec<&str> = apps.chain(row.groups.iter().map(|group| group.id.as_str())).collect();
+    let Some(first) = ids.first().filter(|_| row.unlisted == 0) else { return scope.to_owned() };
+    let around_first = enclosing(first);
+    // Creating an app also creates the groups around it.
+    let is_within =
+        |outer: &str, id: &&str| enclosing(id).contains(&outer) || around_first.contains(id);
+    let found = around_first.iter().rev().find(|outer| ids.iter().all(|id| is_within(outer, id)));
+    found.copied().filter(|found| enclosing(found).contains(&scope)).unwrap_or(scope).to_owned()
+}
+
+/// Rollback buttons for `narrowest`, for each of its ancestor groups, and for everything.
+fn rollbacks(scope: &str, narrowest: &str, version: &str) -> AnyView {
     let words = TimelineWords::here();
     let page = urls::change(version, scope);
-    let lines = enclosing(scope).into_iter().rev().filter(|id| viewer::may_deploy(id)).map(|id| {
+    let lines = enclosing(narrowest).into_iter().rev().filter(|id| viewer::may_deploy(id)).map(|id| {
         let name = if id == "/" { words.everything } else { id };
         let button = |side: Side, text: &'static str| {
             let dialog = format!("restore-{}", side.name());
             let href = format!("{page}&modal={dialog}&app={}&version={}", escape(id), escape(version));
             let label = format!("{name}: {text}");
-            view! { <a class="btn sm" href=href aria-label=label data-noscroll="" data-testid=dialog>{text}</a> }
+            let class = if id == narrowest && id != "/" && side == Side::Before { "btn sm primary" } else { "btn sm" };
+            view! { <a class=class href=href aria-label=label data-noscroll="" data-testid=dialog>{text}</a> }
         };
         let (before, after) = (button(Side::Before, words.to_before), button(Side::After, words.to_after));
         let (key, name) = (id.to_owned(), name.to_owned());
@@ -109,10 +127,11 @@ fn diffs(row: &ChangeRow, definitions: &[DefinitionPair]) -> AnyView {
 }
 
 fn app_diff(version: &str, app: &AppChange, definitions: Option<&DefinitionPair>) -> AnyView {
+    let words = TimelineWords::here();
     let link = scoped_heading(version, &app.app, deployments::change(Boot::here().lang, app));
     let diff = definitions
         .filter(|pair| pair.before != pair.after)
-        .map(|pair| review::diff(&pair.before, &pair.after));
+        .map(|pair| review::diff([words.before, words.after], &pair.before, &pair.after));
     view! { <section class="panel changed">{link}{diff}</section> }.into_any()
 }
 

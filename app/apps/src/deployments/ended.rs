@@ -54,8 +54,11 @@ pub(super) fn EndedTable(live: Live<DeploymentList>) -> impl IntoView {
             view! { <p class="panel-body" role="status" data-testid="history-problem">{words.history_problem}" "{explanation}</p> }
         })
     };
+    let (is_late, late) =
+        (live.pick(|list| list.is_history_late), kit::i18n::ShellWords::here().late);
     let none = move || {
-        rows.with(Vec::is_empty).then(|| view! { <p class="empty sm">{words.none_ended}</p> })
+        let text = if is_late.get() { late } else { words.none_ended };
+        rows.with(Vec::is_empty).then(|| view! { <p class="empty sm">{text}</p> })
     };
     let older = move || {
         next.get().map(|next| {

@@ -8,6 +8,7 @@ use wire::json_text::Mistake;
 
 use super::draft::Draft;
 use super::editing::Editing;
+use crate::definition::unknown;
 use crate::form::Issue;
 use crate::i18n::definition::phrases;
 use crate::i18n::phrases::line_column;
@@ -39,6 +40,28 @@ pub(super) fn Problems(editing: Editing, issues: Memo<Vec<Issue>>) -> impl IntoV
                     <div class="banner danger" role="alert" data-testid="form-errors" tabindex="-1">
                         <Icon name="warn"/>
                         <div class="grow">{content}</div>
+                    </div>
+                </div>
+            }
+        })
+    }
+}
+
+/// Asks about members that Marathon would ignore. They do not prevent sending, because the API accepts them too.
+#[component]
+pub(super) fn UnknownMembers(definition: Memo<String>) -> impl IntoView {
+    let lang = Boot::here().lang;
+    let found = Memo::new(move |_| definition.with(|text| unknown(text)));
+    move || {
+        let lines = found.with(|found| {
+            found.iter().take(5).map(|it| phrases::unknown_member(lang, it)).collect::<Vec<_>>()
+        });
+        (!lines.is_empty()).then(|| {
+            view! {
+                <div class="alert">
+                    <div class="banner warn" role="status" data-testid="unknown-members">
+                        <Icon name="warn"/>
+                        <ul class="grow">{lines.into_iter().map(|line| view! { <li>{line}</li> }).collect_view()}</ul>
                     </div>
                 </div>
             }

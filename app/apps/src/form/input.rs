@@ -178,6 +178,7 @@ fn element(control: Control, has_error: Memo<bool>, note: String) -> AnyView {
                 placeholder=place.default()
                 readonly=control.is_read_only
                 autofocus=control.has_focus
+                data-path=place == Place::Field(Field::Id)
                 aria-describedby=note
                 aria-invalid=is_invalid
                 prop:value=value

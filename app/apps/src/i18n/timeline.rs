@@ -34,6 +34,8 @@ words! {
         failed: "Failed", "失败";
         steps: "Steps", "步骤";
         open_change: "Diff and rollback", "差异与回滚";
+        before: "Before", "变更前";
+        after: "After", "变更后";
         restore: "Roll Back", "回滚";
         restore_force: "Stop Deployments and Roll Back", "停止部署并回滚";
         to_before: "To before this change", "到此变更之前";
@@ -109,6 +111,12 @@ pub fn group(lang: Lang, group: &ChangedGroup) -> String {
             format!("dependencies [{}] → [{}]", before.join(", "), after.join(", "))
         }
     }
+}
+
+/// Whether a rollback of `scope` is confirmed. That of everything needs the word for it, in either language.
+pub fn confirms_restore(scope: &str, typed: &str) -> bool {
+    let is_word = |lang| typed.trim().eq_ignore_ascii_case(TimelineWords::of(lang).everything);
+    scope != "/" || is_word(Lang::En) || is_word(Lang::ZhCn)
 }
 
 /// The confirmation prompt for rolling back to the state before or after a change.

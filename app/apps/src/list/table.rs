@@ -117,13 +117,7 @@ fn Cells(row: Memo<AppRow>, id_prefix: Memo<String>, selection: Selection) -> im
     let id = Memo::new(move |_| row.with(|row| row.id.clone()));
     let tally = Memo::new(move |_| row.with(|row| row.tally));
     let labels = Memo::new(move |_| row.with(|row| row.labels.clone()));
-    let labels = move || {
-        let labels = labels
-            .get()
-            .into_iter()
-            .map(|label| view! { " "<span class="label" title=label>{label.clone()}</span> });
-        labels.collect_view()
-    };
+    let labels = move || labels.with(|all| kit::components::labels(all));
     let image_or_command = ViewFn::from(move || {
         row.with(|row| match (&row.image, &row.cmd) {
             (Some(image), _) => {

@@ -1,4 +1,4 @@
-//! The dialogs that set and delete a secret. The secret's value is held only in the text area and in the request.
+//! The dialogs that set and delete a secret, or move a variable into one. The secret's value is held only in the text area and in the request.
 
 use kit::boot::Boot;
 use kit::components::{Dialog, FormFields, Icon, Modal, Toasts};
@@ -6,15 +6,16 @@ use kit::viewer;
 use leptos::ev::SubmitEvent;
 use leptos::html;
 use leptos::prelude::*;
+use wire::marathon::App;
 use wire::secrets::Summary;
 
 use super::super::actions::{announce, done};
-use crate::api::secrets::{self, DELETE, SET};
+use crate::api::secrets::{self, DELETE, MOVE, SET};
 use crate::api::{Change, send};
 use crate::i18n::{AppWords, SecretWords};
 
-/// Reads a form and returns the requested change or a validation error.
-type ReadForm = Callback<(), Result<Change, &'static str>>;
+/// Reads a form and returns the changes to make, in order, or a validation error.
+type ReadForm = Callback<(), Result<Vec<Change>, &'static str>>;
 
 /// Renders the dialog that the URL names, if any.
 #[component]
@@ -45,6 +46,7 @@ fn SetSecret(path: String, all: Memo<Vec<Summary>>) -> impl IntoView {
             &value,
             restart.get_untracked().is_some_and(|checkbox| checkbox.checked()),
         )
+        .map(|change| vec![change])
     });
     let help = move || {
         let exists = secrets::parse_path(lang, &path.get())
@@ -55,7 +57,7 @@ fn SetSecret(path: String, all: Memo<Vec<Summary>>) -> impl IntoView {
         <SecretForm action=SET title=words.set read=read>
             <div class="field">
                 <label for="secret-path">{words.path}</label>
-                <input node_ref=name class="in" id="secret-path" name="path" value=path.get_untracked() readonly=!is_new autofocus=is_new required=true
+                <input node_ref=name class="in" id="secret-path" name="path" data-path=true value=path.get_untracked() readonly=!is_new autofocus=is_new required=true
                     autocomplete="off" autocapitalize="off" spellcheck="false" aria-describedby="path-help" on:input=move |event| path.set(event_target_value(&event))/>
                 <span class="help" id="path-help" aria-live="polite">{help}</span>
             </div>
@@ -70,11 +72,49 @@ fn SetSecret(path: String, all: Memo<Vec<Summary>>) -> impl IntoView {
     }
 }
 
+/// Renders the dialog that moves a variable of `app` into a secret, if the URL asks for it.
+#[component]
+pub(crate) fn MoveToSecret(app: Memo<App>) -> impl IntoView {
+    let modal = Modal::here();
+    let (kind, variable) = (modal.value("modal"), modal.value("secret"));
+    move || (kind.get() == MOVE).then(|| view! { <MoveVariable app=app variable=variable.get()/> })
+}
+
+#[component]
+fn MoveVariable(app: Memo<App>, variable: String) -> impl IntoView {
+    let (words, lang) = (SecretWords::here(), Boot::here().lang);
+    // Loaded only once, so that a second attempt does not take the secret of the first for somebody else's.
+    let existing = StoredValue::new(None);
+    Effect::new(move |_| {
+        leptos::task::spawn_local(async move {
+            existing.try_set_value(secrets::list(()).await.ok());
+        });
+    });
+    let field = NodeRef::<html::Input>::new();
+    let (path, name) =
+        (app.with_untracked(|app| format!("{}.{variable}", app.id)), variable.clone());
+    let read = Callback::new(move |()| {
+        let path = field.get_untracked().map(|field| field.value()).unwrap_or_default();
+        let existing = existing.get_value().ok_or(words.not_listed)?;
+        secrets::moved(lang, &app.get_untracked(), &variable, &path, &existing)
+    });
+    view! {
+        <SecretForm action=MOVE title=words.move_title read=read>
+            <p><code>{name}</code></p>
+            <p>{words.move_help}</p>
+            <div class="field">
+                <label for="secret-path">{words.path}</label>
+                <input node_ref=field class="in" id="secret-path" value=path autofocus=true required=true autocomplete="off" autocapitalize="off" spellcheck="false"/>
+            </div>
+        </SecretForm>
+    }
+}
+
 #[component]
 fn DeleteSecret(path: String) -> impl IntoView {
     let words = SecretWords::here();
     let (change, shown) = (secrets::delete(Boot::here().lang, &path), path.clone());
-    let read = Callback::new(move |()| change.clone());
+    let read = Callback::new(move |()| change.clone().map(|change| vec![change]));
     view! {
         <SecretForm action=DELETE title=words.delete_title read=read>
             <input type="hidden" name="path" value=path/>
@@ -95,25 +135,25 @@ fn SecretForm(
     let (problem, is_busy) = (RwSignal::new(None::<String>), RwSignal::new(false));
     let submit = move |event: SubmitEvent| {
         event.prevent_default();
-        let change = match read.run(()) {
+        let changes = match read.run(()) {
             Ok(_) if is_busy.get_untracked() => return,
-            Ok(change) => change,
+            Ok(changes) => changes,
             Err(text) => return problem.set(Some(text.to_owned())),
         };
         is_busy.set(true);
         leptos::task::spawn_local(async move {
-            let notification = done(&change);
-            let result = send(change, false).await;
-            is_busy.try_set(false);
-            match result {
-                Ok(outcome) => {
-                    announce(lang, toasts, &notification, &outcome);
-                    close.try_run(());
-                }
-                Err(refusal) => {
-                    problem.try_set(Some(secrets::explain(lang, &refusal)));
+            for change in changes {
+                let notification = done(&change);
+                match send(change, false).await {
+                    Ok(outcome) => announce(lang, toasts, &notification, &outcome),
+                    Err(refusal) => {
+                        is_busy.try_set(false);
+                        problem.try_set(Some(secrets::explain(lang, &refusal)));
+                        return;
+                    }
                 }
             }
+            close.try_run(());
         });
     };
     let banner = move || {

@@ -1,6 +1,6 @@
 //! One month of maintenance windows, in UTC. Days are counted from the Unix epoch, and weeks start on Monday.
 
-use console_data::{MachineRow, Period, escape};
+use console_data::{CalendarDay, DAY, MachineName, Period, escape};
 use kit::boot::{Boot, Now};
 use kit::components::Modal;
 use kit::format;
@@ -8,18 +8,18 @@ use leptos::prelude::*;
 
 use crate::i18n::switches::{self, SwitchWords};
 
-const DAY: u64 = 86_400_000;
-/// Maximum number of maintenance windows listed per day. Any further windows are shown as a count.
-const WINDOWS_SHOWN: usize = 3;
+/// The month given in the URL, or else the current one.
+pub(super) fn month(modal: Modal) -> Memo<Month> {
+    let (param, now) = (modal.value("month"), Now::here());
+    Memo::new(move |_| Month::parse(&param.get()).unwrap_or_else(|| Month::at(now.get())))
+}
 
 /// Renders the calendar for the month given in the URL, defaulting to the current month.
-pub(super) fn calendar(rows: Memo<Vec<MachineRow>>, modal: Modal) -> AnyView {
+pub(super) fn calendar(days: Memo<Vec<CalendarDay>>, modal: Modal) -> AnyView {
     let (words, lang, now) = (SwitchWords::here(), Boot::here().lang, Now::here());
-    let (month_param, filter) = (modal.value("month"), modal.value("q"));
+    let (month, filter) = (month(modal), modal.value("q"));
     let today = Memo::new(move |_| now.get() / DAY);
-    let current =
-        move || Month::parse(&format::iso(today.get() * DAY)[..7]).unwrap_or(Month::FIRST);
-    let month = Memo::new(move |_| Month::parse(&month_param.get()).unwrap_or_else(current));
+    let current = move || Month::at(now.get());
     let link = move |label: &'static str, test_id: &'static str, target: Signal<Month>| {
         let href = move || {
             format!("/ui/maintenance?month={}&q={}", target.get().name(), escape(&filter.get()))
@@ -29,9 +29,9 @@ pub(super) fn calendar(rows: Memo<Vec<MachineRow>>, modal: Modal) -> AnyView {
     let heads =
         words.weekdays.split(' ').map(|name| view! { <th scope="col">{name}</th> }).collect_view();
     let weeks = move || {
-        let (rows, today) = (rows.get(), today.get());
+        let (busy, today) = (days.get(), today.get());
         let week = |days: &[Option<u64>]| {
-            let cells: Vec<_> = days.iter().map(|day| cell(*day, today, &rows)).collect();
+            let cells: Vec<_> = days.iter().map(|day| cell(*day, today, &busy)).collect();
             view! { <tr>{cells}</tr> }.into_any()
         };
         month.get().grid().chunks(7).map(week).collect::<Vec<_>>()
@@ -54,27 +54,25 @@ pub(super) fn calendar(rows: Memo<Vec<MachineRow>>, modal: Modal) -> AnyView {
     .into_any()
 }
 
-fn cell(day: Option<u64>, today: u64, rows: &[MachineRow]) -> AnyView {
+fn cell(day: Option<u64>, today: u64, days: &[CalendarDay]) -> AnyView {
     let Some(day) = day else { return view! { <td class="outside"></td> }.into_any() };
     let number = format::iso(day * DAY)[8..10].trim_start_matches('0').to_owned();
-    let mut windows =
-        rows.chunk_by(|a, b| a.window == b.window).filter(|rows| covers_day(rows[0].window, day));
-    let shown: Vec<_> = windows
-        .by_ref()
-        .take(WINDOWS_SHOWN)
-        .map(|rows| entry(&rows[0], rows.len() - 1, day))
-        .collect();
-    let (more, current) = (plus(windows.count()), (day == today).then_some("date"));
+    let found = days.iter().find(|it| it.day == day);
+    let windows = found.iter().flat_map(|found| &found.windows);
+    let shown: Vec<_> =
+        windows.map(|(window, first, others)| entry(*window, first, *others, day)).collect();
+    let (more, current) =
+        (found.and_then(|found| plus(found.more)), (day == today).then_some("date"));
     view! { <td aria-current=current><span class="day">{number}</span>{shown}{more}</td> }
         .into_any()
 }
 
 /// Renders a maintenance window's calendar entry for one day, labelled with the window's first machine.
-fn entry(first: &MachineRow, others: usize, day: u64) -> AnyView {
-    let start = format::iso(first.window.start_ms);
-    let time = if first.window.start_ms / DAY == day { &start[11..16] } else { "…" };
-    let text = format!("{time} {}", first.name.label());
-    let title = switches::period(Boot::here().lang, first.window);
+fn entry(window: Period, first: &MachineName, others: usize, day: u64) -> AnyView {
+    let start = format::iso(window.start_ms);
+    let time = if window.start_ms / DAY == day { &start[11..16] } else { "…" };
+    let text = format!("{time} {}", first.label());
+    let title = switches::period(Boot::here().lang, window);
     view! { <p title=title data-testid="calendar-window">{text}{plus(others)}</p> }.into_any()
 }
 
@@ -82,18 +80,16 @@ fn plus(count: usize) -> Option<String> {
     (count > 0).then(|| format!(" +{count}"))
 }
 
-/// Whether a window is shown on a day. A window that ends at midnight is not shown on the following day.
-fn covers_day(window: Period, day: u64) -> bool {
-    let first = window.start_ms / DAY;
-    first == day || (first < day && window.end_ms.is_none_or(|end| end > day * DAY))
-}
-
 /// A calendar month, stored as the number of months since January of year 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Month(usize);
+pub(super) struct Month(usize);
 
 impl Month {
     const FIRST: Self = Self(1970 * 12);
+
+    fn at(now_ms: u64) -> Self {
+        Self::parse(&format::iso(now_ms)[..7]).unwrap_or(Self::FIRST)
+    }
 
     /// Parses "2026-11".
     fn parse(text: &str) -> Option<Self> {
@@ -116,7 +112,7 @@ impl Month {
         format!("{}-{:02}", self.year(), self.number())
     }
 
-    fn first_day(self) -> u64 {
+    pub(super) fn first_day(self) -> u64 {
         format::from_iso(&format!("{}-01T00:00:00.000Z", self.name())).unwrap_or(0) / DAY
     }
 
@@ -149,7 +145,7 @@ mod tests {
 
     #[test]
     fn a_window_covers_the_days_from_its_start_to_its_end() {
-        let days = |end_ms| [0, 1, 2].map(|day| covers_day(Period { start_ms: DAY, end_ms }, day));
+        let days = |end_ms| [0, 1, 2].map(|day| Period { start_ms: DAY, end_ms }.covers_day(day));
         assert_eq!(days(Some(DAY)), [false, true, false]);
         assert_eq!(days(Some(2 * DAY)), [false, true, false]);
         assert_eq!(days(None), [false, true, true]);

@@ -3,6 +3,7 @@
 
 use console_data::{MachineName, MaintenancePlan};
 use kit::boot::{Boot, Now};
+use kit::components::Modal;
 use kit::format;
 use leptos::prelude::*;
 
@@ -14,13 +15,17 @@ const HOUR: u64 = 3_600_000;
 /// The dialogs of the maintenance page. The URL identifies the machine that a dialog applies to.
 pub(super) fn forms(plan: Memo<MaintenancePlan>) -> AnyView {
     let actions = &[Action::AddWindow, Action::CancelWindow, Action::TakeDown, Action::BringUp];
-    dialogs(actions, move |action, subject| {
+    let fields = move |action, subject: String| {
         let subject = MachineName::from_key(&subject);
         match action {
             Action::AddWindow => Some(new_window(&plan.get(), subject.as_ref())),
             _ => same_window(&plan.get(), action, &subject?),
         }
-    })
+    };
+    // The fields are rendered only once, so they wait for the machines of the subject's window.
+    let subject = Modal::here().value("subject");
+    let is_loaded = Memo::new(move |_| plan.with(|plan| plan.subject == subject.get()));
+    (move || is_loaded.get().then(|| dialogs(actions, fields))).into_any()
 }
 
 fn new_window(plan: &MaintenancePlan, subject: Option<&MachineName>) -> AnyView {
@@ -46,9 +51,9 @@ fn new_window(plan: &MaintenancePlan, subject: Option<&MachineName>) -> AnyView 
 /// Lists the machines that share a maintenance window with `subject`. Machines other than `subject` are preselected
 /// only if the action cancels the window.
 fn same_window(plan: &MaintenancePlan, action: Action, subject: &MachineName) -> Option<AnyView> {
-    let window = plan.scheduled.iter().find(|row| row.name == *subject)?.window;
+    let window = plan.same_window.iter().find(|row| row.name == *subject)?.window;
     let is_down = action == Action::BringUp;
-    let rows = plan.scheduled.iter().filter(|row| row.window == window && row.is_down == is_down);
+    let rows = plan.same_window.iter().filter(|row| row.is_down == is_down);
     let boxes =
         rows.map(|row| checkbox(&row.name, action == Action::CancelWindow || row.name == *subject));
     let period = switches::period(Boot::here().lang, window);

@@ -3,6 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::Amount;
+use crate::list::{ListQuery, PageNumbers, escape, query_pairs};
+
+/// A day in milliseconds.
+pub const DAY: u64 = 86_400_000;
 
 /// An agent's deactivation, drain and maintenance settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +39,14 @@ pub struct Period {
     pub start_ms: u64,
     /// When it ends; `None` means until further notice.
     pub end_ms: Option<u64>,
+}
+
+impl Period {
+    /// Whether the window is shown on a day since the Unix epoch. One that ends at midnight is not shown on the next.
+    pub fn covers_day(self, day: u64) -> bool {
+        let first = self.start_ms / DAY;
+        first == day || (first < day && self.end_ms.is_none_or(|end| end > day.saturating_mul(DAY)))
+    }
 }
 
 /// Identifies a machine. An agent belongs to the machine only if both its host name and its IP address match.
@@ -90,11 +102,65 @@ pub struct FrameworkAnswer {
     pub is_accepted: Option<bool>,
 }
 
+/// A request for the maintenance schedule.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct MaintenanceQuery {
+    /// Filter and page of the machines. Without `page` and `size`, all are listed.
+    pub list: ListQuery,
+    /// The first of the 31 days of a calendar, counted from the Unix epoch.
+    pub from: Option<u64>,
+    /// The key of a machine whose window is to be listed in full.
+    pub subject: String,
+}
+
+impl MaintenanceQuery {
+    /// Parses a query string.
+    pub fn from_query(query: &str) -> Self {
+        let value =
+            |name: &str| query_pairs(query).find(|(key, _)| key == name).map(|(_, value)| value);
+        let from = value("from").and_then(|day| day.parse().ok());
+        Self {
+            list: ListQuery::from_query(query, ""),
+            from,
+            subject: value("subject").unwrap_or_default(),
+        }
+    }
+
+    /// Formats the request as a query string without `?`.
+    pub fn to_query(&self) -> String {
+        let from = self.from.map(|day| format!("&from={day}")).unwrap_or_default();
+        format!("{}&subject={}{from}", self.list.to_query(""), escape(&self.subject))
+    }
+}
+
+/// The windows of one day.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CalendarDay {
+    /// The day, counted from the Unix epoch.
+    pub day: u64,
+    /// The first windows, each with its first machine and the number of its other machines.
+    pub windows: Vec<(Period, MachineName, usize)>,
+    /// Number of further windows.
+    pub more: usize,
+}
+
 /// `GET /ui/api/v1/maintenance?q=`: the machines whose host name or address contains `q`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MaintenancePlan {
     /// Machines with scheduled maintenance, earliest window first.
     pub scheduled: Vec<MachineRow>,
+    /// Position of `scheduled` among all matching machines.
+    #[serde(default)]
+    pub numbers: PageNumbers,
+    /// The requested days that have windows.
+    #[serde(default)]
+    pub calendar: Vec<CalendarDay>,
+    /// The query's `subject`.
+    #[serde(default)]
+    pub subject: String,
+    /// The machines that have the same window as `subject`, on whichever page.
+    #[serde(default)]
+    pub same_window: Vec<MachineRow>,
     /// The first 200 machines that have a registered agent but no scheduled maintenance.
     pub unscheduled: Vec<MachineName>,
     /// Whether `unscheduled` was truncated.

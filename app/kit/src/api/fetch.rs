@@ -34,6 +34,15 @@ pub fn json<T: DeserializeOwned + Send + 'static>(path: String) -> Pending<T> {
     }))
 }
 
+/// Whether anything answers at `url`, which may belong to another origin.
+pub(crate) async fn answers(url: &str) -> bool {
+    let options = web_sys::RequestInit::new();
+    options.set_mode(web_sys::RequestMode::NoCors);
+    options.set_credentials(web_sys::RequestCredentials::Omit);
+    options.set_cache(web_sys::RequestCache::NoStore);
+    JsFuture::from(leptos::prelude::window().fetch_with_str_and_init(url, &options)).await.is_ok()
+}
+
 async fn text(path: &str) -> Result<(u16, String), JsValue> {
     let window = web_sys::window().ok_or(JsValue::NULL)?;
     let cached = CACHE.with_borrow(|cache| cache.get(path));

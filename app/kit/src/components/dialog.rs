@@ -6,6 +6,8 @@ mod unsaved;
 use leptos::ev::KeyboardEvent;
 use leptos::html;
 use leptos::prelude::*;
+#[cfg(feature = "hydrate")]
+use leptos::wasm_bindgen::JsCast as _;
 use leptos_router::hooks::use_location;
 
 use crate::components::Icon;
@@ -42,8 +44,15 @@ pub fn Dialog(
         if let Some(dialog) = dialog_ref.get() {
             // The server renders the dialog with the `open` attribute, so that it is visible without JavaScript. Remove
             // the attribute, because `showModal` fails on a dialog that is already open.
+            let active = document().active_element().filter(|active| dialog.contains(Some(active)));
             let _ = dialog.remove_attribute("open");
             let _ = dialog.show_modal();
+            // Somebody who began to type before hydration stays in their field.
+            if let Some(field) =
+                active.as_ref().and_then(|active| active.dyn_ref::<web_sys::HtmlElement>())
+            {
+                let _ = field.focus();
+            }
         }
     });
     let on_keydown = move |event: KeyboardEvent| match event.key().as_str() {
@@ -90,8 +99,6 @@ pub fn Dialog(
 
 #[cfg(feature = "hydrate")]
 fn submit(dialog_ref: NodeRef<html::Dialog>) {
-    use leptos::wasm_bindgen::JsCast as _;
-
     let form = dialog_ref.get_untracked().and_then(|dialog| dialog.query_selector("form").ok()?);
     if let Some(form) = form.and_then(|form| form.dyn_into::<web_sys::HtmlFormElement>().ok()) {
         let _ = form.request_submit();

@@ -11,8 +11,10 @@ use crate::components::account::{AccountMenu, SessionNotice};
 use crate::components::keys::Keys;
 use crate::components::menus;
 use crate::components::notice::ScriptNotice;
+use crate::components::outage::OutageNotice;
 use crate::components::palette::{Palette, PaletteHost, SearchButton};
 use crate::components::preferences::{LangToggle, ThemeToggle};
+use crate::i18n::masters::MasterWords;
 use crate::i18n::{ShellWords, phrases};
 use crate::live::{Stream, StreamState};
 
@@ -183,17 +185,15 @@ fn ConsoleSwitch() -> impl IntoView {
 #[component]
 fn LiveDot() -> impl IntoView {
     let words = ShellWords::here();
-    let state = Stream::here().state;
-    let class = move || match state.get() {
-        StreamState::Live => "live",
-        StreamState::Polling => "live poll",
-        StreamState::Reconnecting => "live wait",
-    };
-    let label = move || match state.get() {
-        StreamState::Live => words.live,
-        StreamState::Polling => words.polling,
-        StreamState::Reconnecting => words.reconnecting,
-    };
+    let (stream, no_quorum) = (Stream::here(), MasterWords::here().no_quorum);
+    let look = Memo::new(move |_| match stream.state.get() {
+        _ if stream.lost_for.with(Option::is_some) => ("live wait", words.reconnecting),
+        _ if stream.is_cut_off() => ("live wait", no_quorum),
+        StreamState::Live => ("live", words.live),
+        StreamState::Polling => ("live poll", words.polling),
+        StreamState::Reconnecting => ("live wait", words.reconnecting),
+    });
+    let (class, label) = (move || look.get().0, move || look.get().1);
     view! { <span class=class role="status" data-testid="live-dot">{label}</span> }
 }
 
@@ -236,6 +236,7 @@ pub fn Frame(children: Children) -> impl IntoView {
         </header>
         <ScriptNotice/>
         <SessionNotice/>
+        <OutageNotice/>
         {children()}
         <PaletteHost/>
         <nav class="bottom" aria-label=words.main_navigation>{first}<Tabs place=Placement::Bottom/>{other}</nav>

@@ -2,7 +2,6 @@
 
 use leptos::prelude::*;
 use leptos::text_prop::TextProp;
-use leptos_meta::Title;
 
 /// Sets the title of the browser tab.
 #[component]
@@ -11,13 +10,16 @@ pub fn PageTitle(
     #[prop(into)]
     text: TextProp,
 ) -> impl IntoView {
-    // On the server, evaluate `text` now rather than when the title is written. The title is written only after
-    // rendering has finished, and it may come from an earlier render pass. By then, the signals that `text` reads may
-    // have been disposed of.
-    //
-    // Also escape the text. Titles contain names chosen by users, and the server writes titles into the HTML verbatim.
+    let title = move || format!("{} · Ekiden", text.get().as_str());
+    // An effect ends with its page. The `Title` of `leptos_meta` does not: when one view is rebuilt into another, it
+    // keeps the text for good, and later reads signals that have been disposed of.
+    #[cfg(not(feature = "ssr"))]
+    Effect::new(move |_| document().set_title(&title()));
+    // The server writes the title after rendering, when the signals may be gone too. It writes it verbatim, and titles
+    // contain names that users have chosen.
     #[cfg(feature = "ssr")]
-    let text =
-        untrack(|| TextProp::from(text.get().as_str().replace('&', "&amp;").replace('<', "&lt;")));
-    view! { <Title text/> }
+    {
+        let text = untrack(title).replace('&', "&amp;").replace('<', "&lt;");
+        let _ = view! { <leptos_meta::Title text/> };
+    }
 }

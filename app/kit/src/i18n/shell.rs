@@ -64,6 +64,9 @@ words! {
         offline: "Connection lost.", "连接已断开。";
         unreachable: "The server did not respond. Check whether the change was applied before you try again.", "服务器没有响应。请先确认更改是否已执行，再重试。";
         stale: "Showing the last data received.", "显示的是最近一次收到的数据。";
+        stopped_reloading: "This page has stopped because of an error in the console. Reloading…", "本页因控制台出错而停止运行，正在重新加载…";
+        stopped: "This page has stopped because of an error in the console, and is no longer updated. Copy anything that you have typed, then reload it.", "本页因控制台出错而停止运行，不再更新。请先复制已输入的内容，再重新加载。";
+        reload: "Reload", "重新加载";
         no_script: "JavaScript is off. This page reloads every 30 seconds.", "JavaScript 已关闭，本页每 30 秒自动刷新。";
         no_bundle: "This build has no live updates. Reload to see changes.", "此版本不含实时页面，请刷新以查看变化。";
         open_without_credentials: "Anyone who can reach this address can change the cluster: it accepts connections from other machines and requires no login. To require one, run this on a master:", "任何能访问此地址的人都可以更改本集群：它接受来自其他机器的连接，并且没有设置账户。要启用登录，请在主节点上运行：";

@@ -8,7 +8,7 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use console_data::{RESYNC, Topic};
+use console_data::{HEARTBEAT, RESYNC, Topic};
 use js_sys::{Function, Promise, Reflect};
 use leptos::prelude::*;
 use leptos::wasm_bindgen::JsCast;
@@ -66,6 +66,9 @@ impl Stream {
 
     /// Handles a message from the stream or from another tab.
     fn handle_message(self, name: &str) {
+        if name != BROKEN && name != REFUSED {
+            self.heard();
+        }
         match name {
             OPEN => {
                 // Any events sent before the stream opened were missed, so reload all data.
@@ -168,7 +171,8 @@ impl Connection {
         let listener = Closure::<dyn FnMut(Event)>::new(move |event: Event| {
             connection.handle_message(&event.type_())
         });
-        for name in Topic::ALL.into_iter().map(Topic::name).chain([RESYNC, OPEN, BROKEN]) {
+        for name in Topic::ALL.into_iter().map(Topic::name).chain([RESYNC, HEARTBEAT, OPEN, BROKEN])
+        {
             let function = listener.as_ref().unchecked_ref();
             let added = source.add_event_listener_with_callback(name, function);
             debug_assert!(added.is_ok(), "could not add the event listener for `{name}`");

@@ -1,7 +1,9 @@
 //! The state of the event stream `/ui/api/v1/events` in the browser.
 
-use console_data::Topic;
+use console_data::{Quorum, Topic};
 use leptos::prelude::*;
+
+use crate::boot::Boot;
 
 /// The connection state of the event stream.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -20,7 +22,13 @@ pub enum StreamState {
 pub struct Stream {
     /// Whether the stream is open.
     pub state: RwSignal<StreamState>,
+    /// While the master does not answer: the age of the page's data, in milliseconds.
+    pub lost_for: RwSignal<Option<u64>>,
+    /// Whether enough masters run.
+    pub quorum: RwSignal<Quorum>,
     counts: RwSignal<[u64; Topic::ALL.len()]>,
+    #[cfg(feature = "hydrate")]
+    pub(super) contact: StoredValue<super::contact::Contact>,
     #[cfg(feature = "hydrate")]
     visibility: StoredValue<Visibility>,
 }
@@ -63,6 +71,10 @@ impl Stream {
     pub fn provide() -> Self {
         let stream = Self {
             state: RwSignal::new(StreamState::default()),
+            lost_for: RwSignal::new(None),
+            quorum: RwSignal::new(Boot::here().quorum),
+            #[cfg(feature = "hydrate")]
+            contact: StoredValue::default(),
             counts: RwSignal::new([0; Topic::ALL.len()]),
             #[cfg(feature = "hydrate")]
             visibility: StoredValue::new(Visibility::default()),
@@ -74,6 +86,11 @@ impl Stream {
     /// The page's stream, from the leptos context.
     pub fn here() -> Self {
         expect_context::<Self>()
+    }
+
+    /// Whether the page's data cannot be kept up to date, because its master or the quorum is gone.
+    pub fn is_cut_off(self) -> bool {
+        self.lost_for.with(Option::is_some) || self.quorum.with(Quorum::is_lost)
     }
 
     /// A value that changes whenever one of `topics` changes.

@@ -48,6 +48,7 @@ pub(super) fn app(
                 version: versioned.version.to_rfc3339_millis(),
                 version_ms: millis(versioned.version),
                 definition: render::definition(&versioned.spec),
+                shared_labels: Vec::new(),
             })
             .collect(),
         timeline: Default::default(),
@@ -60,4 +61,12 @@ pub(super) fn app(
         framework: snapshot.framework.as_ref().map(ToString::to_string),
         task: None,
     })
+}
+
+/// Hides what looks like a password from somebody who may not edit the app. `versions` begins with the current one.
+pub(super) fn hide_secrets(versions: &mut [VersionRow]) {
+    let Some(current) = versions.first().map(|row| row.definition.clone()) else { return };
+    for row in versions {
+        row.definition = wire::hidden::masked(&row.definition, &current);
+    }
 }

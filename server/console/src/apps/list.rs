@@ -50,18 +50,23 @@ impl<'a> Entry<'a> {
             || has(self.id)
             || spec.docker().is_some_and(|docker| has(&docker.image))
             || command(spec).is_some_and(|command| has(&command))
-            || self.labels().any(|label| has(&label))
+            || self.labels(usize::MAX).any(|label| has(&label))
     }
 
-    fn labels(&self) -> impl Iterator<Item = String> {
-        self.app.definition.spec.labels().iter().map(|(key, value)| label(key, value))
+    /// The labels, except those that are certainly longer than `max_bytes`, which would be dear to copy.
+    fn labels(&self, max_bytes: usize) -> impl Iterator<Item = String> {
+        let labels = self.app.definition.spec.labels().iter();
+        labels
+            .filter(move |(key, value)| key.len() + value.len() <= max_bytes)
+            .map(|(key, value)| label(key, value))
     }
 
     /// Whether the application passes the filters for status, health and labels.
     fn passes(&self, AppsQuery { status, health, labels, .. }: &AppsQuery) -> bool {
         (status.is_empty() || status.contains(&self.status))
             && (health.is_empty() || health.iter().any(|health| self.tally.has(*health)))
-            && (labels.is_empty() || self.labels().any(|label| labels.contains(&label)))
+            && (labels.is_empty()
+                || self.labels(labels::max_bytes(labels)).any(|label| labels.contains(&label)))
     }
 }
 
@@ -115,7 +120,9 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
     found.retain(|entry| below(entry.id, group).is_some());
     let folder = id.as_ref().and_then(|id| groups::folder(&snapshot.tree, id, &found));
     found.retain(|entry| entry.mentions(&needle));
-    let labels = labels::options(found.iter().flat_map(Entry::labels), &query.labels);
+    let max_bytes = labels::max_bytes(&query.labels);
+    let labels =
+        labels::options(found.iter().flat_map(|entry| entry.labels(max_bytes)), &query.labels);
     let states = AppStatus::ALL.into_iter().map(|status| StateCount {
         state: status.name().to_owned(),
         count: found.iter().filter(|entry| entry.status == status).count() as u64,

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use console_data::{AppRow, AppStatus, Endpoint, Tally};
+use console_data::{AppRow, AppStatus, Endpoint, Tally, shortened};
 use marathon_core::instance::Condition;
 use marathon_core::run_spec::{Command, RunSpec};
 use marathon_core::snapshot::{App, Snapshot};
@@ -74,8 +74,12 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     AppRow {
         id: spec.id().to_string(),
         image: spec.docker().map(|it| it.image.clone()).filter(|image| !image.is_empty()),
-        cmd: command(spec).map(Cow::into_owned),
-        labels: spec.labels().iter().map(|(key, value)| label(key, value)).collect(),
+        cmd: command(spec).as_deref().map(shortened),
+        labels: spec
+            .labels()
+            .iter()
+            .map(|(key, value)| label(&shortened(key), &shortened(value)))
+            .collect(),
         cpus: spec.cpus().to_f64() * instance_count,
         mem: spec.mem().to_f64() * instance_count,
         delay_seconds: (status == AppStatus::Delayed)

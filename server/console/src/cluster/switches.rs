@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use console_data::{
-    AgentState, AgentSwitches, Amount, FrameworkAnswer, MachineName, MachineRow, MaintenancePlan,
-    Period, RoleList, RoleRow, RunningDrain,
+    AgentState, AgentSwitches, Amount, CalendarDay, FrameworkAnswer, MachineName, MachineRow,
+    MaintenancePlan, MaintenanceQuery, Page, Period, RoleList, RoleRow, RunningDrain,
 };
 use master_core::{Agent, Machine, Snapshot};
 use model::{AgentId, FrameworkId};
@@ -17,9 +17,12 @@ use proto::mesos::v1::Unavailability;
 use serde_json::Value;
 
 use super::rows::{max_share, ms, sum};
+use crate::lists::page_start;
 
 /// Maximum number of machines listed in the dialog for a new maintenance window.
 const UNSCHEDULED_SHOWN: usize = 200;
+/// Maximum number of windows named on one day of the calendar.
+const WINDOWS_SHOWN: usize = 3;
 
 /// The state of a registered agent. A state set by an operator takes precedence over the connection state.
 pub(super) fn state(snapshot: &Snapshot, agent: &Agent) -> AgentState {
@@ -53,9 +56,9 @@ pub(super) fn of_agent(
     }
 }
 
-/// Data for the maintenance page, limited to machines whose host name or address contains `filter`.
-pub(super) fn maintenance(snapshot: &Snapshot, filter: &str) -> MaintenancePlan {
-    let filter = filter.trim().to_lowercase();
+/// Data for the maintenance page, limited to machines whose host name or address contains the query's filter.
+pub(super) fn maintenance(snapshot: &Snapshot, query: MaintenanceQuery) -> MaintenancePlan {
+    let filter = query.list.q.trim().to_lowercase();
     let mut machines: BTreeMap<Machine, Vec<&Agent>> = BTreeMap::new();
     for agent in snapshot.agents.values() {
         machines.entry(Machine::of(&agent.description)).or_default().push(agent);
@@ -80,12 +83,39 @@ pub(super) fn maintenance(snapshot: &Snapshot, filter: &str) -> MaintenancePlan 
     scheduled.retain(|row| row.name.key().contains(&filter));
     scheduled.sort_by_key(|row| row.window);
     let mut others = machines.keys().map(name).filter(|name| name.key().contains(&filter));
+    let days = query.from.into_iter().flat_map(|first| first..first.saturating_add(31));
+    let calendar = days.filter_map(|day| calendar_day(&scheduled, day)).collect();
+    let window = scheduled.iter().find(|row| row.name.key() == query.subject).map(|row| row.window);
+    let same_window = scheduled.iter().filter(|row| Some(row.window) == window).cloned().collect();
+    let matching = scheduled.len() as u64;
+    let size = if (query.list.page, query.list.size) == (0, 0) {
+        u32::MAX
+    } else {
+        query.list.page_size()
+    };
+    let (page, before) = page_start(matching, &query.list);
+    let rows = scheduled.into_iter().skip(before).take(size as usize).collect();
+    let page = Page { rows, matching, page, size, ..Page::default() };
     MaintenancePlan {
-        scheduled,
+        numbers: page.numbers(),
+        scheduled: page.rows,
+        calendar,
+        subject: query.subject,
+        same_window,
         unscheduled: others.by_ref().take(UNSCHEDULED_SHOWN).collect(),
         has_more: others.next().is_some(),
         removal_interval_ms: snapshot.config.removal_interval.map(duration_ms),
     }
+}
+
+/// The windows of a day, if it has any. `rows` are sorted by window.
+fn calendar_day(rows: &[MachineRow], day: u64) -> Option<CalendarDay> {
+    let mut all =
+        rows.chunk_by(|a, b| a.window == b.window).filter(|rows| rows[0].window.covers_day(day));
+    let shown = all.by_ref().take(WINDOWS_SHOWN);
+    let windows: Vec<_> =
+        shown.map(|rows| (rows[0].window, rows[0].name.clone(), rows.len() - 1)).collect();
+    (!windows.is_empty()).then(|| CalendarDay { day, windows, more: all.count() })
 }
 
 /// For each agent, the frameworks that were asked to vacate it, and their answers. Resending an inverse offer does not

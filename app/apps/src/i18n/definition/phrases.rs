@@ -5,7 +5,7 @@ use kit::boot::Lang;
 use kit::format;
 use wire::json_text::MistakeKind;
 
-use crate::definition::{Kind, Place, Problem};
+use crate::definition::{Kind, Place, Problem, Unknown};
 
 fn translate(lang: Lang, en: &str, zh: &str) -> String {
     match lang {
@@ -13,6 +13,18 @@ fn translate(lang: Lang, en: &str, zh: &str) -> String {
         Lang::ZhCn => zh,
     }
     .to_owned()
+}
+
+/// Says that Marathon would ignore a member.
+pub fn unknown_member(lang: Lang, Unknown { path, meant }: &Unknown) -> String {
+    match (lang, meant) {
+        (Lang::En, Some(meant)) => {
+            format!("“{path}” is unknown and would be ignored. Did you mean “{meant}”?")
+        }
+        (Lang::En, None) => format!("“{path}” is unknown and would be ignored."),
+        (Lang::ZhCn, Some(meant)) => format!("“{path}”是未知字段，将被忽略。是否想写“{meant}”？"),
+        (Lang::ZhCn, None) => format!("“{path}”是未知字段，将被忽略。"),
+    }
 }
 
 /// The validation message for a problem. The message tells the user how to correct the value.

@@ -12,6 +12,11 @@ const MAX_OPTIONS: usize = 20;
 /// long texts, such as configuration templates.
 const MAX_BYTES: usize = 200;
 
+/// The length of the longest label that can be an option.
+pub(super) fn max_bytes(selected: &[String]) -> usize {
+    selected.iter().map(String::len).fold(MAX_BYTES, usize::max)
+}
+
 /// The labels that occur most often in `labels`, sorted by name. Selected labels are always included, so that they can
 /// be deselected.
 pub(super) fn options(

@@ -58,6 +58,20 @@ fn deployment(id: &str, version_ms: i64, action: &str, outcome: Outcome) -> Reco
 }
 
 #[tokio::test]
+async fn running_deployments_are_shown_though_the_history_is_late() {
+    let (core, folder) = (waiting_and_running(), tempfile::tempdir().unwrap());
+    // The console asks again and again for the end of such a record, which takes longer than the deadline.
+    let records = vec![deployment("just-ended", 1, "StartApplication", Outcome::Running)];
+    let (history, _stop) = history(folder.path(), records).await;
+    let config = crate::ConsoleConfig { deadline: Duration::from_millis(1), ..config() };
+    let router =
+        apps_router(Arc::new(core.console().with_history(history)), ChangeFeed::new().1, config);
+    let page = get(router, "/ui/deployments", &[]).await;
+    assert_has(&page, &["table-deployments", "btn-rollback", "/nginx"]);
+    assert!(!page.body.contains("No deployment has ended yet."));
+}
+
+#[tokio::test]
 async fn ended_deployments_are_shown_from_the_history() {
     let core = Core::new();
     core.create(&command("/web"), 1);

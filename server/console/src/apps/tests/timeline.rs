@@ -90,6 +90,19 @@ async fn an_invalid_query_is_refused_and_an_unknown_change_is_not_found() {
 }
 
 #[tokio::test]
+async fn the_changed_app_is_the_first_scope_of_a_rollback_and_everything_the_last() {
+    let core = shop();
+    let created = changes(&core, "scope=/shop").await.rows.remove(0).version;
+    for version in [created, upgrade(&core)] {
+        let page = get(core.router(), &format!("/ui/changes/{version}"), &[]).await;
+        assert_has(&page, &["<span>Before<", "<span>After<", "btn sm primary"]);
+        let scopes =
+            page.body.split("data-key=\"").skip(1).filter_map(|rest| rest.split('"').next());
+        assert_eq!(scopes.collect::<Vec<_>>(), ["/shop/web", "/shop", "/"]);
+    }
+}
+
+#[tokio::test]
 async fn a_preview_covers_its_scope_and_names_removals_first() {
     let core = shop();
     let first = changes(&core, "scope=/shop").await.rows.remove(0).version;

@@ -63,6 +63,40 @@ async fn a_window_is_shown_with_its_days_machines_and_answers() {
 }
 
 #[tokio::test]
+async fn the_schedule_has_pages_but_its_calendar_and_dialogs_cover_all_machines() {
+    let mut master = master();
+    let machine = |number: i64| pb::MachineId { hostname: Some(format!("m{number:03}")), ip: None };
+    for (hour, numbers) in (0..).zip([0..60, 60..61, 61..62, 62..63, 63..64]) {
+        let start = pb::TimeInfo { nanoseconds: (1_893_456_000 + hour * 3_600) * 1_000_000_000 };
+        let unavailability =
+            pb::Unavailability { start, duration: Some(pb::DurationInfo { nanoseconds: 1 }) };
+        operate(
+            &mut master,
+            Switch::AddWindow(Window {
+                machine_ids: numbers.map(machine).collect(),
+                unavailability,
+            }),
+        );
+    }
+    let count = async |path, parts: &[&str], what| {
+        assert_shows(&master, path, parts).await.body.matches(what).count()
+    };
+    let row = "data-testid=\"row\"";
+    assert_eq!(count("/ui/maintenance", &["1-50 of 64"], row).await, 50);
+    assert_eq!(
+        count("/ui/maintenance?page=2&month=2030-01", &["00:00 m000", " +59", " +2"], row).await,
+        14
+    );
+    let dialog = "/ui/maintenance?modal=cancel-window&subject=m059%40";
+    assert_eq!(count(dialog, &[], "name=\"machine\"").await, 60);
+    assert_eq!(
+        count("/ui/api/v1/maintenance", &[], "is_down").await,
+        64,
+        "scripts get pages only on request"
+    );
+}
+
+#[tokio::test]
 async fn roles_have_weights_and_allocations() {
     let mut master = master();
     let weight = pb::WeightInfo { weight: 2.5, role: Some("batch".into()) };

@@ -1,0 +1,153 @@
+//! Finds the members of a definition that Marathon does not know. Its API must ignore them without a word.
+//!
+//! The known names come from the types that Marathon reads, so the two cannot drift apart.
+
+use serde::de::{self, DeserializeOwned, Visitor, value};
+use wire::marathon as m;
+
+use crate::json::{Node, parse};
+
+/// A member that Marathon would ignore.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Unknown {
+    /// Its path, such as `container.docker.img`.
+    pub path: String,
+    /// The known name that it resembles.
+    pub meant: Option<&'static str>,
+}
+
+/// The unknown members of the definition in `text`.
+pub fn unknown(text: &str) -> Vec<Unknown> {
+    let mut found = Vec::new();
+    if let Some(root) = parse(text) {
+        collect("", &root, &mut found);
+    }
+    found
+}
+
+fn collect(prefix: &str, node: &Node, found: &mut Vec<Unknown>) {
+    let Some(known) = members_at(prefix) else { return };
+    node.items().iter().for_each(|item| collect(prefix, item, found));
+    for member in node.members() {
+        let (name, path) = (member.key.as_str(), format!("{prefix}{}", member.key));
+        if known.contains(&name) {
+            collect(&format!("{path}."), &member.value, found);
+        // A definition that was copied from an answer also has the members that describe its state.
+        } else if !(prefix.is_empty() && names::<m::App>().contains(&name)) {
+            let meant =
+                known.iter().filter_map(|known| Some((distance(name, known)?, *known))).min();
+            found.push(Unknown { path, meant: meant.map(|(_, known)| known) });
+        }
+    }
+}
+
+/// `None` where the names are the user's own, as in `env`.
+fn members_at(prefix: &str) -> Option<&'static [&'static str]> {
+    Some(match prefix {
+        "" => names::<m::PostedApp>(),
+        "container." => names::<m::PostedContainer>(),
+        "container.docker." => names::<m::PostedDocker>(),
+        "container.docker.parameters." => names::<m::PostedParameter>(),
+        "container.portMappings." | "container.docker.portMappings." => {
+            names::<m::PostedPortMapping>()
+        }
+        "container.volumes." => names::<m::PostedVolume>(),
+        "check." => names::<m::PostedCheck>(),
+        "fetch." => names::<m::PostedFetch>(),
+        "healthChecks." => names::<m::PostedHealthCheck>(),
+        "ipAddress." => names::<m::PostedIpAddress>(),
+        "networks." => names::<m::PostedNetwork>(),
+        "portDefinitions." => names::<m::PostedPortDefinition>(),
+        "readinessChecks." => names::<m::PostedReadinessCheck>(),
+        "unreachableStrategy." => names::<m::UnreachableWindow>(),
+        "upgradeStrategy." => names::<m::PostedUpgradeStrategy>(),
+        _ => return None,
+    })
+}
+
+/// How far `typed` is from `known`, in edits; `None` if too far to have been meant.
+fn distance(typed: &str, known: &str) -> Option<usize> {
+    let [typed, known] =
+        [typed, known].map(|name| name.to_ascii_lowercase().replace(['_', '-'], "").into_bytes());
+    let mut row: Vec<usize> = (0..=known.len()).collect();
+    for letter in &typed {
+        let mut diagonal = row[0];
+        row[0] += 1;
+        for (at, other) in known.iter().enumerate() {
+            let best = (diagonal + usize::from(letter != other)).min(row[at].min(row[at + 1]) + 1);
+            diagonal = std::mem::replace(&mut row[at + 1], best);
+        }
+    }
+    let edits = row[known.len()];
+    // Only letters are missing from an abbreviation, as in `mem` and `cmd`.
+    let is_abbreviation =
+        edits == typed.len().abs_diff(known.len()) && typed.first() == known.first();
+    (edits <= known.len() / 3 || (is_abbreviation && known.len() > 2)).then_some(edits)
+}
+
+/// The names of the members that `T` reads.
+fn names<T: DeserializeOwned>() -> &'static [&'static str] {
+    let mut names: &[&str] = &[];
+    let _ = T::deserialize(Names(&mut names));
+    names
+}
+
+/// A source without data, which notes the members that it is asked for.
+struct Names<'a>(&'a mut &'static [&'static str]);
+
+impl<'de> de::Deserializer<'de> for Names<'_> {
+    type Error = value::Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Self::Error> {
+        Err(de::Error::custom("there is no data"))
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &str,
+        names: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Self::Error> {
+        *self.0 = names;
+        self.deserialize_any(visitor)
+    }
+
+    serde::forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit unit_struct newtype_struct
+        seq tuple tuple_struct map enum identifier ignored_any
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::definition::template;
+
+    #[test]
+    fn misspelt_members_are_found_with_what_was_meant() {
+        let text = r#"{"cpu": 1, "memory": 5, "command": "x", "zebra": 1, "env": {"any": "1"}, "tasksRunning": 1,
+            "container": {"docker": {"images": "x"}}, "healthChecks": [{"port_index": 0}]}"#;
+        let found = unknown(text);
+        let found: Vec<_> = found.iter().map(|it| (it.path.as_str(), it.meant)).collect();
+        let expected = [
+            ("cpu", Some("cpus")),
+            ("memory", Some("mem")),
+            ("command", Some("cmd")),
+            ("zebra", None),
+            ("container.docker.images", Some("image")),
+            ("healthChecks.port_index", Some("portIndex")),
+        ];
+        assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn templates_and_marathons_own_answers_have_no_unknown_members() {
+        let answer = serde_json::json!({"container": {"docker": {}, "volumes": [{}], "portMappings": [{}]}, "fetch": [{}],
+            "healthChecks": [{}], "readinessChecks": [{}], "networks": [{}], "portDefinitions": [{}], "check": {}});
+        let answer =
+            serde_json::to_string(&serde_json::from_value::<m::App>(answer).unwrap()).unwrap();
+        for text in [template(""), template("nginx"), &answer] {
+            assert_eq!(unknown(text), []);
+        }
+    }
+}

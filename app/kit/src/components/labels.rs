@@ -1,0 +1,16 @@
+//! The labels of an app, as they stand beside its name.
+
+use leptos::prelude::*;
+
+/// An app may have thousands.
+const SHOWN: usize = 20;
+
+/// The first labels, and how many more there are.
+pub fn labels(all: &[String]) -> AnyView {
+    let more = (all.len() > SHOWN).then(|| format!("+{}", all.len() - SHOWN));
+    let shown = all.iter().take(SHOWN).cloned().chain(more);
+    shown
+        .map(|label| view! { " "<span class="label" title=label>{label.clone()}</span> })
+        .collect_view()
+        .into_any()
+}

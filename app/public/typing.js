@@ -1,0 +1,30 @@
+// Typing begins before the WebAssembly program has arrived.
+(function () {
+  var edited = new Set();
+  function isPath(field) { return field.matches("input[data-path]") && field.defaultValue.endsWith("/"); }
+  // Browsers put the caret before a prefilled text, but it is continued at its end...
+  addEventListener("focusin", function (event) {
+    var field = event.target;
+    if (field.matches && field.matches("input[autofocus]") && field.selectionEnd === 0) field.selectionStart = field.value.length;
+  });
+  addEventListener("input", function (event) {
+    var field = event.target;
+    // ...unless a leading slash begins another path than the prefilled folder.
+    if (isPath(field) && field.value.startsWith(field.defaultValue + "/")) field.value = field.value.slice(field.defaultValue.length);
+    if (edited) edited.add(field);
+  }, true);
+  // Hydration resets every field to what the server rendered, so what was typed is entered again.
+  window.keepingInput = function (takeOver) {
+    var fields = Array.from(edited, function (field) {
+      return [field, field.value, field.checked, field.selectionStart, field.selectionEnd];
+    });
+    edited = null;
+    takeOver();
+    fields.forEach(function ([field, value, checked, start, end]) {
+      field.value = value;
+      if ("checked" in field) field.checked = checked;
+      if (typeof start === "number") field.setSelectionRange(start, end);
+      ["input", "change"].forEach(function (name) { field.dispatchEvent(new Event(name, { bubbles: true })); });
+    });
+  };
+})();
