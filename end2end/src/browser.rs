@@ -325,6 +325,11 @@ impl Browser {
         Ok(self.driver.active_element().await?.send_keys(keys).await?)
     }
 
+    /// Types at the caret. [`Self::press`] may first move it to the end of the field.
+    pub async fn keys(&self, text: &str) -> Result<()> {
+        Ok(self.driver.action_chain().send_keys(text).perform().await?)
+    }
+
     /// Returns the `data-testid` attribute of the focused element, or the element's tag name if it has no such
     /// attribute.
     pub async fn focused(&self) -> Result<String> {
@@ -357,6 +362,18 @@ impl Browser {
     /// Runs a script in the page and returns its value.
     pub async fn script(&self, script: &str) -> Result<serde_json::Value> {
         Ok(self.driver.execute(script, Vec::new()).await?.json().clone())
+    }
+
+    /// Runs `script` in every page that is loaded from now on, before the page's own scripts.
+    pub async fn before_every_page(&self, script: &str) -> Result<()> {
+        let source = json!({"source": script});
+        self.driver.cdp().send_raw("Page.addScriptToEvaluateOnNewDocument", source).await?;
+        Ok(())
+    }
+
+    /// Loads a page without waiting for hydration.
+    pub async fn load(&self, address: &str) -> Result<()> {
+        Ok(self.driver.goto(address).await?)
     }
 
     /// Sets a marker variable on `window`. Any page load clears the marker, which lets tests detect reloads.
@@ -456,6 +473,8 @@ fn capabilities(profile: BrowserProfile) -> Result<thirtyfour::ChromeCapabilitie
         "--disable-dev-shm-usage",
         "--no-proxy-server",
         "--hide-scrollbars",
+        // Chromium otherwise ignores navigations beyond 20 a second.
+        "--disable-ipc-flooding-protection",
         // Without a graphics card, every frame of an animation costs processor time.
         "--force-prefers-reduced-motion",
         // Lets tests collect garbage before they measure a page's heap.

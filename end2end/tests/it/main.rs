@@ -4,6 +4,7 @@ mod accounts;
 mod agents;
 mod certificates;
 mod console_frame;
+mod console_tour;
 mod consoles;
 mod credentials;
 mod curl_journey;

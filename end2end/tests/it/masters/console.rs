@@ -73,3 +73,46 @@ async fn a_phone_shows_the_loss_of_the_mesos_leader(cluster: &mut Ensemble) -> R
     )
     .await
 }
+
+#[tokio::test]
+async fn a_tab_leaves_a_silent_master_and_explains_a_lost_quorum() -> Result<()> {
+    let mut cluster = Ensemble::prepare().await?;
+    let first = cluster.start_all("mesos").await?.mesos;
+    Browser::run("outage", BrowserProfile::ENGLISH, async |browser| {
+        browser.go(&format!("http://{}/?q=kept", address(first, 5050))).await?;
+        browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await?;
+        // The page moves on by itself, so it records the notice, and hands it over in the window's name.
+        let record = "new MutationObserver(() => {
+            const notice = document.querySelector('[data-testid=no-answer]');
+            if (notice) window.name = notice.textContent + getComputedStyle(document.querySelector('.shell')).filter;
+        }).observe(document.body, {subtree: true, childList: true}); return null";
+        browser.script(record).await?;
+        // Like a machine that has died, a suspended process closes no connection.
+        cluster.inject(Fault::Pause, first).await?;
+        let survivor = until("the page has moved", TIMEOUT, async || {
+            let here = browser.script("return location.href").await?;
+            let is_there = |master: &usize| here == format!("http://{}/?q=kept", address(*master, 5050));
+            MASTERS.into_iter().filter(|master| *master != first).find(is_there).with_context(|| here.to_string())
+        })
+        .await?;
+        let notice = browser.script("return window.name").await?.to_string();
+        ensure!(["does not answer", " s old", "grayscale"].iter().all(|it| notice.contains(it)), "{notice}");
+        browser.text(&hook("masters"), |text| text.contains("2 / 3")).await?;
+
+        cluster.inject(Fault::Kill, 6 - first - survivor).await?;
+        let explains = |text: &str| {
+            text.contains("1 of 3 masters runs, 2 are needed") && text.matches("Does not answer").count() == 2
+        };
+        browser.text(&hook("no-quorum"), explains).await?;
+        browser.keep_screenshot("no-quorum").await?;
+        browser.go(&format!("http://{}/ui/apps", address(survivor, 8080))).await?;
+        browser.text(&hook("no-quorum"), explains).await?;
+        browser.text(&hook("live-dot"), |text| text == "No quorum").await?;
+        browser.mark().await?;
+        cluster.heal().await?;
+        browser.gone(&hook("no-quorum"), TIMEOUT).await?;
+        browser.find(&hook("btn-create-app")).await?;
+        browser.ensure_not_reloaded().await
+    })
+    .await
+}

@@ -1,0 +1,189 @@
+//! The consoles never die unnoticed: every page can be left for every other, input outlasts a slow start, and a panic is
+//! reported.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use end2end::{
+    browser::{Browser, BrowserProfile, hook},
+    cluster::Cluster,
+    curl::send,
+    waiting::until,
+};
+use serde_json::{Value, json};
+
+const ROUTER: &str = include_str!("../../../app/src/app.rs");
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+#[tokio::test]
+async fn every_kind_of_page_is_left_for_every_other_by_link_and_by_back() -> Result<()> {
+    let cluster = cluster().await?;
+    let task = &cluster.app("shop/web").await?["tasks"][0];
+    let task = task["id"].as_str().context("the app has no task")?;
+    let tables: Vec<_> = ROUTER.split("<Routes ").skip(1).map(routes).collect();
+    ensure!(
+        tables.len() == 2 && ROUTER.matches("<Route ").count() == tables.concat().len(),
+        "{tables:?}"
+    );
+    Browser::run("tour", BrowserProfile::ENGLISH, async |browser| {
+        browser.go(&cluster.marathon(&format!("/ui/tasks/{task}/files/stdout"))).await?;
+        let log = browser.script("return location.pathname + location.search").await?;
+        // The kinds of pages to which the router follows no link.
+        let seeds = json!([log, "/ui/nowhere", "/ui/do/scale", "/ui/group/shop"]);
+        for (start, routes) in [cluster.master("/"), cluster.marathon("/ui")].iter().zip(&tables) {
+            browser.go(start).await?;
+            tour(browser, routes, &seeds).await.with_context(|| start.clone())?;
+        }
+        Ok(())
+    })
+    .await
+}
+
+/// The paths in the source of a table of routes.
+fn routes(table: &str) -> Vec<&str> {
+    table.split("path!(\"").skip(1).filter_map(|rest| rest.split('"').next()).collect()
+}
+
+async fn tour(browser: &Browser, routes: &[&str], seeds: &Value) -> Result<()> {
+    browser.mark().await?;
+    browser.script(include_str!("console_tour/tour.js")).await?;
+    let pages = browser.script(&format!("return findPages({}, {seeds})", json!(routes))).await?;
+    let pages = pages.as_array().context("no list of pages")?;
+    // Two of the seeds are meant to be answered with 404.
+    let mut errors = browser.console_errors().await?;
+    errors.retain(|error| !error.contains("status of 404"));
+    for from in pages {
+        let others: Vec<_> = pages.iter().filter(|to| *to != from).collect();
+        let outcome =
+            browser.script(&format!("return goAndReturn({from}, {})", json!(others))).await;
+        errors.extend(browser.console_errors().await?);
+        ensure!(errors.is_empty(), "from {from}: {errors:#?} {outcome:?}");
+        outcome?;
+    }
+    browser.ensure_not_reloaded().await
+}
+
+async fn cluster() -> Result<Cluster> {
+    let cluster = Cluster::start_with(1, &["--containerizers=mesos"]).await?;
+    let app = json!({"id": "/shop/web", "cmd": "exec sleep 3600", "cpus": 0.1, "mem": 16, "env": {"DB_PASSWORD": "hunter2"}});
+    send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
+    cluster.settled("shop/web", 1).await?;
+    Ok(cluster)
+}
+
+#[tokio::test]
+async fn input_is_not_lost_or_misread_and_a_panic_reloads_the_page_once() -> Result<()> {
+    let cluster = cluster().await?;
+    Browser::run("input", BrowserProfile::ENGLISH, async |browser| {
+        paths_and_names_are_understood(&cluster, browser).await.context("paths and names")?;
+        a_password_moves_to_a_secret(&cluster, browser).await.context("the password")?;
+        a_window_is_added_and_cancelled(&cluster, browser).await.context("maintenance")?;
+        early_input_is_kept(&cluster, browser).await.context("early input")?;
+        a_panic_reloads_the_page_once(&cluster, browser).await.context("the panic")
+    })
+    .await
+}
+
+async fn expect_value(browser: &Browser, css: &str, wanted: &str) -> Result<()> {
+    let value = browser.value(css).await?;
+    ensure!(value == wanted, "`{css}` has `{value}` instead of `{wanted}`");
+    Ok(())
+}
+
+async fn paths_and_names_are_understood(cluster: &Cluster, browser: &Browser) -> Result<()> {
+    browser.go(&cluster.marathon("/ui/secrets?modal=set-secret")).await?;
+    browser.find("#secret-path:focus").await?;
+    browser.keys("/shop/db").await?;
+    expect_value(browser, "#secret-path", "/shop/db").await?;
+    browser.go(&cluster.marathon("/ui/apps?group=/shop")).await?;
+    browser.click(&hook("btn-create-app")).await?;
+    browser.find("[data-testid=field-appId]:focus").await?;
+    browser.keys("basic-0").await?;
+    expect_value(browser, &hook("field-appId"), "/shop/basic-0").await?;
+    browser.click(&hook("json-toggle")).await?;
+    browser.paste(&hook("json-editor"), r#"{"id": "typo", "memory": 512}"#).await?;
+    browser.text(&hook("unknown-members"), |text| text.contains("Did you mean “mem”?")).await?;
+    browser.click(&hook("dialog-cancel")).await?;
+    browser.click(&hook("dialog-discard")).await?;
+    browser.gone(&hook("dialog"), TIMEOUT).await
+}
+
+async fn a_password_moves_to_a_secret(cluster: &Cluster, browser: &Browser) -> Result<()> {
+    browser.go(&cluster.marathon("/ui/apps/shop/web/-/configuration")).await?;
+    browser.click(&hook("btn-reveal")).await?;
+    browser.text(&hook("configuration"), |text| text.contains("DB_PASSWORD=hunter2")).await?;
+    browser.click(&hook("btn-move-to-secret")).await?;
+    browser.find(&hook("dialog")).await?;
+    browser.keep_screenshot("move-to-secret").await?;
+    // The dialog refuses until it has loaded the list of secrets.
+    until("the dialog has closed", TIMEOUT, async || {
+        let script = "const button = document.querySelector('[data-testid=dialog-confirm]'); button?.click(); return !button";
+        ensure!(browser.script(script).await? == true, "it is open");
+        Ok(())
+    })
+    .await?;
+    browser
+        .text(&hook("configuration"), |text| text.contains("$DB_PASSWORD ← /shop/web.DB_PASSWORD"))
+        .await?;
+    cluster.settled("shop/web", 1).await.map(drop)
+}
+
+/// The dialog that cancels a window has to load its machines first, because the page may list only some.
+async fn a_window_is_added_and_cancelled(cluster: &Cluster, browser: &Browser) -> Result<()> {
+    browser.go(&cluster.master("/ui/maintenance")).await?;
+    browser.click(&hook("open-add-window")).await?;
+    browser.click("input[name=machine]").await?;
+    browser.click(&hook("dialog-confirm")).await?;
+    browser.gone(&hook("dialog"), TIMEOUT).await?;
+    browser.click(&hook("open-cancel-window")).await?;
+    browser.find("input[name=machine]:checked").await?;
+    browser.click(&hook("dialog-confirm")).await?;
+    browser.find(&hook("empty")).await.map(drop)
+}
+
+async fn early_input_is_kept(cluster: &Cluster, browser: &Browser) -> Result<()> {
+    let hold = "if (location.hash === '#slow') {
+        const [start, arrival] = [WebAssembly.instantiateStreaming, new Promise(resolve => window.arrive = resolve)];
+        WebAssembly.instantiateStreaming = (...given) => arrival.then(() => start(...given));
+    }";
+    browser.before_every_page(hold).await?;
+    let type_early = async |path: &str, fields: &[(&str, &str)], later: &str| {
+        browser.load(&cluster.marathon(&format!("{path}#slow"))).await?;
+        for (field, text) in fields {
+            browser.find_by_reloading(&hook(field)).await?;
+            browser.type_into(&hook(field), text).await?;
+        }
+        browser.find("html:not([data-hydrated])").await?;
+        browser.script("arrive(); return null").await?;
+        browser.find("html[data-hydrated] dialog:modal").await?;
+        browser.keys(later).await?;
+        browser.click("dialog footer button[type=submit]").await?;
+        browser.gone(&hook("dialog"), TIMEOUT).await
+    };
+    type_early(
+        "/ui/apps?modal=new-app",
+        &[("field-appId", "early"), ("field-instances", "0"), ("field-cmd", "sleep 1")],
+        "00",
+    )
+    .await?;
+    cluster.settled("early", 0).await?;
+    type_early("/ui/apps/early?modal=scale", &[("dialog-input", "1")], "2").await?;
+    let app = cluster.app("early").await?;
+    ensure!(app["cmd"] == "sleep 100" && app["instances"] == 12, "{app}");
+    Ok(())
+}
+
+/// Hydration panics if the page is not what the server rendered, as when an extension of the browser has changed it.
+async fn a_panic_reloads_the_page_once(cluster: &Cluster, browser: &Browser) -> Result<()> {
+    let damage = "document.addEventListener('DOMContentLoaded', () => {
+        sessionStorage.loads = Number(sessionStorage.loads ?? 0) + 1;
+        document.querySelector('header.nav').replaceChildren();
+    })";
+    browser.before_every_page(damage).await?;
+    browser.load(&cluster.marathon("/ui/secrets")).await?;
+    browser.text(&hook("stopped"), |text| text.contains("no longer updated")).await?;
+    browser.keep_screenshot("stopped").await?;
+    let loads = browser.script("return sessionStorage.loads").await?;
+    ensure!(loads == "2", "the page was loaded {loads} times");
+    Ok(())
+}
