@@ -184,6 +184,9 @@ impl Framework {
         if task.pending.is_some() {
             Arc::make_mut(&mut task).pending = None; // Its `data` may be large.
         }
+        if let Some(kept) = model::ended::task(&task.description) {
+            Arc::make_mut(&mut task).description = Arc::new(kept);
+        }
         self.completed_tasks.push_back(task);
         while self.completed_tasks.len() > limit {
             self.completed_tasks.pop_front();

@@ -3,6 +3,7 @@
 
 mod checking;
 mod commands;
+mod cost;
 mod crashing;
 mod harness;
 mod time_limits;

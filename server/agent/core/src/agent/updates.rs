@@ -207,6 +207,11 @@ impl Agent {
 
     /// Adds a task to the completed list, evicting the oldest entries if the list exceeds its limit.
     pub(super) fn complete(&mut self, key: &TaskKey) {
+        if let Some(task) = self.task_mut(key)
+            && let Some(kept) = model::ended::task_info(&task.info)
+        {
+            task.info = Arc::new(kept);
+        }
         let limit = self.settings.max_completed_tasks;
         let ended = self.completed.entry(key.framework.clone()).or_default();
         ended.retain(|task| *task != key.task);

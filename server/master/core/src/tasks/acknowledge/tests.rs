@@ -5,6 +5,8 @@ use proto::mesos::v1::scheduler::{Call, call};
 
 use crate::fixture::{TestMaster, cluster, frames, task, uuid};
 
+fixtures::count_allocations!();
+
 const TOTAL: &str = "cpus:4;mem:1000";
 
 fn acknowledge(cluster: &mut TestMaster, agent: &str, id: &str, n: u8) -> Vec<crate::Effect> {
@@ -115,4 +117,24 @@ fn a_repeated_acknowledgement_is_forwarded_and_changes_nothing() {
     let effects = acknowledge(&mut cluster, "m-S0", "t", 2);
     assert_eq!(frames(&effects).len(), 1, "repeated acknowledgements are forwarded");
     assert_eq!(cluster.get_framework().completed_tasks.len(), 1);
+}
+
+#[test]
+fn ended_tasks_with_long_labels_take_memory_in_proportion_to_their_number() {
+    fixtures::cost::assert_proportional(4, async |size, meter| {
+        let mut cluster = cluster().agent(TOTAL).framework("F");
+        meter.start();
+        for number in 0..size {
+            let id = format!("t{number}");
+            let long = pb::Label { key: "long".into(), value: Some("x".repeat(5_000 * size)) };
+            let labels = Some(pb::Labels { labels: vec![long] });
+            let offer = cluster.offer_on("m-S0");
+            cluster.accept(&[offer], &[pb::TaskInfo { labels, ..task(&id, "cpus:1") }]);
+            cluster.update("m-S0", &id, TaskState::Failed, 1);
+            acknowledge(&mut cluster, "m-S0", &id, 1);
+            cluster.wait(0);
+        }
+        meter.kept("the tasks");
+        assert_eq!(cluster.get_framework().completed_tasks.len(), size);
+    });
 }
