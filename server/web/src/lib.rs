@@ -24,6 +24,7 @@ mod origin;
 pub mod query;
 pub mod relay;
 mod site;
+pub mod streams;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

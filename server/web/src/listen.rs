@@ -12,6 +12,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::{ConnectInfo, Request};
 use axum::response::{IntoResponse as _, Response};
+use futures_util::TryFutureExt as _;
 use futures_util::future::BoxFuture;
 use http::{HeaderValue, StatusCode};
 use hyper::body::Incoming;
@@ -19,7 +20,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use net::tls::{Caller, Role, Stream};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
@@ -45,6 +46,10 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Request extension that marks a request received over TLS.
 #[derive(Debug, Clone, Copy)]
 pub struct Encrypted;
+
+/// Response extension: the connection is closed as soon as the token is cancelled, with whatever it has not sent yet.
+#[derive(Debug, Clone)]
+pub(crate) struct HangUp(pub(crate) CancellationToken);
 
 /// An address that the server could not listen on.
 #[derive(Debug, thiserror::Error)]
@@ -145,8 +150,15 @@ async fn connection(
             None => return,
         },
     };
+    let (hang_up, hang_ups) = watch::channel(None);
     let service = tower::service_fn(move |request: Request<Incoming>| {
-        respond(site.clone(), mover.clone(), peer, caller, request.map(Body::new))
+        let hang_up = hang_up.clone();
+        respond(site.clone(), mover.clone(), peer, caller, request.map(Body::new)).map_ok(
+            move |mut response| {
+                hang_up.send_replace(response.extensions_mut().remove::<HangUp>());
+                response
+            },
+        )
     });
     let mut builder = hyper::server::conn::http1::Builder::new();
     // Half-close is disabled so that an event stream ends when its client disconnects, not at the next heartbeat.
@@ -157,6 +169,7 @@ async fn connection(
     let mut connection = std::pin::pin!(connection);
     let ended = tokio::select! {
         ended = connection.as_mut() => ended,
+        () = hung_up(hang_ups) => return,
         () = stop.cancelled() => {
             connection.as_mut().graceful_shutdown();
             connection.await
@@ -164,6 +177,23 @@ async fn connection(
     };
     if let Err(error) = ended {
         debug!(%peer, %error, "connection from {peer} ended: {error}");
+    }
+}
+
+/// Waits until the [`HangUp`] of the connection's latest response is cancelled.
+async fn hung_up(mut latest: watch::Receiver<Option<HangUp>>) {
+    loop {
+        let current = latest.borrow_and_update().clone();
+        let cancelled = async {
+            match current {
+                Some(HangUp(token)) => token.cancelled().await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            () = cancelled => return,
+            Ok(()) = latest.changed() => {}
+        }
     }
 }
 

@@ -67,6 +67,18 @@ impl Snapshot {
         self.frameworks.values().flat_map(|framework| framework.tasks.values())
     }
 
+    /// Whether GET_STATE is certain to answer the same for both snapshots. Does not look at single tasks or agents.
+    pub fn has_same_state(&self, other: &Self) -> bool {
+        let [own, others] = [self, other].map(|it| it.completed_frameworks.iter().map(Arc::as_ptr));
+        self.agents.ptr_eq(&other.agents)
+            && self.recovered_agents.ptr_eq(&other.recovered_agents)
+            && self.frameworks.ptr_eq(&other.frameworks)
+            && self.offers.ptr_eq(&other.offers)
+            && self.inverse_offers.ptr_eq(&other.inverse_offers)
+            && own.eq(others)
+            && self.switches == other.switches
+    }
+
     /// Hides each framework that `is_shown` rejects, along with its tasks and offers.
     pub fn retain_frameworks(&mut self, is_shown: impl Fn(&FrameworkInfo) -> bool) {
         self.frameworks = filtered(&self.frameworks, |_, framework| is_shown(&framework.info));

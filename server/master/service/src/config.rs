@@ -10,6 +10,7 @@ use proto::mesos::v1 as pb;
 use proto::mesos::v1::{MasterInfo, master_info};
 use web::auth::Accounts;
 use web::build_info::{Build, MESOS_VERSION};
+use web::streams::Budget;
 
 /// Settings of the Mesos master.
 #[derive(Debug, Clone)]
@@ -32,6 +33,8 @@ pub struct MasterConfig {
     pub accounts: Option<Accounts>,
     /// For the metrics of the name servers.
     pub consumers: web::consumers::Consumers,
+    /// The memory that event streams may take.
+    pub stream_budget: Budget,
     /// The settings of the master's core that come from flags. Within these settings, `MasterInfo` and the epoch are
     /// replaced each time this master becomes the leader.
     pub core: master_core::Config,
@@ -50,6 +53,7 @@ impl MasterConfig {
             cluster_secret: None,
             accounts: None,
             consumers: web::consumers::Consumers::default(),
+            stream_budget: Budget::of_process(),
             core: master_core::Config::new(MasterInfo::default(), Epoch::default()),
         }
     }

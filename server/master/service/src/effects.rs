@@ -7,7 +7,7 @@ use master_core::{Command, Effect};
 use prost::Message as _;
 
 use super::leading::Leading;
-use super::streams::Sent;
+use super::streams::{Sent, cost_of};
 
 /// Performs the core's effects during one leadership term.
 pub(crate) struct EffectRunner {
@@ -31,15 +31,15 @@ impl EffectHandlers for EffectRunner {
                 // If a stream or link overruns its queue, notify the core that it has closed. The core is notified only
                 // once, because a queue returns `Overrun` only once. If a stream or link ends for any other reason, the
                 // code that serves that stream or link notifies the core.
-                let size = event.encoded_len();
-                if leading.streams.frameworks.send(&stream, event, size) == Sent::Overrun {
+                let cost = cost_of(event.encoded_len());
+                if leading.streams.frameworks.send(&stream, event, &cost) == Sent::Overrun {
                     leading.send_in_background(Command::StreamClosed { stream });
                 }
             }
             Effect::Publish { streams, change } => {
-                let (queues, size) = (&leading.streams.operators, change.size());
+                let (queues, cost) = (&leading.streams.operators, cost_of(change.size()));
                 for stream in streams.iter() {
-                    if queues.send(stream, Arc::clone(&change), size) == Sent::Overrun {
+                    if queues.send(stream, Arc::clone(&change), &cost) == Sent::Overrun {
                         leading
                             .send_in_background(Command::StreamClosed { stream: stream.clone() });
                     }

@@ -96,7 +96,8 @@ pub(crate) async fn serve<J: Journal>(
     let journal = TimedJournal(journal, Arc::clone(&shared.meters));
     let (handle, inbox) = driver::channel(&master, INBOX, journal.lease());
     let term = CancelOnDrop(shared.stop.child_token());
-    let leading = Leading::new(handle, shared.tracker.clone(), term.0.clone());
+    let budget = shared.config.stream_budget.clone();
+    let leading = Leading::new(handle, budget, shared.tracker.clone(), term.0.clone());
     let runner = EffectRunner::new(Arc::clone(&leading));
     shared.leading.store(Some(Arc::clone(&leading)));
     let (clock, storage) = (shared.clock, shared.storage.clone());

@@ -9,7 +9,9 @@ use master_core::{Command, Reply, Snapshot};
 use model::RequestId;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use web::streams::Budget;
 
+use super::first_events::FirstEvents;
 use super::links::Links;
 use super::meters::TimedMaster;
 use super::state_cache::StateCache;
@@ -23,6 +25,7 @@ const INBOX_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Leading {
     pub handle: Handle<TimedMaster>,
     pub streams: Streams,
+    pub(crate) first_events: FirstEvents,
     pub links: Links,
     pub(crate) replies: Replies<Reply>,
     pub state_cache: Arc<StateCache>,
@@ -34,12 +37,14 @@ pub struct Leading {
 impl Leading {
     pub fn new(
         handle: Handle<TimedMaster>,
+        budget: Budget,
         tracker: TaskTracker,
         ended: CancellationToken,
     ) -> Arc<Self> {
         Arc::new(Self {
             handle,
-            streams: Streams::default(),
+            streams: Streams::new(budget),
+            first_events: FirstEvents::default(),
             links: Links::default(),
             replies: Replies::default(),
             state_cache: Arc::default(),

@@ -10,6 +10,7 @@ mod audit;
 mod config;
 mod effects;
 mod election;
+mod first_events;
 mod http;
 mod leading;
 mod links;

@@ -13,11 +13,12 @@ use axum::extract::Request;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use master_core::{Command, Refusal, Reply, StreamId, validation};
 use proto::mesos::v1::scheduler::{self, Call, Event, call, event};
 use web::auth::Caller;
 use web::operator::transport::{self, Media, Rejection};
+use web::streams::Reader;
 
 use super::super::Shared;
 use super::super::leading::Leading;
@@ -104,11 +105,10 @@ fn not_authorized(kind: call::Type, headers: &HeaderMap, message: String) -> Res
         return responses::text(StatusCode::FORBIDDEN, message);
     };
     let (r#type, error) = (Some(event::Type::Error.into()), Some(event::Error { message }));
-    let mut record = BytesMut::new();
-    media.write(&Event { r#type, error, ..Event::default() }, &mut record);
+    let record = media.record(&Event { r#type, error, ..Event::default() });
     // Clients expect a stream id and a chunked body before they read any event.
     let id = [(STREAM_ID, uuid::Uuid::new_v4().to_string())];
-    let chunks = futures_util::stream::iter([Ok::<_, Infallible>(record.freeze())]);
+    let chunks = futures_util::stream::iter([Ok::<_, Infallible>(record)]);
     (id, [(CONTENT_TYPE, media.content_type())], Body::from_stream(chunks)).into_response()
 }
 
@@ -138,7 +138,6 @@ async fn subscribe(leading: Arc<Leading>, headers: &HeaderMap, call: Call) -> Re
 }
 
 /// Encodes the event stream of a subscribed framework.
-#[derive(Clone)]
 struct Framework(Media);
 
 impl Encoder for Framework {
@@ -156,13 +155,13 @@ impl Encoder for Framework {
         event.subscribed.is_some()
     }
 
-    fn write(&self, event: &Event, chunk: &mut BytesMut) {
-        self.0.write(event, chunk);
+    async fn record(&self, event: &Event, _: &Leading, reader: &Reader) -> Option<Bytes> {
+        Some(reader.charged(self.0.record(event)))
     }
 
-    fn write_heartbeat(&self, chunk: &mut BytesMut) {
+    fn heartbeat(&self) -> Bytes {
         let r#type = Some(event::Type::Heartbeat.into());
-        self.0.write(&Event { r#type, ..Event::default() }, chunk);
+        self.0.record(&Event { r#type, ..Event::default() })
     }
 }
 

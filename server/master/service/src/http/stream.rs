@@ -1,4 +1,7 @@
 //! Event streams for frameworks and operators: RecordIO records in a chunked HTTP response, with heartbeats.
+//!
+//! Compat: each record is a chunk of its own, as in Mesos, because some libraries take only one event from a chunk.
+//! Several chunks still share a write.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -7,21 +10,19 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::Response;
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use driver::Busy;
 use futures_util::stream;
 use master_core::{Command, StreamId};
 use tokio::time::{Interval, MissedTickBehavior, interval};
 use web::operator::transport::Media;
+use web::streams::Reader;
 
 use crate::leading::Leading;
 use crate::streams::{Events, Queues, Streams};
 
-/// Maximum number of events in one chunk.
-const CHUNK: usize = 256;
-
 /// Encodes the queued events of one API (scheduler or operator) as RecordIO records for one client.
-pub(super) trait Encoder: Clone + Send + Sync + 'static {
+pub(super) trait Encoder: Send + Sync + 'static {
     /// The type of event that the core queues.
     type Event: Send + Sync + 'static;
 
@@ -31,10 +32,15 @@ pub(super) trait Encoder: Clone + Send + Sync + 'static {
     fn media(&self) -> Media;
     /// Whether the event is SUBSCRIBED, after which the heartbeats start.
     fn is_subscribed(event: &Self::Event) -> bool;
-    /// Appends the encoded event to `chunk`. An implementation can hide an event from the client by appending nothing.
-    fn write(&self, event: &Self::Event, chunk: &mut BytesMut);
-    /// Appends a heartbeat.
-    fn write_heartbeat(&self, chunk: &mut BytesMut);
+    /// Encodes an event, and charges the record to `reader`; `None` if the client may not see the event.
+    fn record(
+        &self,
+        event: &Self::Event,
+        leading: &Leading,
+        reader: &Reader,
+    ) -> impl Future<Output = Option<Bytes>> + Send;
+    /// Encodes a heartbeat.
+    fn heartbeat(&self) -> Bytes;
 }
 
 /// A stream that is being read. Dropping it closes the stream and notifies the core.
@@ -45,6 +51,8 @@ struct OpenStream<E: Encoder> {
     events: Events<E::Event>,
     /// The heartbeat timer; `None` until SUBSCRIBED has been sent.
     heartbeats: Option<Interval>,
+    /// Whether the heartbeat that directly follows SUBSCRIBED is still to be sent.
+    owes_heartbeat: bool,
 }
 
 impl<E: Encoder> Drop for OpenStream<E> {
@@ -64,10 +72,19 @@ pub(super) async fn open<E: Encoder>(
     let id = StreamId::new(uuid::Uuid::new_v4().to_string());
     let media = encoder.media();
     let events = E::queues(&leading.streams).open(id.clone());
-    let open_stream = OpenStream { leading, id: id.clone(), encoder, events, heartbeats: None };
+    let reader = events.reader.clone();
+    let open_stream = OpenStream {
+        leading,
+        id: id.clone(),
+        encoder,
+        events,
+        heartbeats: None,
+        owes_heartbeat: false,
+    };
     open_stream.leading.send(command(id.clone())).await?;
     let mut response = Response::new(open_stream.into_body());
     response.headers_mut().insert(CONTENT_TYPE, media.content_type());
+    reader.guard(&mut response);
     Ok((id, response))
 }
 
@@ -81,49 +98,33 @@ impl<E: Encoder> OpenStream<E> {
 
     /// Returns the next chunk, or `None` at the end of the stream.
     async fn next(&mut self) -> Option<Bytes> {
-        let mut chunk = BytesMut::new();
-        while chunk.is_empty() {
-            let events = tokio::select! {
+        let chunk = loop {
+            if std::mem::take(&mut self.owes_heartbeat) {
+                break self.encoder.heartbeat();
+            }
+            let event = tokio::select! {
                 biased;
                 () = self.leading.ended.cancelled() => return None,
-                () = next_heartbeat(&mut self.heartbeats) => None,
-                events = self.events.next(CHUNK) => Some(events),
+                () = next_heartbeat(&mut self.heartbeats) => break self.encoder.heartbeat(),
+                event = self.events.next() => event?,
             };
-            match events {
-                None => self.encoder.write_heartbeat(&mut chunk),
-                Some(events) if events.is_empty() => return None,
-                Some(events) => chunk = self.encode(events).await?,
+            let record = self.encoder.record(&event, &self.leading, &self.events.reader).await;
+            if E::is_subscribed(&event) {
+                let period = self.leading.snapshot().config.heartbeat_interval;
+                (self.heartbeats, self.owes_heartbeat) = (Some(heartbeats(period)), true);
+                break record?;
             }
-        }
+            if let Some(record) = record {
+                break record;
+            }
+        };
         // The leader may send events only while it holds its lease. This also applies to events that are already
         // queued.
         tokio::select! {
             biased;
             () = self.leading.ended.cancelled() => None,
-            () = self.leading.handle.lease().held() => Some(chunk.freeze()),
+            () = self.leading.handle.lease().held() => Some(chunk),
         }
-    }
-
-    async fn encode(&mut self, events: Vec<Arc<E::Event>>) -> Option<BytesMut> {
-        let encoder = self.encoder.clone();
-        let has_subscribed = events.iter().any(|event| E::is_subscribed(event));
-        let encode = move || {
-            let mut chunk = BytesMut::new();
-            for event in events {
-                encoder.write(&event, &mut chunk);
-                if E::is_subscribed(&event) {
-                    encoder.write_heartbeat(&mut chunk);
-                }
-            }
-            chunk
-        };
-        if !has_subscribed {
-            return Some(encode());
-        }
-        self.heartbeats = Some(heartbeats(self.leading.snapshot().config.heartbeat_interval));
-        // An operator's SUBSCRIBED event contains the whole state. Encode on a blocking thread to
-        // avoid stalling the agent links.
-        tokio::task::spawn_blocking(encode).await.ok()
     }
 }
 

@@ -27,6 +27,7 @@ use super::*;
 use crate::{MasterConfig, election, links};
 
 mod cached;
+mod cost;
 mod endpoints;
 mod full;
 mod many_tasks;

@@ -1,9 +1,8 @@
 //! Filters the master's state by the caller's permissions, so that the rendering code needs no access checks.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
-use master_core::{Change, InitialState, Snapshot};
+use master_core::{Change, Snapshot};
 use model::users::user_of;
 use proto::mesos::v1::{FrameworkInfo, Task};
 use web::auth::Caller;
@@ -30,12 +29,11 @@ pub fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot> {
     shown
 }
 
-/// Filters a change by the caller's permissions; `None` if the whole change is hidden.
-pub(super) fn visible_change<'a>(caller: &Caller, change: &'a Change) -> Option<Cow<'a, Change>> {
-    let is_visible = match change {
-        Change::Subscribed(InitialState(state)) => {
-            return Some(Cow::Owned(Change::Subscribed(InitialState(visible(caller, state)))));
-        }
+/// Whether the caller may see all of a change.
+pub(super) fn sees_change(caller: &Caller, change: &Change) -> bool {
+    match change {
+        // The state has to go through `visible`.
+        Change::Subscribed(_) => false,
         Change::TaskAdded { framework, task } => sees_task(caller, framework, &task.description),
         Change::TaskUpdated { framework, description, .. } => {
             sees_task(caller, framework, description)
@@ -45,8 +43,7 @@ pub(super) fn visible_change<'a>(caller: &Caller, change: &'a Change) -> Option<
         }
         Change::FrameworkRemoved(info) => sees_framework(caller, info),
         Change::AgentAdded(_) | Change::AgentRemoved(_) => true,
-    };
-    is_visible.then_some(Cow::Borrowed(change))
+    }
 }
 
 fn sees_framework(caller: &Caller, info: &FrameworkInfo) -> bool {

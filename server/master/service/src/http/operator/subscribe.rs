@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use axum::response::{IntoResponse as _, Response};
-use bytes::BytesMut;
-use master_core::{Change, Command, view};
+use bytes::Bytes;
+use master_core::{Change, Command, InitialState, view};
 use proto::mesos::v1::master::{Event, event};
 use web::auth::Caller;
 use web::operator::transport::Media;
+use web::streams::Reader;
 
 use crate::http::responses;
 use crate::http::stream::{self, Encoder};
-use crate::http::visibility::visible_change;
+use crate::http::visibility::sees_change;
 use crate::leading::Leading;
 use crate::streams::{Queues, Streams};
 
@@ -25,9 +26,8 @@ pub(super) async fn subscribe(leading: Arc<Leading>, caller: Caller, media: Medi
     }
 }
 
-/// A subscriber to the operator event stream. All subscribers share the same `Change` values, but each change is
-/// rendered separately for each subscriber.
-#[derive(Clone)]
+/// A subscriber to the operator event stream. All subscribers share the same `Change` values, but each change
+/// after the first is rendered separately for each subscriber.
 struct Subscriber {
     caller: Caller,
     media: Media,
@@ -48,14 +48,17 @@ impl Encoder for Subscriber {
         matches!(change, Change::Subscribed(_))
     }
 
-    fn write(&self, change: &Change, chunk: &mut BytesMut) {
-        if let Some(change) = visible_change(&self.caller, change) {
-            self.media.write(&view::v1::event(&change), chunk);
+    async fn record(&self, change: &Change, leading: &Leading, reader: &Reader) -> Option<Bytes> {
+        if let Change::Subscribed(InitialState(state)) = change {
+            let (state, caller) = (Arc::clone(state), self.caller.clone());
+            return leading.first_events.record(state, caller, self.media, reader.clone()).await;
         }
+        sees_change(&self.caller, change)
+            .then(|| reader.charged(self.media.record(&view::v1::event(change))))
     }
 
-    fn write_heartbeat(&self, chunk: &mut BytesMut) {
+    fn heartbeat(&self) -> Bytes {
         let r#type = Some(event::Type::Heartbeat.into());
-        self.media.write(&Event { r#type, ..Event::default() }, chunk);
+        self.media.record(&Event { r#type, ..Event::default() })
     }
 }

@@ -25,7 +25,7 @@ async fn send_call(cluster: &TestService, media: &str, call: &Value) -> Response
     cluster.send(post(media), encoded).await
 }
 
-async fn subscribe(cluster: &TestService, media: &str) -> Events {
+pub(super) async fn subscribe(cluster: &TestService, media: &str) -> Events {
     let response = send_call(cluster, media, &json!({"type": "SUBSCRIBE"})).await;
     assert_eq!(response.headers()[header::CONTENT_TYPE], media);
     Events { body: response.into_body(), decoder: Decoder::new(1 << 20), is_json: media == JSON }
@@ -260,6 +260,12 @@ async fn bad_calls_are_refused_with_the_reason() {
     let negative = r#"{"type": "SET_LOGGING_LEVEL",
         "set_logging_level": {"level": 1, "duration": {"nanoseconds": -1}}}"#;
     let teardown = sample("TEARDOWN").to_string();
+    let drain = r#"{"type": "DRAIN_AGENT",
+        "drain_agent": {"agent_id": {"value": "S"}, "max_grace_period": "10mins"}}"#;
+    let grace = r#"'drain_agent.max_grace_period': invalid type: string "10mins", expected an object such as {"seconds": 600}"#;
+    let level = r#"{"set_logging_level": {"level": 1, "duration": "1mins"}}"#;
+    let gone = r#"{"mark_agent_gone": {"agent_id": "S"}}"#;
+    let weight = r#"{"update_weights": {"weight_infos": [{"weight": "heavy"}]}}"#;
     for (media, call, status, reason) in [
         ("text/html", "{}", 415, "Expecting 'Content-Type' of"),
         (JSON, "{", 400, "Failed to parse body into JSON"),
@@ -268,6 +274,10 @@ async fn bad_calls_are_refused_with_the_reason() {
         (JSON, r#"{"type": "GET_TEA"}"#, 400, "master::Call: Expecting 'type' to be present"),
         (PROTOBUF, "\x08\x7f", 400, "Expecting 'type' to be present"),
         (JSON, r#"{"type": "GET_METRICS"}"#, 400, "Expecting 'get_metrics' to be present"),
+        (JSON, drain, 400, grace),
+        (JSON, level, 400, r#"such as {"nanoseconds": "#),
+        (JSON, gone, 400, r#"such as {"value": "#),
+        (JSON, weight, 400, "'update_weights.weight_infos[0].weight': invalid value"),
         (JSON, negative, 400, "must not be negative"),
         (JSON, teardown.as_str(), 400, "No framework found with specified ID"),
     ] {
