@@ -1,6 +1,8 @@
 //! Deployment types: the response to a request that starts a deployment, the list of deployments in progress, and the
 //! plan sent in events.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use super::health::ReadinessCheckResult;
@@ -79,8 +81,8 @@ pub struct Rollback {
 pub struct DeploymentPlan {
     /// Deployment id, a UUID.
     pub id: String,
-    /// All steps.
-    pub steps: Vec<DeploymentStep>,
+    /// All steps. The events of one deployment share them.
+    pub steps: Arc<[DeploymentStep]>,
     /// Version of the root group that results from the deployment.
     pub version: String,
 }

@@ -100,6 +100,18 @@ impl Event {
         }
     }
 
+    /// Like [`Self::plan`], for changing it.
+    pub fn plan_mut(&mut self) -> Option<&mut DeploymentPlan> {
+        match self {
+            Self::DeploymentInfo(event)
+            | Self::DeploymentStepSuccess(event)
+            | Self::DeploymentStepFailure(event) => Some(&mut event.plan),
+            Self::DeploymentSuccess(event) => Some(&mut event.plan),
+            Self::DeploymentFailed(event) => Some(&mut event.plan),
+            _ => None,
+        }
+    }
+
     /// Value of `eventType`, which is also sent as the name of the event.
     pub fn event_type(&self) -> &'static str {
         match self {

@@ -59,6 +59,7 @@ pub async fn follow(marathon: Handle, history: History, clock: Clock) {
                     // again. Any changes that were missed can still be found in the snapshots.
                     None => {
                         events = marathon.follow_events();
+                        changes.running.clear();
                         history.record(resumed(&states.borrow(), clock.wall()));
                     }
                 },
@@ -101,6 +102,8 @@ async fn newest(history: &History) -> Option<i64> {
 struct Changes {
     versions: Versions,
     callers: BTreeMap<Timestamp, Caller>,
+    /// The deployments whose start has been recorded. Each of their steps is announced with the whole plan again.
+    running: BTreeSet<String>,
     /// Definitions waiting to be recorded, oldest first.
     waiting: BTreeMap<(Timestamp, AppId), Arc<VersionedRunSpec>>,
     /// App definitions that were recorded before we knew who had requested the change.
@@ -189,10 +192,11 @@ impl Changes {
                 self.note_caller(post);
                 None
             }
-            Event::DeploymentInfo(info) => {
+            Event::DeploymentInfo(info) if self.running.insert(info.plan.id.clone()) => {
                 self.deployment(&info.plan, Outcome::Running, None, None, now)
             }
             Event::DeploymentSuccess(done) => {
+                self.running.remove(&done.plan.id);
                 let ended = at(&done.timestamp);
                 self.deployment(&done.plan, Outcome::Succeeded, None, ended, now)
             }
@@ -201,6 +205,7 @@ impl Changes {
             Event::DeploymentFailed(failed)
                 if failed.reason != Refusal::Locked(Vec::new()).to_string() =>
             {
+                self.running.remove(&failed.plan.id);
                 let (reason, ended) = (Some(failed.reason.clone()), at(&failed.timestamp));
                 self.deployment(&failed.plan, Outcome::Failed, reason, ended, now)
             }
@@ -254,4 +259,25 @@ fn json(value: &impl serde::Serialize) -> String {
         error!("cannot serialise a history record: {error}");
         "null".to_owned()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::marathon::{DeploymentInfo, DeploymentStep, DeploymentSuccess};
+
+    use super::*;
+
+    #[test]
+    fn a_deployment_is_recorded_at_its_start_and_its_end_but_not_at_every_step() {
+        let now = Timestamp::from_millis(1);
+        let steps = vec![DeploymentStep::default(); 3].into();
+        let plan = DeploymentPlan { id: "d".to_owned(), steps, version: now.to_string() };
+        let step =
+            Event::DeploymentInfo(DeploymentInfo { plan: plan.clone(), ..Default::default() });
+        let end = Event::DeploymentSuccess(DeploymentSuccess { plan, ..Default::default() });
+        let mut changes = Changes::default();
+        let recorded = [&step, &step, &step, &end].map(|it| changes.event(it, now).is_some());
+        assert_eq!(recorded, [true, false, false, true]);
+        assert!(changes.running.is_empty());
+    }
 }

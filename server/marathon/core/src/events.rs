@@ -16,12 +16,11 @@ use crate::render;
 use crate::run_spec::{HealthCheck, VersionedRunSpec};
 
 pub(crate) fn step_info(
-    plan: &DeploymentPlan,
+    plan: wire::marathon::DeploymentPlan,
     current: &DeploymentStep,
     at: Timestamp,
 ) -> DeploymentInfo {
-    let (plan, current_step) = (render::plan(plan), render::step(current));
-    DeploymentInfo { plan, current_step, timestamp: at.to_string() }
+    DeploymentInfo { plan, current_step: render::step(current), timestamp: at.to_string() }
 }
 
 pub(crate) fn deployment_success(plan: &DeploymentPlan, at: Timestamp) -> Event {

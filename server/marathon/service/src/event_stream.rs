@@ -1,22 +1,31 @@
 //! Delivers events to the readers of `/v2/events`, to webhooks and to the console.
 //!
 //! Each reader has a bounded buffer. A reader that falls behind receives `None` and must be disconnected. Events are
-//! never replayed.
+//! never replayed. Large events that wait for a reader count towards the budget that all streams share.
 
 mod published;
 mod trees;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use marathon_core::Snapshot;
 use tokio::sync::{broadcast, mpsc};
+use web::streams::{Budget, Hold, Reader};
 use wire::marathon::Event;
 
 pub(super) use self::published::{Form, Published};
 use self::trees::Trees;
 
-type Sender = broadcast::Sender<Option<Arc<Published>>>;
+type Sender = broadcast::Sender<Option<Arc<Queued>>>;
+
+/// An event in the queue that the readers share.
+#[derive(Debug)]
+struct Queued {
+    published: Arc<Published>,
+    /// The holds of the readers that have not taken it yet, by their ids.
+    holds: Mutex<BTreeMap<usize, Vec<Hold>>>,
+}
 
 /// The sending side; cheap to clone.
 #[derive(Debug, Clone)]
@@ -27,6 +36,9 @@ pub(crate) struct Events {
     /// event stream.
     followers: Sender,
     term: Arc<Mutex<Term>>,
+    budget: Budget,
+    /// The accounts of those who subscribe to `readers`.
+    accounts: Arc<Mutex<Vec<Weak<Reader>>>>,
 }
 
 /// State that lasts for one leadership term.
@@ -40,13 +52,22 @@ struct Term {
 
 /// One reader's subscription to the events.
 #[derive(Debug)]
-pub struct EventStream(broadcast::Receiver<Option<Arc<Published>>>);
+pub struct EventStream {
+    queue: broadcast::Receiver<Option<Arc<Queued>>>,
+    pub(super) account: Arc<Reader>,
+}
 
 impl Events {
     /// Creates a stream whose readers may lag behind by `capacity` events.
     pub(crate) fn new(capacity: usize) -> Self {
+        Self::within(Budget::of_process(), capacity)
+    }
+
+    /// Like [`Self::new`], with another budget than that of the process.
+    pub(crate) fn within(budget: Budget, capacity: usize) -> Self {
         let channel = || broadcast::channel(capacity.max(1)).0;
-        Self { readers: channel(), followers: channel(), term: Arc::default() }
+        let (term, accounts) = Default::default();
+        Self { readers: channel(), followers: channel(), term, budget, accounts }
     }
 
     /// Sends an event to all readers; without readers it is dropped.
@@ -58,7 +79,8 @@ impl Events {
     pub(super) fn publish_from(&self, event: Event, snapshot: &Snapshot) {
         let trees = event.plan().map(|plan| {
             let known = self.term().trees.remove(&plan.id);
-            let trees = known.unwrap_or_else(|| Arc::new(Trees::of(plan, snapshot)));
+            let trees =
+                known.unwrap_or_else(|| Arc::new(Trees::of(plan, snapshot, self.budget.clone())));
             if !matches!(event, Event::DeploymentSuccess(_) | Event::DeploymentFailed(_)) {
                 self.term().trees.insert(plan.id.clone(), Arc::clone(&trees));
             }
@@ -85,8 +107,20 @@ impl Events {
         if let Some(tap) = &self.term().tap {
             let _ = tap.send(Arc::clone(&event));
         }
-        let _ = self.followers.send(Some(Arc::clone(&event)));
-        let _ = self.readers.send(Some(event));
+        let free = Queued { published: Arc::clone(&event), holds: Mutex::default() };
+        let _ = self.followers.send(Some(Arc::new(free)));
+        let costs = if self.readers() > 0 { event.costs() } else { Vec::new() };
+        let mut holds = BTreeMap::new();
+        if !costs.is_empty() {
+            for account in self.accounts().iter().filter_map(Weak::upgrade) {
+                holds.insert(account.id(), costs.iter().map(|cost| account.hold(cost)).collect());
+            }
+        }
+        let _ = self.readers.send(Some(Arc::new(Queued { published: event, holds: holds.into() })));
+    }
+
+    fn accounts(&self) -> MutexGuard<'_, Vec<Weak<Reader>>> {
+        self.accounts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Ends the streams of all current readers, because this process no longer leads.
@@ -98,12 +132,16 @@ impl Events {
 
     /// Subscribes to future events.
     pub(crate) fn subscribe(&self) -> EventStream {
-        EventStream(self.readers.subscribe())
+        let (queue, account) = (self.readers.subscribe(), Arc::new(self.budget.reader()));
+        let mut accounts = self.accounts();
+        accounts.retain(|account| account.strong_count() > 0);
+        accounts.push(Arc::downgrade(&account));
+        EventStream { queue, account }
     }
 
     /// Subscribes to future events without being included in the reader count.
     pub(crate) fn follow(&self) -> EventStream {
-        EventStream(self.followers.subscribe())
+        EventStream { queue: self.followers.subscribe(), account: Arc::new(self.budget.reader()) }
     }
 
     /// Number of readers.
@@ -116,12 +154,15 @@ impl EventStream {
     /// The next event; `None` if the reader fell behind, leadership was lost or the process is stopping. The reader
     /// must then be disconnected.
     pub async fn next(&mut self) -> Option<Arc<Event>> {
-        self.next_published().await.map(|published| Arc::clone(&published.event))
+        self.next_published().await.map(|(published, _)| Arc::clone(&published.event))
     }
 
-    /// Like [`Self::next`], for readers that pass the event on as JSON.
-    pub(super) async fn next_published(&mut self) -> Option<Arc<Published>> {
-        self.0.recv().await.ok().flatten()
+    /// Like [`Self::next`], for readers that pass the event on as JSON. They keep the holds until they have done so.
+    pub(super) async fn next_published(&mut self) -> Option<(Arc<Published>, Vec<Hold>)> {
+        let queued =
+            self.queue.recv().await.ok().flatten().filter(|_| !self.account.is_cut_off())?;
+        let mut holds = queued.holds.lock().unwrap_or_else(PoisonError::into_inner);
+        Some((Arc::clone(&queued.published), holds.remove(&self.account.id()).unwrap_or_default()))
     }
 }
 

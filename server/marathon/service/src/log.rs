@@ -173,7 +173,11 @@ mod tests {
     fn deployment_lines_name_the_actions_and_their_apps() {
         let log_start = |steps: Vec<DeploymentStep>, current: usize| {
             let current_step = steps[current].clone();
-            let plan = DeploymentPlan { id: "d".to_owned(), steps, ..DeploymentPlan::default() };
+            let plan = DeploymentPlan {
+                id: "d".to_owned(),
+                steps: steps.into(),
+                ..DeploymentPlan::default()
+            };
             log_text(&Event::DeploymentInfo(DeploymentInfo {
                 plan,
                 current_step,
@@ -188,7 +192,7 @@ mod tests {
             log_start(mixed.clone(), 0).unwrap(),
             "deployment d has started: deletes /8; restarts /0, /1, /2, /3, /4 and 3 more"
         );
-        let plan = DeploymentPlan { steps: mixed, ..DeploymentPlan::default() };
+        let plan = DeploymentPlan { steps: mixed.into(), ..DeploymentPlan::default() };
         let done = DeploymentSuccess { id: "d".to_owned(), plan, ..Default::default() };
         assert_eq!(
             log_text(&Event::DeploymentSuccess(done)).unwrap(),

@@ -62,7 +62,7 @@ impl Marathon {
         deployment.current_step += 1;
         self.persist_deployment(&deployment);
         let Some(step) = deployment.step() else { return };
-        let info = events::step_info(&deployment.plan, step, self.wall());
+        let info = events::step_info(self.rollouts.announced(&deployment.plan), step, self.wall());
         for action in &step.actions {
             if action.kind == ActionKind::Restart {
                 self.backoffs.reset(&action.app);
@@ -124,7 +124,7 @@ impl Marathon {
         for action in step.actions.iter().filter(|action| action.kind == ActionKind::Stop) {
             self.publish(events::app_terminated(&action.app, self.wall()));
         }
-        let info = events::step_info(&deployment.plan, step, self.wall());
+        let info = events::step_info(self.rollouts.announced(&deployment.plan), step, self.wall());
         self.publish(Event::DeploymentStepSuccess(info));
         if deployment.current_step < deployment.plan.steps.len() {
             return self.begin_step((*deployment).clone());
@@ -137,7 +137,8 @@ impl Marathon {
     pub(super) fn drop_deployment(&mut self, id: &DeploymentId, outcome: Outcome) {
         let Some(deployment) = self.state.deployments.get(id).cloned() else { return };
         if let Some(step) = deployment.step() {
-            let info = events::step_info(&deployment.plan, step, self.wall());
+            let info =
+                events::step_info(self.rollouts.announced(&deployment.plan), step, self.wall());
             self.publish(Event::DeploymentStepFailure(info));
         }
         let reason = if let Outcome::Failed(reason) = &outcome { reason } else { CANCELLED };

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use model::AppId;
 
+use crate::deployment::DeploymentPlan;
 use crate::identity::DeploymentId;
+use crate::render;
 
 /// The progress of deployments within their current steps.
 #[derive(Debug, Default)]
@@ -13,9 +15,16 @@ pub(super) struct Rollouts {
     unfinished: BTreeMap<DeploymentId, BTreeSet<AppId>>,
     /// Deployments whose current step is done.
     due: BTreeSet<DeploymentId>,
+    announced: BTreeMap<DeploymentId, wire::marathon::DeploymentPlan>,
 }
 
 impl Rollouts {
+    /// The plan as the events of its steps show it. They share one copy, because a chain of dependencies has as many
+    /// steps as apps.
+    pub(super) fn announced(&mut self, plan: &DeploymentPlan) -> wire::marathon::DeploymentPlan {
+        self.announced.entry(plan.id.clone()).or_insert_with(|| render::plan(plan)).clone()
+    }
+
     /// Begins a step that is done once all of `apps` have finished.
     pub(super) fn await_apps(&mut self, deployment: &DeploymentId, apps: BTreeSet<AppId>) {
         if apps.is_empty() {
@@ -41,5 +50,6 @@ impl Rollouts {
     pub(super) fn forget(&mut self, deployment: &DeploymentId) {
         self.unfinished.remove(deployment);
         self.due.remove(deployment);
+        self.announced.remove(deployment);
     }
 }

@@ -1,10 +1,12 @@
-//! Builds the `original` and `target` fields of a deployment plan: the tree of groups before and after a change.
+//! The large fields of a deployment plan, which all of its events share: `steps`, and in `original` and `target` the
+//! tree of groups before and after the change.
 //!
 //! Compat: Marathon up to 1.7 includes all apps in these trees, and later versions include none. Our trees contain only
 //! the affected apps and their parent groups, so the size of a tree does not depend on the rest of the cluster.
 
 use std::sync::{Arc, OnceLock};
 
+use bytes::Bytes;
 use marathon_core::change::Subtree;
 use marathon_core::render::{self, GroupEmbed};
 use marathon_core::run_spec::VersionedRunSpec;
@@ -12,19 +14,28 @@ use marathon_core::tree::{Group, ancestors};
 use marathon_core::{DeploymentId, Snapshot};
 use model::{PathId, Timestamp};
 use serde_json::value::to_raw_value;
-use wire::marathon::DeploymentPlan;
+use web::streams::{Budget, Cost};
+use wire::marathon::{DeploymentPlan, DeploymentStep};
 
-/// The `original` and `target` group trees of a deployment plan, rendered on first use.
+/// Roughly what one action takes, with its app's entries in the trees, before anything is rendered.
+const ACTION_BYTES: usize = 256;
+
+/// The steps and the group trees of a deployment plan, rendered on first use.
 #[derive(Debug)]
 pub(super) struct Trees {
     original: Subtree,
     target: Subtree,
-    members: OnceLock<String>,
+    members: OnceLock<Bytes>,
+    steps: Arc<[DeploymentStep]>,
+    rendered_steps: OnceLock<Bytes>,
+    /// Grows with what is rendered.
+    pub(super) cost: Cost,
+    budget: Budget,
 }
 
 impl Trees {
     /// Collects the definitions of the apps and groups that `plan` changes. A rejected plan has no definitions.
-    pub(super) fn of(plan: &DeploymentPlan, snapshot: &Snapshot) -> Self {
+    pub(super) fn of(plan: &DeploymentPlan, snapshot: &Snapshot, budget: Budget) -> Self {
         let id = DeploymentId::new(plan.id.as_str());
         let version = Timestamp::parse(&plan.version).unwrap_or_default();
         let mut original = Subtree::default();
@@ -47,11 +58,23 @@ impl Trees {
                 add(&mut target, intent.target.as_ref());
             }
         }
-        Self { original, target, members: OnceLock::new() }
+        let actions: usize = plan.steps.iter().map(|step| step.actions.len()).sum();
+        let (steps, cost) = (Arc::clone(&plan.steps), Cost::new(actions * ACTION_BYTES));
+        let (members, rendered_steps) = (OnceLock::new(), OnceLock::new());
+        Self { original, target, members, steps, rendered_steps, cost, budget }
     }
 
-    /// Renders both trees as the JSON fragment `"original":{…},"target":{…}`.
-    pub(super) async fn members(self: &Arc<Self>, has_old_apps: bool) -> &str {
+    /// Renders the JSON fragment `"steps":[…]`.
+    pub(super) fn steps(&self) -> Bytes {
+        let render = || {
+            let steps = serde_json::to_string(&self.steps).unwrap_or_default();
+            self.charged(format!(r#""steps":{steps}"#))
+        };
+        self.rendered_steps.get_or_init(render).clone()
+    }
+
+    /// Renders both trees as the JSON fragment `"original":{…},"target":{…},`.
+    pub(super) async fn members(self: &Arc<Self>, has_old_apps: bool) -> Bytes {
         if self.members.get().is_none() {
             // Render on a blocking thread: thousands of apps would stall a runtime thread that serves other clients.
             let trees = Arc::clone(self);
@@ -60,10 +83,16 @@ impl Trees {
             })
             .await;
         }
-        self.render(has_old_apps)
+        self.render(has_old_apps).clone()
     }
 
-    fn render(&self, has_old_apps: bool) -> &str {
+    fn charged(&self, mut text: String) -> Bytes {
+        text.shrink_to_fit();
+        self.budget.grow(&self.cost, text.len());
+        text.into()
+    }
+
+    fn render(&self, has_old_apps: bool) -> &Bytes {
         self.members.get_or_init(|| {
             let show = |app: &Arc<VersionedRunSpec>| {
                 let app = render::app(app);
@@ -77,7 +106,7 @@ impl Trees {
                 let root = render::subtree(tree, &PathId::root(), GroupEmbed::ALL, &show);
                 serde_json::to_string(&root).unwrap_or_default()
             });
-            format!(r#""original":{original},"target":{target}"#)
+            self.charged(format!(r#""original":{original},"target":{target},"#))
         })
     }
 }
@@ -109,6 +138,6 @@ mod tests {
         tap.try_recv().unwrap().json(Form { is_light: true, has_old_apps: false }).await;
         assert_eq!(trees.members.get(), None);
         let full = tap.try_recv().unwrap().json(Form::default()).await;
-        assert!(full.contains(trees.members.get().unwrap()), "{full}");
+        assert!(full.contains(str::from_utf8(trees.members.get().unwrap()).unwrap()), "{full}");
     }
 }

@@ -12,9 +12,10 @@ use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use futures_util::stream;
+use futures_util::{StreamExt as _, stream};
 use marathon_core::access::Scope;
 use tokio_util::sync::CancellationToken;
+use web::streams::{Hold, attach};
 use wire::marathon::{Event, EventStreamAttached};
 
 use super::backend::Backend;
@@ -23,19 +24,23 @@ use super::error::ApiError;
 use super::query::Query;
 use super::{Api, negotiate};
 use crate::EventStream;
-use crate::event_stream::Form;
-use crate::metrics::{self, Metrics};
+use crate::event_stream::{Form, Published};
+use crate::metrics;
 
 /// Idle time after which a reader is sent a blank line as a keep-alive.
 pub(super) const HEARTBEAT: Duration = Duration::from_secs(10);
+
+/// An event of up to this size is copied into one chunk. A larger one is sent in the pieces that all readers share.
+const ONE_CHUNK: usize = 16 << 10;
 
 /// One reader.
 struct Reader {
     events: EventStream,
     wanted: Vec<String>,
     scope: Option<Scope>,
+    /// The deployment of the latest event with a plan, and whether `scope` shows it.
+    last_plan: Option<(String, bool)>,
     form: Form,
-    metrics: Metrics,
     heartbeat: Duration,
     attached: Attached,
     stop: CancellationToken,
@@ -61,8 +66,8 @@ impl Drop for Attached {
 }
 
 impl Reader {
-    /// The next bytes for the client; `None` ends the stream.
-    async fn next(&mut self) -> Option<Bytes> {
+    /// The next chunks for the client; `None` ends the stream.
+    async fn next(&mut self) -> Option<Vec<Bytes>> {
         // Filtered-out events must not reset this timer. Otherwise, on a busy cluster, a reader that filters out most
         // events might receive neither events nor keep-alives.
         let mut heartbeat = pin!(tokio::time::sleep(self.heartbeat));
@@ -70,26 +75,42 @@ impl Reader {
             tokio::select! {
                 biased;
                 () = self.stop.cancelled() => return None,
-                () = &mut heartbeat => return Some(Bytes::from_static(b"\r\n")),
+                () = &mut heartbeat => return Some(vec![Bytes::from_static(b"\r\n")]),
                 published = self.events.next_published() => {
-                    let published = published?;
+                    let (published, holds) = published?;
                     if self.wants(&published.event) && self.may_see(&published.event) {
-                        let data = published.json(self.form).await;
-                        let name = published.event.event_type();
-                        return Some(format!("event: {name}\r\ndata: {data}\r\n\r\n").into());
+                        return Some(self.chunks(&published, holds).await);
                     }
                 }
             }
         }
     }
 
-    fn may_see(&self, event: &Event) -> bool {
-        self.scope.as_ref().is_none_or(|scope| match event {
+    async fn chunks(&self, published: &Published, holds: Vec<Hold>) -> Vec<Bytes> {
+        let mut chunks = vec![format!("event: {}\r\ndata: ", published.event.event_type()).into()];
+        chunks.extend(published.pieces(self.form).await);
+        chunks.push(attach(Bytes::from_static(b"\r\n\r\n"), holds));
+        let length: usize = chunks.iter().map(Bytes::len).sum();
+        if length > ONE_CHUNK {
+            return chunks;
+        }
+        vec![self.events.account.charged(chunks.concat().into())]
+    }
+
+    fn may_see(&mut self, event: &Event) -> bool {
+        let Some(scope) = &self.scope else { return true };
+        if let Some(plan) = event.plan() {
+            // The answer takes a pass over the whole plan, and is the same for all of its events.
+            self.last_plan.take_if(|(id, _)| *id != plan.id);
+            let judge = || (plan.id.clone(), scope.shows_event(event));
+            return self.last_plan.get_or_insert_with(judge).1;
+        }
+        match event {
             // A user with the deployer role may see the "attached" event of their own connection, because clients wait
             // for this event as a sign that their stream is open.
             Event::EventStreamAttached(it) => it.remote_address == self.attached.remote,
             _ => scope.shows_event(event),
-        })
+        }
     }
 
     fn wants(&self, event: &Event) -> bool {
@@ -120,15 +141,18 @@ pub(super) async fn stream(api: Api, request: Request) -> Result<Response, ApiEr
     api.backend.publish(Event::EventStreamAttached(attached.event()));
     let form = Form { is_light, has_old_apps: api.has_old_form() };
     let (heartbeat, stop, metrics) = (api.heartbeat, api.stop, api.metrics);
-    let reader =
-        Reader { events, wanted, scope: api.scope, form, metrics, heartbeat, attached, stop };
-    let frames = stream::unfold(reader, |mut reader| async move {
-        let bytes = reader.next().await?;
-        reader.metrics.add(metrics::STREAM_BYTES, bytes.len() as u64);
-        Some((Ok::<_, Infallible>(bytes), reader))
+    let (scope, last_plan, account) = (api.scope, None, Arc::clone(&events.account));
+    let reader = Reader { events, wanted, scope, last_plan, form, heartbeat, attached, stop };
+    let events =
+        stream::unfold(reader, |mut reader| async { Some((reader.next().await?, reader)) });
+    let chunks = events.flat_map(stream::iter).map(move |chunk| {
+        metrics.add(metrics::STREAM_BYTES, chunk.len() as u64);
+        Ok::<_, Infallible>(chunk)
     });
     let headers = [(header::CONTENT_TYPE, "text/event-stream;charset=utf-8")];
-    Ok((headers, Body::from_stream(frames)).into_response())
+    let mut response = (headers, Body::from_stream(chunks)).into_response();
+    account.guard(&mut response);
+    Ok(response)
 }
 
 const EVENT_STREAM: &str = "text/event-stream";
