@@ -10,6 +10,9 @@ use crate::marathon::DeploymentStep;
 pub struct Changes {
     /// Newest first.
     pub changes: Vec<Change>,
+    /// The `cursor` of the next page; omitted on the last one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
 }
 
 /// The record of one accepted change request, as returned by `GET /ekiden/v1/changes/{version}`.
@@ -35,6 +38,9 @@ pub struct Change {
     pub duration_ms: Option<u64>,
     pub apps: Vec<AppChange>,
     pub groups: Vec<GroupChange>,
+    /// How many apps and groups `max_apps` has left out; omitted if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub omitted: Option<usize>,
 }
 
 /// The kind of change. A change that combines several kinds counts as an update.

@@ -17,7 +17,7 @@ mod stats;
 mod status;
 mod task;
 
-pub use change::{change, changes, dry_run, preview};
+pub use change::{ChangePage, change, changes, dry_run, preview};
 pub(crate) use definition::posted;
 pub use definition::{app, definition};
 pub use deployment::{deployment, deployment_result, deployments};

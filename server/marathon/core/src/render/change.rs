@@ -14,15 +14,31 @@ use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::Snapshot;
 use crate::tree::{Group, within};
 
+/// Which part of the list of changes to render. The default is all of it.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct ChangePage {
+    /// Only changes before this one.
+    pub before: Option<Timestamp>,
+    /// The most changes.
+    pub limit: Option<usize>,
+    /// The most apps, and the most groups, of each change.
+    pub max_apps: Option<usize>,
+}
+
 /// The changes that touched `scope`, newest first. Each change lists only the apps and groups within `scope`.
-pub fn changes(snapshot: &Snapshot, scope: &PathId) -> json::Changes {
-    let found = snapshot.changes.values().rev().filter(|change| change.touches(scope));
-    json::Changes { changes: found.map(|change| summary(change, scope)).collect() }
+pub fn changes(snapshot: &Snapshot, scope: &PathId, page: ChangePage) -> json::Changes {
+    let is_older = |change: &Change| page.before.is_none_or(|before| change.version < before);
+    let mut found = snapshot.changes.values().rev().filter(|it| is_older(it) && it.touches(scope));
+    let shown = found.by_ref().take(page.limit.unwrap_or(usize::MAX));
+    let max_apps = page.max_apps.unwrap_or(usize::MAX);
+    let changes: Vec<_> = shown.map(|change| summary(change, scope, max_apps)).collect();
+    let next = found.next().and(changes.last()).map(|last| last.version.clone());
+    json::Changes { changes, next }
 }
 
 /// Renders the part of a change that lies within `scope`, including a diff for each app.
 pub fn change(snapshot: &Snapshot, change: &Change, scope: &PathId) -> json::Change {
-    let mut shown = summary(change, scope);
+    let mut shown = summary(change, scope, usize::MAX);
     for (app, (id, versions)) in shown.apps.iter_mut().zip(within(&change.apps, scope)) {
         let stored = |version: Option<Timestamp>| snapshot.version_of(id, version?);
         app.diff = Some(diff(stored(versions.before), stored(versions.after)));
@@ -45,7 +61,7 @@ pub fn dry_run(preview: &Preview) -> DryRun {
     DryRun { steps: preview.plan.steps.iter().map(super::step).collect() }
 }
 
-fn summary(change: &Change, scope: &PathId) -> json::Change {
+fn summary(change: &Change, scope: &PathId, max_apps: usize) -> json::Change {
     let (outcome, reason) = match change.end.as_ref().map(|end| &end.outcome) {
         None => (json::Outcome::Running, None),
         Some(Outcome::Succeeded) => (json::Outcome::Succeeded, None),
@@ -56,13 +72,14 @@ fn summary(change: &Change, scope: &PathId) -> json::Change {
         Some(Outcome::Unknown) => (json::Outcome::Unknown, None),
     };
     let ended = change.end.as_ref().map(|end| end.at);
-    let apps = within(&change.apps, scope).map(|(id, app)| json::AppChange {
+    let mut all_apps = within(&change.apps, scope);
+    let apps = all_apps.by_ref().take(max_apps).map(|(id, app)| json::AppChange {
         id: id.to_string(),
         before: app.before.map(Timestamp::to_rfc3339_millis),
         after: app.after.map(Timestamp::to_rfc3339_millis),
         diff: None,
     });
-    let groups = within(&change.groups, scope).filter(|(_, group)| group.is_structural());
+    let mut groups = within(&change.groups, scope).filter(|(_, group)| group.is_structural());
     json::Change {
         version: change.version.to_rfc3339_millis(),
         deployment_id: change.deployment.to_string(),
@@ -82,7 +99,8 @@ fn summary(change: &Change, scope: &PathId) -> json::Change {
         ended_at: ended.map(Timestamp::to_rfc3339_millis),
         duration_ms: ended.map(|at| at.as_millis().abs_diff(change.version.as_millis())),
         apps: apps.collect(),
-        groups: groups.map(|(id, group)| group_change(id, group)).collect(),
+        groups: groups.by_ref().take(max_apps).map(|(id, group)| group_change(id, group)).collect(),
+        omitted: Some(all_apps.count() + groups.count()).filter(|count| *count > 0),
     }
 }
 

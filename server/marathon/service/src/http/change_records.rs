@@ -19,9 +19,14 @@ use super::{Api, body};
 
 /// `/ekiden/v1/changes`.
 pub(super) async fn collection(api: Api, method: Method, uri: Uri) -> Result<Response, ApiError> {
-    let scope = scope_to_read(&method, &uri)?;
+    let (scope, query) = read_query(&method, &uri, &["scope", "limit", "cursor", "max_apps"])?;
+    let page = render::ChangePage {
+        before: query.get("cursor").map(timestamp).transpose()?,
+        limit: number(&query, "limit", 1)?,
+        max_apps: number(&query, "max_apps", 0)?,
+    };
     let snapshot = api.snapshot().await?;
-    Ok(Json(render::changes(&snapshot, &scope)).into_response())
+    Ok(Json(render::changes(&snapshot, &scope, page)).into_response())
 }
 
 /// `/ekiden/v1/changes/{version}`.
@@ -31,7 +36,7 @@ pub(super) async fn member(
     method: Method,
     uri: Uri,
 ) -> Result<Response, ApiError> {
-    let (scope, version) = (scope_to_read(&method, &uri)?, timestamp(&version)?);
+    let (scope, version) = (read_query(&method, &uri, &["scope"])?.0, timestamp(&version)?);
     let snapshot = api.snapshot().await?;
     let change = snapshot.changes.get(&version).ok_or(Refusal::ChangeUnknown(version))?;
     Ok(Json(render::change(&snapshot, change, &scope)).into_response())
@@ -67,11 +72,20 @@ pub(super) async fn rollback(
     Ok(deployment_result(&api.change_group(scope, change, force, caller).await?))
 }
 
-fn scope_to_read(method: &Method, uri: &Uri) -> Result<PathId, ApiError> {
+/// The scope and the parameters of a request that may only read.
+fn read_query(method: &Method, uri: &Uri, known: &[&str]) -> Result<(PathId, Query), ApiError> {
     if !matches!(*method, Method::GET | Method::HEAD) {
         return Err(ApiError::method_not_allowed());
     }
-    parse_scope(strict_query(uri, &["scope"])?.get("scope").unwrap_or("/"))
+    let query = strict_query(uri, known)?;
+    Ok((parse_scope(query.get("scope").unwrap_or("/"))?, query))
+}
+
+fn number(query: &Query, name: &str, least: usize) -> Result<Option<usize>, ApiError> {
+    let Some(text) = query.get(name) else { return Ok(None) };
+    let error = || format!("'{name}' must be a whole number of at least {least}, got '{text}'");
+    let number = text.parse().ok().filter(|number| *number >= least);
+    number.map(Some).ok_or_else(|| ApiError::unprocessable(error()))
 }
 
 fn parse_scope(text: &str) -> Result<PathId, ApiError> {

@@ -98,3 +98,24 @@ async fn an_invalid_rollback_request_is_refused() {
     assert_eq!(get(&api, "/ekiden/v1/changes/2001-01-01T00:00:00Z").await.status, 404);
     assert_eq!(get(&api, "/v2/apps/nginx").await.status, 200);
 }
+
+#[tokio::test]
+async fn the_list_is_paged_only_on_request() {
+    let (_cluster, api) = TestMarathon::leading();
+    for group in ["a", "b", "c"] {
+        let apps = ["x", "y", "z"].map(|id| json!({"id": id, "cmd": "true", "instances": 0}));
+        accepted(&api, "POST", "/v2/groups", Some(json!({"id": group, "apps": apps}))).await;
+    }
+    let list = async |query: &str| get(&api, &format!("/ekiden/v1/changes?{query}")).await;
+    let all = list("").await.json()["changes"].take();
+    let first = list("limit=2").await.json();
+    assert_eq!(first["changes"], json!([all[0], all[1]]));
+    accepted(&api, "DELETE", "/v2/groups/a", None).await;
+    let rest = format!("limit=1&cursor={}", first["next"].as_str().unwrap());
+    assert_eq!(list(&rest).await.json(), json!({"changes": [all[2]]}));
+
+    let short = list(&format!("{rest}&max_apps=1")).await.json()["changes"][0].take();
+    assert_eq!((column(&short["apps"], "id"), &short["omitted"]), (json!(["/a/x"]), &json!(2)));
+    let message = "'limit' must be a whole number of at least 1, got '0'".to_owned();
+    assert_eq!(list("limit=0").await.error(), (422, message));
+}
