@@ -226,7 +226,19 @@ impl Marathon {
         }
         let cause = update.message.clone().unwrap_or_default();
         let finding = if is_healthy { Finding::Good } else { Finding::Bad(cause) };
-        self.judge(instance, number, &checks[number], finding);
+        // Compat: the agent runs only the first of its checks, and that result counts for all of them.
+        for (number, check) in checks.iter().enumerate().filter(|(_, it)| is_run_by_mesos(it)) {
+            let Some(judged) = self.judge(instance, number, check, finding.clone()) else {
+                continue;
+            };
+            let (is_alive, wall) = (judged.health.is_alive, self.wall());
+            if judged.has_failed {
+                self.publish(events::failed_health_check(instance, check, wall));
+            }
+            if judged.was_alive != is_alive {
+                self.publish(events::health_status_changed(instance, is_alive, wall));
+            }
+        }
         let health = instance.checks.health(instance.healthy);
         self.update_health(instance, health);
         true

@@ -326,11 +326,29 @@ fn mesos_health_check_results_are_recorded_without_probing_or_killing() {
     assert_eq!(failures(&world), 2);
     report(&mut world, Some(false), Some("REASON_RECONCILIATION"));
     assert_eq!(failures(&world), 2, "a repeated result does not count");
-    let is_check_event = |event: &Event| {
-        matches!(event, Event::FailedHealthCheck(_) | Event::HealthStatusChanged(_))
+    let of_check = |event: &Event| {
+        if let Event::HealthStatusChanged(it) = event {
+            return Some(if it.alive { "alive" } else { "not alive" });
+        }
+        matches!(event, Event::FailedHealthCheck(_)).then_some("failed")
     };
-    assert!(!world.events.iter().any(is_check_event), "only Marathon's own checks publish events");
+    let published: Vec<_> = world.events.iter().filter_map(of_check).collect();
+    assert_eq!(published, ["alive", "failed", "not alive", "failed"]);
     assert_eq!(world.live_tasks(), std::slice::from_ref(&task), "Mesos kills, not Marathon");
+}
+
+#[test]
+fn the_agents_result_counts_for_all_of_its_checks() {
+    let command = json!({"protocol": "COMMAND", "command": {"value": "true"}});
+    for second in [command.clone(), json!({"protocol": "MESOS_TCP"})] {
+        let mut world = world(1);
+        world.create(app("/a", 1, json!({"healthChecks": [command, second]}))).unwrap();
+        world.settle();
+        let task = world.live_tasks().pop().unwrap();
+        let update = update(&task, &world.tasks[&task].agent, TaskState::Running);
+        world.send(Command::StatusUpdate(StatusUpdate { healthy: Some(true), ..update }));
+        assert_eq!((healths(&world), world.deployments().len()), (vec![Some(true)], 0));
+    }
 }
 
 #[test]
