@@ -87,6 +87,14 @@ impl Session {
         }
     }
 
+    /// Checks that every master knows `format`.
+    ///
+    /// # Errors
+    /// If the cluster's feature level is too low.
+    pub fn require(&self, format: model::formats::Format) -> Result<(), model::formats::NotYet> {
+        crate::features::require(&self.published.state(), format)
+    }
+
     fn is_observer(&self) -> bool {
         let state = self.published.state();
         state.session(self.id()).is_some_and(|session| Roster::read(&state).observes(session.node))

@@ -43,6 +43,21 @@ impl PathId {
     /// # Errors
     /// When the text is empty, a segment breaks the grammar, or `..` leads above the root.
     pub fn resolve(text: &str, base: &Self) -> Result<Self, InvalidPathId> {
+        Self::walk(text, base, false)
+    }
+
+    /// Like [`Self::resolve`], but `..` stops at the root.
+    ///
+    /// Compat: Marathon's `PathId.canonicalPath` does so, and its manual has a top-level app that depends on
+    /// `../backend`.
+    ///
+    /// # Errors
+    /// When the text is empty, or a segment breaks the grammar.
+    pub fn resolve_dependency(text: &str, base: &Self) -> Result<Self, InvalidPathId> {
+        Self::walk(text, base, true)
+    }
+
+    fn walk(text: &str, base: &Self, stops_at_root: bool) -> Result<Self, InvalidPathId> {
         let invalid = || InvalidPathId(text.to_owned());
         if text.is_empty() {
             return Err(invalid());
@@ -52,6 +67,7 @@ impl PathId {
         for segment in text.split('/') {
             match segment {
                 "" | "." => {}
+                ".." if stops_at_root && segments.is_empty() => {}
                 ".." => {
                     segments.pop().ok_or_else(invalid)?;
                 }

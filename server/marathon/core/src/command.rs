@@ -208,7 +208,7 @@ pub enum AppChange {
 
 impl AppChange {
     /// The new definition, if the change has one.
-    pub(crate) fn spec(&self) -> Option<&RunSpec> {
+    pub fn spec(&self) -> Option<&RunSpec> {
         match self {
             Self::Create(spec) => Some(spec),
             Self::Put { spec, .. } => Some(spec),

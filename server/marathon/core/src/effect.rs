@@ -12,7 +12,7 @@ use crate::access::Forbidden;
 use crate::health::ProbeRequest;
 use crate::identity::DeploymentId;
 use crate::instance::Instance;
-use crate::run_spec::{MAX_INSTANCES, Message, VersionedRunSpec};
+use crate::run_spec::{MAX_DEPTH, MAX_INSTANCES, Message, VersionedRunSpec};
 
 /// One action for the driver (the code that performs the core's I/O) to carry out. The writes of a batch are committed
 /// before its other effects are carried out.
@@ -219,9 +219,14 @@ pub enum Refusal {
     /// HTTP 422: the id is nested below another app.
     #[error("App has to be child of group with parent id")]
     BelowApp(AppId),
-    /// HTTP 422.
+    /// HTTP 422: each of these apps or groups depends on the next, and the last on the first.
     #[error("Dependency graph has cyclic dependencies.")]
-    CyclicDependencies,
+    CyclicDependencies(Vec<AppId>),
+    /// HTTP 422.
+    #[error(
+        "app '{}' must be nested in at most {MAX_DEPTH} groups, got {}", .0, .0.segments().count() - 1
+    )]
+    TooDeep(AppId),
     /// HTTP 422: a definition is too large for one record, or the combined size of a change's definitions is too large.
     #[error("{what} takes {bytes} bytes, but the limit is {limit}")]
     TooLarge {
@@ -263,7 +268,7 @@ impl Refusal {
             Self::BelowApp(id) => {
                 format!("`{id}` cannot be nested below an app: one of its parents is an app, not a group")
             }
-            Self::CyclicDependencies => "these apps depend on each other: check `dependencies`".to_owned(),
+            Self::CyclicDependencies(cycle) => explain_cycle(cycle),
             Self::ServicePortsExhausted { .. } => {
                 "each declared port of an app takes a service port: raise --local_port_max, or \
                  declare no ports with \"portDefinitions\": [] (in a container, \"portMappings\": [])"
@@ -289,9 +294,24 @@ impl Refusal {
             | Self::Locked(_)
             | Self::TooManyDeployments(_)
             | Self::Outdated(_)
+            | Self::TooDeep(_)
             | Self::TooLarge { .. }
             | Self::TooManyKills { .. } => return self.to_string().into(),
         };
         Message::explained(self.to_string(), explanation)
     }
+}
+
+/// Names the members of a cycle, or the first few of a long one.
+fn explain_cycle(cycle: &[AppId]) -> String {
+    const MAX_NAMED: usize = 10;
+    let mut named: Vec<_> = cycle.iter().take(MAX_NAMED).map(|id| format!("`{id}`")).collect();
+    if cycle.len() > MAX_NAMED {
+        named.push(format!("{} more", cycle.len() - MAX_NAMED));
+    }
+    named.extend(named.first().cloned());
+    format!(
+        "these depend on each other: {}; check their `dependencies` and those of their groups",
+        named.join(" → ")
+    )
 }

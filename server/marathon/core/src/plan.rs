@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use model::{AppId, Timestamp};
+use model::{AppId, PathId, Timestamp};
 
 use crate::deployment::{Action, ActionKind, DeploymentPlan, DeploymentStep, Intent};
 use crate::identity::DeploymentId;
-use crate::tree::{Tree, ancestors};
+use crate::tree::Tree;
 
-/// The error returned when app dependencies form a cycle.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct CyclicDependencies;
+/// The error returned when app dependencies form a cycle. Each of these apps depends on the next, and the last on the
+/// first.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct CyclicDependencies(pub(crate) Vec<AppId>);
 
 /// Builds the plan for `intents`, which contain only the changed apps. `tree` is the new tree and contains all apps.
 ///
@@ -64,62 +65,87 @@ pub(crate) fn check_groups<'a>(
 /// highest level among its apps.
 struct Levels<'a> {
     tree: &'a Tree,
-    /// The level of each app or group visited so far. A value of `None` means that the level is still being computed.
-    known: BTreeMap<AppId, Option<usize>>,
+    /// The level of each node visited so far. A value of `None` means that the level is still being computed.
+    known: BTreeMap<Node, Option<usize>>,
 }
 
-/// An app or group whose level is being computed.
-struct Frame<'a> {
-    app: AppId,
-    dependencies: Vec<&'a AppId>,
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Node {
+    /// An app, or all apps in a group.
+    Member(PathId),
+    /// The dependencies of a group and of the groups above it. All apps of the group share this node, so that a long
+    /// list is not followed once for each of them.
+    Inherited(PathId),
+}
+
+/// A node whose level is being computed.
+struct Frame {
+    node: Node,
+    dependencies: Vec<Node>,
     level: usize,
 }
 
-impl<'a> Levels<'a> {
+impl Levels<'_> {
     /// Computes the dependency level of `app`. Does not use recursion, because a dependency chain may include every app
     /// and could overflow the stack.
     fn of(&mut self, app: &AppId) -> Result<usize, CyclicDependencies> {
         let mut path = Vec::new();
-        let mut last_level = self.look_up(app, &mut path)?;
+        let mut last_level = self.look_up(Node::Member(app.clone()), &mut path)?;
         while let Some(frame) = path.last_mut() {
             if let Some(level) = last_level.take() {
                 frame.level = frame.level.max(level);
             }
             if let Some(next) = frame.dependencies.pop() {
                 last_level = self.look_up(next, &mut path)?;
-            } else if let Some(Frame { app, level, .. }) = path.pop() {
-                let level = level + usize::from(self.tree.get(&app).is_some());
-                self.known.insert(app, Some(level));
+            } else if let Some(Frame { node, level, .. }) = path.pop() {
+                let level = level + usize::from(self.app(&node).is_some());
+                self.known.insert(node, Some(level));
                 last_level = Some(level);
             }
         }
         Ok(last_level.unwrap_or(0))
     }
 
-    /// Returns the dependency level of `app` if it is already known. Otherwise pushes `app` onto `path`, so that its
+    /// Returns the dependency level of `node` if it is already known. Otherwise pushes `node` onto `path`, so that its
     /// level will be computed, and returns `None`.
     fn look_up(
         &mut self,
-        app: &AppId,
-        path: &mut Vec<Frame<'a>>,
+        node: Node,
+        path: &mut Vec<Frame>,
     ) -> Result<Option<usize>, CyclicDependencies> {
-        match self.known.get(app) {
+        match self.known.get(&node) {
             Some(Some(level)) => return Ok(Some(*level)),
-            Some(None) => return Err(CyclicDependencies),
+            Some(None) => {
+                let cycle = path.iter().map(|frame| &frame.node).skip_while(|it| **it != node);
+                return Err(CyclicDependencies(cycle.filter_map(|it| self.app(it)).collect()));
+            }
             None => {}
         }
-        let tree = self.tree;
-        self.known.insert(app.clone(), None);
-        let dependencies = match tree.get(app) {
-            Some(definition) => {
-                let groups = ancestors(app).filter_map(|group| tree.group(&group));
-                let inherited = groups.flat_map(|group| &group.dependencies);
-                definition.spec.dependencies().iter().chain(inherited).collect()
-            }
-            None => tree.apps_within(app).map(|(id, _)| id).collect(),
-        };
-        path.push(Frame { app: app.clone(), dependencies, level: 0 });
+        self.known.insert(node.clone(), None);
+        path.push(Frame { dependencies: self.dependencies(&node), node, level: 0 });
         Ok(None)
+    }
+
+    fn dependencies(&self, node: &Node) -> Vec<Node> {
+        let (id, listed) = match node {
+            Node::Inherited(id) => (id, self.tree.group(id).map(|group| &group.dependencies)),
+            Node::Member(id) => match self.tree.get(id) {
+                Some(app) => (id, Some(app.spec.dependencies())),
+                None => {
+                    let apps = self.tree.apps_within(id);
+                    return apps.map(|(app, _)| Node::Member(app.clone())).collect();
+                }
+            },
+        };
+        let listed = listed.into_iter().flatten().cloned().map(Node::Member);
+        listed.chain(id.parent().map(Node::Inherited)).collect()
+    }
+
+    fn app(&self, node: &Node) -> Option<AppId> {
+        match node {
+            Node::Member(id) => self.tree.get(id).map(|_| id.clone()),
+            Node::Inherited(_) => None,
+        }
     }
 }
 

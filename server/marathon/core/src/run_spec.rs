@@ -40,6 +40,7 @@ pub use container::{
 };
 pub use default_network::name_networks;
 pub use fetch::Fetch;
+pub(crate) use group::MAX_DEPTH;
 pub use group::parse_group;
 pub use health_check::{CheckPort, HealthCheck, IpProtocol, Probe, Prober, Scheme};
 pub use invalid::{InvalidDefinition, Violations};

@@ -15,7 +15,7 @@ use crate::identity::DeploymentId;
 use crate::instance::Goal;
 use crate::plan::{self, CyclicDependencies};
 use crate::records;
-use crate::run_spec::{RunSpec, VersionedRunSpec};
+use crate::run_spec::{MAX_DEPTH, RunSpec, VersionedRunSpec};
 use crate::snapshot::Snapshot;
 use crate::strategy::StagedUpgrade;
 use crate::tree::{Group, Tree, ancestors};
@@ -59,6 +59,7 @@ impl Edit {
         version: Timestamp,
     ) -> Result<Planned, Refusal> {
         let old = &state.tree;
+        self.check_depth(old)?;
         let mut draft = self.apply(old, version)?;
         let ids: BTreeSet<&AppId> = self.apps.iter().map(AppChange::app).collect();
         let intents = ids.into_iter().filter_map(|app| {
@@ -91,9 +92,23 @@ impl Edit {
             groups.iter().filter(|(_, group)| group.is_structural()).map(|(id, _)| id);
         let plan = plan::check_groups(restructured, &tree)
             .and_then(|()| plan::build(id, version, intents, &tree))
-            .map_err(|CyclicDependencies| Refusal::CyclicDependencies)?;
+            .map_err(|CyclicDependencies(apps)| Refusal::CyclicDependencies(apps))?;
         check_sizes(&plan, &groups)?;
         Ok(Planned { plan, tree, groups, kind, inherited })
+    }
+
+    /// Refuses an app whose id would create a group that is nested too deeply. Earlier releases did create such groups,
+    /// so those that exist can still be changed, and a rollback may bring them back.
+    fn check_depth(&self, old: &Tree) -> Result<(), Refusal> {
+        let is_too_deep = |app: &&AppId| {
+            app.segments().count() > MAX_DEPTH + 1
+                && app.parent().is_some_and(|group| old.group(&group).is_none())
+        };
+        let mut posted = self.apps.iter().filter_map(AppChange::spec).map(RunSpec::id);
+        match posted.find(is_too_deep) {
+            Some(app) if !self.is_rollback => Err(Refusal::TooDeep(app.clone())),
+            Some(_) | None => Ok(()),
+        }
     }
 
     /// Finds the upgrades in progress that this edit would leave unfinished. That happens when the edit cancels an
@@ -242,8 +257,8 @@ impl Draft {
         if self.tree.get(id).is_some() {
             return Err(Refusal::GroupIsApp(id.clone()));
         }
-        if dependencies.iter().any(|other| other.is_within(id) || id.is_within(other)) {
-            return Err(Refusal::CyclicDependencies);
+        if let Some(other) = dependencies.iter().find(|it| it.is_within(id) || id.is_within(it)) {
+            return Err(Refusal::CyclicDependencies(vec![id.clone(), other.clone()]));
         }
         if self.tree.group(id).is_none_or(|group| group.dependencies != *dependencies) {
             self.set_group(

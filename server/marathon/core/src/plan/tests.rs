@@ -106,9 +106,13 @@ fn dependency_cycles_are_refused() {
         (None, Some(definition("/b", 1, &["/c"]))),
         (None, Some(definition("/c", 1, &["/a"]))),
     ];
-    assert_eq!(steps(cycle, &[]), Err(CyclicDependencies));
+    let cycle_of = |apps: &[&str]| {
+        Err(CyclicDependencies(apps.iter().map(|app| AppId::parse(app).unwrap()).collect()))
+    };
+    let outside = (None, Some(definition("/0", 1, &["/a"])));
+    assert_eq!(steps([vec![outside], cycle].concat(), &[]), cycle_of(&["/a", "/b", "/c"]));
     let itself = vec![(None, Some(definition("/a", 1, &["/a"])))];
-    assert_eq!(steps(itself, &[]), Err(CyclicDependencies));
+    assert_eq!(steps(itself, &[]), cycle_of(&["/a"]));
 }
 
 #[test]
@@ -165,7 +169,7 @@ proptest::proptest! {
         let levels: Option<Vec<usize>> = new.iter().map(|n| longest(&masks, *n, 7)).collect();
         let planned = steps(changes, &kept);
         let Some(levels) = levels else {
-            proptest::prop_assert_eq!(planned, Err(CyclicDependencies));
+            proptest::prop_assert!(planned.is_err());
             return Ok(());
         };
         let mut by_level: BTreeMap<usize, Vec<String>> = BTreeMap::new();

@@ -15,7 +15,7 @@ use crate::command::{GroupChange, GroupUpdate};
 use crate::tree::Tree;
 
 /// Maximum nesting depth of groups. Each group adds two JSON levels, and common parsers allow only 100 or 128.
-const MAX_DEPTH: usize = 32;
+pub(crate) const MAX_DEPTH: usize = 32;
 const NOT_ALONE: &str = "not allowed in conjunction with other properties.";
 
 /// Validates a group posted to the path `base`. Returns the target group's id and the requested change: an update, a
@@ -201,13 +201,13 @@ impl Parser<'_> {
         let mut dependencies = BTreeSet::new();
         for (index, text) in texts.iter().enumerate() {
             let path = format!("{at}/dependencies({index})");
-            match PathId::resolve(text, group) {
+            match PathId::resolve_dependency(text, group) {
                 Err(_) => self.rules.add(path, invalid_id_message()),
                 Ok(id) if id.is_within(group) || group.is_within(&id) => {
                     let explanation = format!(
                         "`{group}` cannot depend on `{id}`, because one contains the other; write `../NAME` for a sibling"
                     );
-                    let error = crate::effect::Refusal::CyclicDependencies.to_string();
+                    let error = crate::effect::Refusal::CyclicDependencies(Vec::new()).to_string();
                     self.rules.add(path, Message::explained(error, explanation));
                 }
                 Ok(id) => {

@@ -256,7 +256,7 @@ fn dependencies_of(posted: &PostedApp, errors: &mut Violations) -> BTreeSet<Path
             .as_deref()
             .and_then(|id| PathId::parse(id).ok()?.parent())
             .unwrap_or_else(PathId::root);
-        match PathId::resolve(text, &group) {
+        match PathId::resolve_dependency(text, &group) {
             Ok(id) => {
                 dependencies.insert(id);
             }
@@ -268,9 +268,17 @@ fn dependencies_of(posted: &PostedApp, errors: &mut Violations) -> BTreeSet<Path
 
 fn roles_of(posted: &PostedApp, role: &Role, errors: &mut Violations) -> Option<BTreeSet<Role>> {
     let given = posted.accepted_resource_roles.as_ref()?;
-    let is_known = |text: &String| text == "*" || text == role.as_str();
-    let error = format!("acceptedResourceRoles can only contain * and {role}");
-    errors.forbid(!given.iter().all(is_known), "/acceptedResourceRoles", error);
+    let is_known = |text: &str| text == "*" || text == role.as_str();
+    if let Some(other) = given.iter().find(|text| !is_known(text)) {
+        let allowed = if role.as_str() == "*" { "*".to_owned() } else { format!("* and {role}") };
+        let error = Message::explained(
+            format!("acceptedResourceRoles can only contain {allowed}"),
+            format!(
+                "apps use no resources that are reserved for `{other}`; remove it, and choose agents with `constraints`"
+            ),
+        );
+        errors.add("/acceptedResourceRoles", error);
+    }
     Some(given.iter().map(|text| Role::new(text.as_str())).collect())
 }
 

@@ -7,9 +7,13 @@ use axum::extract::ConnectInfo;
 use axum::http::header::{self, HeaderMap, HeaderValue};
 use axum::http::{Extensions, StatusCode, Uri};
 use axum::response::{IntoResponse as _, Response};
-use marathon_core::command::{AppChange, Caller, ChangeApps, ChangeGroup, Command, GroupChange};
+use marathon_core::command::{
+    AppChange, Caller, ChangeApps, ChangeGroup, Command, GroupChange, GroupUpdate,
+};
 use marathon_core::effect::{Deploying, Refusal, Reply};
 use marathon_core::render;
+use marathon_core::run_spec::RunSpec;
+use model::formats::{self, Format};
 use model::{AppId, PathId};
 use web::{auth, forwarded};
 
@@ -36,6 +40,7 @@ impl Api {
         force: bool,
         caller: Caller,
     ) -> Result<Outcome, ApiError> {
+        changes.iter().filter_map(AppChange::spec).try_for_each(|app| self.check_format(app))?;
         let caller = Some(caller);
         let command =
             move |request| Command::ChangeApps(ChangeApps { request, changes, force, caller });
@@ -71,6 +76,9 @@ impl Api {
         caller: Caller,
     ) -> Result<Deploying, ApiError> {
         self.unfiltered_snapshot().await?;
+        if let GroupChange::Create(update) | GroupChange::Update(update) = &change {
+            self.check_formats(update)?;
+        }
         let caller = Some(caller);
         let command =
             move |request| Command::ChangeGroup(ChangeGroup { request, id, change, force, caller });
@@ -84,6 +92,21 @@ impl Api {
             Reply::Refused(refusal) => Err(refusal.into()),
             Reply::Killing { .. } | Reply::Done => Err(unexpected()),
         }
+    }
+
+    /// Refuses a definition that some master could not load.
+    fn check_format(&self, app: &RunSpec) -> Result<(), ApiError> {
+        if !app.mixes_agent_checks() {
+            return Ok(());
+        }
+        let feature = "a COMMAND health check beside another check by the agent";
+        (self.require)(Format { feature, ..formats::OPERATION })
+            .map_err(|error| ApiError::unprocessable(format!("app '{}': {error}", app.id())))
+    }
+
+    fn check_formats(&self, group: &GroupUpdate) -> Result<(), ApiError> {
+        group.apps.iter().flatten().try_for_each(|app| self.check_format(app))?;
+        group.groups.iter().flatten().try_for_each(|(_, group)| self.check_formats(group))
     }
 
     /// Sends a command that has no result.

@@ -149,6 +149,7 @@ impl From<effect::Refusal> for ApiError {
             }
             R::TooManyDeployments(_) | R::Forbidden(_) => Self::new(StatusCode::FORBIDDEN, message),
             R::GroupVersionUnknown(..) | R::TooManyDocuments(_) => Self::unprocessable(message),
+            R::TooDeep(_) => run_spec::InvalidDefinition::rule("/id", validation_message).into(),
             R::SecretUnknown(..) => {
                 run_spec::InvalidDefinition::rule("/secrets", validation_message).into()
             }
@@ -158,7 +159,7 @@ impl From<effect::Refusal> for ApiError {
             R::GroupExists(_)
             | R::GroupIsApp(_)
             | R::BelowApp(_)
-            | R::CyclicDependencies
+            | R::CyclicDependencies(_)
             | R::ServicePortsExhausted { .. }
             | R::TooLarge { .. }
             | R::TooManyKills { .. } => {

@@ -90,7 +90,7 @@ fn cyclic_dependencies_are_refused() {
     world.create(app("/a", 0, json!({}))).unwrap();
     world.create(app("/b", 0, json!({"dependencies": ["/a"]}))).unwrap();
     let refused = world.put(app("/a", 0, json!({"dependencies": ["/b"]})));
-    assert_eq!(refused, Err(Refusal::CyclicDependencies));
+    assert_eq!(refused, Err(Refusal::CyclicDependencies(vec![id("/a"), id("/b")])));
 }
 
 #[test]

@@ -124,9 +124,13 @@ fn a_refused_change_writes_nothing_and_its_dry_run_is_refused_too() {
         (
             "/shop/x",
             GroupChange::Update(depending("/shop/web", empty())),
-            Refusal::CyclicDependencies,
+            Refusal::CyclicDependencies(vec![id("/shop/x/db"), id("/shop/web/site")]),
         ),
-        ("/shop/x", GroupChange::Update(depending("/shop", empty())), Refusal::CyclicDependencies),
+        (
+            "/shop/x",
+            GroupChange::Update(depending("/shop", empty())),
+            Refusal::CyclicDependencies(vec![id("/shop/x"), id("/shop")]),
+        ),
         ("/shop/x", GroupChange::ScaleBy(1e30), Refusal::TooManyInstances(id("/shop/x/db"))),
         ("/none", GroupChange::Delete, Refusal::GroupUnknown(id("/none"))),
         ("/shop", GroupChange::Version(never), Refusal::GroupVersionUnknown(id("/shop"), never)),
@@ -182,4 +186,26 @@ fn a_new_app_does_not_inherit_the_instances_of_a_deleted_one() {
     world.try_group("/g", GroupChange::Create(apps([marked("/g/a", 2, 'b')])), true);
     world.wait(2);
     assert_eq!(world.marks("/g/a"), "bb");
+}
+
+#[test]
+fn a_stored_app_that_is_nested_too_deeply_can_still_be_changed_and_restored() {
+    use super::world::app;
+    use crate::records::{put_pointer, put_root_version, put_version};
+    let mut world = world(0);
+    let (group, version) = ("/a".repeat(89), Timestamp::from_millis(1));
+    let deep = |name: &str| app(&format!("{group}/{name}"), 0, json!({}));
+    let stored = crate::run_spec::VersionedRunSpec::new(deep("x"), version);
+    for write in
+        [put_version(&stored), put_pointer(stored.spec.id(), version), put_root_version(version)]
+    {
+        world.records.insert(write.path, write.value.unwrap());
+    }
+    world.restart();
+    world.put(app(&format!("{group}/x"), 0, json!({"mem": 64}))).unwrap();
+    let before = world.create(deep("y")).unwrap().version;
+    assert_eq!(world.create(deep("b/z")), Err(Refusal::TooDeep(deep("b/z").id().clone())));
+    world.group("/a", GroupChange::Delete).unwrap();
+    world.group("/", GroupChange::Version(before)).unwrap();
+    assert_eq!(world.core.snapshot().apps.len(), 2);
 }

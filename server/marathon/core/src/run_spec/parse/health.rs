@@ -6,8 +6,18 @@ use wire::marathon::{PostedApp, PostedHealthCheck, PostedReadinessCheck};
 
 use super::container::is_docker;
 use crate::run_spec::{
-    CheckPort, HealthCheck, IpProtocol, Probe, Prober, ReadinessCheck, Scheme, Violations,
+    CheckPort, HealthCheck, IpProtocol, Probe, Prober, ReadinessCheck, RunSpec, Scheme, Violations,
 };
+
+impl RunSpec {
+    /// Whether the app has a COMMAND check beside another kind of check by the agent. Masters before feature level 4
+    /// cannot load such a definition.
+    pub fn mixes_agent_checks(&self) -> bool {
+        let by_agent = || self.health_checks().iter().filter(|it| it.prober() == Prober::Mesos);
+        let commands = by_agent().filter(|it| matches!(it.probe, Probe::Command(_))).count();
+        0 < commands && commands < by_agent().count()
+    }
+}
 
 /// The ports to which the checks of an app may refer.
 pub(super) struct Ports<'a> {
@@ -26,11 +36,12 @@ pub(super) fn health_checks(
     let given = posted.health_checks.iter().flatten().enumerate();
     let checks: Vec<HealthCheck> =
         given.map(|(index, check)| health_check(index, check, posted, ports, errors)).collect();
-    let mesos_checks = || checks.iter().filter(|check| check.prober() == Prober::Mesos);
-    // Compat: several COMMAND checks are accepted, but only the first one is used.
-    let only_commands = mesos_checks().all(|check| matches!(check.probe, Probe::Command(_)));
+    // Compat: COMMAND checks do not count, although the agent runs only the first of all its checks.
+    let counts = |check: &&HealthCheck| {
+        check.prober() == Prober::Mesos && !matches!(check.probe, Probe::Command(_))
+    };
     let error = "AppDefinition can contain at most one Mesos health check";
-    errors.forbid(mesos_checks().count() > 1 && !only_commands, "/", error);
+    errors.forbid(checks.iter().filter(counts).count() > 1, "/", error);
     checks
 }
 

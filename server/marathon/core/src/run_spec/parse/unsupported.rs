@@ -55,6 +55,10 @@ fn check_container(posted: &PostedApp, errors: &mut Violations) {
     let Some(docker) = &container.docker else { return };
     refuse(errors, "/container/docker/credential", "credential", docker.credential.as_ref());
     let has_config = docker.pull_config.is_some();
-    let error = "pullConfig is not supported with Docker containerizer";
+    let error = if is_docker(container) {
+        "pullConfig is not supported with Docker containerizer".to_owned()
+    } else {
+        text("pullConfig, like any image in the MESOS containerizer,")
+    };
     errors.forbid(has_config, "/container/docker/pullConfig", error);
 }

@@ -283,7 +283,7 @@ fn strategies_and_roles_have_limits() {
     refuses(
         json!({"acceptedResourceRoles": ["web"]}),
         "/acceptedResourceRoles",
-        "acceptedResourceRoles can only contain * and *",
+        "acceptedResourceRoles can only contain *",
     );
     refuses(json!({"role": "web"}), "/role", "got web, expected one of: *");
     refuses(

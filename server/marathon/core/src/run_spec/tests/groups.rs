@@ -68,7 +68,7 @@ fn every_refusal_names_the_invalid_field() {
         (nested(json!({"id": "b", "mem": -1})), "/groups(0)/apps(0)/mem: error.min"),
         (nested(json!({"id": "b"})), "/apps//shop/a/b: AppDefinition must"),
         (nested(app("tasks")), "/apps//shop/a/tasks/id: must not end"),
-        (json!({"dependencies": ["/db", "../../x"]}), "/dependencies(1): must fully match"),
+        (json!({"dependencies": ["/db", "../X"]}), "/dependencies(1): must fully match"),
         (json!({"dependencies": ["db"]}), "/dependencies(0): Dependency graph has cyclic"),
         (json!({"scaleBy": -1}), "/scaleBy: error.min"),
         (json!({"scaleBy": 2, "apps": []}), "/scaleBy: not allowed in conjunction"),

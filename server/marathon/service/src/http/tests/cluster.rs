@@ -1,9 +1,11 @@
 //! A test backend for the API that consists of just Marathon's core. Tests send offers and status updates directly to
 //! the core.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use axum::Router;
+use bytes::Bytes;
 use coordination::NoSpace;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
@@ -43,6 +45,7 @@ struct State {
     requests: u64,
     calls: Vec<Call>,
     offers: u64,
+    records: BTreeMap<String, Bytes>,
 }
 
 impl TestMarathon {
@@ -84,10 +87,11 @@ impl TestMarathon {
             now: Instant::ZERO,
             wall: Timestamp::from_millis(START),
         });
-        let state = State { core, now: Instant::ZERO, requests: 0, calls: Vec::new(), offers: 0 };
+        let (calls, records) = Default::default();
+        let state = State { core, now: Instant::ZERO, requests: 0, calls, offers: 0, records };
         let cluster = Arc::new(Self {
             core: Mutex::new(state),
-            events: Events::new(64),
+            events: Events::new(config.event_stream_capacity),
             config,
             leads,
             no_space: Mutex::default(),
@@ -112,10 +116,28 @@ impl TestMarathon {
                 Effect::Reply { reply, .. } => answer = Some(reply),
                 Effect::Call(call) => state.calls.push(call),
                 Effect::Publish(event) => self.events.publish_from(*event, &state.core.snapshot()),
-                Effect::Persist(_) | Effect::Probe(_) | Effect::WakeAt(_) => {}
+                Effect::Persist(write) => drop(match write.value {
+                    Some(value) => state.records.insert(write.path, value),
+                    None => state.records.remove(&write.path),
+                }),
+                Effect::Probe(_) | Effect::WakeAt(_) => {}
             }
         }
         answer
+    }
+
+    /// Replaces the core with one that has only the stored records, as a new leader does.
+    pub(super) fn recover(&self) {
+        {
+            let mut state = self.core.lock().unwrap();
+            let wall =
+                Timestamp::from_millis(START + i64::try_from(state.now.as_millis()).unwrap());
+            let start = Start { settings: self.config.core.clone(), seed: 8, now: state.now, wall };
+            let records = state.records.iter().map(|(path, value)| (path.as_str(), value));
+            state.core = Marathon::recover(start, records).unwrap();
+        }
+        let (framework, master) = (FrameworkId::from("f-0000"), "10.0.0.1:5050".to_owned());
+        self.apply(Command::Subscribed { framework, master });
     }
 
     /// Offers a whole agent and returns the tasks that are launched on it.

@@ -10,12 +10,12 @@ use super::streams::open;
 use super::{TestMarathon, accepted, get, send};
 use crate::http::{Api, Backend as _, router};
 
-fn with_role(api: &Router, role: Role) -> Router {
+pub(super) fn with_role(api: &Router, role: Role) -> Router {
     let identity = Identity::User { name: "dana".to_owned(), role };
     api.clone().layer(Extension(Caller { identity, acls: None }))
 }
 
-fn deployer(group: &str) -> Role {
+pub(super) fn deployer(group: &str) -> Role {
     Role::Deployer { groups: vec![group.to_owned()] }
 }
 
