@@ -5,6 +5,7 @@ mod certificates;
 mod change_records;
 mod changes;
 mod cluster;
+mod cost;
 mod definitions;
 mod description;
 mod groups;
