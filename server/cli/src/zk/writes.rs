@@ -77,7 +77,13 @@ pub(super) async fn delete_tree(client: &Client, root: &str) -> Result<()> {
     // Reject these paths up front. The server would reject them too, but only after all their descendants had been
     // deleted.
     ensure!(!matches!(root, "/" | "/zookeeper"), "{root} cannot be deleted; name a node below it");
-    let found = Descendants::of(client, root).await?;
+    let mut found = Descendants::of(client, root).await?;
+    // The only way to learn that an unreadable node has no children is to delete it.
+    while let Some(path) = found.denied.last()
+        && client.delete(path, None).await.is_ok()
+    {
+        found.denied.pop();
+    }
     found.ensure_complete()?;
     let delete = async |path: String| match client.delete(&path, None).await {
         Ok(()) | Err(Error::NoNode) => Ok(()),

@@ -134,20 +134,26 @@ impl Reading<'_> {
                 self.watches.add(self.id, &read.path, kinds);
             }
         };
-        if read.opcode == opcode::EXISTS {
-            if read.path.contains('\0') {
-                return Err(ErrorCode::BadArguments);
-            }
-            watch(Kinds::DATA);
+        if read.opcode == opcode::EXISTS && read.path.contains('\0') {
+            return Err(ErrorCode::BadArguments);
         }
         let path = if read.path.is_empty() { "/" } else { &*read.path };
-        let node = self.tree.shown(path).ok_or(ErrorCode::NoNode)?;
+        let Some(node) = self.tree.shown(path) else {
+            if read.opcode == opcode::EXISTS {
+                watch(Kinds::DATA);
+            }
+            return Err(ErrorCode::NoNode);
+        };
         self.cost += self.tree.client_view_cost(path) + node.acl.cost();
         let may = |needed| node.acl.allows(self.identity, needed);
         match read.opcode {
-            opcode::EXISTS => &mut *writer,
             opcode::GET_ACL if may(Permissions::ADMIN) => writer.acl(&node.acl.entries()),
             _ if !may(Permissions::READ) => return Err(ErrorCode::NoAuth),
+            // Compat: ZooKeeper checks the ACL for `exists` since 3.8.4 (ZOOKEEPER-2590).
+            opcode::EXISTS => {
+                watch(Kinds::DATA);
+                &mut *writer
+            }
             opcode::GET_ACL => writer.acl(&node.acl.masked()),
             opcode::GET_DATA => {
                 watch(Kinds::DATA);

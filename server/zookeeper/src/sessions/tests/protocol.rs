@@ -209,3 +209,15 @@ fn a_quota_shows_its_usage_and_only_warns() {
     let exceeded: Vec<_> = cluster.machine.client().check_quotas().flatten().collect();
     assert_eq!(exceeded, ["`/a` has 3 nodes, but its quota is 2"]);
 }
+
+#[test]
+fn exists_needs_the_permission_to_read_and_without_it_sets_no_watch() {
+    let mut cluster = TestServers::new();
+    let (owner, stranger) = (cluster.client(0), cluster.client(0));
+    cluster.ok(owner, &[log_in(SUPER), create("/own", PERSISTENT)]);
+    cluster.ok(owner, &[set_acl("/own", &[(30, "world", "anyone")])]);
+    cluster.fails(stranger, watch(opcode::EXISTS, "/own"), NoAuth);
+    cluster.ok(owner, &[set("/own", b"x")]);
+    assert_eq!(cluster.replies(stranger), []);
+    cluster.ok(owner, &[watch(opcode::EXISTS, "/own")]);
+}
