@@ -97,6 +97,7 @@ async fn nodes_are_created_read_changed_and_deleted() -> Result<()> {
     ensure!(output.status.success() && output.stderr.is_empty(), "{output:?}");
 
     zk.run("create /a/own mine --acl auth::cdrwa --digest me:secret").await?;
+    zk.fails("stat /a/own", "permission denied").await?;
     zk.fails("get /a/own --digest you:secret", "permission denied").await?;
     assert_eq!(Zk(format!("zk://me:secret@{}/mesos", zk.0)).run("get /a/own").await?, "mine");
 
@@ -152,7 +153,20 @@ async fn a_tree_is_imported_from_apache_zookeeper() -> Result<()> {
     only_the_nodes_of_applications_are_copied(&old, &new).await?;
     differences_are_overwritten_only_on_request(&old, &new).await?;
     protected_nodes_keep_their_acls(&old, &new).await?;
+    kafkas_broker_numbers_continue(&old, &new).await?;
     sequence_numbers_continue(&old, &new).await
+}
+
+async fn kafkas_broker_numbers_continue(old: &Zk, new: &Zk) -> Result<()> {
+    old.run("create -p /brokers/seqid").await?;
+    let client = old.client().await?;
+    try_join_all((0..3).map(|_| client.set_data("/brokers/seqid", b"", None))).await?;
+    client.set_acl("/brokers/seqid", &Acls::anyone_read(), None).await?;
+    for _ in 0..2 {
+        new.run(&format!("import zk://{}/brokers", old.0)).await?;
+        new.prints("stat /brokers/seqid", "dataVersion = 3\n").await?;
+    }
+    new.prints("stat /brokers/seqid", "acl = world:anyone:r\n").await
 }
 
 async fn only_the_nodes_of_applications_are_copied(old: &Zk, new: &Zk) -> Result<()> {

@@ -1,7 +1,7 @@
 //! `import`: copies a tree from another ZooKeeper.
 //!
 //! The import first reads the whole tree and compares it with the destination. So nothing is written if a node is
-//! unreadable or there is a conflict. The import then writes the nodes and raises the sequence counters. ACLs that
+//! unreadable or there is a conflict. The import then writes the nodes and raises the counters. ACLs that
 //! could lock out the importer are set last. To complete an interrupted import, run it again.
 
 mod counters;
@@ -69,6 +69,11 @@ async fn write(to: &Destination, tree: &Tree, plan: &[(&Node, State)]) -> Result
     let counters = stream::iter(&tree.counters);
     let counters = counters.map(|(path, next)| counters::raise(&to.client, path, *next));
     counters.buffer_unordered(counters::IN_FLIGHT).try_collect::<()>().await?;
+    let versions =
+        plan.iter().filter(|(node, state)| node.version > 0 && !matches!(state, State::Hidden));
+    let versions = stream::iter(versions)
+        .map(|(node, _)| counters::raise_version(&to.client, &node.path, node.version));
+    versions.buffer_unordered(counters::IN_FLIGHT).try_collect::<()>().await?;
     let acls = stream::iter(plan).map(|(node, state)| to.finish(node, *state));
     acls.buffered(IN_FLIGHT).try_collect().await
 }

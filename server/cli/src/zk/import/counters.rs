@@ -1,4 +1,4 @@
-//! Makes new sequential nodes sort after the imported ones.
+//! Makes new sequential nodes sort after the imported ones, and lets data versions that serve as counters go on.
 //!
 //! A new node's sequence number comes from its parent's counter, which is the number of children that the parent has
 //! ever had. The counter cannot be set directly, so it is raised by repeatedly creating and deleting a child. Each
@@ -14,6 +14,8 @@ use crate::zk::stdio;
 /// Maximum number of sequence counters to raise concurrently.
 pub(super) const IN_FLIGHT: usize = 8;
 const DIGITS: usize = 10;
+/// Encoded size of one write of no data, excluding its path.
+const SET_BYTES: usize = 21;
 /// Size of one transaction, well below the usual `jute.maxbuffer`.
 const BATCH_BYTES: usize = 128 << 10;
 /// Encoded size of one create and one delete, excluding their paths.
@@ -61,4 +63,25 @@ async fn fill_gap(client: &Client, path: &str, next: u32) -> Result<(), Error> {
         multi.commit().await?;
     }
     Ok(())
+}
+
+/// Raises the data version of the empty node at `path` to at least `version`, by writing it again and again. Kafka
+/// takes the id of a new broker from the version of `/brokers/seqid`.
+pub(super) async fn raise_version(client: &Client, path: &str, version: i32) -> Result<()> {
+    let raise = async {
+        let current = client.check_stat(path).await?.ok_or(Error::NoNode)?.version;
+        if version.saturating_sub(current) >= LARGE_GAP.cast_signed() {
+            stdio::note(&format!("raising the data version of {path} from {current} to {version}"));
+        }
+        let batch = BATCH_BYTES.div_ceil(path.len() + SET_BYTES);
+        for start in (current..version).step_by(batch) {
+            let mut multi = client.new_multi_writer();
+            for expected in (start..version).take(batch) {
+                multi.add_set_data(path, &[], Some(expected))?;
+            }
+            multi.commit().await?;
+        }
+        Ok(())
+    };
+    raise.await.map_err(|error| failure("raise the data version of", path, &error))
 }

@@ -1,6 +1,6 @@
 //! Compares and writes individual nodes at the destination of an import.
 //!
-//! If a node's ACL could prevent the importer from creating children, two temporary entries are added to the ACL. One
+//! If a node's ACL could prevent the importer from creating children or raising counters, two temporary entries are added to the ACL. One
 //! grants the importer access. The other is a marker, which tells a later run that both entries still have to be
 //! removed.
 
@@ -125,7 +125,10 @@ fn mark() -> Acl {
 }
 
 fn may_lock_out(node: &Node) -> bool {
-    let needed = Permission::CREATE | Permission::DELETE;
-    let admits = |entry: &Acl| entry.scheme() == "world" && entry.permission().has(needed);
-    node.has_children && !node.acl.iter().any(admits)
+    let denies = |needed| {
+        let needed = needed | Permission::READ;
+        !node.acl.iter().any(|entry| entry.scheme() == "world" && entry.permission().has(needed))
+    };
+    (node.has_children && denies(Permission::CREATE | Permission::DELETE))
+        || (node.version > 0 && denies(Permission::WRITE))
 }

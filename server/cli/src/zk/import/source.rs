@@ -29,6 +29,8 @@ pub(super) struct Node {
     pub(super) data: Vec<u8>,
     pub(super) acl: Vec<Acl>,
     pub(super) has_children: bool,
+    /// The data version to carry over: that of a node without data, which can only be a counter. Otherwise 0.
+    pub(super) version: i32,
 }
 
 enum Found {
@@ -115,7 +117,7 @@ async fn visit(client: &Client, path: &str) -> Result<Found, Error> {
     let stat = match &data {
         Ok((_, stat)) => *stat,
         // A node that cannot be read is not an error if the node is ephemeral, because ephemeral nodes are not
-        // imported. Fetch only the node's stat, which shows whether it is ephemeral.
+        // imported. Its stat shows that, but only servers before 3.8.4 give it away.
         Err(Error::NoAuth) => client.check_stat(path).await?.ok_or(Error::NoNode)?,
         Err(error) => return Err(error.clone()),
     };
@@ -124,7 +126,9 @@ async fn visit(client: &Client, path: &str) -> Result<Found, Error> {
     }
     let (children, stat) = listed?;
     let has_children = !children.is_empty();
-    let node = Node { path: path.to_owned(), data: data?.0, acl: distinct(&acl?.0), has_children };
+    let (data, acl) = (data?.0, distinct(&acl?.0));
+    let version = if data.is_empty() { stat.version } else { 0 };
+    let node = Node { path: path.to_owned(), data, acl, has_children, version };
     let is_copied = path != "/" && !belongs_to_platform(path);
     Ok(Found::Included { node: is_copied.then_some(node), children, counter: counters::of(&stat) })
 }
