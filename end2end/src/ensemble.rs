@@ -157,6 +157,12 @@ impl Ensemble {
 
     /// Starts the agent and any masters that are not running, and waits until the cluster is ready.
     pub async fn start_all(&mut self, containerizers: &str) -> Result<Leaders> {
+        self.start_agent(containerizers)?;
+        self.heal().await
+    }
+
+    /// Starts the agent, unless it is running.
+    pub fn start_agent(&mut self, containerizers: &str) -> Result<()> {
         self.launch(
             0,
             &[
@@ -164,8 +170,7 @@ impl Ensemble {
                 &format!("--containerizers={containerizers}"),
                 "--resources=cpus:100;mem:100000",
             ],
-        )?;
-        self.heal().await
+        )
     }
 
     /// Starts a master, unless it is running. Its disk stalls while the file `stall` exists on its machine.

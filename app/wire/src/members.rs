@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// `GET` returns [`Members`], and `POST` takes a [`NewMember`]. The subpaths are `DELETE /ID` and `POST /ID/replace`;
-/// the latter takes a [`Replacement`].
+/// `GET` returns [`Members`], and `POST` takes a [`NewMember`]. The subpaths are `DELETE /ID`, `POST /ID/replace` with
+/// a [`Replacement`], and `POST /ID/move` with a [`Move`].
 pub const PATH: &str = "/ekiden/v1/members";
 /// `GET` returns a backup of the cluster's state.
 pub const BACKUP_PATH: &str = "/ekiden/v1/backup";
 /// `GET` with `?after=EPOCH` waits until the leadership epoch is higher than `EPOCH`, then returns the [`Leader`].
 pub const LEADER_PATH: &str = "/ekiden/v1/leader";
+/// The header in which a master that accepts an agent's link names its [generation](Leader::generation).
+pub const GENERATION_HEADER: &str = "ekiden-generation";
 /// How long a request to [`LEADER_PATH`] waits before returning 204.
 pub const LEADER_WAIT: Duration = Duration::from_secs(50);
 
@@ -34,7 +36,7 @@ pub struct Member {
     pub leads_mesos: bool,
     /// Whether it is the leading Marathon.
     pub leads_marathon: bool,
-    /// The master's last reported state; `None` if it is unreachable.
+    /// The master's last reported state; `None` unless it and the raft leader reach each other.
     pub status: Option<Status>,
 }
 
@@ -55,10 +57,10 @@ pub enum Role {
 }
 
 impl Member {
-    /// Whether the master is running, is a voter and can store writes.
+    /// Whether the master is running, is a voter, has a session and can store writes.
     pub fn is_in_service(&self) -> bool {
         matches!(self.role, Role::Leader | Role::Follower)
-            && self.status.as_ref().is_some_and(|status| !status.disk_full)
+            && self.status.as_ref().is_some_and(|status| !status.disk_full && !status.lacks_session)
     }
 }
 
@@ -71,6 +73,9 @@ pub struct Status {
     pub version: String,
     /// Whether the master is unable to append to its log.
     pub disk_full: bool,
+    /// Whether the master has no session, without which it cannot lead or write.
+    #[serde(default)]
+    pub lacks_session: bool,
 }
 
 /// A master to add.
@@ -91,9 +96,20 @@ pub struct Replacement {
     pub address: Option<String>,
 }
 
+/// Request to reach a master, which has kept its data, at another address.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Move {
+    /// Its new peer address, as `HOST` or `HOST:PORT`.
+    pub address: String,
+}
+
 /// The leading Mesos master.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leader {
+    /// Rises whenever the cluster is recovered or restored. It outranks the epoch.
+    #[serde(default)]
+    pub generation: u64,
     /// The leadership epoch, which increases with every new leader.
     pub epoch: u64,
     /// `HOST:PORT` of its API.

@@ -3,6 +3,7 @@
 mod console;
 mod histories;
 mod operator;
+mod recovery;
 mod zookeeper_histories;
 
 use std::fs;

@@ -1,13 +1,9 @@
-//! The commands `ekiden member`, `ekiden backup` and `ekiden restore`. Each command returns the text to print.
+//! The command `ekiden member`, and the way to the other commands for a cluster. Each returns the text to print.
 
-use std::path::Path;
+mod backups;
 
-use anyhow::Context as _;
-use coordination::NodeId;
-use host::clock::Clock;
-use host::durable;
 use http::Method;
-use wire::members::{BACKUP_PATH, Member, Members, NewMember, PATH, Replacement, Role};
+use wire::members::{BACKUP_PATH, Member, Members, Move, NewMember, PATH, Replacement, Role};
 
 use crate::Client;
 use crate::flags::{ClusterCommand, MemberCommand};
@@ -22,15 +18,19 @@ pub async fn run(command: ClusterCommand) -> anyhow::Result<String> {
             crate::users::run(&Client::masters(&target.masters()?)?, command).await
         }
         ClusterCommand::Secret(flags) => crate::secrets::run(flags).await,
-        ClusterCommand::Backup { file, target } => {
-            let backup = Client::masters(&target.masters()?)?
-                .call(Method::GET, BACKUP_PATH, Vec::new())
-                .await?;
-            durable::replace(&file, &backup, durable::PRIVATE)
-                .with_context(|| format!("cannot write {}", file.display()))?;
-            Ok(format!("wrote {} bytes to {}\n", backup.len(), file.display()))
+        ClusterCommand::Backup { file, work_dir: None, target } => {
+            let masters = Client::masters(&target.masters()?)?;
+            backups::save(&file, &masters.call(Method::GET, BACKUP_PATH, Vec::new()).await?)
         }
-        ClusterCommand::Restore { file, work_dir, myid } => restore(&file, &work_dir, myid).await,
+        ClusterCommand::Backup { file, work_dir: Some(work_dir), .. } => {
+            backups::of_stopped_master(&file, &work_dir).await
+        }
+        ClusterCommand::Recover { work_dir, others_are_gone } => {
+            backups::recover(&work_dir, others_are_gone).await
+        }
+        ClusterCommand::Restore { file, work_dir, myid } => {
+            backups::restore(&file, &work_dir, myid).await
+        }
     }
 }
 
@@ -57,6 +57,13 @@ pub async fn member(masters: &Client, command: MemberCommand) -> anyhow::Result<
                 .await?;
             Ok(format!("master {id} may join again; start it with an empty data folder\n"))
         }
+        MemberCommand::Move { id, address } => {
+            let body = serde_json::to_vec(&Move { address })?;
+            masters.call(Method::POST, &format!("{PATH}/{id}/move"), body).await?;
+            Ok(format!(
+                "moved master {id}; correct its address in the configuration of all machines\n"
+            ))
+        }
         MemberCommand::Remove { id } => {
             masters.call(Method::DELETE, &format!("{PATH}/{id}"), Vec::new()).await?;
             Ok(format!(
@@ -68,15 +75,6 @@ pub async fn member(masters: &Client, command: MemberCommand) -> anyhow::Result<
 
 pub async fn list(masters: &Client) -> anyhow::Result<Vec<Member>> {
     Ok(masters.get::<Members>(PATH).await?.members)
-}
-
-async fn restore(file: &Path, work_dir: &Path, myid: u8) -> anyhow::Result<String> {
-    let config = coordination::Config::new(NodeId(myid.into()), work_dir, || Clock.wall());
-    coordination::restore(file, &config).await?;
-    Ok(format!(
-        "restored master {myid} in {}; start it first, then any other masters with --join and empty data folders\n",
-        work_dir.display()
-    ))
 }
 
 fn table(members: &[Member]) -> String {
@@ -97,7 +95,12 @@ fn table(members: &[Member]) -> String {
         };
         let (state, lag, version) = match &member.status {
             Some(it) => {
-                (if it.disk_full { "disk-full" } else { "up" }, it.lag.to_string(), &*it.version)
+                let state = match (it.disk_full, it.lacks_session) {
+                    (true, _) => "disk-full",
+                    (false, true) => "no-session",
+                    (false, false) => "up",
+                };
+                (state, it.lag.to_string(), &*it.version)
             }
             None => ("unreachable", "-".to_owned(), "-"),
         };
@@ -108,4 +111,33 @@ fn table(members: &[Member]) -> String {
     };
     line(["ID", "ADDRESS", "ROLE", "STATE", "LAG", "VERSION", "LEADS"])
         + &members.iter().map(row).collect::<String>()
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::members::Status;
+
+    use super::*;
+
+    #[test]
+    fn a_master_without_a_session_is_not_up() {
+        let member = |lacks_session| Member {
+            id: 1,
+            address: "m1:2888".to_owned(),
+            role: Role::Follower,
+            leads_mesos: false,
+            leads_marathon: false,
+            status: Some(Status {
+                lag: 0,
+                version: String::new(),
+                disk_full: false,
+                lacks_session,
+            }),
+        };
+        let table = table(&[member(false), member(true)]);
+        let states: Vec<_> =
+            table.lines().filter_map(|row| row.split_whitespace().nth(3)).collect();
+        assert_eq!(states, ["STATE", "up", "no-session"]);
+        assert!(!member(true).is_in_service());
+    }
 }

@@ -6,7 +6,7 @@ use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use model::RecordWrite;
+use model::{RecordWrite, formats};
 use openraft::Membership;
 use openraft::storage::RaftLogStorage as _;
 use openraft::type_config::alias::StoredMembershipOf;
@@ -16,17 +16,18 @@ use crate::config::Config;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::features;
 use crate::founding::{Newcomer, new_cluster};
+use crate::lineage::Lineage;
 use crate::log::LogError;
 use crate::membership::Roster;
 use crate::node::open_stores;
-use crate::raft::{Image, LeaderId, LogId, Vote};
+use crate::raft::{Image, LeaderId, LogId, Vote, raft_id};
 use crate::replica::cluster_write;
 use crate::snapshot::format;
 
 /// Placeholder for the cluster id, because a backup is not tied to a cluster.
 const NO_CLUSTER: u64 = 0;
 
-/// Why a backup was not restored.
+/// Why a backup was not restored, or a stopped master not read or recovered.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
     /// The file is not a complete backup.
@@ -40,12 +41,15 @@ pub enum RestoreError {
         "`{0}` already holds the data of a master; move that data elsewhere, or choose another folder"
     )]
     NotEmpty(PathBuf),
+    /// The folder holds nothing to go on from.
+    #[error("`{0}` holds no data of a master; name the master's work directory with --work_dir")]
+    NoData(PathBuf),
     /// The folder cannot be used.
     #[error(transparent)]
     DataDir(#[from] DataDirError),
-    /// The new files cannot be written.
+    /// The log or a snapshot cannot be read or written.
     #[error(transparent)]
-    Write(#[from] LogError),
+    Files(#[from] LogError),
 }
 
 pub(crate) fn encode(image: &Image) -> io::Result<Vec<u8>> {
@@ -54,57 +58,87 @@ pub(crate) fn encode(image: &Image) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Restores a backup into an empty data folder. A node that is started on that folder bootstraps a new cluster from the
-/// restored state. Blocks on disk I/O.
+pub(crate) fn decode(backup: &Path) -> Result<Image, RestoreError> {
+    let file = File::open(backup).map_err(LogError::io("open", backup));
+    let image = file.and_then(|file| format::read(backup, NO_CLUSTER, BufReader::new(file)));
+    let image = image.map_err(RestoreError::Backup)?;
+    features::level(&image.state).map_err(RestoreError::Newer)?;
+    Ok(image)
+}
+
+/// Restores a backup into an empty data folder, and returns the restored state. A node that is started on that folder
+/// bootstraps a new cluster from it. Blocks on disk I/O.
 ///
 /// # Errors
 /// If the backup is damaged or the folder is not empty; in both cases nothing is changed. Also fails if the folder
 /// cannot be written.
-pub async fn restore(backup: &Path, config: &Config) -> Result<(), RestoreError> {
-    let file = File::open(backup).map_err(LogError::io("open", backup));
-    let old = file.and_then(|file| format::read(backup, NO_CLUSTER, BufReader::new(file)));
-    let old = old.map_err(RestoreError::Backup)?;
-    features::level(&old.state).map_err(RestoreError::Newer)?;
+pub async fn restore(backup: &Path, config: &Config) -> Result<StateMachine, RestoreError> {
+    let old = decode(backup)?;
     let data_dir = Arc::new(DataDir::open(&config.data_dir)?);
     if !matches!(data_dir.identity(config.node), Ok(None)) {
         return Err(RestoreError::NotEmpty(config.data_dir.clone()));
     }
-    let identity = new_cluster(config.node);
-    let leader = LeaderId { term: first_term(&old, config), node_id: identity.id };
-    let applied = Some(LogId::new(leader, 1));
-    let membership = Membership::new_with_defaults(vec![[identity.id].into()], []);
-    let membership = StoredMembershipOf::<crate::raft::TypeConfig>::new(applied, membership);
-    let state = without_old_masters(old.state, leader.term, config);
-    let (mut log, snapshots) = open_stores(config, &data_dir, identity.cluster)?;
-    snapshots.save(Image { state, applied, membership }).await?;
-    let vote = Vote::new_committed(leader.term, leader.node_id);
-    log.save_vote(&vote).await.map_err(LogError::io("write", data_dir.log()))?;
-    log.close().await;
+    let image = continued(&old, 0, None, config);
+    // This makes the first start invite the masters of the list.
     data_dir.set_newcomer(&Newcomer::new(config, None))?;
-    // Write the identity last, so that a partly restored folder is rejected.
-    Ok(data_dir.set_identity(identity)?)
+    found(image, config, &data_dir).await?;
+    Ok(old.state)
 }
 
-/// Chooses the first raft term of a restored cluster. It must exceed all of the old cluster's terms: the term is the
-/// upper half of the leadership epoch, and an agent rejects a master whose epoch is lower than one it has already seen.
-///
-/// The old cluster's last term is unknown, because that cluster may have held any number of elections since the backup.
-/// The new term is therefore derived from the clock: one term per ten seconds since 1970. This assumes that real terms
-/// advance more slowly. The value will not overflow before the year 2650.
-fn first_term(old: &Image, config: &Config) -> u64 {
-    let by_clock = u64::try_from((config.wall_clock)().as_millis() / 10_000).unwrap_or(0);
-    by_clock.max(old.applied.map_or(0, |id| id.leader_id.term) + 1_000)
-}
-
-fn without_old_masters(mut state: StateMachine, term: u64, config: &Config) -> StateMachine {
-    let mut commands = cluster_write(RecordWrite::delete(Roster::PATH));
+/// The first image of a cluster that continues `old`, and whose only member is `config.node`. `last_term` is the newest
+/// term of the old cluster that is known.
+pub(crate) fn continued(
+    old: &Image,
+    last_term: u64,
+    former_cluster: Option<u64>,
+    config: &Config,
+) -> Image {
+    let last_term = old.applied.map_or(0, |id| id.leader_id.term).max(last_term);
+    let leader = LeaderId { term: first_term(last_term, config), node_id: raft_id(config.node, 0) };
+    let applied = Some(LogId::new(leader, 1));
+    let membership = Membership::new_with_defaults(vec![[leader.node_id].into()], []);
+    let membership = StoredMembershipOf::<crate::raft::TypeConfig>::new(applied, membership);
+    let (mut state, time) = (old.state.clone(), (config.wall_clock)());
+    let lineage = Lineage::read(&state).next(former_cluster, time);
+    // An older master would skip the lineage, so the level keeps it out.
+    let level = features::record(formats::NEWEST.level);
+    let records = [RecordWrite::delete(Roster::PATH), level, lineage.into_record()];
+    let mut commands: Vec<_> = records.into_iter().flat_map(cluster_write).collect();
     commands.extend(state.sessions().map(|(session, _)| Command::CloseSession { session }));
     let clients: Vec<_> = state.client_sessions().keys().copied().collect();
     if !clients.is_empty() {
         commands.push(Command::Maintain(Maintenance::Expire(clients)));
     }
     for command in commands {
-        state.apply(term, &Entry { time: (config.wall_clock)(), command });
+        state.apply(leader.term, &Entry { time, command });
     }
-    state
+    Image { state, applied, membership }
+}
+
+/// Stores an image from [`continued`] in a folder that has neither log nor snapshots, under a new cluster id.
+pub(crate) async fn found(
+    image: Image,
+    config: &Config,
+    data_dir: &Arc<DataDir>,
+) -> Result<(), RestoreError> {
+    let identity = new_cluster(config.node);
+    let vote = Vote::new_committed(image.applied.map_or(0, |id| id.leader_id.term), identity.id);
+    let (mut log, snapshots) = open_stores(config, data_dir, identity.cluster)?;
+    snapshots.save(image).await?;
+    log.save_vote(&vote).await.map_err(LogError::io("write", data_dir.log()))?;
+    log.close().await;
+    // Write the identity last, so that a partly written folder is rejected.
+    Ok(data_dir.set_identity(identity)?)
+}
+
+/// Chooses the first raft term of a restored cluster. It must exceed all of the old cluster's terms: the term is the
+/// upper half of the leadership epoch, and of the zxids. ZooKeeper clients, and agents from before generations, reject
+/// a master that is behind what they have seen.
+///
+/// The old cluster's last term is unknown, because that cluster may have held any number of elections since the backup.
+/// The new term is therefore derived from the clock: one term per ten seconds since 1970. This assumes that real terms
+/// advance more slowly. The value will not overflow before the year 2650.
+fn first_term(last_term: u64, config: &Config) -> u64 {
+    let by_clock = u64::try_from((config.wall_clock)().as_millis() / 10_000).unwrap_or(0);
+    by_clock.max(last_term + 1_000)
 }

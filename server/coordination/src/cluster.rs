@@ -24,11 +24,11 @@ use crate::replica::{Replica, Unavailable};
 pub struct Member {
     /// The master's number.
     pub node: NodeId,
-    /// `HOST:PORT` of the master's peer port.
+    /// `HOST:PORT` at which the raft leader looks for the master's peer port.
     pub address: String,
     /// Its role in raft.
     pub role: Role,
-    /// The status that the master last reported; `None` if it is unresponsive.
+    /// The status that the master last reported; `None` unless it and the raft leader reach each other.
     pub progress: Option<Progress>,
 }
 
@@ -181,6 +181,11 @@ impl Cluster {
     pub fn winner(&self, election: Election) -> Option<NodeId> {
         let state = self.published.state();
         Some(state.session(election.leader(&state)?.session?)?.node)
+    }
+
+    /// Whether a master has a session, as far as this one knows.
+    pub fn has_session(&self, node: NodeId) -> bool {
+        self.published.state().sessions().any(|(_, session)| session.node == node)
     }
 
     /// The last entry that this master has applied.

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use host::trouble::Trouble;
 use model::{Instant, Timestamp, formats};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::watch;
@@ -106,10 +107,12 @@ impl Config {
         }
     }
 
-    /// Tells the operator what startup is waiting for, without repeating the same message.
-    pub(crate) fn report_waiting(&self, message: &str) {
-        if self.waiting_for.borrow().as_deref() != Some(message) {
+    /// Tells the operator what startup is waiting for.
+    pub(crate) fn report_waiting(&self, message: &str, trouble: &mut Trouble) {
+        if trouble.failed(message) {
             tracing::warn!("{message}");
+        }
+        if self.waiting_for.borrow().as_deref() != Some(message) {
             self.waiting_for.send_replace(Some(message.to_owned()));
         }
     }

@@ -5,6 +5,8 @@
 //! identity   format, cluster id and raft id, written once
 //! newcomer   exists from the first start until the node has founded or joined a cluster
 //! timing     the election time-out of the last start, if that was ever changed
+//! recovering the state with which `ekiden recover` replaces the log and the snapshots, until it has done so
+//! successor  the address of a master that has gone on without this one
 //! log/       segments of the raft log, the vote, and how far the log was acknowledged
 //! snapshots/ the newest three snapshots of the state
 //! ```
@@ -13,6 +15,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read as _, Seek as _, Write as _};
 use std::path::{Path, PathBuf};
 
+use host::durable;
 use rustix::fs::{FlockOperation, flock};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -83,6 +86,11 @@ pub fn stored_node(folder: &Path) -> Option<NodeId> {
     Identity::parse(&text).ok().map(|identity| node_of(identity.id))
 }
 
+/// Records in `folder`, which the caller has locked, that the master at `address` has gone on without its owner.
+pub(crate) fn set_successor(folder: &Path, address: &str) -> io::Result<()> {
+    durable::replace(&folder.join("successor"), address.as_bytes(), durable::PRIVATE).map(drop)
+}
+
 impl Identity {
     /// Parses the identity file. The founder of a cluster writes format 1, and a member that joined later writes
     /// format 2. Older Ekiden versions reject format 2, so they cannot mistakenly start such a member as a separate
@@ -131,6 +139,8 @@ impl DataDir {
 
     pub(crate) fn set_identity(&self, identity: Identity) -> Result<(), DataDirError> {
         let Identity { cluster, id, is_founder } = identity;
+        // The mark was about the data that the folder held before.
+        self.remove("successor")?;
         let format = if is_founder { 1 } else { 2 };
         self.write("identity", format!("ekiden-node {format} {cluster:016x} {id}\n").as_bytes())
     }
@@ -157,9 +167,48 @@ impl DataDir {
 
     /// Records that founding or joining is complete.
     pub(crate) fn remove_newcomer(&self) -> Result<(), DataDirError> {
-        let path = self.path.join("newcomer");
-        fs::remove_file(&path)
-            .and_then(|()| File::open(&self.path)?.sync_all())
+        self.remove("newcomer")
+    }
+
+    /// The address that [`set_successor`] has recorded.
+    pub(crate) fn successor(&self) -> Result<Option<String>, DataDirError> {
+        Ok(self.read("successor")?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+    }
+
+    /// The file that exists while a recovery is unfinished.
+    pub(crate) fn recovering(&self) -> PathBuf {
+        self.path.join("recovering")
+    }
+
+    /// Begins a recovery. From here on, `state` is all that counts in this folder.
+    pub(crate) fn begin_recovery(&self, state: &[u8]) -> Result<(), DataDirError> {
+        let path = self.recovering();
+        durable::replace(&path, state, durable::PRIVATE).map(drop).map_err(failed("write", &path))
+    }
+
+    /// Removes what tied the folder to its cluster, apart from the identity, which names the master.
+    pub(crate) fn clear(&self) -> Result<(), DataDirError> {
+        for folder in [self.log(), self.snapshots()].iter().filter(|folder| folder.exists()) {
+            // The folder itself stays, because it may be a link or a disk of its own.
+            for entry in fs::read_dir(folder).map_err(failed("list", folder))? {
+                let path = entry.map_err(failed("list", folder))?.path();
+                if !path.is_dir() {
+                    fs::remove_file(&path).map_err(failed("remove", &path))?;
+                }
+            }
+            durable::sync_folder(folder).map_err(failed("sync", folder))?;
+        }
+        self.remove("newcomer")
+    }
+
+    pub(crate) fn end_recovery(&self) -> Result<(), DataDirError> {
+        self.remove("recovering")
+    }
+
+    fn remove(&self, name: &str) -> Result<(), DataDirError> {
+        let path = self.path.join(name);
+        durable::remove_if_exists(&path)
+            .and_then(|()| durable::sync_folder(&self.path))
             .map_err(failed("remove", &path))
     }
 

@@ -13,6 +13,7 @@ mod decision;
 
 use std::sync::Arc;
 
+use host::trouble::Trouble;
 use rand::RngExt as _;
 use serde::{Deserialize, Serialize};
 use tracing::info;
@@ -21,6 +22,7 @@ use zookeeper_core::NodeId;
 use self::decision::{Decision, decide};
 use crate::config::{Config, Masters};
 use crate::data_dir::{DataDir, Identity};
+use crate::lineage;
 use crate::membership::{Admission, Application};
 use crate::node::StartError;
 use crate::peer::{self, Network, Request, Service, Status};
@@ -68,9 +70,10 @@ pub(crate) async fn find_cluster(
     let Some(network) = config.network.as_deref().filter(|_| !is_alone) else {
         return Ok(new_cluster(config.node));
     };
-    let mut round = 0_u32;
+    let (mut round, mut trouble) = (0_u32, Trouble::default());
     loop {
-        let answers = peer::survey(network, &config.masters, config.timing).await;
+        let mut answers = peer::survey(network, &config.masters, config.timing).await;
+        lineage::ignore_former_masters(&mut answers, network, &config.masters, config.timing).await;
         let waiting_for = match decide(&own, may_found_cluster, &answers) {
             Decision::Found => {
                 info!("founding a cluster of {} masters", config.masters.len());
@@ -105,7 +108,7 @@ pub(crate) async fn find_cluster(
         };
         round = round.saturating_add(1);
         if round > QUIET_ROUNDS {
-            config.report_waiting(&waiting_for);
+            config.report_waiting(&waiting_for, &mut trouble);
         }
         tokio::time::sleep(config.timing.renewal_interval()).await;
     }

@@ -226,7 +226,9 @@ impl Replica {
             let report = grants
                 .reports
                 .get(&id)
-                .filter(|(at, _)| now < *at + self.config.timing.session_timeout());
+                .filter(|(at, _)| now < *at + self.config.timing.session_timeout())
+                // A report shows only that the member reaches the leader.
+                .filter(|_| !self.peers.is_unreachable(id));
             let role = if id == self.identity.id {
                 Role::Leader
             } else if voters.contains(&id) {
@@ -239,7 +241,12 @@ impl Replica {
                 Role::Invited
             };
             let progress = report.map(|(_, progress)| progress.clone());
-            Member { node: node_of(id), address: seat.address.clone(), role, progress }
+            let in_use = match role {
+                Role::Leader if self.config.masters.len() > 1 => Some(self.config.address.clone()),
+                _ => self.peers.found_instead_of(id, Some(&seat.address)),
+            };
+            let address = in_use.unwrap_or_else(|| seat.address.clone());
+            Member { node: node_of(id), address, role, progress }
         });
         members.collect()
     }

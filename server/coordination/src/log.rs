@@ -32,7 +32,7 @@ pub(crate) use disk::{Disk, FileDisk};
 pub(crate) use format::Seed;
 pub(crate) use index::weight;
 pub(crate) use segment::sync_folder;
-pub(crate) use store::{LogBounds, LogStore, Purpose};
+pub(crate) use store::{LogBounds, LogReader, LogStore, Purpose};
 #[cfg(test)]
 pub(crate) use writer::Request;
 pub(crate) use writer::{WriterHandle, lock};

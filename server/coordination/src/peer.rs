@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
+use host::trouble::Trouble;
 use serde::de::DeserializeOwned;
 use tracing::{info, warn};
 use zookeeper_core::NodeId;
@@ -102,9 +103,16 @@ pub(crate) struct Peers {
     published: Arc<Published>,
     /// For each member, the address from which it has answered. This node prefers these addresses to the ones in its
     /// roster (the list of masters), which may be out of date.
-    found: Mutex<BTreeMap<RaftId, String>>,
-    /// For each unresponsive member, the kind of error that was last logged.
-    failing: Mutex<BTreeMap<RaftId, io::ErrorKind>>,
+    found: Mutex<BTreeMap<RaftId, Found>>,
+    /// For each unresponsive member, the reasons that have been logged.
+    failing: Mutex<BTreeMap<RaftId, Trouble>>,
+}
+
+/// Where a member has answered.
+struct Found {
+    address: String,
+    /// Its address in the roster at that time. An operator who changes the roster knows better.
+    stored: Option<String>,
 }
 
 impl Peers {
@@ -126,7 +134,19 @@ impl Peers {
 
     /// Records the address at which a member answered.
     pub(crate) fn found(&self, member: RaftId, address: String) {
-        lock(&self.found).insert(member, address);
+        let stored = self.stored_address(member);
+        lock(&self.found).insert(member, Found { address, stored });
+    }
+
+    /// The address at which a member has answered, unless it has been moved to `stored` since.
+    pub(crate) fn found_instead_of(
+        &self,
+        member: RaftId,
+        stored: Option<&String>,
+    ) -> Option<String> {
+        let all = lock(&self.found);
+        let found = all.get(&member)?;
+        (found.stored.is_none() || found.stored.as_ref() == stored).then(|| found.address.clone())
     }
 
     /// Whether the last message to a member got no reply.
@@ -164,15 +184,19 @@ impl Peers {
     }
 
     fn address_of(&self, member: RaftId) -> Option<String> {
-        let found = lock(&self.found).get(&member).cloned();
-        found.or_else(|| Roster::read(&self.published.state()).addresses().remove(&node_of(member)))
+        let stored = self.stored_address(member);
+        self.found_instead_of(member, stored.as_ref()).or(stored)
+    }
+
+    fn stored_address(&self, member: RaftId) -> Option<String> {
+        Roster::read(&self.published.state()).addresses().remove(&node_of(member))
     }
 
     fn log_change(&self, member: RaftId, address: &str, error: Option<&CallError>) {
         let node = node_of(member);
         let mut failing = lock(&self.failing);
         if let Some(CallError::Network(error)) = error {
-            if failing.insert(member, error.kind()) != Some(error.kind()) {
+            if failing.entry(member).or_default().failed(format!("{address}: {error}")) {
                 warn!(node.id = %node, "cannot reach master {node} at {address}: {error}");
             }
         } else if failing.remove(&member).is_some() {

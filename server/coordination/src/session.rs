@@ -14,6 +14,7 @@ use zookeeper_core::{
 };
 
 use crate::candidacy::Candidacy;
+use crate::lineage::Lineage;
 use crate::log::Purpose;
 use crate::membership::Roster;
 use crate::proposer::{Changes, PendingWrite, Proposer, WriteError};
@@ -263,6 +264,16 @@ impl Session {
         let changes = Changes { fence: Some(fence.clone()), records: writes, ..Changes::default() };
         self.storage.wait_for_space(usize::try_from(changes.bytes()).unwrap_or(usize::MAX)).await;
         self.proposer.propose(changes).await
+    }
+
+    /// The cluster's generation, which rises with every recovery and restore, and is 0 before the first.
+    pub fn generation(&self) -> u64 {
+        Lineage::read(&self.published.state()).generation
+    }
+
+    /// Why this master cannot do its work, once that has lasted longer than an election does.
+    pub fn problem(&self) -> Option<String> {
+        self.published.problem.borrow().clone()
     }
 
     /// The data of the leader's election node; `None` while there is no leader.

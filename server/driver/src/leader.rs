@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use coordination::{Election, Leadership, Session, SessionError};
+use host::trouble::Trouble;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
@@ -40,11 +41,13 @@ pub trait Candidate: Send + Sync {
 /// Repeatedly campaigns for leadership and runs the service when elected, until `stop` is cancelled.
 pub async fn campaign<C: Candidate>(mut candidate: C, session: Session, stop: CancellationToken) {
     let (name, mut unreadable) = (C::NAME, Unreadable::default());
+    let mut trouble = Trouble::default();
     loop {
         let campaign = session.campaign(C::ELECTION, candidate.announce());
         let pause = match stop.run_until_cancelled(campaign).await {
             None => return,
             Some(Ok(leadership)) => {
+                trouble.ended();
                 let pause = lead(&candidate, &leadership, &mut unreadable).await;
                 stop.run_until_cancelled(leadership.resign()).await;
                 pause
@@ -54,7 +57,10 @@ pub async fn campaign<C: Candidate>(mut candidate: C, session: Session, stop: Ca
                 return;
             }
             Some(Err(error)) => {
-                warn!("{name} cannot campaign for leadership, retrying: {error}");
+                let reason = format!("{:#}", anyhow::Error::from(error));
+                if trouble.failed(&reason) {
+                    warn!("{name} cannot campaign for leadership, retrying: {reason}");
+                }
                 PAUSE
             }
         };
@@ -75,7 +81,7 @@ async fn lead<C: Candidate>(
             let reason = format!("{error:#}");
             if unreadable.note(&reason) {
                 error!(
-                    "{name} cannot recover its stored state and is resigning as leader: {reason}; it will keep trying without logging this again"
+                    "{name} cannot recover its stored state and is resigning as leader: {reason}; it will keep trying"
                 );
             }
             return unreadable.pause();

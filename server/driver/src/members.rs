@@ -1,6 +1,7 @@
 //! Operator interface to the cluster of masters: `/ekiden/v1/members` and backups.
 
 mod backups;
+mod schedule;
 
 use axum::extract::rejection::{JsonRejection, PathRejection};
 use axum::extract::{Path, State};
@@ -8,10 +9,14 @@ use axum::routing::{delete, get, post};
 use axum::{Json, Router};
 use coordination::{Cluster, ClusterError, Election, MemberChange, NodeId};
 use http::StatusCode;
+use model::formats::{self, Format};
 use tracing::info;
-use wire::members::{BACKUP_PATH, Member, Members, NewMember, PATH, Replacement, Role, Status};
+use wire::members::{
+    BACKUP_PATH, Member, Members, Move, NewMember, PATH, Replacement, Role, Status,
+};
 
 pub use self::backups::Backups;
+pub use self::schedule::Schedule;
 use host::address::{PEER_PORT, Server};
 use web::ApiError;
 
@@ -39,6 +44,7 @@ fn with_leaders(members: Vec<coordination::Member>, cluster: &Cluster) -> Vec<Me
             lag: it.lag,
             version: it.version,
             disk_full: it.is_disk_full,
+            lacks_session: !cluster.has_session(member.node),
         }),
     };
     members.into_iter().map(describe).collect()
@@ -50,6 +56,7 @@ pub fn routes(cluster: Cluster) -> Router {
         .route(PATH, get(list).post(add))
         .route(&format!("{PATH}/{{id}}"), delete(remove))
         .route(&format!("{PATH}/{{id}}/replace"), post(replace))
+        .route(&format!("{PATH}/{{id}}/move"), post(relocate))
         .route(BACKUP_PATH, get(backups::download))
         .with_state(cluster)
 }
@@ -81,6 +88,16 @@ async fn replace(
     change(&cluster, MemberChange::Replace(node(id)?, address)).await
 }
 
+async fn relocate(
+    State(cluster): State<Cluster>,
+    id: Result<Path<u64>, PathRejection>,
+    body: Result<Json<Move>, JsonRejection>,
+) -> Result<StatusCode, ApiError> {
+    let (node, address) = (node(id)?, peer_address(&body?.address)?);
+    cluster.require(Format { feature: "moving a master", ..formats::OPERATION })?;
+    change(&cluster, MemberChange::Move(node, address)).await
+}
+
 async fn remove(
     State(cluster): State<Cluster>,
     id: Result<Path<u64>, PathRejection>,
@@ -95,6 +112,7 @@ async fn change(cluster: &Cluster, change: MemberChange) -> Result<StatusCode, A
         MemberChange::Replace(node, _) => {
             info!("master {node} may join again with an empty data folder")
         }
+        MemberChange::Move(node, address) => info!("moved master {node} to {address}"),
         MemberChange::Remove(node) => info!("removed master {node}"),
     }
     Ok(StatusCode::ACCEPTED)

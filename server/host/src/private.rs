@@ -16,7 +16,7 @@ pub const CLOSED: u32 = 0o700;
 pub const PASSABLE: u32 = 0o711;
 
 /// What the names of a master's or Marathon's entries start with.
-const OF_MASTERS: [&str; 12] = [
+const OF_MASTERS: [&str; 14] = [
     "backups",
     "cluster_secret",
     "history.sqlite",
@@ -27,7 +27,9 @@ const OF_MASTERS: [&str; 12] = [
     "masters.json",
     "newcomer",
     "operator_token",
+    "recovering",
     "snapshots",
+    "successor",
     "timing",
 ];
 const OF_AGENTS: [&str; 4] = ["fetched", "meta", "secrets", SANDBOXES];

@@ -112,9 +112,11 @@ impl Detector {
         next_leader(self.newest.clone(), move |leader| leader.address != address)
     }
 
-    /// Like [`Self::leader_changed`], but waits for a leader whose epoch is higher than `epoch`.
-    pub fn leader_after(&self, epoch: u64) -> impl Future<Output = ()> + use<> {
-        next_leader(self.newest.clone(), move |leader| leader.epoch > epoch)
+    /// Like [`Self::leader_changed`], but waits for a leader with a higher generation, or else a higher epoch.
+    pub fn leader_after(&self, generation: u64, epoch: u64) -> impl Future<Output = ()> + use<> {
+        next_leader(self.newest.clone(), move |leader| {
+            (leader.generation, leader.epoch) > (generation, epoch)
+        })
     }
 }
 
@@ -212,7 +214,7 @@ async fn follow(master: String, report: watch::Sender<Option<Leader>>) {
                     leader.address.clone_from(&master);
                 }
                 report.send_if_modified(|newest| {
-                    let rank = |leader: &Leader| (leader.epoch, leader.is_here);
+                    let rank = |leader: &Leader| (leader.generation, leader.epoch, leader.is_here);
                     let is_newer =
                         newest.as_ref().is_none_or(|newest| rank(&leader) > rank(newest));
                     if is_newer {
@@ -222,7 +224,11 @@ async fn follow(master: String, report: watch::Sender<Option<Leader>>) {
                 });
             }
             Ok(None) => {}
-            Ok(Some(_)) | Err(_) => sleep(RETRY).await,
+            Ok(Some(_)) | Err(_) => {
+                // The master may come back in another generation, whose epochs are unrelated.
+                known = 0;
+                sleep(RETRY).await;
+            }
         }
     }
 }

@@ -127,6 +127,16 @@ impl Masters {
         let _ = std::fs::remove_dir_all(self.folder(host));
     }
 
+    /// Crashes the process, and makes its data a cluster of one. The invariants of consensus begin anew.
+    #[cfg(test)]
+    pub(crate) fn recover(&mut self, host: usize) {
+        self.crash(host);
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        let stopped = coordination::StoppedMaster::read(self.hosts[host].config.clone());
+        runtime.block_on(async { stopped.await?.recover().await }).unwrap();
+        (self.terms, self.log_matching, self.leases) = Default::default();
+    }
+
     pub(crate) fn folder(&self, host: usize) -> PathBuf {
         self.hosts[host].config.data_dir.clone()
     }

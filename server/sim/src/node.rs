@@ -245,3 +245,33 @@ impl World {
         self.nodes[node].seats[role as usize] = Candidacy::Out;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use coordination::MemberChange;
+
+    use super::*;
+    use crate::Options;
+    use crate::masters::number;
+
+    #[test]
+    fn agents_and_frameworks_go_on_with_a_master_that_was_recovered_alone() {
+        let worlds = (0..).map(|seed| (seed, World::new(seed, Options::default())));
+        for (seed, mut world) in worlds.filter(|(_, world)| world.nodes.len() == 3).take(1) {
+            world.run_until(world.faults.ends_at + Duration::from_secs(30));
+            let survivor = world.masters.raft_leader().unwrap();
+            for node in 0..3 {
+                world.crash_node(node, Duration::from_secs(if node == survivor { 1 } else { 30 }));
+            }
+            world.masters.recover(survivor);
+            world.run_until(world.now + Duration::from_secs(20));
+            for node in (0..3).filter(|node| *node != survivor) {
+                world.masters.wipe(node);
+                let (cluster, id) = (world.masters.cluster(survivor).unwrap(), number(node));
+                let change = MemberChange::Add(id, node.to_string());
+                world.masters.spawn(survivor, async move { cluster.change(change).await });
+            }
+            crate::settle(seed, world).unwrap();
+        }
+    }
+}

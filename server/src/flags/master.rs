@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use allocator::{MinimumAllocatable, Weight};
 use console::history::Bounds;
+use driver::members::Schedule;
 use host::address::ZkUrl;
 use host::duration::FlagDuration;
 use host::log::MesosLevel;
@@ -95,6 +96,12 @@ flags! {
         cluster: Option<String> => free_text();
         /// Directory for the replicated log and the history.
         work_dir: PathBuf = "/var/lib/ekiden/master";
+        /// Directory for the backups that this master takes by itself. Defaults to `backups` in the work directory.
+        backup_dir: Option<PathBuf>;
+        /// Time between those backups, at least 1secs.
+        backup_interval: FlagDuration = "1days";
+        /// Number of those backups to keep; 0 turns them off.
+        max_backups: usize = "7";
         /// File that contains the cluster secret: 32 random bytes. All masters and agents must know the secret, unless
         /// they are on one machine. Defaults to the file `cluster_secret` in the work directory; the first master
         /// creates that file.
@@ -183,6 +190,12 @@ impl MasterFlags {
                 self.election_timeout
             ));
         }
+        if self.backup_interval.0 < Duration::from_secs(1) {
+            problems.push(format!(
+                "`--backup_interval={}`: must be at least 1secs; `--max_backups=0` turns backups off",
+                self.backup_interval
+            ));
+        }
         if self.offer_timeout.is_some_and(|timeout| timeout.0.is_zero()) {
             problems.push("`--offer_timeout` must be greater than zero".to_owned());
         }
@@ -225,6 +238,15 @@ impl MasterFlags {
         core.publish_per_framework_metrics = self.publish_per_framework_metrics;
         core.root_submissions = self.root_submissions;
         core.allocator.minimum = self.min_allocatable_resources.value.clone();
+    }
+
+    /// The backups that the master takes by itself.
+    pub(crate) fn backups(&self) -> Schedule {
+        Schedule {
+            folder: self.backup_dir.clone().unwrap_or_else(|| self.work_dir.join("backups")),
+            interval: self.backup_interval.0,
+            kept: self.max_backups,
+        }
     }
 
     /// Limits of the history.

@@ -73,6 +73,11 @@ impl StateMachine {
         self.zxid
     }
 
+    /// The latest time of any entry.
+    pub fn time(&self) -> Timestamp {
+        self.time
+    }
+
     /// The changes made by the last applied entry, in order. Empty for a machine that was just restored.
     pub fn changes(&self) -> &[Change] {
         self.report.changes()

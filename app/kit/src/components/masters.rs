@@ -70,6 +70,7 @@ fn row(words: &'static MasterWords, member: &Member, leads: bool) -> AnyView {
         (_, None) => ("badge warn", words.unreachable),
         (_, Some(status)) if status.disk_full => ("badge warn", words.member_disk_full),
         (Role::Learner, _) => ("badge", words.role_learner),
+        (_, Some(status)) if status.lacks_session => ("badge warn", words.member_lacks_session),
         (Role::Leader, _) => ("", words.role_leader),
         (Role::Follower, _) => ("dim", words.role_follower),
         (Role::Observer, _) => ("dim", words.role_observer),
@@ -110,7 +111,12 @@ mod tests {
             role,
             leads_mesos: false,
             leads_marathon: false,
-            status: Some(Status { lag: 0, version: String::new(), disk_full: false }),
+            status: Some(Status {
+                lag: 0,
+                version: String::new(),
+                disk_full: false,
+                lacks_session: false,
+            }),
         };
         assert_eq!(voters_in_service(&[Role::Leader, Role::Observer].map(member)), (1, 1));
         assert_eq!(voters_in_service(&[Role::Leader, Role::Learner].map(member)), (1, 2));

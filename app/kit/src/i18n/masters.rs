@@ -21,6 +21,7 @@ crate::words! {
         role_learner: "Copying data", "正在同步数据";
         role_invited: "Not started yet", "尚未启动";
         member_disk_full: "Disk full", "磁盘已满";
+        member_lacks_session: "No session", "没有会话";
         new_leader: "Another master has taken over: ", "已由另一个主节点接管：";
         unreachable: "Unreachable", "失联";
         no_answer: "This master does not answer.", "此主节点没有响应。";

@@ -47,7 +47,10 @@ pub struct Agent {
     boot: Option<String>,
     link: Link,
     recovery: Recovery,
-    /// The highest leadership epoch of any master that the agent has followed. Masters with a lower epoch are rejected.
+    /// The highest generation of the cluster that the agent has met. Masters of an earlier one are rejected.
+    generation: u64,
+    /// The highest leadership epoch of that generation that the agent has followed. Masters with a lower epoch are
+    /// rejected.
     epoch: Epoch,
     /// The master that the agent is connected to, or was most recently connected to.
     master: Option<Arc<v1::MasterInfo>>,
@@ -122,7 +125,9 @@ impl Agent {
 
     fn dispatch(&mut self, now: Instant, command: Command) -> Vec<Effect> {
         match command {
-            Command::LinkOpened(connection) => self.link_opened(now, connection),
+            Command::LinkOpened(connection, generation) => {
+                self.link_opened(now, connection, generation)
+            }
             Command::LinkClosed(connection) => self.link_closed(connection),
             Command::FrameArrived(connection, frame) => self.frame_arrived(now, connection, *frame),
             Command::ImageProgress(key, container, text) => {

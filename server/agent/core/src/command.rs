@@ -15,8 +15,9 @@ pub struct ConnectionId(pub u64);
 /// An event that the driver reports.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Command {
-    /// A connection to a master has opened. Any previous connection is closed and will deliver no more frames.
-    LinkOpened(ConnectionId),
+    /// A connection has opened to the leader of a cluster of this generation. Any previous connection is closed and
+    /// will deliver no more frames.
+    LinkOpened(ConnectionId, u64),
     /// The connection was closed.
     LinkClosed(ConnectionId),
     /// A frame arrived.
@@ -68,7 +69,7 @@ impl Command {
     /// contain secrets.
     pub fn name(&self) -> &'static str {
         match self {
-            Self::LinkOpened(_) => "LinkOpened",
+            Self::LinkOpened(..) => "LinkOpened",
             Self::LinkClosed(_) => "LinkClosed",
             Self::FrameArrived(..) => "FrameArrived",
             Self::ImageProgress(..) => "ImageProgress",

@@ -79,7 +79,8 @@ pub enum Entry {
         /// The framework.
         framework: FrameworkId,
     },
-    /// The agent has left its cluster. All earlier records become obsolete, except for the epoch and the boot ID.
+    /// The agent has left its cluster. All earlier records become obsolete, except for the generation, the epoch and
+    /// the boot ID.
     Left,
     /// The machine was booted. Any task that was accepted before this record was written no longer has a running
     /// container.
@@ -93,6 +94,12 @@ pub enum Entry {
         framework: FrameworkId,
         /// The task.
         task: TaskId,
+    },
+    /// The cluster has been recovered or restored. From now on the agent rejects masters of an earlier generation, and
+    /// their epochs no longer count.
+    Generation {
+        /// The cluster's generation.
+        generation: u64,
     },
 }
 
@@ -142,7 +149,7 @@ impl Record {
     #[must_use]
     pub fn is_synced(&self) -> bool {
         let Record::V1(entry) = self;
-        matches!(entry, Entry::Admitted { .. } | Entry::Left)
+        matches!(entry, Entry::Admitted { .. } | Entry::Left | Entry::Generation { .. })
     }
 }
 
@@ -168,7 +175,7 @@ mod tests {
     fn v1_records_stay_readable() {
         let (framework, task) = (FrameworkId::from("f"), TaskId::from("t"));
         let proto = || Proto(vec![10, 1, 97]);
-        let encodings: [(Entry, &[u8]); 11] = [
+        let encodings: [(Entry, &[u8]); 12] = [
             (Entry::Admitted { agent: "S0".into() }, &[0, 2, b'S', b'0']),
             (Entry::Follows { epoch: Epoch(300) }, &[1, 172, 2]),
             (Entry::Framework { info: proto() }, &[2, 3, 10, 1, 97]),
@@ -208,11 +215,15 @@ mod tests {
             (Entry::OutOfTime { framework: framework.clone(), task }, &[10, 1, b'f', 1, b't']),
             (Entry::FrameworkEnded { framework }, &[7, 1, b'f']),
             (Entry::Left, &[8]),
+            (Entry::Generation { generation: 300 }, &[11, 172, 2]),
             (Entry::Booted { boot: "b".to_owned() }, &[9, 1, b'b']),
         ];
         for (entry, bytes) in encodings {
             let record = Record::V1(entry);
-            let is_synced = matches!(record, Record::V1(Entry::Admitted { .. } | Entry::Left));
+            let is_synced = matches!(
+                record,
+                Record::V1(Entry::Admitted { .. } | Entry::Left | Entry::Generation { .. })
+            );
             assert_eq!(record.to_bytes(), [&[0], bytes].concat(), "{record:?}");
             assert_eq!(Record::from_bytes(&record.to_bytes()), Ok(record.clone()));
             assert_eq!(record.is_synced(), is_synced);

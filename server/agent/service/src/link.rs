@@ -30,6 +30,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
 use web::auth::{Login, MasterCheck, Notice, WANTS_NOTICES};
+use wire::members::GENERATION_HEADER;
 
 use super::AgentConfig;
 
@@ -154,9 +155,10 @@ async fn command_is_lost(losses: &mut watch::Receiver<ConnectionId>, connection:
     }
 }
 
-/// A newly opened connection to the leading master, with that master's epoch.
+/// A newly opened connection to the leading master, with that master's generation and epoch.
 struct Opened {
     stream: TokioIo<Upgraded>,
+    generation: u64,
     epoch: u64,
 }
 
@@ -214,16 +216,21 @@ impl Client {
     async fn run_connection(
         &mut self,
         address: &str,
-        Opened { stream, epoch }: Opened,
+        Opened { stream, generation, epoch }: Opened,
     ) -> Option<Option<Duration>> {
         self.last += 1;
         let connection = ConnectionId(self.last);
         debug!("connected to the master at {address}");
         // Discard queued commands: they are for earlier connections and only take up space.
         while self.commands.try_recv().is_ok() {}
-        self.inbox.send(Command::LinkOpened(connection)).await.ok()?;
+        self.inbox.send(Command::LinkOpened(connection, generation)).await.ok()?;
         let (frames, outcome) = self
-            .exchange_frames(address, connection, stream, self.detector.leader_after(epoch))
+            .exchange_frames(
+                address,
+                connection,
+                stream,
+                self.detector.leader_after(generation, epoch),
+            )
             .await;
         self.inbox.send(Command::LinkClosed(connection)).await.ok()?;
         // A master that refuses the agent sends exactly one frame. So if more than one frame arrived, the master had
@@ -272,6 +279,7 @@ impl Client {
         // If the master sends no epoch, it runs an old version that does not support failover. Assume the highest
         // possible epoch for such a master, so that the agent never drops this link in favour of a newer leader.
         let epoch = text(EPOCH).and_then(|epoch| epoch.parse().ok()).unwrap_or(u64::MAX);
+        let generation = text(GENERATION_HEADER).and_then(|it| it.parse().ok()).unwrap_or(0);
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
             let status = response.status();
             let body = response.into_body().collect().await?.to_bytes();
@@ -290,7 +298,7 @@ impl Client {
             stream.write_all(&proof).await?;
             stream.flush().await?;
         }
-        Ok(Opened { stream, epoch })
+        Ok(Opened { stream, generation, epoch })
     }
 
     /// Exchanges frames until the connection ends or the agent closes it. Returns the number of frames received, and

@@ -13,7 +13,7 @@ use crate::flags::whole_number;
 #[derive(Debug, Subcommand)]
 #[command(rename_all = "snake_case")]
 pub enum ClusterCommand {
-    /// Lists, adds, replaces and removes masters.
+    /// Lists, adds, moves, replaces and removes masters.
     Member {
         #[command(subcommand)]
         command: MemberCommand,
@@ -31,12 +31,24 @@ pub enum ClusterCommand {
     },
     /// Sets, lists and removes the secrets of apps.
     Secret(super::SecretFlags),
-    /// Saves the state of a running cluster in a file.
+    /// Saves the state of a running cluster, or of a stopped master, in a file.
     Backup {
         /// The file to write. It contains the apps' environment variables, so only its owner may read it.
         file: PathBuf,
+        /// Reads the work directory of a stopped master instead of asking the cluster.
+        #[arg(long)]
+        work_dir: Option<PathBuf>,
         #[command(flatten)]
         target: Target,
+    },
+    /// Makes a stopped master a cluster of its own, after most masters have been lost for good.
+    Recover {
+        /// The work directory of the master that has survived.
+        #[arg(long, default_value = "/var/lib/ekiden/master")]
+        work_dir: PathBuf,
+        /// Confirms that no other master runs. Without this flag, the command only says what it would do.
+        #[arg(long)]
+        others_are_gone: bool,
     },
     /// Prepares the first master of a new cluster from a backup.
     Restore {
@@ -71,6 +83,14 @@ pub enum MemberCommand {
         id: u8,
         /// Its new `HOST` or `HOST:PORT`, if it has moved.
         address: Option<String>,
+    },
+    /// Changes the address of a master that has kept its data.
+    Move {
+        /// Its number.
+        #[arg(value_parser = master_number)]
+        id: u8,
+        /// Its new `HOST`, or `HOST:PORT` if its peer port is not 2888.
+        address: String,
     },
     /// Removes a master from the cluster. If that master is running, it shuts down.
     Remove {

@@ -151,10 +151,7 @@ impl LogStore {
 
     /// Where the log began and ended when it was opened.
     pub(crate) fn bounds(&self) -> LogBounds {
-        let LogState { last_purged_log_id, last_log_id } = lock(&self.reader.index).state();
-        let (end_path, end_offset) = self.end.clone();
-        let vote = lock(&self.reader.index).vote;
-        LogBounds { vote, purged: last_purged_log_id, last: last_log_id, end_path, end_offset }
+        self.reader.bounds(self.end.clone())
     }
 
     /// Increases the log's growth counter by the size of the entries that are already stored after index `entry`.
@@ -216,12 +213,10 @@ impl LogStore {
     /// Aligns the log with the snapshot that ends at `last`. The two may be out of step if the process exited right
     /// after receiving that snapshot from the leader.
     pub(crate) async fn continue_from(&mut self, last: LogIdOf<TypeConfig>) -> io::Result<()> {
-        let purged = self.bounds().purged;
-        let found = self.reader.try_get_log_entries(last.index()..=last.index()).await?;
-        if purged == Some(last) || found.first().is_some_and(|entry| entry.log_id == last) {
+        if self.reader.continues(last).await? {
             return Ok(());
         }
-        self.truncate_after(purged).await?;
+        self.truncate_after(self.bounds().purged).await?;
         self.purge(last).await
     }
 
@@ -243,6 +238,37 @@ impl LogStore {
             .chain([request])
             .try_for_each(|request| self.requests.0.send(request))
             .map_err(|_| io::Error::other("the raft log is closed"))
+    }
+}
+
+impl LogReader {
+    /// Opens an existing log only to read it, so that no space is needed. Blocks on disk I/O.
+    pub(crate) fn open(
+        mut disk: impl Disk,
+        folder: &Path,
+        cluster: u64,
+        segment_bytes: u64,
+    ) -> Result<(Self, LogBounds), LogError> {
+        let Opened { recovered, vote, .. } = read(&mut disk, folder, cluster, segment_bytes)?;
+        let Recovered { mut index, current, position, .. } = recovered;
+        index.vote = vote;
+        let index = Arc::new(Mutex::new(index));
+        let reader = Self { index, cluster, folder: folder.into(), execution: disk.execution() };
+        let bounds = reader.bounds((current.path, position));
+        Ok((reader, bounds))
+    }
+
+    fn bounds(&self, (end_path, end_offset): (PathBuf, u64)) -> LogBounds {
+        let index = lock(&self.index);
+        let LogState { last_purged_log_id: purged, last_log_id: last } = index.state();
+        LogBounds { vote: index.vote, purged, last, end_path, end_offset }
+    }
+
+    /// Whether the entries after the index of `last` follow from a snapshot that ends there.
+    pub(crate) async fn continues(&mut self, last: LogIdOf<TypeConfig>) -> io::Result<bool> {
+        let purged = lock(&self.index).state().last_purged_log_id;
+        let found = self.try_get_log_entries(last.index()..=last.index()).await?;
+        Ok(purged == Some(last) || found.first().is_some_and(|entry| entry.log_id == last))
     }
 }
 

@@ -1,10 +1,14 @@
 //! While a cluster member cannot reach one of its peers, the member probes all known addresses. In this way the member
-//! finds peers that have moved, or learns that it has itself been removed from the cluster.
+//! finds peers that have moved, or learns that it has itself been removed from the cluster, or that the cluster has
+//! been recovered without it.
 
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::sync::Arc;
 
 use crate::config::Masters;
+use crate::data_dir;
+use crate::lineage::{self, Lineage};
 use crate::peer::{self, CallError, Network, Status};
 use crate::replica::Replica;
 
@@ -32,6 +36,11 @@ pub(crate) async fn discover(replica: Arc<Replica>) {
 }
 
 impl Replica {
+    /// The ids of the clusters from which this one was recovered.
+    pub(crate) fn former_clusters(&self) -> BTreeSet<u64> {
+        Lineage::read(&self.published.state()).former_clusters
+    }
+
     fn is_in_contact(&self) -> bool {
         let members = self.members.borrow();
         members.iter().all(|member| member.progress.is_some())
@@ -52,8 +61,10 @@ impl Replica {
             let address = &masters[&listed];
             match answer {
                 Ok(Status::Member { identity, .. })
-                    if identity.cluster != self.identity.cluster =>
+                    if identity.cluster != self.identity.cluster
+                        && !self.former_clusters().contains(&identity.cluster) =>
                 {
+                    self.check_successor(network, address).await?;
                     return Err(format!(
                         "the master at {address} belongs to another cluster, and clusters cannot be merged; keep the \
                          data of one, and start the other masters with empty data folders"
@@ -68,13 +79,32 @@ impl Replica {
         Ok(())
     }
 
+    /// Fails if the master at `address` belongs to a cluster that was recovered from this one. The data folder is then
+    /// marked, so that this master stays out even while the new cluster is down.
+    async fn check_successor(&self, network: &dyn Network, address: &str) -> Result<(), String> {
+        let former = lineage::former_clusters_of(network, address, self.config.timing).await;
+        if !former.contains(&self.identity.cluster) {
+            return Ok(());
+        }
+        let (folder, successor) = (self.config.data_dir.clone(), address.to_owned());
+        let mark = move || data_dir::set_successor(&folder, &successor);
+        if let Ok(Err(error)) = self.config.execution.blocking(mark).await {
+            tracing::warn!("cannot mark the data folder as outdated: {error}");
+        }
+        Err(lineage::left_behind(self.config.node, address))
+    }
+
     /// Asks `masters` for their status. Returns an error if their answers show that this node must stop.
     async fn survey(&self, network: &dyn Network, masters: &Masters) -> Result<(), String> {
         let node = self.config.node;
         let mut foreign = Vec::new();
         for (listed, answer) in peer::survey(network, masters, self.config.timing).await {
             let Ok(Status::Member { identity, retired }) = answer else { continue };
+            if self.former_clusters().contains(&identity.cluster) {
+                continue;
+            }
             if identity.cluster != self.identity.cluster {
+                self.check_successor(network, &masters[&listed]).await?;
                 foreign.push(identity.cluster);
             } else if retired.contains(&self.identity.id) {
                 return Err(format!(

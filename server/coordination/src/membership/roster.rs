@@ -19,6 +19,8 @@ pub enum MemberChange {
     Replace(NodeId, Option<String>),
     /// Removes a master.
     Remove(NodeId),
+    /// Gives a master that has kept its data a new address. Needs feature level 4.
+    Move(NodeId, String),
 }
 
 /// The masters of a cluster. The roster is empty if the cluster has never had more than one master.
@@ -218,6 +220,12 @@ impl Roster {
                 }
                 self.invite(*node, address.as_ref().unwrap_or(&member.address))
             }
+            MemberChange::Move(node, address) => {
+                find(*node)?;
+                self.check_free(*node, address)?;
+                self.0.entry(*node).and_modify(|seat| seat.address.clone_from(address));
+                Ok(())
+            }
             MemberChange::Remove(node) => {
                 find(*node)?;
                 check_quorum_without(*node, members)?;
@@ -230,12 +238,17 @@ impl Roster {
         }
     }
 
-    fn invite(&mut self, node: NodeId, address: &str) -> Result<(), String> {
-        if let Some((id, _)) =
-            self.seats().find(|(id, seat)| seat.address == address && node_of(*id) != node)
-        {
-            return Err(format!("{address} is already the address of master {}", node_of(id)));
+    fn check_free(&self, node: NodeId, address: &str) -> Result<(), String> {
+        match self.seats().find(|(id, seat)| seat.address == address && node_of(*id) != node) {
+            Some((id, _)) => {
+                Err(format!("{address} is already the address of master {}", node_of(id)))
+            }
+            None => Ok(()),
         }
+    }
+
+    fn invite(&mut self, node: NodeId, address: &str) -> Result<(), String> {
+        self.check_free(node, address)?;
         let incarnation = self.0.get(&node).map_or(0, |seat| seat.incarnation + 1);
         self.0.insert(
             node,
@@ -282,6 +295,18 @@ mod tests {
             progress: (node.0 < 3).then(|| progress.clone()),
         };
         (roster, masters.into_iter().map(member).collect())
+    }
+
+    #[test]
+    fn a_moved_master_keeps_its_id_and_cannot_take_the_address_of_another() {
+        let (mut roster, members) = cluster();
+        let mut move_to =
+            |node, to: &str| roster.change(&MemberChange::Move(NodeId(node), to.into()), &members);
+        assert!(move_to(3, "m2").unwrap_err().contains("address of master 2"));
+        assert!(move_to(4, "new").unwrap_err().contains("there is no master 4"));
+        move_to(3, "new").unwrap();
+        assert_eq!(roster.addresses()[&NodeId(3)], "new");
+        assert_eq!(roster.admit(NodeId(3), 30), Ok(3));
     }
 
     #[test]

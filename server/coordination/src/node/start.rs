@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::sync::{Arc, Mutex, OnceLock};
 
 use futures_util::future::BoxFuture;
+use host::trouble::Trouble;
 use openraft::BasicNode;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
@@ -18,7 +19,9 @@ use crate::data_dir::{DataDir, Identity};
 use crate::features;
 use crate::founding::{self, Newcomer};
 use crate::grants::Grants;
+use crate::health;
 use crate::lease_renewer::{LeaseRenewer, new_session};
+use crate::lineage;
 use crate::log::{FileDisk, LogError, LogStore};
 use crate::membership::{self, Roster};
 use crate::peer::{Peers, Service, Status};
@@ -79,12 +82,21 @@ async fn run(config: Config) -> Result<Node, StartError> {
 /// yet finished founding or joining a cluster.
 fn inspect(config: &Config) -> Result<(Arc<DataDir>, Status, bool), StartError> {
     let data_dir = Arc::new(DataDir::open(&config.data_dir)?);
+    if data_dir.recovering().exists() {
+        return Err(StartError::Refused(format!(
+            "the recovery of this master was interrupted; run `ekiden recover --work_dir {} --others_are_gone` again",
+            config.data_dir.display()
+        )));
+    }
     let earlier = data_dir.newcomer()?;
     let Some(identity) = data_dir.identity(config.node)? else {
         let newcomer = Newcomer::new(config, earlier);
         data_dir.set_newcomer(&newcomer)?;
         return Ok((data_dir, Status::Empty(newcomer), true));
     };
+    if let Some(address) = data_dir.successor()? {
+        return Err(StartError::Refused(lineage::left_behind(config.node, &address)));
+    }
     let has_peers = config.masters.len() > 1 || !identity.is_founder;
     if has_peers && earlier.is_none() && !data_dir.has_log() {
         return Err(StartError::Refused(membership::lost_data(config.node)));
@@ -246,6 +258,7 @@ fn start_tasks(replica: Arc<Replica>) -> Node {
     });
     spawn_with_raft(&replica, membership::reconcile);
     spawn_with_raft(&replica, membership::discover);
+    spawn_with_raft(&replica, health::watch);
     spawn_with_raft(&replica, clients::housekeeping);
     let (published, storage) = (Arc::clone(published), log.storage());
     let session =
@@ -271,15 +284,21 @@ fn spawn_with_raft<F: Future<Output = ()> + Send + 'static>(
 async fn first_session(node: &Node) -> Result<(), StartError> {
     let Node { replica, session, .. } = node;
     let config = &replica.config;
+    let (mut patience, mut trouble) = (config.timing.stall_timeout(), Trouble::default());
     let opened = loop {
         tokio::select! {
             opened = session.open_session() => break opened,
-            () = sleep(config.timing.stall_timeout()) => {}
+            () = sleep(patience) => patience = config.timing.election_timeout,
         }
         if let Some(reason) = session.storage.no_space() {
-            config.report_waiting(&format!("waiting for disk space: {reason}"));
-        } else if replica.roster().seats().count() != 1 {
-            config.report_waiting("waiting for the other masters: more than half of the masters must run and reach each other");
+            config.report_waiting(&format!("waiting for disk space: {reason}"), &mut trouble);
+        } else if let Some(problem) = session.problem()
+            && replica.roster().seats().count() != 1
+        {
+            // It has been logged already.
+            config
+                .waiting_for
+                .send_replace(Some(format!("waiting for the other masters: {problem}")));
         }
     };
     opened.map_err(|error| node.failure().map_or_else(|| failed(error), StartError::Refused))?;

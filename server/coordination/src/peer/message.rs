@@ -31,6 +31,8 @@ pub(crate) enum Request {
     Member { from: Identity, to: RaftId, election_timeout: Duration, message: Message },
     /// Like `Join`, for an observer.
     Observe(Application),
+    /// Asks for the ids of the clusters from which the receiver's was recovered. The reply is a `BTreeSet<u64>`.
+    FormerClusters,
 }
 
 /// A message between members.

@@ -53,9 +53,8 @@ impl Service {
             (Request::Status, Some(replica)) => {
                 success(Status::Member { identity: replica.identity, retired: replica.retired() })
             }
-            (Request::Join(_) | Request::Observe(_) | Request::Member { .. }, None) => {
-                reply::<()>(Err("it is still starting"))
-            }
+            (_, None) => reply::<()>(Err("it is still starting")),
+            (Request::FormerClusters, Some(replica)) => success(replica.former_clusters()),
             (Request::Join(application), Some(replica)) => {
                 reply(replica.relay_application(application).await)
             }

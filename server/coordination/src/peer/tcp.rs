@@ -16,6 +16,7 @@ use std::{fmt, io};
 use bytes::{Buf as _, Bytes, BytesMut};
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
+use host::trouble::Trouble;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
@@ -145,11 +146,14 @@ async fn accept(
     handler: Handler,
 ) {
     let mut handshakes = VecDeque::<JoinHandle<()>>::new();
+    let mut trouble = Trouble::default();
     loop {
         let (stream, peer) = match listener.accept().await {
             Ok(accepted) => accepted,
             Err(error) => {
-                warn!("cannot accept a connection on the peer port: {error}");
+                if trouble.failed(&error) {
+                    warn!("cannot accept a connection on the peer port: {error}");
+                }
                 tokio::time::sleep(Duration::from_millis(100)).await;
                 continue;
             }

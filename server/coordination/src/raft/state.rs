@@ -43,6 +43,8 @@ pub(crate) struct Published {
     pub(crate) position: watch::Sender<Position>,
     pub(crate) subscriptions: Subscriptions,
     pub(crate) feed: Feed,
+    /// Why this master cannot do its work.
+    pub(crate) problem: watch::Sender<Option<String>>,
     mesos: ElectionStatus,
     marathon: ElectionStatus,
 }
@@ -82,6 +84,7 @@ impl Published {
             position: watch::Sender::default(),
             subscriptions: Subscriptions::default(),
             feed: Feed::default(),
+            problem: watch::Sender::default(),
             mesos: ElectionStatus::default(),
             marathon: ElectionStatus::default(),
         })

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use host::trouble::Trouble;
 use openraft::RaftMetrics;
 use openraft::metrics::WaitError;
 use tracing::{error, info, warn};
@@ -54,6 +55,7 @@ impl SnapshotScheduler {
         // The value of the log's growth counter when the last snapshot was taken. The initial value is 0, because the
         // counter measures growth since the snapshot that this process loaded at startup.
         let mut written_at = 0;
+        let mut trouble = Trouble::default();
         loop {
             let due =
                 self.log_bytes.max(self.snapshots.newest_bytes()) / 100 * self.stagger_percent;
@@ -67,11 +69,16 @@ impl SnapshotScheduler {
             match self.snapshots.save(image.clone()).await {
                 Ok(()) => {
                     written_at = position;
+                    trouble.ended();
                     self.register_with_raft(image).await?;
                 }
                 Err(error) => {
                     let message = error.sentence();
-                    error!("could not write a snapshot, so the log cannot be purged: {message}");
+                    if trouble.failed(&message) {
+                        error!(
+                            "could not write a snapshot, so the log cannot be purged: {message}"
+                        );
+                    }
                     tokio::time::sleep(RETRY).await;
                 }
             }

@@ -1,10 +1,12 @@
-//! Handles stored records that the leader cannot read. The leader resigns, logs the reason once, and backs off before
+//! Handles stored records that the leader cannot read. The leader resigns, logs the reason, and backs off before
 //! campaigning again.
 //!
 //! The records stay unreadable unless a master with a newer Ekiden version becomes the leader and changes them. Retries
-//! are therefore likely to fail for the same reason, so an operator has to act on the first log message.
+//! are therefore likely to fail for the same reason, so an operator has to act.
 
 use std::time::Duration;
+
+use host::trouble::Trouble;
 
 /// Pause after the first failure; it doubles with each further failure.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
@@ -16,18 +18,14 @@ const MAX_PAUSE: Duration = Duration::from_secs(60);
 #[derive(Debug, Default)]
 pub(crate) struct Unreadable {
     count: u32,
-    reason: String,
+    trouble: Trouble,
 }
 
 impl Unreadable {
-    /// Counts a failure. Returns whether the reason is new and should be logged.
+    /// Counts a failure. Returns whether the reason should be logged.
     pub(crate) fn note(&mut self, reason: &str) -> bool {
         self.count = self.count.saturating_add(1);
-        let is_new = self.reason != reason;
-        if is_new {
-            reason.clone_into(&mut self.reason);
-        }
-        is_new
+        self.trouble.failed(reason)
     }
 
     /// How long to wait before the next campaign.

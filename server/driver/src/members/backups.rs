@@ -1,5 +1,8 @@
 //! Backups of a running cluster: as a download, or as a file on the master.
 
+use std::fs::DirBuilder;
+use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use axum::extract::State;
@@ -61,15 +64,17 @@ impl Backups {
                 ),
             })?;
         let backup = download(State(self.cluster.clone())).await?;
-        let write = move || {
-            std::fs::create_dir_all(folder)
-                .and_then(|()| durable::replace(&path, &backup, durable::PRIVATE))
-        };
-        let written =
-            tokio::task::spawn_blocking(write).await.map_err(std::io::Error::from).flatten();
-        written.map(drop).map_err(|error| ApiError {
+        let write = move || store(&folder, &path, &backup);
+        let written = tokio::task::spawn_blocking(write).await.map_err(io::Error::from).flatten();
+        written.map_err(|error| ApiError {
             status: StatusCode::INTERNAL_SERVER_ERROR,
             message: format!("cannot write the backup: {error}"),
         })
     }
+}
+
+/// Writes a backup to `path` in `folder`. Only the owner may read it, because it holds the apps' environment variables.
+pub(super) fn store(folder: &Path, path: &Path, backup: &[u8]) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    durable::replace(path, backup, durable::PRIVATE).map(drop)
 }

@@ -73,6 +73,8 @@ pub struct Shared {
     pub stop: CancellationToken,
     /// When the process started.
     pub started_at: model::Timestamp,
+    /// The cluster's generation, which cannot change while a master runs.
+    pub generation: u64,
     /// The leading master's `MasterInfo` as JSON. The leader may be this process or another one.
     pub leader: watch::Receiver<Option<bytes::Bytes>>,
     pub meters: Arc<meters::Meters>,
@@ -122,6 +124,7 @@ pub fn start(
     let (publish, published) = watch::channel(None);
     let shared = Arc::new(Shared {
         started_at: clock.wall(),
+        generation: session.generation(),
         leader: session.leader(Election::Mesos),
         meters: Arc::new(meters::Meters::new(session.clone(), members)),
         storage: session.storage().clone(),

@@ -43,6 +43,11 @@ impl Meters {
         Self { log: Some((session, members)), ..Self::default() }
     }
 
+    /// Why this master cannot do its work, if it cannot.
+    pub(super) fn problem(&self) -> Option<String> {
+        self.log.as_ref()?.0.problem()
+    }
+
     pub(super) fn record(&self, timer: &'static str, start: Instant, end: Instant) {
         let mut timers = self.timers();
         let samples = timers.entry(timer).or_default();
@@ -63,9 +68,8 @@ impl Meters {
             ("registrar/queued_operations", Arc::strong_count(&self.writing) - 1),
             ("registrar/registry_size_bytes", bytes),
             ("registrar/log/ensemble_size", voters),
-            // Report the log as recovered if there are any voters. Voters are listed only while this master is in
-            // contact with the raft leader; at other times the member list is empty.
-            ("registrar/log/recovered", usize::from(voters > 0)),
+            // Voters are listed only while this master is in contact with the raft leader.
+            ("registrar/log/recovered", usize::from(voters > 0 && self.problem().is_none())),
         ];
         let mut all = BTreeMap::from(gauges.map(|(name, value)| (name.to_owned(), value as f64)));
         let timers = self.timers().clone();

@@ -71,9 +71,9 @@ impl Operator {
                 {
                     *self = match change {
                         MemberChange::Remove(_) => Self::AwaitingStop(*host),
-                        MemberChange::Add(..) | MemberChange::Replace(..) => {
-                            Self::AwaitingJoin(*host)
-                        }
+                        MemberChange::Add(..)
+                        | MemberChange::Replace(..)
+                        | MemberChange::Move(..) => Self::AwaitingJoin(*host),
                     };
                 }
             }

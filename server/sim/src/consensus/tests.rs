@@ -1,5 +1,7 @@
 //! Situations that random faults rarely hit. The invariants are checked at every tick.
 
+mod health;
+mod recovery;
 mod zookeeper;
 
 use coordination::{CLUSTER_RECORD, MemberChange};

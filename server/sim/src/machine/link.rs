@@ -44,7 +44,11 @@ impl World {
                 agent.link.last = number;
                 agent.link.current = Some((number, connection));
                 agent.link.frames_received = 0;
-                self.enqueue_for_agent(machine, Command::LinkOpened(ConnectionId(number)));
+                let generation = self.masters.session(node).map_or(0, |it| it.generation());
+                self.enqueue_for_agent(
+                    machine,
+                    Command::LinkOpened(ConnectionId(number), generation),
+                );
             }
             None => {
                 agent.link.failures = agent.link.failures.saturating_add(1);

@@ -1,6 +1,6 @@
 //! The network between masters. A message takes one tick, unless it is lost, delayed or repeated.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
@@ -22,6 +22,8 @@ pub(crate) struct Network {
     pub(crate) lossy_until: Instant,
     /// The time until which traffic from one host to another is blocked.
     cuts: BTreeMap<(usize, usize), Instant>,
+    /// The addresses at which nobody answers any more.
+    retired: BTreeSet<String>,
     sent: (Sender<Packet>, Receiver<Packet>),
     in_flight: Vec<(Instant, Packet)>,
 }
@@ -30,7 +32,8 @@ pub(crate) struct Network {
 pub(super) struct Packet {
     from: usize,
     pub(super) to: usize,
-    is_reply: bool,
+    /// The address that a request was sent to; `None` for a reply.
+    address: Option<String>,
     body: Bytes,
     caller: Caller,
 }
@@ -47,6 +50,7 @@ impl Default for Network {
         Self {
             lossy_until: Instant::ZERO,
             cuts: BTreeMap::new(),
+            retired: BTreeSet::new(),
             sent: channel(),
             in_flight: Vec::new(),
         }
@@ -62,6 +66,12 @@ impl Network {
         self.cuts.insert((from, to), until);
     }
 
+    /// Drops all requests to `address` from now on. Its host still answers at its number with a leading zero.
+    #[cfg(test)]
+    pub(crate) fn retire(&mut self, address: &str) {
+        self.retired.insert(address.to_owned());
+    }
+
     /// Randomly drops, delays or duplicates new packets, and returns the packets that are due for delivery.
     pub(super) fn due(
         &mut self,
@@ -70,7 +80,9 @@ impl Network {
         random: &mut Random,
     ) -> Vec<Packet> {
         for packet in self.sent.1.try_iter() {
-            if self.cuts.get(&(packet.from, packet.to)).is_some_and(|until| now < *until) {
+            if self.cuts.get(&(packet.from, packet.to)).is_some_and(|until| now < *until)
+                || packet.address.as_ref().is_some_and(|it| self.retired.contains(it))
+            {
                 continue;
             }
             let late = now + longest_delay / random.pick(&[1, 3, 10, 50]).unwrap_or(1);
@@ -79,6 +91,7 @@ impl Network {
                 Some(2 | 3) => self.in_flight.push((late, packet)),
                 Some(4) => {
                     let copy = Packet {
+                        address: packet.address.clone(),
                         body: packet.body.clone(),
                         caller: oneshot::channel().0,
                         ..packet
@@ -94,15 +107,15 @@ impl Network {
 
 impl Packet {
     pub(super) fn deliver(self, receiver: Option<(&Runtime, &Port)>) {
-        let Self { from, to, is_reply, body, caller } = self;
-        if is_reply {
+        let Self { from, to, address, body, caller } = self;
+        if address.is_none() {
             let _ = caller.send(Ok(body));
         } else if let Some((runtime, port)) = receiver
             && let Some(handler) = port.handler.get()
         {
             let (answer, send) = (handler(body), port.send.clone());
             runtime.spawn(async move {
-                send.send(Self { from: to, to: from, is_reply: true, body: answer.await, caller })
+                send.send(Self { from: to, to: from, address: None, body: answer.await, caller })
             });
         } else {
             let _ = caller.send(Err(io::ErrorKind::ConnectionRefused.into()));
@@ -119,7 +132,13 @@ impl coordination::Network for Port {
     ) -> BoxFuture<'static, io::Result<Bytes>> {
         let (caller, reply) = oneshot::channel();
         let to = address.parse().unwrap_or(usize::MAX);
-        let _ = self.send.send(Packet { from: self.host, to, is_reply: false, body, caller });
+        let _ = self.send.send(Packet {
+            from: self.host,
+            to,
+            address: Some(address.to_owned()),
+            body,
+            caller,
+        });
         Box::pin(async move {
             tokio::select! {
                 biased;

@@ -6,6 +6,7 @@ use super::*;
 const SAMPLES: &[(&str, &str)] = &[
     ("access_control_allow_origin", "https://a.example"),
     ("acls", "{}"),
+    ("backup_dir", "/srv/backups"),
     ("credential", "ann:password"),
     ("credentials", "ann:password"),
     ("credentials_file", "/nowhere"),

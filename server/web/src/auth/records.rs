@@ -85,6 +85,15 @@ pub(super) struct Records {
     has_unreadable: bool,
 }
 
+/// The accounts among the platform's `records`, each with the labels of its tokens.
+pub fn stored_accounts<'a>(
+    records: impl Iterator<Item = (&'a str, &'a Bytes)>,
+) -> BTreeMap<String, Vec<String>> {
+    let is_ours = |path: &str| path.strip_prefix(PREFIX).is_some_and(|rest| rest.starts_with('/'));
+    let users = Records::read(0, records.filter(|(path, _)| is_ours(path))).users;
+    users.into_iter().map(|(name, account)| (name, account.tokens.into_keys().collect())).collect()
+}
+
 impl Records {
     pub(super) fn read<'a>(revision: u64, all: impl Iterator<Item = (&'a str, &'a Bytes)>) -> Self {
         let mut records = Self { revision, ..Self::default() };

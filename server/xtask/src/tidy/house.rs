@@ -25,11 +25,11 @@ const MAY_USE: [(&str, &[&str]); 36] = [
     ("marathon-core", &["runtime", "wire"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
-    ("coordination", &["zookeeper-core"]),
     ("executor", &[]),
     ("store", &[]),
     ("host", &["runtime"]),
-    ("net", &["coordination", "host", "wire"]),
+    ("coordination", &["host", "zookeeper-core"]),
+    ("net", &["coordination", "wire"]),
     ("containerizer", &["agent-core", "executor", "net"]),
     ("web", &["console-data", "net", "store"]),
     ("driver", &["web"]),

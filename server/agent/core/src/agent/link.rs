@@ -1,5 +1,5 @@
 //! The link (the agent's connection to the master). Handles registration and pings, and rejects masters whose
-//! leadership epoch is outdated.
+//! generation or leadership epoch is outdated.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -65,9 +65,33 @@ impl Link {
 }
 
 impl Agent {
+    /// Turns away a master that a recovery has left behind, before either side can act on the other's words.
+    pub(super) fn link_opened(
+        &mut self,
+        now: Instant,
+        connection: ConnectionId,
+        generation: u64,
+    ) -> Vec<Effect> {
+        if generation < self.generation {
+            let reason = format!(
+                "the master is from before the cluster was last recovered or restored; stop it (if the masters' \
+                 data was reset on purpose, remove {}/meta/slaves/latest)",
+                self.settings.work_dir
+            );
+            return self.close(connection, reason, None);
+        }
+        let mut effects = Vec::new();
+        if generation > self.generation {
+            (self.generation, self.epoch) = (generation, Epoch::default());
+            effects.push(Self::journal(Entry::Generation { generation }));
+        }
+        effects.extend(self.register_or_hold(now, connection));
+        effects
+    }
+
     /// Registers on a new connection. After an agent restart, first waits for the engine to list the existing
     /// containers; otherwise tasks that ended while the agent was down would be reported as running.
-    pub(super) fn link_opened(&mut self, now: Instant, connection: ConnectionId) -> Vec<Effect> {
+    fn register_or_hold(&mut self, now: Instant, connection: ConnectionId) -> Vec<Effect> {
         let deadline = *self.recovery.deadline.get_or_insert(now + RECOVERY_TIMEOUT);
         if self.id.is_none() || self.is_recovered() || now >= deadline {
             return self.register(now, connection);

@@ -45,6 +45,7 @@ impl Agent {
             boot: None,
             link: Link::Down,
             recovery: Recovery { listed: BTreeSet::new(), deadline: None },
+            generation: 0,
             epoch: Epoch::default(),
             master: None,
             frameworks: OrdMap::new(),
@@ -110,6 +111,9 @@ impl Agent {
     pub fn checkpoint(&self) -> Vec<Record> {
         let mut entries = Vec::new();
         entries.extend(self.id.clone().map(|agent| Entry::Admitted { agent }));
+        if self.generation > 0 {
+            entries.push(Entry::Generation { generation: self.generation });
+        }
         // Keep the epoch even if the agent has no id, so that after a restart the agent still rejects masters with an
         // older epoch.
         if self.epoch > Epoch::default() {
@@ -146,6 +150,9 @@ impl Agent {
     fn replay(&mut self, entry: Entry) -> Result<(), UnreadableRecord> {
         match entry {
             Entry::Admitted { agent } => self.id = Some(agent),
+            Entry::Generation { generation } => {
+                (self.generation, self.epoch) = (generation, Epoch::default())
+            }
             Entry::Follows { epoch } => self.epoch = self.epoch.max(epoch),
             Entry::Framework { info } => {
                 let info: v1::FrameworkInfo = info.read()?;

@@ -1,8 +1,8 @@
 //! Compares and writes individual nodes at the destination of an import.
 //!
-//! If a node's ACL could prevent the importer from creating children or raising counters, two temporary entries are added to the ACL. One
-//! grants the importer access. The other is a marker, which tells a later run that both entries still have to be
-//! removed.
+//! If a node's ACL could prevent the importer from creating children or raising counters, two temporary entries are
+//! added to the ACL. One grants the importer access. The other is a marker, which tells a later run that both entries
+//! still have to be removed.
 
 use anyhow::{Result, bail, ensure};
 use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Error, Permission};

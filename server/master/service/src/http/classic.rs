@@ -29,7 +29,13 @@ pub(super) async fn answer(shared: &Arc<Shared>, endpoint: Classic, request: &Pa
     let query = Query::of(uri);
     let caller = Caller::of(&request.extensions);
     match endpoint {
-        Classic::Health => StatusCode::OK.into_response(),
+        Classic::Health => match shared.meters.problem() {
+            None => StatusCode::OK.into_response(),
+            Some(problem) => responses::text(
+                StatusCode::SERVICE_UNAVAILABLE,
+                format!("This master is out of service: {problem}"),
+            ),
+        },
         Classic::Version => responses::json(&query, &shared.config.build.classic()),
         Classic::Flags => {
             let flags = wire::mesos::v0::Flags { flags: shared.config.flags.clone() };

@@ -31,6 +31,7 @@ async fn answer(session: Session, stop: CancellationToken, known: Known) -> Resp
         let leader = leader.await.ok()?.clone()?;
         let address = net::discovery::master_address(&leader.content)?;
         Some(Leader {
+            generation: session.generation(),
             epoch: leader.epoch.0,
             address,
             is_here: leader.session == Some(session.id()),

@@ -49,6 +49,7 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
     *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
     add_upgrade_headers(response.headers_mut());
     response.headers_mut().insert(proto::link::EPOCH, leading.snapshot().config.epoch.0.into());
+    response.headers_mut().insert(wire::members::GENERATION_HEADER, shared.generation.into());
     if let Some(challenge) = &challenge {
         challenge.add_headers(response.headers_mut());
     }

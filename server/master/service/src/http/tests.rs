@@ -86,6 +86,7 @@ fn follower_on(storage: coordination::Storage) -> TestService {
     let (_, snapshot) = watch::channel(None);
     let stop = CancellationToken::new();
     let shared = Arc::new(Shared {
+        generation: 0,
         storage,
         config,
         clock: Clock,

@@ -279,7 +279,7 @@ impl World {
             is_admitted: false,
         });
         self.release(effects)?;
-        self.apply(Command::LinkOpened(ConnectionId(connection)))
+        self.apply(Command::LinkOpened(ConnectionId(connection), 0))
     }
 
     fn apply(&mut self, command: Command) -> Result<(), Crashed> {

@@ -105,8 +105,12 @@ impl Harness {
     }
 
     pub(super) fn open(&mut self) -> Vec<Effect> {
+        self.open_to_generation(0)
+    }
+
+    pub(super) fn open_to_generation(&mut self, generation: u64) -> Vec<Effect> {
         self.connection += 1;
-        self.apply(Command::LinkOpened(ConnectionId(self.connection)))
+        self.apply(Command::LinkOpened(ConnectionId(self.connection), generation))
     }
 
     pub(super) fn close(&mut self) {

@@ -76,6 +76,38 @@ fn a_master_with_an_older_epoch_is_rejected() {
 }
 
 #[test]
+fn after_a_recovery_former_masters_are_rejected_whatever_their_epoch() {
+    let mut harness = Harness::admitted();
+    let answer = master_frame::Body::Reregistered(proto::link::Reregistered {
+        agent_id: v1::AgentId { value: "S5".to_owned() },
+        terms: terms(),
+        master: None,
+    });
+    for step in ["running", "restarted", "compacted"] {
+        let opened = harness.open_to_generation(9);
+        let Some(Effect::Send(_, frame)) = opened.iter().find(|it| matches!(it, Effect::Send(..)))
+        else {
+            panic!("{opened:?}")
+        };
+        assert!(frame.epoch < EPOCH, "{step}: the former epoch would turn the new master away");
+        assert_eq!(closed(&harness.answer_as(EPOCH - 1, answer.clone())), None, "{step}");
+        harness.close();
+        if step == "compacted" {
+            harness.journal = harness.agent.checkpoint();
+        }
+        if step != "running" {
+            harness.restart();
+        }
+        let opened = harness.open_to_generation(8);
+        assert!(
+            frames(&opened).is_empty() && closed(&opened).unwrap().contains("recovered"),
+            "{step}"
+        );
+        assert!(harness.answer_as(u64::MAX, answer.clone()).is_empty(), "{step}");
+    }
+}
+
+#[test]
 fn the_highest_epoch_survives_a_restart() {
     let mut harness = Harness::admitted();
     harness.restart();

@@ -166,6 +166,7 @@ fn a_stored_legacy_journal_is_decoded() {
 fn kind(entry: &Entry) -> String {
     match entry {
         Entry::Admitted { agent } => format!("admitted {agent}"),
+        Entry::Generation { generation } => format!("generation {generation}"),
         Entry::Follows { epoch } => format!("follows {}", epoch.0),
         Entry::Framework { .. } => "framework".to_owned(),
         Entry::Taken { launch_id, .. } => {

@@ -29,7 +29,10 @@ pub(super) fn read(
     let snapshot = &visible(caller, unfiltered);
     let mut reply = empty(kind);
     match kind {
-        Type::GetHealth => reply.get_health = Some(response::GetHealth { healthy: true }),
+        Type::GetHealth => {
+            reply.get_health =
+                Some(response::GetHealth { healthy: shared.meters.problem().is_none() })
+        }
         Type::GetFlags => {
             let flags = shared.config.flags.clone().into_iter();
             let flags = flags.map(|(name, value)| pb::Flag { name, value: Some(value) });

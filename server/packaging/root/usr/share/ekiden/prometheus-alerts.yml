@@ -16,6 +16,13 @@ groups:
           severity: warning
         annotations:
           summary: A master is down or cut off. Check which one before another fails.
+      - alert: EkidenMasterOutOfService
+        expr: mesos_registrar_log_recovered == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Master {{ $labels.instance }} runs but cannot do its work. Its /health says why.
       - alert: EkidenLeaderFlapping
         expr: changes(mesos_master_elected[15m]) > 3
         for: 1m

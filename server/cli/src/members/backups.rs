@@ -1,0 +1,114 @@
+//! `ekiden backup`, `ekiden restore` and `ekiden recover`. Going back to older data also undoes removals, so they say
+//! who can sign in afterwards.
+
+use std::path::Path;
+
+use anyhow::{Context as _, Result, ensure};
+use coordination::{Config, NodeId, StoppedMaster};
+use host::clock::Clock;
+use host::durable;
+use zookeeper_core::StateMachine;
+
+pub(super) fn save(file: &Path, backup: &[u8]) -> Result<String> {
+    durable::replace(file, backup, durable::PRIVATE)
+        .with_context(|| format!("cannot write {}", file.display()))?;
+    Ok(format!("wrote {} bytes to {}\n", backup.len(), file.display()))
+}
+
+pub(super) async fn of_stopped_master(file: &Path, work_dir: &Path) -> Result<String> {
+    let master = StoppedMaster::read(config(1, work_dir)).await?;
+    let saved = save(file, &master.backup()?)?;
+    Ok(format!("{saved}its last change is from {}\n", master.last_change()))
+}
+
+pub(super) async fn restore(file: &Path, work_dir: &Path, myid: u8) -> Result<String> {
+    let state = coordination::restore(file, &config(myid, work_dir)).await?;
+    let mut text = format!(
+        "restored master {myid} in {} to the state of {}; start it first, then any other masters with --join and empty data folders\n",
+        work_dir.display(),
+        state.time()
+    );
+    text += &accounts_warning(&state);
+    let secret = work_dir.join("cluster_secret");
+    if !secret.exists() {
+        text += &format!(
+            "warning: {} is missing; copy the old cluster's there before the start, unless --cluster_secret_file names it. With a new one, agents are refused, and secrets and certificates cannot be decrypted\n",
+            secret.display()
+        );
+    }
+    Ok(text)
+}
+
+pub(super) async fn recover(work_dir: &Path, others_are_gone: bool) -> Result<String> {
+    let master = StoppedMaster::read(config(1, work_dir)).await?;
+    let node = master.node();
+    let mut losses = format!(
+        "the last change that reached master {node} is from {}; whatever the cluster accepted later is lost: newer apps are killed, deleted ones start again, and secrets and znodes are as they were then\n",
+        master.last_change()
+    );
+    for (other, address) in master.others() {
+        losses += &format!(
+            "master {other} at {address} is shut out, and can return only with an empty data folder\n"
+        );
+    }
+    losses += &accounts_warning(master.state());
+    ensure!(
+        others_are_gone,
+        "nothing was changed. If master {node} goes on alone:\n{losses}make sure that no other master runs, and then repeat this command with --others_are_gone"
+    );
+    master.recover().await.context("the recovery is unfinished; run this command again")?;
+    Ok(format!(
+        "{losses}master {node} is now a cluster of one; start it with the settings that it has, then add masters with `ekiden member add`\n"
+    ))
+}
+
+fn config(node: u8, work_dir: &Path) -> Config {
+    Config::new(NodeId(node.into()), work_dir, || Clock.wall())
+}
+
+fn accounts_warning(state: &StateMachine) -> String {
+    let records = state.platform().iter().map(|(path, record)| (path, &record.value));
+    let accounts = web::auth::stored_accounts(records);
+    if accounts.is_empty() {
+        return "warning: there were no accounts at that time; if you have added any since, the cluster is open until you add them again\n".to_owned();
+    }
+    let line = |(name, tokens): (String, Vec<String>)| match tokens.is_empty() {
+        true => format!("  {name}\n"),
+        false => format!("  {name}, with the tokens {}\n", tokens.join(", ")),
+    };
+    "warning: these accounts work with the passwords and tokens of that time, even if they were removed or changed later; check them with `ekiden user list`:\n".to_owned()
+        + &accounts.into_iter().map(line).collect::<String>()
+}
+
+#[cfg(test)]
+mod tests {
+    use coordination::{Election, Node};
+    use model::RecordWrite;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_stopped_master_is_backed_up_and_the_restore_warns_of_accounts_and_the_secret() {
+        let root = tempfile::tempdir().unwrap();
+        let [old, file, bare, prepared] =
+            ["old", "file", "bare", "prepared"].map(|it| root.path().join(it));
+        let node =
+            Node::start(Config { segment_bytes: 256 << 10, ..config(3, &old) }).await.unwrap();
+        let leadership = node.session().campaign(Election::Mesos, "".into()).await.unwrap();
+        let ann = r#"{"User": {"role": {"role": "operator"}, "hash": "hash", "tokens": {"ci": "digest"}}}"#;
+        let write = vec![RecordWrite::put("/accounts/users/ann", ann)];
+        node.session().write(&leadership.fence, write).await.unwrap();
+        drop(leadership);
+        node.shutdown().await;
+
+        let unconfirmed = recover(&old, false).await.unwrap_err().to_string();
+        assert!(unconfirmed.contains("If master 3 goes on alone"), "{unconfirmed}");
+        of_stopped_master(&file, &old).await.unwrap();
+        let text = restore(&file, &bare, 1).await.unwrap();
+        assert!(text.contains("\n  ann, with the tokens ci\n"), "{text}");
+        assert!(text.contains("cluster_secret is missing"), "{text}");
+        std::fs::create_dir(&prepared).unwrap();
+        std::fs::write(prepared.join("cluster_secret"), [7; 32]).unwrap();
+        assert!(!restore(&file, &prepared, 1).await.unwrap().contains("is missing"));
+    }
+}
