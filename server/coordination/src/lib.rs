@@ -22,6 +22,7 @@ mod features;
 mod founding;
 mod grants;
 mod health;
+mod latch;
 mod lease_renewer;
 mod lineage;
 mod log;

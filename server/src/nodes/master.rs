@@ -71,6 +71,8 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
     if flags.services.has_marathon() {
         let router = parts.marathon_router(config, marathon.announced_in(flags.zk.as_ref()));
         routers.resize(ports.len(), router);
+    } else {
+        process.spawn(node.session().free_marathons_latch());
     }
     let sites = parts.into_sites(ports, routers);
     parts::serve(process, node, sites).await

@@ -72,6 +72,9 @@ impl Election {
 
     /// The leader according to `state`.
     pub fn leader(self, state: &StateMachine) -> Option<Leader> {
+        if self == Self::Marathon && state.client().is_latch_free() {
+            return None;
+        }
         let folder = *self.folders().last()?;
         let children = &state.client().get(folder)?.children;
         let lowest = children

@@ -46,7 +46,7 @@ pub use entry::{Chunk, Command, Entry, Outcome, Refusal, Write};
 pub use error::ErrorCode;
 pub use machine::{Piece, RestoreError, Restorer, StateMachine, Stored, StoredNode};
 pub use operation::{CreateMode, Operation, OperationResult};
-pub use ownership::belongs_to_platform;
+pub use ownership::{LATCH_IS_FREE, belongs_to_platform};
 pub use path::{name, parent, validate};
 pub use records::{MAX_RECORD_BYTES, Record, RecordError, Records};
 pub use session::{Fence, NodeId, Session, SessionId};

@@ -3,15 +3,24 @@
 //! Tools written for Mesos and Marathon read these nodes to find the leaders. A client that could write to these nodes
 //! could depose a leader or block an election. So clients may not write to any of these paths, even if no node exists
 //! there yet.
+//!
+//! A cluster without the built-in Marathon lends Marathon's latch to the clients, by writing [`LATCH_IS_FREE`] into
+//! `/marathon`. It may do so only at feature level 4. The next candidate of the platform takes the latch back.
 
 use crate::{Acl, Permissions};
 
-/// Subtrees that belong to the platform, including their roots.
-const SUBTREES: [&str; 2] = ["/mesos", "/marathon/leader-curator"];
-/// Nodes that belong to the platform, but under which clients may create children.
-const NODES: [&str; 1] = ["/marathon"];
+/// The data of `/marathon` while clients may use the latch below it.
+pub const LATCH_IS_FREE: &[u8] = b"no built-in Marathon";
+pub(crate) const MARATHON: &str = "/marathon";
+pub(crate) const LATCH: &str = "/marathon/leader-curator";
 
-/// Whether the node at `path` belongs to Ekiden itself. ZooKeeper clients must not create, set or delete such a node.
+/// Subtrees that belong to the platform, including their roots.
+const SUBTREES: [&str; 2] = ["/mesos", LATCH];
+/// Nodes that belong to the platform, but under which clients may create children.
+const NODES: [&str; 1] = [MARATHON];
+
+/// Whether the node at `path` belongs to Ekiden itself. ZooKeeper clients must not create, set or delete such a node,
+/// unless it is in a latch that is [free](crate::Tree::is_latch_free).
 ///
 /// For a sequential node, `path` may be given without the sequence number.
 pub fn belongs_to_platform(path: &str) -> bool {

@@ -14,6 +14,7 @@ use crate::path::{name, parent};
 use crate::{Change, ChangeKind, Namespace, SessionId, Znode, Zxid};
 
 mod built_in;
+mod latch;
 mod writes;
 
 pub use built_in::CONFIG_NODE;

@@ -15,6 +15,25 @@ use super::programs::{kazoo, zk_cli};
 use super::raw_client::{CLOSED, RawClient, Session};
 
 #[tokio::test]
+async fn a_standalone_marathon_leads_under_the_usual_path_if_no_built_in_one_runs() -> Result<()> {
+    let options = Options { arguments: &["--services=zookeeper,mesos"], ..Options::default() };
+    let servers = Servers::start_with(Kind::Ekiden, 1, options).await?;
+    let (address, folder) = (servers.address(0), tempfile::tempdir()?);
+    let _marathon = tokio::process::Command::new(end2end::cluster::program()?)
+        .arg("marathon")
+        .arg(format!("--http_address={}", address.ip()))
+        .args([format!("--master=zk://{address}/mesos"), format!("--zk=zk://{address}/marathon")])
+        .arg(format!("--work_dir={}", folder.path().display()))
+        .env("EKIDEN_CONFIG_ROOT", folder.path())
+        .kill_on_drop(true)
+        .spawn()?;
+    until("Marathon leads", TIMEOUT, async || {
+        curl::get(&url(&servers, 8080, "/v2/apps")).await?.expect(200).map(drop)
+    })
+    .await
+}
+
+#[tokio::test]
 async fn deleting_everything_and_reconfig_leave_the_leaders_in_place() -> Result<()> {
     let mut platform = Platform::start(&[]).await?;
     let address = platform.servers.address(0);

@@ -9,7 +9,7 @@ use model::Timestamp;
 
 use super::{Tree, change};
 use crate::ownership::platform_acl;
-use crate::{Acl, Change, ChangeKind, Permissions, Znode, Zxid, belongs_to_platform};
+use crate::{Acl, Change, ChangeKind, Permissions, Znode, Zxid};
 
 /// The node that lists the servers.
 pub const CONFIG_NODE: &str = "/zookeeper/config";
@@ -62,7 +62,7 @@ impl Tree {
     /// The node at `path` as clients see it: the platform's nodes are read-only, and quotas show their current usage.
     pub fn shown(&self, path: &str) -> Option<Cow<'_, Znode>> {
         let mut node = Cow::Borrowed(self.get(path)?);
-        if belongs_to_platform(path) {
+        if self.is_reserved(path) {
             node.to_mut().acl = platform_acl(path);
         } else if let Some(subtree) = quota_subtree(path, "/zookeeper_stats") {
             let (count, bytes) = self.usage(subtree);

@@ -12,10 +12,7 @@ use super::{Tree, change};
 use crate::acl::Identity;
 use crate::mutation::{Mutation, NewNode};
 use crate::path::{name, validate};
-use crate::{
-    Acl, Change, ChangeKind, ErrorCode, OperationResult, Permissions, Znode, Zxid,
-    belongs_to_platform,
-};
+use crate::{Acl, Change, ChangeKind, ErrorCode, OperationResult, Permissions, Znode, Zxid};
 
 /// Maximum number of ephemeral nodes per session. When a session closes, all its ephemeral nodes are deleted at once,
 /// and a large deletion would delay the writes of Mesos and Marathon.
@@ -48,17 +45,23 @@ pub(crate) enum Author<'a> {
 impl Author<'_> {
     /// Checks whether the author may perform an operation on `path`. `guard` is the node whose ACL applies: for create
     /// and delete, this is the parent node.
-    fn may(self, needed: Permissions, path: &str, guard: &Znode) -> Result<(), ErrorCode> {
+    fn may(
+        self,
+        tree: &Tree,
+        needed: Permissions,
+        path: &str,
+        guard: &Znode,
+    ) -> Result<(), ErrorCode> {
         let Self::Client { identity, acl_checks, .. } = self else { return Ok(()) };
         acl_checks.set(acl_checks.get() + guard.acl.cost());
         require(acl_checks.get() <= MAX_ACL_CHECKS, ErrorCode::QuotaExceeded)?;
         let is_reserved =
-            needed != Permissions::READ && (belongs_to_platform(path) || path == CONFIG_NODE);
+            needed != Permissions::READ && (tree.is_reserved(path) || path == CONFIG_NODE);
         require(!is_reserved && guard.acl.allows(identity, needed), ErrorCode::NoAuth)
     }
 }
 
-type Performed = Result<(OperationResult, Option<Change>), ErrorCode>;
+pub(super) type Performed = Result<(OperationResult, Option<Change>), ErrorCode>;
 
 impl Tree {
     /// Performs all mutations or none, and appends their changes to `changes`. An error includes the index of the
@@ -74,6 +77,7 @@ impl Tree {
         let undo = (mutations.len() > 1).then(|| (self.clone(), changes.len()));
         let mut results = Vec::with_capacity(mutations.len());
         for (index, mutation) in (0..).zip(mutations) {
+            self.reclaim_latch(stamp, mutation, changes);
             match self.perform(stamp, mutation) {
                 Ok((result, change)) => {
                     results.push(result);
@@ -91,7 +95,7 @@ impl Tree {
         Ok(results)
     }
 
-    fn perform(&mut self, stamp: Stamp<'_>, mutation: &Mutation) -> Performed {
+    pub(super) fn perform(&mut self, stamp: Stamp<'_>, mutation: &Mutation) -> Performed {
         match mutation {
             Mutation::Create(new) => self.create(stamp, new),
             Mutation::Delete { path, version } => self.delete(stamp, path, *version),
@@ -123,8 +127,8 @@ impl Tree {
         // For the platform's nodes, report `NodeExists` before checking permissions. Clients try to create the
         // election's parent node before they look up the leader, and they expect that attempt to fail with
         // `NodeExists`.
-        require(!(exists && belongs_to_platform(&path)), ErrorCode::NodeExists)?;
-        stamp.author.may(Permissions::CREATE, &path, parent)?;
+        require(!(exists && self.is_reserved(&path)), ErrorCode::NodeExists)?;
+        stamp.author.may(self, Permissions::CREATE, &path, parent)?;
         validate(&path)?;
         require(!exists, ErrorCode::NodeExists)?;
         require(parent.ephemeral_owner().is_none(), ErrorCode::NoChildrenForEphemerals)?;
@@ -155,7 +159,7 @@ impl Tree {
     fn delete(&mut self, stamp: Stamp<'_>, path: &str, version: Option<i32>) -> Performed {
         require(!UNDELETABLE.contains(&path), ErrorCode::BadArguments)?;
         let parent = self.get(directory(path)?).ok_or(ErrorCode::NoNode)?;
-        stamp.author.may(Permissions::DELETE, path, parent)?;
+        stamp.author.may(self, Permissions::DELETE, path, parent)?;
         let node = self.get(path).ok_or(ErrorCode::NoNode)?;
         check_version(version, node.version)?;
         require(node.children.is_empty(), ErrorCode::NotEmpty)?;
@@ -208,7 +212,7 @@ impl Tree {
     ) -> Result<&Znode, ErrorCode> {
         validate(path)?;
         let node = self.get(path).ok_or(ErrorCode::NoNode)?;
-        author.may(needed, path, node)?;
+        author.may(self, needed, path, node)?;
         Ok(node)
     }
 

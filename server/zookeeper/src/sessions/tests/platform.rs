@@ -114,3 +114,28 @@ fn a_detector_finds_each_leader_under_the_lowest_number() {
         assert_eq!(cluster.replies(client), [event(Event::ChildrenChanged, "/mesos")]);
     }
 }
+
+#[test]
+fn a_free_latch_is_the_clients_until_the_built_in_marathon_campaigns() {
+    let mut cluster = TestServers::new();
+    let (client, session) = (cluster.client(0), SessionId(9));
+    cluster.commit(Command::OpenSession { session, node: NodeId(9) });
+    let (path, data) = ("/marathon".into(), crate::LATCH_IS_FREE.into());
+    let operations = vec![Operation::Create { path, data, mode: CreateMode::Persistent }];
+    let write =
+        Write { session, sequence: 0, answered: 0, fence: None, operations, records: Vec::new() };
+    cluster.commit(Command::Write(write));
+    let latch = Election::Marathon.candidate(1);
+    cluster.ok(client, &[create("/marathon/leader-curator", PERSISTENT)]);
+    cluster.ok(client, &[create(&latch, EPHEMERAL | SEQUENTIAL)]);
+    cluster.ok(client, &[create("/marathon/leader-curator/latch-0", PERSISTENT)]);
+    assert_eq!(Election::Marathon.leader(&cluster.machine), None);
+    for request in [set("/marathon", b""), create("/mesos/x", PERSISTENT)] {
+        cluster.fails(client, request, NoAuth);
+    }
+
+    campaign(&mut cluster, 1);
+    assert_eq!(Election::Marathon.leader(&cluster.machine).unwrap().session, Some(SessionId(1)));
+    assert_eq!(cluster.machine.client().under("/marathon/leader-curator").count(), 2);
+    cluster.fails(client, create(&latch, EPHEMERAL | SEQUENTIAL), NoAuth);
+}
