@@ -172,6 +172,7 @@ pub async fn make(name: &str) -> Result<()> {
     grow_until_snapshot(&cluster, &session).await?;
     drop(session);
     cluster.stop().await?;
+    recover(&cluster).await?;
     cluster.set_masters(3);
     cluster.run().await?;
     populate(&cluster).await?;
@@ -190,6 +191,15 @@ pub async fn make(name: &str) -> Result<()> {
     let text = serde_json::to_string_pretty(&state)? + "\n";
     fs::write(fixture(&format!("data-folders/{name}.json")), text)?;
     Ok(fs::copy(folder, archive(name)).map(drop)?)
+}
+
+/// Recovers the stopped master, so that the folder holds a lineage, and the agent's journal a generation.
+async fn recover(cluster: &Cluster) -> Result<()> {
+    let mut recover = Command::new(crate::cluster::program()?);
+    recover.args(["recover", "--others_are_gone", "--work_dir"]);
+    let output = recover.arg(cluster.data().join("master-1")).output().await?;
+    ensure!(output.status.success(), "{output:?}");
+    Ok(())
 }
 
 /// Makes the log grow until a snapshot is written and the older log segments are removed.
