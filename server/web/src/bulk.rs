@@ -44,6 +44,11 @@ pub(super) fn response(pieces: Vec<Bytes>) -> Response {
     response
 }
 
+/// Whether this is a large response from [`response`].
+pub(super) fn is_shared(response: &Response) -> bool {
+    response.extensions().get::<Sent>().is_some()
+}
+
 struct Pieces {
     pieces: std::vec::IntoIter<Bytes>,
     remaining: u64,

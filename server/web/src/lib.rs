@@ -4,6 +4,7 @@
 //! limits and compression. [`listen::serve`] accepts only a `Site`, so no route can bypass these layers.
 #![forbid(unsafe_code)]
 
+mod answers;
 pub mod audit;
 pub mod auth;
 mod body;

@@ -23,7 +23,7 @@ use tower_http::compression::predicate::Predicate;
 
 use super::body::{self, Timeouts};
 use super::guard::{self, Access};
-use super::{origin, workers};
+use super::{answers, origin, workers};
 use crate::audit::{self, Trail};
 
 /// The smallest body that is worth compressing, as in Mesos.
@@ -158,7 +158,7 @@ async fn compressed(response: Response) -> Response {
 /// Enforces the request body limits, and sets the headers that tell clients and proxies how to treat the response.
 async fn deliver(State(timeouts): State<Timeouts>, request: Request, next: Next) -> Response {
     let (request, must_close) = body::supervise(request, timeouts);
-    let mut response = next.run(request).await;
+    let mut response = answers::charged(next.run(request).await, &answers::BUDGET);
     let headers = response.headers_mut();
     let is_event_stream = headers
         .get(CONTENT_TYPE)

@@ -230,7 +230,7 @@ impl Ledger {
             && let Some(backlog) = self.furthest_behind().and_then(|id| self.backlogs.remove(&id))
         {
             warn!(
-                "closing an event stream whose reader is {} bytes behind, because all streams together may hold only {} MiB",
+                "closing the connection of a client that is {} bytes behind, because all such clients together may hold only {} MiB",
                 backlog.bytes,
                 self.limit >> 20
             );
