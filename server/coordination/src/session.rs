@@ -101,11 +101,6 @@ impl Session {
         state.session(self.id()).is_some_and(|session| Roster::read(&state).observes(session.node))
     }
 
-    /// Whether every master knows `format`.
-    pub fn allows(&self, format: model::formats::Format) -> bool {
-        crate::features::require(&self.published.state(), format).is_ok()
-    }
-
     /// Waits until this process has an open session.
     pub(crate) async fn open_session(&self) -> Result<(), SessionError> {
         let mut identity = self.session_lease.identity();

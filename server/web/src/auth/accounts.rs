@@ -122,7 +122,7 @@ impl Accounts {
 
     /// Whether every master reads the cookie that sessions over HTTPS have to themselves.
     pub(super) fn has_https_cookie(&self) -> bool {
-        self.0.session.allows(model::formats::OPERATION)
+        self.0.session.require(model::formats::OPERATION).is_ok()
     }
 
     pub(super) fn passwords(&self) -> &Passwords {
