@@ -30,7 +30,7 @@ crate::words! {
         runs: "Runs", "运行中";
         silent: "Does not answer", "无响应";
         no_quorum_effect: "Tasks keep running, but nothing can be changed, and tasks that fail are not replaced.", "任务继续运行，但无法进行任何更改，失败的任务也不会被替换。";
-        no_quorum_cure: "Start the masters that do not answer, or repair the network between them. If they are gone for good, the manual says how to recover.", "请启动无响应的主节点，或修复它们之间的网络。如果它们已永久丢失，请按手册进行恢复。";
+        no_quorum_cure: "Start the masters that do not answer, or repair the network between them. If they are gone for good, stop this one and run ekiden recover.", "请启动无响应的主节点，或修复它们之间的网络。如果它们已永久丢失，请停止本节点并运行 ekiden recover。";
     }
 }
 
