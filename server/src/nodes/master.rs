@@ -57,7 +57,6 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
     if let Some((limits, place)) = client_port {
         zookeeper::start(&node, limits, place, &process.tracker, process.stop.clone())?;
     }
-    process.spawn(flags.backups().run(node.cluster()));
     let consoles = ConsolePorts { cluster: flags.port, apps: marathon.port() };
     let bounds = flags.history_bounds();
     let rules = flags.rules(marathon);

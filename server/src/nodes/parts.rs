@@ -153,6 +153,7 @@ impl<'a> Parts<'a> {
         config.cluster_secret = secret;
         config.accounts = Some(self.accounts.clone());
         config.consumers = self.consumers.clone();
+        process.spawn(flags.backups().run(node.cluster(), Arc::clone(&config.backups_fail)));
         config.flags = flags::shown(&flags::MASTER, flags, address.listen);
         flags.set_core(&mut config.core);
         let server = authority(&address.hostname, port);

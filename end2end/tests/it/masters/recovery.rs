@@ -20,6 +20,8 @@ async fn the_last_master_goes_on_alone_while_tasks_run_and_the_former_ones_are_r
 -> Result<()> {
     let mut cluster = Ensemble::prepare().await?;
     cluster.configure(SURVIVOR, "etc/mesos-master/backup_interval", "1secs")?;
+    cluster.configure(LOST[0], "etc/mesos-master/backup_interval", "1secs")?;
+    cluster.configure(LOST[0], "etc/mesos-master/backup_dir", "/dev/null/backups")?;
     cluster.start_all("mesos").await?;
     let starts = cluster.machine(0).path("starts");
     let mut app = sleeper(2);
@@ -28,10 +30,19 @@ async fn the_last_master_goes_on_alone_while_tasks_run_and_the_former_ones_are_r
     let tasks = running(SURVIVOR, "web", 2).await?;
     // A download waits until this master has everything that was acknowledged.
     curl::get(&format!("http://{}/ekiden/v1/backup", address(SURVIVOR, 5050))).await?;
-    until("the master has taken a backup by itself", TIMEOUT, async || {
-        ensure!(fs::read_dir(cluster.work_dir(SURVIVOR).join("backups"))?.count() > 0);
-        Ok(())
-    })
+    until(
+        "one master takes backups by itself, and another says that it cannot",
+        TIMEOUT,
+        async || {
+            ensure!(fs::read_dir(cluster.work_dir(SURVIVOR).join("backups"))?.count() > 0);
+            for (master, value) in [(SURVIVOR, 0), (LOST[0], 1)] {
+                let metrics =
+                    curl::get(&format!("http://{}/metrics", address(master, 5050))).await?;
+                ensure!(metrics.body.contains(&format!("\nmesos_master_backups_failing {value}")));
+            }
+            Ok(())
+        },
+    )
     .await?;
 
     for master in LOST {

@@ -6,6 +6,8 @@
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use coordination::Cluster;
@@ -31,15 +33,17 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Takes backups until the future is dropped.
-    pub async fn run(self, cluster: Cluster) {
+    /// Takes backups until the future is dropped. `is_failing` tells how the latest attempt went.
+    pub async fn run(self, cluster: Cluster, is_failing: Arc<AtomicBool>) {
         if self.kept == 0 {
             return;
         }
         let mut trouble = Trouble::default();
         loop {
             tokio::time::sleep(self.interval.min(CHECK_INTERVAL)).await;
-            if let Err(error) = self.take_if_due(&cluster).await
+            let outcome = self.take_if_due(&cluster).await;
+            is_failing.store(outcome.is_err(), Ordering::Relaxed);
+            if let Err(error) = outcome
                 && trouble.failed(&error)
             {
                 warn!("cannot take a backup in {}, will try again: {error}", self.folder.display());

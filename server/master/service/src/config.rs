@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use host::cluster_secret::ClusterSecret;
 use model::{Epoch, MasterId};
@@ -33,6 +34,8 @@ pub struct MasterConfig {
     pub accounts: Option<Accounts>,
     /// For the metrics of the name servers.
     pub consumers: web::consumers::Consumers,
+    /// For the metric of the automatic backups.
+    pub backups_fail: Arc<AtomicBool>,
     /// The memory that event streams may take.
     pub stream_budget: Budget,
     /// The settings of the master's core that come from flags. Within these settings, `MasterInfo` and the epoch are
@@ -53,6 +56,7 @@ impl MasterConfig {
             cluster_secret: None,
             accounts: None,
             consumers: web::consumers::Consumers::default(),
+            backups_fail: Arc::default(),
             stream_budget: Budget::of_process(),
             core: master_core::Config::new(MasterInfo::default(), Epoch::default()),
         }

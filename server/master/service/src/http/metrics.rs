@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -50,6 +51,8 @@ pub(super) fn all(shared: &Shared, caller: &Caller) -> BTreeMap<String, f64> {
     let (all, failing) = shared.config.consumers.count(wire::consumers::Kind::NameServer);
     metrics.insert("master/name_servers".to_owned(), all as f64);
     metrics.insert("master/name_servers_failing".to_owned(), failing as f64);
+    let backups_fail = shared.config.backups_fail.load(Ordering::Relaxed);
+    metrics.insert("master/backups_failing".to_owned(), backups_fail.into());
     metrics.extend(shared.meters.read());
     metrics.extend(system::metrics());
     metrics

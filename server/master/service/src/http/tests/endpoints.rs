@@ -15,7 +15,7 @@ async fn offering() -> (TestService, String, (Agent, Events)) {
 }
 
 /// How many metrics Mesos does not have.
-const OWN_METRICS: usize = 2;
+const OWN_METRICS: usize = 3;
 
 #[tokio::test]
 async fn a_follower_has_all_fixed_metrics_but_the_four_timers() {

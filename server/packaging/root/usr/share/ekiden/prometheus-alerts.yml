@@ -23,6 +23,13 @@ groups:
           severity: warning
         annotations:
           summary: Master {{ $labels.instance }} runs but cannot do its work. Its /health says why.
+      - alert: EkidenBackupsFailing
+        expr: mesos_master_backups_failing > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Master {{ $labels.instance }} cannot take its automatic backup. Its log says why.
       - alert: EkidenLeaderFlapping
         expr: changes(mesos_master_elected[15m]) > 3
         for: 1m
