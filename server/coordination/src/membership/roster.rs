@@ -221,8 +221,14 @@ impl Roster {
                 self.invite(*node, address.as_ref().unwrap_or(&member.address))
             }
             MemberChange::Move(node, address) => {
-                find(*node)?;
+                let member = find(*node)?;
                 self.check_free(*node, address)?;
+                if member.progress.is_some() && member.address != *address {
+                    let now = &member.address;
+                    return Err(format!(
+                        "master {node} is running at {now}; stop it before you move it"
+                    ));
+                }
                 self.0.entry(*node).and_modify(|seat| seat.address.clone_from(address));
                 Ok(())
             }
@@ -304,6 +310,8 @@ mod tests {
             |node, to: &str| roster.change(&MemberChange::Move(NodeId(node), to.into()), &members);
         assert!(move_to(3, "m2").unwrap_err().contains("address of master 2"));
         assert!(move_to(4, "new").unwrap_err().contains("there is no master 4"));
+        assert!(move_to(2, "new").unwrap_err().contains("is running at m2"));
+        move_to(2, "m2").unwrap();
         move_to(3, "new").unwrap();
         assert_eq!(roster.addresses()[&NodeId(3)], "new");
         assert_eq!(roster.admit(NodeId(3), 30), Ok(3));
