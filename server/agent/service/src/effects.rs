@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use agent_core::Effect;
 use tokio_util::sync::CancellationToken;
-use tracing::info;
+use tracing::warn;
 
 use super::ShutDownByMaster;
 use super::engine::Containers;
@@ -43,7 +43,7 @@ impl EffectRunner {
             Effect::Journal(_) | Effect::ArmTimer { .. } => {}
             Effect::Send(connection, frame) => self.link.send(connection, frame),
             Effect::CloseLink { connection, reason, retry_after } => {
-                info!("closing the link to the master: {reason}");
+                warn!("closing the link to the master: {reason}");
                 self.link.close(connection, retry_after);
             }
             Effect::Launch(launch) => self.containers.launch(*launch),
