@@ -77,6 +77,12 @@ impl Editing {
         })
     }
 
+    /// Whether the last attempt failed through no fault of the definition.
+    pub(super) fn is_outage(self) -> bool {
+        let definition = self.draft.definition.get();
+        self.refused.with(|refused| refused.as_ref().is_some_and(|it| it.is_outage(&definition)))
+    }
+
     /// All errors that still apply, found by the form or reported by Marathon.
     pub(super) fn issues(self, lang: Lang) -> Vec<Issue> {
         let mut issues = self.draft.issues(lang, self.was_tried.get());

@@ -29,7 +29,8 @@ pub(super) fn Problems(editing: Editing, issues: Memo<Vec<Issue>>) -> impl IntoV
         } else {
             let line = |issue: Issue| view! { <li><IssueLocation issue=issue.clone() is_json=draft.is_json.get()/>{issue.text}</li> };
             let lines = issues.get().into_iter().map(line).collect_view();
-            view! { <b>{words.problem}</b><ul>{lines}</ul> }.into_any()
+            let heading = if editing.is_outage() { words.unconfirmed } else { words.problem };
+            view! { <b>{heading}</b><ul>{lines}</ul> }.into_any()
         }
     };
     let is_visible = Memo::new(move |_| draft.is_broken() || is_locked.get() || has_issues.get());

@@ -41,6 +41,12 @@ impl Refused {
         !self.refusal.locked_by.is_empty() && self.definition == current
     }
 
+    /// Whether `current` failed because of the connection or the server, and not because of what it says.
+    pub(super) fn is_outage(&self, current: &str) -> bool {
+        let FailedChange { status, violations, .. } = &self.refusal;
+        matches!(status, 0 | 500..) && violations.is_empty() && self.definition == current
+    }
+
     /// The errors that still apply to the current definition.
     pub(super) fn issues(&self, lang: Lang, current: &str) -> Vec<Issue> {
         if !self.refusal.locked_by.is_empty() {
@@ -95,6 +101,14 @@ mod tests {
         let cpus = ("/cpus".to_owned(), "Enter a number, 0.001 or more.".to_owned());
         assert_eq!(issues(&refused, sent)[0], cpus);
         assert_eq!(issues(&refused, &sent.replace("\"mem\": -1", "\"mem\": 1")), [cpus]);
+    }
+
+    #[test]
+    fn only_a_failed_connection_or_server_is_an_outage() {
+        let is_outage = |refusal| Refused::new("{}".to_owned(), refusal).is_outage("{}");
+        let with = |status| FailedChange { status, ..FailedChange::default() };
+        let refusals = [with(0), with(503), with(409), Refused::at("/", "x")];
+        assert_eq!(refusals.map(is_outage), [true, true, false, false]);
     }
 
     #[test]

@@ -23,6 +23,7 @@ words! {
         format_json: "Format", "格式化";
         copy_curl: "Copy as curl", "复制为 curl";
         problem: "There was a problem with your configuration", "配置有问题";
+        unconfirmed: "The change was not confirmed", "更改未得到确认";
         not_json: "This is not valid JSON yet", "这还不是有效的 JSON";
         clean_up: "Clean Up", "清理";
         not_saved: "Discard your changes?", "放弃已输入的内容？";
