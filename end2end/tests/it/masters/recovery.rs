@@ -45,9 +45,13 @@ async fn the_last_master_goes_on_alone_while_tasks_run_and_the_former_ones_are_r
     )
     .await?;
 
-    for master in LOST {
-        cluster.inject(Fault::Kill, master).await?;
-    }
+    let work_dir =
+        |cluster: &Ensemble, master| format!("--work_dir={}", cluster.work_dir(master).display());
+    cluster.inject(Fault::Kill, LOST[0]).await?;
+    let too_early = ["recover", &work_dir(&cluster, LOST[0]), "--others_are_gone"];
+    let refusal = cluster.ekiden(&too_early).await.unwrap_err().to_string();
+    ensure!(refusal.contains("master 2 still answers at 192.0.2.2:2888"), "{refusal}");
+    cluster.inject(Fault::Kill, LOST[1]).await?;
     until("the survivor says that it cannot work", TIMEOUT, async || {
         let page =
             async |path| curl::get(&format!("http://{}{path}", address(SURVIVOR, 5050))).await;
@@ -58,7 +62,7 @@ async fn the_last_master_goes_on_alone_while_tasks_run_and_the_former_ones_are_r
     })
     .await?;
     cluster.inject(Fault::Stop, SURVIVOR).await?;
-    let work_dir = format!("--work_dir={}", cluster.work_dir(SURVIVOR).display());
+    let work_dir = work_dir(&cluster, SURVIVOR);
     let unconfirmed = cluster.ekiden(&["recover", &work_dir]).await.unwrap_err().to_string();
     ensure!(unconfirmed.contains("master 2 at 192.0.2.2:2888 is shut out"), "{unconfirmed}");
     let report = cluster.ekiden(&["recover", &work_dir, "--others_are_gone"]).await?;

@@ -2,12 +2,19 @@
 //! who can sign in afterwards.
 
 use std::path::Path;
+use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use coordination::{Config, NodeId, StoppedMaster};
+use futures_util::future::join_all;
 use host::clock::Clock;
 use host::durable;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 use zookeeper_core::StateMachine;
+
+/// How long `recover` waits for a machine that is supposed to be gone.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) fn save(file: &Path, backup: &[u8]) -> Result<String> {
     durable::replace(file, backup, durable::PRIVATE)
@@ -41,6 +48,7 @@ pub(super) async fn restore(file: &Path, work_dir: &Path, myid: u8) -> Result<St
 
 pub(super) async fn recover(work_dir: &Path, others_are_gone: bool) -> Result<String> {
     let master = StoppedMaster::read(config(1, work_dir)).await?;
+    ensure_silent(master.others()).await?;
     let node = master.node();
     let mut losses = format!(
         "the last change that reached master {node} is from {}; whatever the cluster accepted later is lost: newer apps are killed, deleted ones start again, and secrets and znodes are as they were then\n",
@@ -60,6 +68,20 @@ pub(super) async fn recover(work_dir: &Path, others_are_gone: bool) -> Result<St
     Ok(format!(
         "{losses}master {node} is now a cluster of one; start it with the settings that it has, then add masters with `ekiden member add`\n"
     ))
+}
+
+/// Fails if one of these masters runs. A recovery would stop it for good, although it may have newer data and a quorum.
+async fn ensure_silent(masters: impl IntoIterator<Item = (NodeId, String)>) -> Result<()> {
+    let probe = async |(node, address): (NodeId, String)| {
+        let answer = timeout(PROBE_TIMEOUT, TcpStream::connect(&address)).await;
+        matches!(answer, Ok(Ok(_))).then_some((node, address))
+    };
+    match join_all(masters.into_iter().map(probe)).await.into_iter().flatten().next() {
+        Some((node, address)) => bail!(
+            "nothing was changed, because master {node} still answers at {address}. If more than half of the masters can run, start them instead of recovering; otherwise stop every master first"
+        ),
+        None => Ok(()),
+    }
 }
 
 fn config(node: u8, work_dir: &Path) -> Config {
