@@ -84,18 +84,19 @@ impl World {
             0 => self.random.millis(5, 250),
             _ => self.random.micros(50, 4_000),
         };
-        let reorders = self.options.bug == Some(Bug::LinkReorders);
-        let now = self.now;
         let Some(state) = self.connections.get_mut(&connection) else { return };
         if state.is_broken {
             return;
         }
-        let mut at = now + delay;
+        let mut at = self.now + delay;
         let is_link = matches!(state.kind, Kind::Link { .. });
-        if !(reorders && is_link) {
+        if !(is_link && self.options.bug == Some(Bug::LinkReorders)) {
             let last = &mut state.last[usize::from(to == Side::Remote)];
             at = at.max(*last + Duration::from_nanos(1));
             *last = at;
+        } else if to == Side::Remote && self.random.below(4) == 0 {
+            // The usual delays are too short for a kill to overtake its launch in more than one run of hundreds.
+            at = at + self.random.millis(0, 4_000);
         }
         self.schedule(at, Event::Deliver { connection, to, message });
     }

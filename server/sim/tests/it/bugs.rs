@@ -81,5 +81,5 @@ fn skipped_lease_checks_are_detected() {
 
 #[test]
 fn reordered_frames_are_detected() {
-    assert_detected(Bug::LinkReorders, "terminal", 76);
+    assert_detected(Bug::LinkReorders, "terminal", 0);
 }
