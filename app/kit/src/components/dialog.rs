@@ -13,6 +13,7 @@ use leptos_router::hooks::use_location;
 use crate::components::Icon;
 use crate::components::account::SessionNotice;
 use crate::components::modal::without_dialog;
+use crate::components::outage::OutageNotice;
 use crate::i18n::ShellWords;
 
 pub use focus::{focus_on, return_focus};
@@ -92,6 +93,7 @@ pub fn Dialog(
                 </button>
             </header>
             <SessionNotice/>
+            <OutageNotice/>
             {children()}
         </dialog>
     }

@@ -9,7 +9,7 @@ use crate::components::Icon;
 use crate::i18n::masters::{self, MasterWords};
 use crate::live::Stream;
 
-/// Says why the page is out of date. The style sheet dims what follows the notice.
+/// Says why the page is out of date. The style sheet takes the colours out of the page below the notice.
 #[component]
 pub(super) fn OutageNotice() -> impl IntoView {
     let stream = Stream::here();

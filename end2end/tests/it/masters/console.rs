@@ -111,7 +111,12 @@ async fn a_tab_leaves_a_silent_master_and_explains_a_lost_quorum() -> Result<()>
         browser.mark().await?;
         cluster.heal().await?;
         browser.gone(&hook("no-quorum"), TIMEOUT).await?;
-        browser.find(&hook("btn-create-app")).await?;
+
+        // A dialog covers the page's notice, and keeps the page from moving.
+        browser.click(&hook("btn-create-app")).await?;
+        browser.find(&hook("dialog")).await?;
+        cluster.inject(Fault::Pause, survivor).await?;
+        browser.find(&format!("{} {}", hook("dialog"), hook("no-answer"))).await?;
         browser.ensure_not_reloaded().await
     })
     .await
