@@ -17,6 +17,7 @@ use leptos_router::hooks::{use_location, use_navigate};
 use super::urls;
 use crate::api::batch::parent_of;
 use crate::api::{Change, Outcome, curl, send};
+use crate::definition::MAX_INSTANCES;
 use crate::i18n::AppWords;
 use crate::i18n::phrases::{self, Done};
 use crate::i18n::timeline::TimelineWords;
@@ -246,7 +247,8 @@ fn ActionInput(action: Action, subject: String, typed: RwSignal<String>) -> impl
         }
     };
     let is_number = matches!(action, Action::Scale(_));
-    let is_invalid = move || is_number && typed.with(|typed| typed.trim().parse::<u32>().is_err());
+    let is_count = |text: &String| text.trim().parse().is_ok_and(|it: u32| it <= MAX_INSTANCES);
+    let is_invalid = move || is_number && !typed.with(is_count);
     view! {
         <div class="field">
             <label for="dialog-input">{label}</label>

@@ -20,7 +20,7 @@ mod unknown;
 mod update;
 
 pub use compare::{Change, Line, changes, lines};
-pub use fields::{Field, Kind};
+pub use fields::{Field, Kind, MAX_INSTANCES};
 pub use form::{Form, Place};
 pub use lists::{Column, List};
 pub use problem::Problem;

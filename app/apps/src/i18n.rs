@@ -60,7 +60,7 @@ words! {
         scale: "Scale", "扩缩容 Scale";
         scale_app: "Scale Application", "扩缩容应用";
         scale_question: "How many instances would you like to scale to?", "要扩缩容到多少个实例？";
-        scale_invalid: "Enter a whole number, 0 or more", "请输入 0 或更大的整数";
+        scale_invalid: "Enter a whole number from 0 to 200000", "请输入 0 到 200000 之间的整数";
         scale_force: "Stop Current Deployment and Scale", "停止当前部署并扩缩容";
         restart: "Restart", "重启 Restart";
         restart_app: "Restart Application", "重启应用";

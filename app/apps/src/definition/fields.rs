@@ -4,6 +4,9 @@ use serde_json::Value;
 
 use super::constraints;
 
+/// The most instances that Marathon accepts for an app.
+pub const MAX_INSTANCES: u32 = 200_000;
+
 /// The values that a field accepts.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Kind {
@@ -232,7 +235,7 @@ impl Field {
             Self::Id => Kind::Id,
             Self::Cpus => at_least(0.001),
             Self::Mem | Self::Disk => at_least(0.0),
-            Self::Instances => whole(0, 200_000),
+            Self::Instances => whole(0, MAX_INSTANCES),
             Self::Network => Kind::Choice(&["host", "bridge", "user"]),
             Self::ForcePull | Self::Privileged | Self::RequirePorts => Kind::Flag,
             Self::Constraints => Kind::Constraints,
