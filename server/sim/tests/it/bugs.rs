@@ -26,7 +26,7 @@ fn releasing_effects_before_their_write_is_durable_is_detected() {
 
 #[test]
 fn writing_the_journal_after_calling_the_engine_is_detected() {
-    assert_detected(Bug::JournalAfterEngine, "updates", 73);
+    assert_detected(Bug::JournalAfterEngine, "updates", 196);
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn dropped_acknowledgements_are_detected() {
 
 #[test]
 fn skipped_epoch_checks_are_detected() {
-    assert_detected(Bug::EpochNotChecked, "epochs", 10);
+    assert_detected(Bug::EpochNotChecked, "epochs", 55);
 }
 
 #[test]
