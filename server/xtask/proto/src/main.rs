@@ -59,8 +59,8 @@ fn main() -> Result<()> {
         Some("--check") => true,
         Some(other) => bail!("unknown argument `{other}`; the only one is --check"),
     };
-    let package = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../app/proto");
-    let descriptors = protox::compile(SOURCES, [package.join("proto")])?;
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../app/proto");
+    let descriptors = protox::compile(SOURCES, [folder.join("proto")])?;
 
     let mut generated = mesos(&descriptors)?;
     generated.extend(link(&descriptors)?);
@@ -70,7 +70,7 @@ fn main() -> Result<()> {
         let body = generated
             .get(package)
             .with_context(|| format!("no code was generated for `{package}`"))?;
-        let path = package.join("src").join(file);
+        let path = folder.join("src").join(file);
         let text = format(&header(package), body)?;
         if fs::read_to_string(&path).is_ok_and(|current| current == text) {
             continue;
