@@ -14,7 +14,7 @@ pub struct AgentFrame {
     #[prost(uint64, required, tag = "2")]
     pub link: u64,
     /// The content of the frame.
-    #[prost(oneof = "agent_frame::Body", tags = "3, 4, 5, 6, 7")]
+    #[prost(oneof = "agent_frame::Body", tags = "3, 4, 5, 6, 7, 8, 9")]
     pub body: ::core::option::Option<agent_frame::Body>,
 }
 /// Nested message and enum types in `AgentFrame`.
@@ -32,6 +32,10 @@ pub mod agent_frame {
         Pong(super::Pong),
         #[prost(message, tag = "7")]
         ReregisterPart(super::ReregisterPart),
+        #[prost(message, tag = "8")]
+        ExecutorEnded(super::ExecutorEnded),
+        #[prost(message, tag = "9")]
+        ExecutorMessage(super::ExecutorMessage),
     }
 }
 /// A message from the master to an agent.
@@ -44,7 +48,7 @@ pub struct MasterFrame {
     #[prost(uint64, required, tag = "2")]
     pub link: u64,
     /// The content of the frame.
-    #[prost(oneof = "master_frame::Body", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13")]
+    #[prost(oneof = "master_frame::Body", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15")]
     pub body: ::core::option::Option<master_frame::Body>,
 }
 /// Nested message and enum types in `MasterFrame`.
@@ -74,6 +78,10 @@ pub mod master_frame {
         Shutdown(super::Shutdown),
         #[prost(message, tag = "13")]
         UpdateDrain(super::UpdateDrain),
+        #[prost(message, tag = "14")]
+        ShutdownExecutor(super::ShutdownExecutor),
+        #[prost(message, tag = "15")]
+        ExecutorMessage(super::ExecutorMessage),
     }
 }
 /// Description of an agent, sent each time it connects.
@@ -98,6 +106,9 @@ pub struct AgentDescription {
     /// Identifies the agent process. If it has changed, the agent was restarted.
     #[prost(string, optional, tag = "6")]
     pub incarnation: ::core::option::Option<::prost::alloc::string::String>,
+    /// Whether the agent can run the executors of frameworks. Versions before 0.3.0 cannot.
+    #[prost(bool, optional, tag = "7")]
+    pub runs_executors: ::core::option::Option<bool>,
 }
 /// Registers an agent that has no id yet.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -122,17 +133,20 @@ pub struct Reregister {
     /// All tasks on the agent, except those whose terminal update has been acknowledged.
     #[prost(message, repeated, tag = "3")]
     pub tasks: ::prost::alloc::vec::Vec<HeldTask>,
-    /// The frameworks of these tasks.
+    /// The frameworks of these tasks and executors.
     #[prost(message, repeated, tag = "4")]
     pub frameworks: ::prost::alloc::vec::Vec<crate::mesos::v1::FrameworkInfo>,
+    /// The custom executors whose containers have not ended, with or without tasks.
+    #[prost(message, repeated, tag = "5")]
+    pub executors: ::prost::alloc::vec::Vec<HeldExecutor>,
 }
 /// One part of a Reregister message that is too large for a single frame. The parts are sent consecutively, with no
-/// other frames in between. Joining their tasks and frameworks in order gives the whole message. A master that does not
+/// other frames in between. Joining their lists in order gives the whole message. A master that does not
 /// support this message type does not admit the agent at all, so it cannot mistake one part for the complete list of
 /// tasks.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ReregisterPart {
-    /// A copy of the Reregister message that lists only some of the tasks and frameworks. Its other fields are the same in
+    /// A copy of the Reregister message that has only some entries of each list. Its other fields are the same in
     /// every part.
     #[prost(message, required, tag = "1")]
     pub part: Reregister,
@@ -154,6 +168,56 @@ pub struct HeldTask {
     /// The launch that started the task.
     #[prost(string, optional, tag = "3")]
     pub launch_id: ::core::option::Option<::prost::alloc::string::String>,
+}
+/// A custom executor on an agent.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct HeldExecutor {
+    /// The executor, with its `framework_id` and without the values of its secrets.
+    #[prost(message, required, tag = "1")]
+    pub info: crate::mesos::v1::ExecutorInfo,
+    /// The launch that started the executor.
+    #[prost(string, required, tag = "2")]
+    pub launch_id: ::prost::alloc::string::String,
+}
+/// The container of a custom executor has ended, or will never start, and its resources are free. Sent once, after the
+/// agent has made the last update of each of its tasks. If it is lost, the next Reregister lacks the executor.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ExecutorEnded {
+    /// The framework of the executor.
+    #[prost(message, required, tag = "1")]
+    pub framework_id: crate::mesos::v1::FrameworkId,
+    /// The executor.
+    #[prost(message, required, tag = "2")]
+    pub executor_id: crate::mesos::v1::ExecutorId,
+    /// The launch that started the executor. It tells apart executors that have had the same id.
+    #[prost(string, required, tag = "3")]
+    pub launch_id: ::prost::alloc::string::String,
+    /// How its process ended, encoded as by wait(2), if that is known.
+    #[prost(int32, optional, tag = "4")]
+    pub status: ::core::option::Option<i32>,
+}
+/// A message between a framework's scheduler and one of its executors, in either direction. It may be lost.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ExecutorMessage {
+    /// The framework of the executor.
+    #[prost(message, required, tag = "1")]
+    pub framework_id: crate::mesos::v1::FrameworkId,
+    /// The executor.
+    #[prost(message, required, tag = "2")]
+    pub executor_id: crate::mesos::v1::ExecutorId,
+    /// The content.
+    #[prost(bytes = "bytes", required, tag = "3")]
+    pub data: ::prost::bytes::Bytes,
+}
+/// Asks a custom executor to end, and kills it after its grace period.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ShutdownExecutor {
+    /// The framework of the executor.
+    #[prost(message, required, tag = "1")]
+    pub framework_id: crate::mesos::v1::FrameworkId,
+    /// The executor.
+    #[prost(message, required, tag = "2")]
+    pub executor_id: crate::mesos::v1::ExecutorId,
 }
 /// A status update of a task. If the update is not acknowledged, the agent sends it again on its next connection to a
 /// master.
@@ -301,6 +365,11 @@ pub struct RunTask {
     /// Id of this launch, unique in the cluster.
     #[prost(string, required, tag = "3")]
     pub launch_id: ::prost::alloc::string::String,
+    /// For a task with a custom executor, the launch that started that executor. If it is this launch, the agent starts
+    /// the executor, and answers with ExecutorEnded sooner or later. Otherwise the task is dropped unless the executor of
+    /// that launch still takes tasks, since the master has booked no resources for another.
+    #[prost(string, optional, tag = "4")]
+    pub executor_launch_id: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// Kills a task. If the agent does not have the task, the agent responds with TASK_DROPPED.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

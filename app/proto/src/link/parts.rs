@@ -61,6 +61,10 @@ fn split_into_parts(reregister: Reregister) -> Vec<ReregisterPart> {
         let length = task.encoded_len();
         add(length, &mut |part| part.tasks.push(mem::take::<HeldTask>(&mut task)));
     }
+    for mut executor in reregister.executors {
+        let length = executor.encoded_len();
+        add(length, &mut |part| part.executors.push(mem::take(&mut executor)));
+    }
     for mut framework in reregister.frameworks {
         let length = framework.encoded_len();
         add(length, &mut |part| part.frameworks.push(mem::take(&mut framework)));
@@ -141,6 +145,7 @@ impl Partial {
             return Err(JoinError::Mixed);
         }
         self.reregister.tasks.extend(part.tasks);
+        self.reregister.executors.extend(part.executors);
         self.reregister.frameworks.extend(part.frameworks);
         self.bytes += bytes;
         Ok(self)

@@ -12,7 +12,12 @@ use proto::recordio::{self, Decoder};
 #[test]
 fn a_frame_round_trips_through_recordio() {
     let task = TaskInfo { task_id: TaskId { value: "web.1".into() }, ..TaskInfo::default() };
-    let run = RunTask { framework: FrameworkInfo::default(), task, launch_id: "L1".into() };
+    let run = RunTask {
+        framework: FrameworkInfo::default(),
+        task,
+        launch_id: "L1".into(),
+        executor_launch_id: None,
+    };
     let frame =
         MasterFrame { epoch: 7, link: 2, body: Some(master_frame::Body::RunTask(Box::new(run))) };
     let mut decoder = Decoder::new(MAX_FRAME);

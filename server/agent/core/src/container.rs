@@ -65,6 +65,19 @@ impl fmt::Debug for ContainerSpec {
     }
 }
 
+/// How much of the machine a container may use. This part of a container can change while it runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Limits {
+    /// Relative CPU weight: 1024 per CPU, at least 2.
+    pub cpu_shares: u64,
+    /// Maximum CPU time per 100 ms, in microseconds; `None` means no limit.
+    pub cpu_quota: Option<u64>,
+    /// Hard memory limit in bytes; `None` means no limit.
+    pub memory_bytes: Option<u64>,
+    /// How many bytes the container may keep when the machine runs short, if that differs from the hard limit.
+    pub memory_reservation_bytes: Option<u64>,
+}
+
 /// A host path or an engine volume that is mounted into a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VolumeMount {

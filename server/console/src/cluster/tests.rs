@@ -111,6 +111,7 @@ pub(crate) fn master_of(epoch: Epoch) -> Master {
             id: Some(pb::FrameworkId { value: "m-0000".to_owned() }),
             ..framework_info
         }],
+        executors: Vec::new(),
     };
     frame(&mut master, 7, agent_frame::Body::Reregister(reregistration));
     master

@@ -151,6 +151,7 @@ fn end_mark(master: &mut Master) {
         agent: description("node1", 5052),
         tasks: vec![HeldTask { task, ..HeldTask::default() }],
         frameworks: Vec::new(),
+        executors: Vec::new(),
     };
     frame(master, 8, agent_frame::Body::Reregister(reregistration));
     let framework = model::FrameworkId::from("m-0000");

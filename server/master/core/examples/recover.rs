@@ -156,6 +156,7 @@ impl Bench {
                     .map(|task| self.held(agent, task))
                     .collect::<Result<_, _>>()?,
                 frameworks: Vec::new(),
+                executors: Vec::new(),
             };
             let frame = AgentFrame {
                 epoch: 7,

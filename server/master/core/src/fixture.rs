@@ -190,6 +190,7 @@ impl TestMaster {
             agent: description(port, total),
             tasks: tasks.collect(),
             frameworks: if held.is_empty() { Vec::new() } else { vec![info] },
+            executors: Vec::new(),
         };
         let link = self.open_link();
         self.first_frame(link, agent_frame::Body::Reregister(reregister))

@@ -66,6 +66,8 @@ impl Master {
             // Multi-part re-registrations are reassembled before they reach the core.
             agent_frame::Body::ReregisterPart(_)
             | agent_frame::Body::UpdateStatus(_)
+            | agent_frame::Body::ExecutorEnded(_)
+            | agent_frame::Body::ExecutorMessage(_)
             | agent_frame::Body::Pong(_) => return false,
         };
         if id.is_some_and(|id| self.matches_stored_record(&id, description)) {

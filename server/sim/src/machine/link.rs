@@ -137,7 +137,12 @@ impl World {
                 | agent_frame::Body::ReregisterPart(_),
             )
             | None => 0,
-            Some(agent_frame::Body::UpdateStatus(_) | agent_frame::Body::Pong(_)) => {
+            Some(
+                agent_frame::Body::UpdateStatus(_)
+                | agent_frame::Body::ExecutorEnded(_)
+                | agent_frame::Body::ExecutorMessage(_)
+                | agent_frame::Body::Pong(_),
+            ) => {
                 let node = self.connections.get(&connection).map(|known| known.node);
                 let master = node.and_then(|node| self.nodes[node].master.as_ref());
                 master.map_or(0, |master| master.fence.epoch.0)
@@ -186,6 +191,12 @@ fn summarize(frame: &AgentFrame) -> String {
             update.status.uuid.as_ref().map(|uuid| uuid[0])
         ),
         Some(agent_frame::Body::ReregisterPart(_)) => "a part of a re-registration".to_owned(),
+        Some(agent_frame::Body::ExecutorEnded(ended)) => {
+            format!("the end of executor {}", ended.executor_id.value)
+        }
+        Some(agent_frame::Body::ExecutorMessage(message)) => {
+            format!("a message from executor {}", message.executor_id.value)
+        }
         Some(agent_frame::Body::Pong(_)) => "a pong".to_owned(),
         None => "nothing".to_owned(),
     }

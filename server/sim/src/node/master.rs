@@ -231,6 +231,12 @@ fn summarize_frame(frame: &MasterFrame) -> String {
         Some(Body::UpdateFramework(_)) => "update the framework".to_owned(),
         Some(Body::ShutdownFramework(_)) => "shut down the framework".to_owned(),
         Some(Body::UpdateDrain(_)) => "update the drain".to_owned(),
+        Some(Body::ShutdownExecutor(order)) => {
+            format!("shut down executor {}", order.executor_id.value)
+        }
+        Some(Body::ExecutorMessage(message)) => {
+            format!("a message to executor {}", message.executor_id.value)
+        }
         Some(Body::Shutdown(_)) => "shut down".to_owned(),
         None => "nothing".to_owned(),
     }

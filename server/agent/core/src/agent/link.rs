@@ -140,6 +140,7 @@ impl Agent {
                     .map(|task| held(task, id))
                     .collect(),
                 frameworks: self.frameworks_of_held_tasks(),
+                executors: Vec::new(),
             }),
         };
         let tasks = u32::try_from(self.tasks.len()).unwrap_or(u32::MAX);
@@ -387,7 +388,9 @@ impl Agent {
             Some(
                 master_frame::Body::Registered(_)
                 | master_frame::Body::Reregistered(_)
-                | master_frame::Body::Refused(_),
+                | master_frame::Body::Refused(_)
+                | master_frame::Body::ShutdownExecutor(_)
+                | master_frame::Body::ExecutorMessage(_),
             )
             | None => Vec::new(),
         }

@@ -170,7 +170,12 @@ pub(super) fn run_task(task: v1::TaskInfo) -> master_frame::Body {
         ..v1::FrameworkInfo::default()
     };
     let launch_id = format!("launch of {}", task.task_id.value);
-    master_frame::Body::RunTask(Box::new(RunTask { framework, task, launch_id }))
+    master_frame::Body::RunTask(Box::new(RunTask {
+        framework,
+        task,
+        launch_id,
+        executor_launch_id: None,
+    }))
 }
 
 fn agent_id() -> v1::AgentId {

@@ -263,7 +263,9 @@ impl Master {
         let framework = (*framework.info).clone();
         self.send_frame(
             link,
-            master_frame::Body::RunTask(RunTask { framework, task: info, launch_id }.into()),
+            master_frame::Body::RunTask(
+                RunTask { framework, task: info, launch_id, executor_launch_id: None }.into(),
+            ),
         );
     }
 

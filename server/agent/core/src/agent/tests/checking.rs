@@ -123,7 +123,12 @@ fn every_counted_failure_is_reported_and_the_last_one_kills_the_task() {
 
 /// Launches a task that reuses the id of an earlier task.
 fn run_again(harness: &mut Harness, info: v1::TaskInfo) -> Launch {
-    let request = RunTask { framework: marathon(), task: info, launch_id: "another".to_owned() };
+    let request = RunTask {
+        framework: marathon(),
+        task: info,
+        launch_id: "another".to_owned(),
+        executor_launch_id: None,
+    };
     let launch = launch(&harness.answer(master_frame::Body::RunTask(Box::new(request))));
     harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
     harness.apply(Command::ContainerLaunched(

@@ -586,6 +586,7 @@ fn run(kind: Kind, task: &str) -> master_frame::Body {
         framework: marathon(),
         task: info,
         launch_id: format!("launch of {task}"),
+        executor_launch_id: None,
     }))
 }
 

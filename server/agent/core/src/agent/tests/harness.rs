@@ -155,6 +155,7 @@ impl Harness {
             framework: marathon(),
             task,
             launch_id,
+            executor_launch_id: None,
         })))
     }
 

@@ -447,7 +447,12 @@ fn launch_and_shut_down(harness: &mut Harness, framework: &str) {
     let framework = v1::FrameworkInfo { id: Some(id.clone()), ..marathon() };
     let mut task = nginx_task("refused", 31_000);
     task.container = None;
-    let request = proto::link::RunTask { framework, task, launch_id: "l".to_owned() };
+    let request = proto::link::RunTask {
+        framework,
+        task,
+        launch_id: "l".to_owned(),
+        executor_launch_id: None,
+    };
     harness.answer(proto::link::master_frame::Body::RunTask(Box::new(request)));
     let shutdown = proto::link::ShutdownFramework { framework_id: id };
     harness.answer(proto::link::master_frame::Body::ShutdownFramework(shutdown));

@@ -25,6 +25,8 @@ fn run_tasks(effects: &[Effect]) -> Vec<&proto::link::RunTask> {
             | master_frame::Body::UpdateFramework(_)
             | master_frame::Body::ShutdownFramework(_)
             | master_frame::Body::UpdateDrain(_)
+            | master_frame::Body::ShutdownExecutor(_)
+            | master_frame::Body::ExecutorMessage(_)
             | master_frame::Body::Shutdown(_) => None,
         })
         .collect()

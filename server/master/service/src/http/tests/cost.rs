@@ -29,6 +29,7 @@ async fn fill(cluster: &TestService, count: usize, bytes: usize) -> ([Agent; 2],
         agent_id,
         agent: (*known.description).clone(),
         frameworks: Vec::new(),
+        executors: Vec::new(),
     };
     let mut agent = cluster.connect();
     agent.send(agent_frame::Body::Reregister(reregister)).await;

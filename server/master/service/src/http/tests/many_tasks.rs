@@ -22,6 +22,7 @@ fn reregistration(agent: &pb::AgentId, description: link::AgentDescription) -> A
         agent: description,
         tasks: (0..TASKS).map(held).collect(),
         frameworks: Vec::new(),
+        executors: Vec::new(),
     };
     let body = Some(agent_frame::Body::Reregister(reregister));
     AgentFrame { epoch: 0, link: 0, body }
