@@ -44,8 +44,13 @@ pub const ZNODES: Format = Format {
 pub const OPERATION: Format =
     Format { level: 4, since: "0.2.0", feature: "this change", data_folder: "0.2.0" };
 
+/// Custom executors. Masters of earlier versions would offer their resources a second time, and run an app's command
+/// without its executor.
+pub const EXECUTORS: Format =
+    Format { level: 5, since: "0.3.0", feature: "running a custom executor", data_folder: "0.3.0" };
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 4] = [RECORDS, CHUNKS, ZNODES, OPERATION];
+pub const ALL: [Format; 5] = [RECORDS, CHUNKS, ZNODES, OPERATION, EXECUTORS];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];
 
