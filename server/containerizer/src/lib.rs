@@ -1,7 +1,7 @@
 //! Container engines behind one trait, [`Containerizer`].
 //!
 //! [`Docker`] drives a Docker engine through its API. [`Process`] runs commands without an image as plain process
-//! trees, each under its own executor. [`Engines`] forwards each call to the engine that runs the container.
+//! trees, each under its own executor. [`Engines`] has the engine for each kind of container.
 //! [`NoOp`] starts nothing; it exists for benchmarks and simulations.
 //!
 //! Each call is one step of a launch or a kill and can be repeated: it succeeds if the step is already done. The

@@ -320,7 +320,7 @@ impl Inner {
         for entry in entries {
             let entry = entry.map_err(Error::io("list", &self.tasks))?;
             let Ok(name) = entry.file_name().into_string() else { continue };
-            if Kind::of_name(&name) != Kind::Process {
+            if !name.starts_with(Kind::Process.prefix()) {
                 continue;
             }
             let folder = self.folder(&name);

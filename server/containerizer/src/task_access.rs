@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use agent_core::container::Kind;
+use agent_core::container::{ContainerName, Kind};
 use futures_util::future::BoxFuture;
 
 use crate::Error;
@@ -48,10 +48,10 @@ pub struct TaskAccessByKind {
 
 impl TaskAccessByKind {
     fn engine_for(&self, name: &str) -> Result<&dyn TaskAccess, Error> {
-        let engine = match Kind::of_name(name) {
+        let engine = ContainerName::parse(name).and_then(|name| match name.kind() {
             Kind::Docker => self.docker.as_deref(),
             Kind::Process => self.process.as_deref(),
-        };
+        });
         engine.ok_or_else(|| Error::UnknownContainer { name: name.to_owned() })
     }
 }

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use agent_core::container::Kind;
+use agent_core::container::{ContainerName, Kind};
 use executor::Identity;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, StreamExt as _, stream};
@@ -72,7 +72,7 @@ pub struct Meter {
     docker: Option<Docker>,
     process: Option<Process>,
     /// A cache of where to find each Docker container's process and cgroups, keyed by container name.
-    located: BTreeMap<String, Location>,
+    located: BTreeMap<ContainerName, Location>,
 }
 
 impl Meter {
@@ -86,18 +86,18 @@ impl Meter {
     /// the timestamps.
     pub async fn measure(
         &mut self,
-        names: BTreeSet<String>,
+        names: BTreeSet<ContainerName>,
         now: impl Fn() -> Timestamp + Send + 'static,
-    ) -> BTreeMap<String, Usage> {
+    ) -> BTreeMap<ContainerName, Usage> {
         self.locate(&names).await;
         let (mut located, process) = (self.located.clone(), self.process.clone());
         let reading = tokio::task::spawn_blocking(move || {
             let processes = LazyCell::new(procfs::Processes::read);
-            let measure = |name: String| {
-                let kind = Kind::of_name(&name);
+            let measure = |name: ContainerName| {
+                let kind = name.kind();
                 let location = match kind {
                     Kind::Docker => located.remove(&name)?,
-                    Kind::Process => process.as_ref()?.locate(&name)?,
+                    Kind::Process => process.as_ref()?.locate(name.as_str())?,
                 };
                 let pid = location.root.pid;
                 let mut statistics = cgroups::read(&location.cgroups);
@@ -120,11 +120,11 @@ impl Meter {
 
     /// Asks the engine for the main process and cgroups of each Docker container in `names`, unless they are already
     /// known.
-    async fn locate(&mut self, names: &BTreeSet<String>) {
+    async fn locate(&mut self, names: &BTreeSet<ContainerName>) {
         let Some(docker) = &self.docker else { return };
         let mut requests = Vec::new();
         for name in names {
-            if Kind::of_name(name) == Kind::Docker && !self.located.contains_key(name) {
+            if name.kind() == Kind::Docker && !self.located.contains_key(name) {
                 requests.push((docker.clone(), name.clone()));
             }
         }
@@ -140,10 +140,10 @@ impl Meter {
 }
 
 fn locate_container(
-    (docker, name): (Docker, String),
-) -> BoxFuture<'static, Option<(String, Location)>> {
+    (docker, name): (Docker, ContainerName),
+) -> BoxFuture<'static, Option<(ContainerName, Location)>> {
     async move {
-        let located = docker.locate(&name).await;
+        let located = docker.locate(name.as_str()).await;
         let located = located.inspect_err(|error| debug!("cannot measure `{name}`: {error}"));
         located.ok().flatten().map(|location| (name, location))
     }

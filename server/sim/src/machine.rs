@@ -13,7 +13,8 @@ pub(crate) mod link;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use agent_core::{Agent, Command, Effect, Settings};
+use agent_core::container::Kind;
+use agent_core::{Agent, Command, Effect, Settings, Step};
 use bytes::Bytes;
 use model::v1::resources_to_v1;
 use model::{Instant, Resources};
@@ -89,7 +90,7 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
         docker_stop_timeout: Duration::ZERO,
         container_dns: Vec::new(),
         remove_delay: Duration::from_secs(6 * 3_600),
-        max_completed_tasks: 150,
+        max_completed_executors: 150,
     }
 }
 
@@ -245,38 +246,39 @@ impl World {
                 self.trace.note(self.now, || format!("agent {machine}: closes its link: {reason}"));
                 self.close_link(machine, connection, retry_after);
             }
-            Effect::Launch(launch) => self.begin_job(machine, Job::launch(launch)),
-            Effect::LaunchProcess(launch) => {
-                // The simulated agent is configured to run only containers, so this effect is a bug.
-                self.fail(
-                    "agents",
-                    format!("agent {machine} tried to launch a process: {}", launch.task),
+            // There are no sandboxes, and nothing to fetch.
+            Effect::Launch(Step::Prepare, launch) => {
+                self.enqueue_for_agent(
+                    machine,
+                    Command::StepTaken(launch.name.clone(), Step::Prepare),
                 );
             }
-            Effect::CancelLaunch(container) => self.cancel_launch(machine, &container),
-            Effect::Describe(watched) => self.begin_job(machine, Job::Describe(watched)),
-            Effect::Watch(watched) => self.begin_job(machine, Job::Watch(watched)),
+            Effect::Launch(step, launch) => self.begin_job(machine, Job::Launch(step, launch)),
+            Effect::CancelLaunch(name) => self.cancel_launch(machine, name),
+            Effect::Describe(name) => self.begin_job(machine, Job::Describe(name)),
+            Effect::Watch { name, .. } => self.begin_job(machine, Job::Watch(name)),
             Effect::Probe(probe) => {
                 let outcome = self.answer_agent(machine, &probe);
                 let (task, kind, number) = (probe.task, probe.kind, probe.number);
                 self.enqueue_for_agent(machine, Command::Probed { task, kind, number, outcome });
             }
-            Effect::Stop { task, name, grace } => {
+            Effect::Stop { name, grace } => {
                 self.trace.note(self.now, || format!("agent {machine}: stops {name}"));
-                self.begin_job(machine, Job::Stop { task, name, grace });
+                self.begin_job(machine, Job::Stop { name, grace });
             }
             Effect::Remove(name) => self.begin_job(machine, Job::Remove(name)),
-            Effect::Discard { task, container, name } => {
-                self.begin_job(machine, Job::Discard { task, container, name });
-            }
-            Effect::FindContainers => self.begin_job(machine, Job::Find),
+            Effect::Discard(name) => self.begin_job(machine, Job::Discard(name)),
+            Effect::FindContainers(Kind::Docker) => self.begin_job(machine, Job::Find),
             // The simulated engine does not know when the container ended. The agent therefore counts the delay before
             // removing the container from the current time.
             Effect::FindExitTime(name) => {
                 self.enqueue_for_agent(machine, Command::ExitTimeFound(name, None))
             }
-            Effect::FindProcesses => {
-                self.enqueue_for_agent(machine, Command::ProcessesFound(Vec::new()));
+            Effect::FindContainers(Kind::Process) => {
+                self.enqueue_for_agent(
+                    machine,
+                    Command::ContainersFound(Kind::Process, Vec::new()),
+                );
             }
             Effect::Exit(reason) => {
                 self.fail("agents", format!("agent {machine} exits by itself: {reason}"));

@@ -160,7 +160,7 @@ fn agent_config(
         docker_stop_timeout: flags.docker_stop_timeout.0,
         sandbox_mount: flags.sandbox_directory.value.0.clone(),
         container_dns: flags.default_container_dns.clone().unwrap_or_default().of_agent(),
-        max_completed_tasks: flags.max_completed_executors_per_framework,
+        max_completed_executors: flags.max_completed_executors_per_framework,
         retention: Retention {
             delay: flags.gc_delay.0,
             disk_headroom: flags.gc_disk_headroom,

@@ -1,18 +1,21 @@
 //! The agent's state and [`Agent::apply`], the only way to change it.
 //!
 //! Invariants:
-//! * A task is journalled before its container is created.
+//! * An executor is journalled before its container is created.
 //! * A status update is journalled before it is sent, and is kept until it is acknowledged.
 //! * A container is started at most once.
 //! * Frames are sent only on the newest link (connection to a master).
 //! * Except for the registration request, frames are sent only while the agent is registered on that link.
 
+mod accept;
 mod checking;
+mod completed;
 mod containers;
 mod deadline;
 mod drain;
 mod kill;
 mod launch;
+mod leftovers;
 mod link;
 mod recovery;
 mod updates;
@@ -21,13 +24,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use model::{AgentId, Epoch, FrameworkId, Instant, TaskId, TaskState, Timestamp};
+use model::{AgentId, Epoch, FrameworkId, Instant, TaskState, Timestamp};
 use proto::mesos::v1;
 use runtime::{Core, Now, Output};
 
 use crate::command::{Command, Timer};
-use crate::container::Kind;
+use crate::container::ContainerName;
 use crate::effect::Effect;
+use crate::executor::Executor;
 use crate::record::{Entry, Record};
 use crate::settings::Settings;
 use crate::snapshot::Snapshot;
@@ -37,7 +41,7 @@ use crate::uuids::Uuids;
 pub(crate) use self::link::Link;
 use self::recovery::Recovery;
 
-/// A Mesos agent: its tasks, its link to the master, and the updates that it still has to deliver.
+/// A Mesos agent: its executors and their tasks, its link to the master, and the updates that it still has to deliver.
 #[derive(Debug)]
 pub struct Agent {
     settings: Arc<Settings>,
@@ -55,14 +59,17 @@ pub struct Agent {
     /// The master that the agent is connected to, or was most recently connected to.
     master: Option<Arc<v1::MasterInfo>>,
     frameworks: OrdMap<FrameworkId, Arc<v1::FrameworkInfo>>,
+    executors: OrdMap<ContainerName, Arc<Executor>>,
+    /// The tasks of those executors.
     tasks: OrdMap<TaskKey, Arc<Task>>,
-    /// Ended tasks whose updates are all acknowledged, oldest first.
-    completed: BTreeMap<FrameworkId, VecDeque<TaskId>>,
+    /// Ended executors whose updates are all acknowledged, oldest first.
+    completed: BTreeMap<FrameworkId, VecDeque<ContainerName>>,
     /// Frameworks that have been shut down, oldest first. The agent no longer sends status updates for their tasks.
     ended_frameworks: Vec<FrameworkId>,
     checks: checking::Checks,
+    launches: launch::Launches,
     /// Ended containers whose removal is already scheduled.
-    removals: BTreeSet<String>,
+    removals: BTreeSet<ContainerName>,
     /// The shutdown reason, if the agent is shutting down. The agent exits once its last container has ended.
     shutdown_reason: Option<String>,
     /// The latest drain settings received from the master.
@@ -71,6 +78,8 @@ pub struct Agent {
     is_disk_full: bool,
     /// Number of tasks that ended in each state since the process started.
     ended: BTreeMap<TaskState, u64>,
+    /// Number of executors that have ended since the process started.
+    ended_executors: u64,
     /// Number of containers that could not be launched since the process started.
     launch_failures: u64,
     /// Number of status updates created since the process started.
@@ -119,6 +128,7 @@ impl Agent {
     pub fn apply(&mut self, now: Instant, wall: Timestamp, command: Command) -> Vec<Effect> {
         self.wall = wall;
         let mut effects = self.dispatch(now, command);
+        effects.extend(self.create_waiting_containers());
         effects.extend(self.register_if_recovered(now));
         effects
     }
@@ -130,32 +140,21 @@ impl Agent {
             }
             Command::LinkClosed(connection) => self.link_closed(connection),
             Command::FrameArrived(connection, frame) => self.frame_arrived(now, connection, *frame),
-            Command::ImageProgress(key, container, text) => {
-                self.image_progress(now, &key, &container, text)
+            Command::LaunchProgress(name, text) => self.launch_progress(now, &name, text),
+            Command::StepTaken(name, step) => self.step_taken(now, &name, step),
+            Command::LaunchFailed(name, failure) => self.launch_failed(now, &name, failure),
+            Command::ContainerLaunched(name, inspection) => {
+                self.container_launched(now, &name, inspection)
             }
-            Command::ImageReady(key, container) => self.image_ready(now, &key, &container),
-            Command::ContainerLaunched(key, container, inspection) => {
-                self.container_launched(now, &key, &container, inspection)
-            }
-            Command::LaunchFailed(key, container, failure) => {
-                self.launch_failed(now, &key, &container, failure)
-            }
-            Command::ContainerEnded(key, container, exit) => {
-                self.container_ended(now, &key, &container, &exit)
-            }
-            Command::ContainerDiscarded(key, container) => {
-                self.container_discarded(now, &key, &container)
-            }
-            Command::DiscardDelayed(key, container) => self.discard_delayed(now, &key, &container),
-            Command::StopFailed(key, container, message) => {
-                self.stop_failed(now, &key, &container, &message)
-            }
+            Command::ContainerEnded(name, exit) => self.container_ended(now, &name, &exit),
+            Command::ContainerDiscarded(name) => self.container_discarded(now, &name),
+            Command::DiscardDelayed(name) => self.discard_delayed(now, &name),
+            Command::StopFailed(name, message) => self.stop_failed(now, &name, &message),
             Command::Probed { task, kind, number, outcome } => {
                 self.probed(now, &task, kind, number, &outcome)
             }
-            Command::ContainersFound(found) => self.containers_found(now, Kind::Docker, found),
-            Command::ProcessesFound(found) => self.containers_found(now, Kind::Process, found),
-            Command::ExitTimeFound(name, ended) => self.exit_time_found(now, name, ended),
+            Command::ContainersFound(kind, found) => self.containers_found(now, kind, found),
+            Command::ExitTimeFound(name, ended) => vec![self.removal(now, name, ended)],
             Command::DiskChanged { is_full } => {
                 self.is_disk_full = is_full;
                 Vec::new()
@@ -175,8 +174,10 @@ impl Agent {
             drain_config: self.drain.config,
             drain_started_at: self.drain.started_at,
             frameworks: self.frameworks.clone(),
+            executors: self.executors.clone(),
             tasks: self.tasks.clone(),
             ended: self.ended.clone(),
+            ended_executors: self.ended_executors,
             launch_failures: self.launch_failures,
             status_updates: self.status_updates,
         }
@@ -189,12 +190,11 @@ impl Agent {
             }
             Timer::AwaitAdmission(connection) => self.admission_overdue(connection),
             Timer::AwaitPing(connection) => self.ping_overdue(now, connection),
-            Timer::RetryStop(key, container) => self.retry_stop(now, &key, &container),
-            Timer::Check(key, container, kind) => self.check(now, &key, &container, kind),
-            Timer::Deadline(key, container) => self.deadline_passed(now, &key, &container),
+            Timer::RetryStop(name) => self.stop_running(now, &name),
+            Timer::Check(name, kind) => self.check(now, &name, kind),
+            Timer::Deadline(name) => self.deadline_passed(now, &name),
             Timer::AwaitRecovery(connection) => self.recovery_overdue(now, connection),
-            Timer::RescanContainers => vec![Effect::FindContainers],
-            Timer::RescanProcesses => vec![Effect::FindProcesses],
+            Timer::Rescan(kind) => vec![Effect::FindContainers(kind)],
             Timer::RemoveContainer(name) => {
                 self.removals.remove(&name);
                 vec![Effect::Remove(name)]
@@ -206,14 +206,28 @@ impl Agent {
         Effect::Journal(Record::V1(entry))
     }
 
-    /// Looks up a task; `None` if the task is unknown or `container` is not its current container.
-    fn current_task_mut(
-        &mut self,
-        key: &TaskKey,
-        container: &model::ContainerId,
-    ) -> Option<&mut Task> {
-        let task = self.tasks.get_mut(key)?;
-        (task.container == *container).then(|| Arc::make_mut(task))
+    /// The executor of a container, unless the container has ended.
+    fn live(&self, name: &ContainerName) -> Option<&Executor> {
+        self.executors.get(name).map(AsRef::as_ref).filter(|executor| executor.is_live())
+    }
+
+    fn live_mut(&mut self, name: &ContainerName) -> Option<&mut Executor> {
+        self.executor_mut(name).filter(|executor| executor.is_live())
+    }
+
+    /// The containers of the live executors that `wanted` selects.
+    fn live_names(&self, wanted: impl Fn(&Executor) -> bool) -> Vec<ContainerName> {
+        let selected = self.executors.values().filter(|it| it.is_live() && wanted(it));
+        selected.map(|executor| executor.name.clone()).collect()
+    }
+
+    fn executor_mut(&mut self, name: &ContainerName) -> Option<&mut Executor> {
+        self.executors.get_mut(name).map(Arc::make_mut)
+    }
+
+    /// The task that runs directly in a container.
+    fn own_task(&self, name: &ContainerName) -> Option<&Task> {
+        self.tasks.get(&self.executors.get(name)?.own_task()?).map(AsRef::as_ref)
     }
 
     fn task_mut(&mut self, key: &TaskKey) -> Option<&mut Task> {

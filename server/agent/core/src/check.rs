@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use model::ContainerId;
 use proto::mesos::v1;
 
+use crate::container::ContainerName;
 use crate::task::TaskKey;
 
 /// One of the two checks that a task can have.
@@ -24,10 +24,8 @@ pub enum CheckKind {
 pub struct Probe {
     /// The task.
     pub task: TaskKey,
-    /// Id of the container that runs the task.
-    pub container: ContainerId,
-    /// Name of the container.
-    pub name: String,
+    /// The container that runs the task.
+    pub name: ContainerName,
     /// The check that the probe belongs to.
     pub kind: CheckKind,
     /// Sequence number of the probe, unique within this agent process.

@@ -1,11 +1,12 @@
 //! Commands: the inputs to the agent's state machine. They are events from the connection to the master, from the
 //! container engine, and from timers.
 
-use model::{ContainerId, Timestamp};
+use model::Timestamp;
 use proto::link::MasterFrame;
 
 use crate::check::{CheckKind, Outcome};
-use crate::container::{Exit, FoundContainer, Inspection};
+use crate::container::{ContainerName, Exit, FoundContainer, Inspection, Kind};
+use crate::launch::Step;
 use crate::task::TaskKey;
 
 /// Identifies a connection to a master; later connections have higher numbers.
@@ -22,22 +23,22 @@ pub enum Command {
     LinkClosed(ConnectionId),
     /// A frame arrived.
     FrameArrived(ConnectionId, Box<MasterFrame>),
-    /// Progress of fetching the task's files or pulling its image.
-    ImageProgress(TaskKey, ContainerId, String),
-    /// The task's image is available; its container is about to be created.
-    ImageReady(TaskKey, ContainerId),
-    /// The task's container is running.
-    ContainerLaunched(TaskKey, ContainerId, Inspection),
-    /// The task's container could not be started, or its launch was cancelled.
-    LaunchFailed(TaskKey, ContainerId, LaunchFailure),
-    /// The task's container has ended.
-    ContainerEnded(TaskKey, ContainerId, Exit),
+    /// Progress of fetching a container's files or pulling its image.
+    LaunchProgress(ContainerName, String),
+    /// A step of a launch has succeeded.
+    StepTaken(ContainerName, Step),
+    /// A step of a launch has failed, or was cancelled.
+    LaunchFailed(ContainerName, LaunchFailure),
+    /// The container is running.
+    ContainerLaunched(ContainerName, Inspection),
+    /// The container has ended.
+    ContainerEnded(ContainerName, Exit),
     /// The container of a failed or cancelled launch has been removed, so the engine can no longer start it.
-    ContainerDiscarded(TaskKey, ContainerId),
+    ContainerDiscarded(ContainerName),
     /// The container of a failed or cancelled launch could not be removed yet because the engine is unresponsive.
-    DiscardDelayed(TaskKey, ContainerId),
-    /// The engine failed to stop the task's container.
-    StopFailed(TaskKey, ContainerId, String),
+    DiscardDelayed(ContainerName),
+    /// The engine failed to stop the container.
+    StopFailed(ContainerName, String),
     /// The outcome of a probe.
     Probed {
         /// The task that was probed.
@@ -49,12 +50,10 @@ pub enum Command {
         /// Its outcome.
         outcome: Outcome,
     },
-    /// The containers that the engine holds for this agent.
-    ContainersFound(Vec<FoundContainer>),
-    /// The containers found on the machine that belong to this agent's command tasks (tasks without an image).
-    ProcessesFound(Vec<FoundContainer>),
+    /// The containers that one containerizer holds for this agent.
+    ContainersFound(Kind, Vec<FoundContainer>),
     /// The exit time of the named container; `None` if the engine does not know it.
-    ExitTimeFound(String, Option<Timestamp>),
+    ExitTimeFound(ContainerName, Option<Timestamp>),
     /// The disk that holds the work directory has become full, or has free space again.
     DiskChanged {
         /// Whether there is too little free space for another task's sandbox and journal records.
@@ -72,8 +71,8 @@ impl Command {
             Self::LinkOpened(..) => "LinkOpened",
             Self::LinkClosed(_) => "LinkClosed",
             Self::FrameArrived(..) => "FrameArrived",
-            Self::ImageProgress(..) => "ImageProgress",
-            Self::ImageReady(..) => "ImageReady",
+            Self::LaunchProgress(..) => "LaunchProgress",
+            Self::StepTaken(..) => "StepTaken",
             Self::ContainerLaunched(..) => "ContainerLaunched",
             Self::LaunchFailed(..) => "LaunchFailed",
             Self::ContainerEnded(..) => "ContainerEnded",
@@ -81,8 +80,7 @@ impl Command {
             Self::DiscardDelayed(..) => "DiscardDelayed",
             Self::StopFailed(..) => "StopFailed",
             Self::Probed { .. } => "Probed",
-            Self::ContainersFound(_) => "ContainersFound",
-            Self::ProcessesFound(_) => "ProcessesFound",
+            Self::ContainersFound(..) => "ContainersFound",
             Self::ExitTimeFound(..) => "ExitTimeFound",
             Self::DiskChanged { .. } => "DiskChanged",
             Self::TimerFired(_) => "TimerFired",
@@ -98,6 +96,8 @@ pub enum LaunchFailure {
     /// The engine, the file system, a file server or the agent itself returned an error. Unless the engine is
     /// unresponsive, the agent removes a partly created container before it reports the failure.
     Failed(String),
+    /// The container could not be created, because its image has been removed since the pull.
+    ImageGone(String),
     /// The engine did not answer, and may still carry out the request.
     NoResponse(String),
 }
@@ -114,16 +114,14 @@ pub enum Timer {
     /// Timeout for the engine to list its containers. The agent waits for that list before it registers on this
     /// connection.
     AwaitRecovery(ConnectionId),
-    /// List the engine's containers and compare them with the tasks.
-    RescanContainers,
-    /// List the containers of command tasks and compare them with the agent's tasks.
-    RescanProcesses,
-    /// A check of a task is due.
-    Check(TaskKey, ContainerId, CheckKind),
-    /// A task has reached its time limit.
-    Deadline(TaskKey, ContainerId),
+    /// List the containers of one kind, and compare them with the executors.
+    Rescan(Kind),
+    /// A check of the task in this container is due.
+    Check(ContainerName, CheckKind),
+    /// The task in this container has reached its time limit.
+    Deadline(ContainerName),
     /// Try again to stop a container that the engine failed to stop.
-    RetryStop(TaskKey, ContainerId),
+    RetryStop(ContainerName),
     /// Remove an ended container.
-    RemoveContainer(String),
+    RemoveContainer(ContainerName),
 }

@@ -3,8 +3,12 @@
 //! The agent's state machine builds the specifications from a `TaskInfo`, and the containerizers run them. A
 //! specification holds only validated values, so any [`ContainerSpec`] can be passed to an engine.
 
+mod name;
+
 use std::collections::BTreeMap;
 use std::fmt;
+
+pub use self::name::{ContainerName, Kind};
 
 use crate::engine_options::EngineOptions;
 
@@ -142,33 +146,6 @@ pub struct ProcessLimit {
     pub hard: Option<u64>,
 }
 
-/// The containerizer that runs a container.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
-    /// The Docker engine.
-    Docker,
-    /// Our own executor, for commands without an image.
-    Process,
-}
-
-impl Kind {
-    /// The name prefix of the containers that this containerizer runs.
-    #[must_use]
-    pub fn prefix(self) -> &'static str {
-        match self {
-            // Compat: the prefix used by Mesos 0.23 to 1.3.
-            Kind::Docker => "mesos-",
-            Kind::Process => "process-",
-        }
-    }
-
-    /// The containerizer that runs the container with this name.
-    #[must_use]
-    pub fn of_name(name: &str) -> Self {
-        if name.starts_with(Kind::Process.prefix()) { Kind::Process } else { Kind::Docker }
-    }
-}
-
 /// Network mode of a Docker container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Network {
@@ -254,7 +231,7 @@ impl Protocol {
 }
 
 /// What the engine reports about a running container.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Inspection {
     /// The engine's verbatim description of the container: a JSON array with one element, as printed by `docker
     /// inspect`. Empty if the container is not a Docker container.

@@ -118,6 +118,6 @@ pub(crate) fn settings() -> Settings {
         docker_stop_timeout: Duration::ZERO,
         container_dns: Vec::new(),
         remove_delay: Duration::from_secs(60),
-        max_completed_tasks: 2,
+        max_completed_executors: 2,
     }
 }

@@ -1,8 +1,8 @@
-//! The Mesos agent as a pure state machine: tasks, containers, status update streams, recovery.
+//! The Mesos agent as a pure state machine: executors, tasks, status update streams, recovery.
 //!
 //! [`Agent::apply`] takes a [`Command`] and the current time and returns [`Effect`]s. The driver (the caller, which
 //! does all I/O) carries them out and reports the results as further commands. [`container`] defines the requests that
-//! the agent sends to a containerizer; [`docker_task`] and [`process_task`] translate a `TaskInfo` into such a request.
+//! the agent sends to a containerizer; a [`Launch`] is a `TaskInfo` translated into such a request.
 //! [`Record`]s are the journal entries from which a restarted agent recovers its state.
 //!
 //! Nothing here reads a clock, a file or a socket, and nothing here depends on bollard, HTTP or the file format of the
@@ -18,11 +18,13 @@ pub mod container;
 pub mod docker_task;
 mod effect;
 pub mod engine_options;
+mod executor;
 pub mod fetch;
 #[cfg(test)]
 mod fixtures;
+mod launch;
 mod network_dns;
-pub mod process_task;
+mod process_task;
 mod record;
 pub mod secrets;
 mod settings;
@@ -34,10 +36,12 @@ mod wait_status;
 
 pub use crate::agent::Agent;
 pub use crate::command::{Command, ConnectionId, LaunchFailure, Timer};
-pub use crate::effect::{Effect, Launch, Watched};
+pub use crate::effect::Effect;
+pub use crate::executor::{End, Executor, Phase};
+pub use crate::launch::{Launch, Spec, Step};
 pub use crate::network_dns::{DnsNetwork, NetworkDns};
 pub use crate::record::{Entry, Proto, Record, UnreadableRecord};
 pub use crate::settings::Settings;
 pub use crate::snapshot::Snapshot;
-pub use crate::task::{Phase, Task, TaskKey};
+pub use crate::task::{Task, TaskKey};
 pub use crate::update_stream::UpdateStream;

@@ -15,14 +15,14 @@ use proto::mesos::v1::container_info::Type as ContainerType;
 use proto::mesos::v1::r_limit_info::{RLimit, r_limit};
 use proto::mesos::v1::task_status::Reason;
 use proto::mesos::v1::{
-    CommandInfo, ContainerInfo, FrameworkInfo, Resource, TaskInfo, TaskResourceLimitation, value,
+    CommandInfo, ContainerInfo, Resource, TaskInfo, TaskResourceLimitation, value,
 };
 
 use crate::container::{ProcessExit, ProcessLimit, ProcessSpec};
 use crate::docker_task::Unrunnable;
+use crate::launch::Context;
 use crate::secrets;
-use crate::settings::Settings;
-use crate::task::{StatusChange, TaskKey, grace};
+use crate::task::{StatusChange, grace};
 
 /// The executor's allowance: resources that Mesos adds to a command task's request to cover its executor.
 ///
@@ -42,28 +42,10 @@ const MIN_CPU_QUOTA: u64 = 1_000;
 /// Source: apache/mesos: 3rdparty/stout/include/stout/os/posix/… (`host_default_path`).
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// Launch inputs that come from the agent rather than from the task: the container's name and sandbox, and the agent's
-/// settings.
-#[derive(Debug, Clone, Copy)]
-pub struct LaunchContext<'a> {
-    /// Name of the container.
-    pub name: &'a str,
-    /// The task.
-    pub key: &'a TaskKey,
-    /// Id of the agent.
-    pub agent: &'a str,
-    /// Path of the sandbox.
-    pub sandbox: &'a str,
-    /// The agent's configuration.
-    pub settings: &'a Settings,
-    /// The task's framework, if it is known.
-    pub framework: Option<&'a FrameworkInfo>,
-}
-
 /// Whether the task is a plain command: it has no custom executor, and its container, if any, is of type MESOS and has
 /// no image.
 #[must_use]
-pub fn is_command(task: &TaskInfo) -> bool {
+pub(crate) fn is_command(task: &TaskInfo) -> bool {
     let is_plain = |container: &ContainerInfo| {
         let mesos = container.mesos.as_ref();
         container.r#type == ContainerType::Mesos as i32
@@ -74,11 +56,10 @@ pub fn is_command(task: &TaskInfo) -> bool {
 
 /// Builds the specification of the command.
 ///
-/// # Errors
-/// If the task needs something that is not supported, or is invalid.
-pub fn process_spec(
+/// Fails if the task needs something that is not supported, or is invalid.
+pub(crate) fn process_spec(
     task: &TaskInfo,
-    context: LaunchContext<'_>,
+    context: Context<'_>,
 ) -> Result<ProcessSpec, Unrunnable> {
     refuse_unsupported(task)?;
     let Some(command) = &task.command else {
@@ -95,12 +76,12 @@ pub fn process_spec(
         Some(Bound::Unlimited) => None,
     };
     let spec = ProcessSpec {
-        name: context.name.to_owned(),
+        name: context.executor.name.to_string(),
         program,
         arguments,
         environment,
         user: user(command, context),
-        sandbox: context.sandbox.to_owned(),
+        sandbox: context.executor.sandbox.clone(),
         cpu_shares: (cpus(task) * 1_024 / 1_000).max(MIN_CPU_SHARES),
         cpu_quota: cpu_quota(task, context.settings.limits_cpu)?,
         memory_bytes,
@@ -165,7 +146,7 @@ fn program(command: &CommandInfo) -> Result<(String, Vec<String>), Unrunnable> {
     Ok((program, arguments))
 }
 
-fn user(command: &CommandInfo, context: LaunchContext<'_>) -> Option<String> {
+fn user(command: &CommandInfo, context: Context<'_>) -> Option<String> {
     let framework_user = || context.framework.map(|framework| framework.user.clone());
     let user = command.user.clone().filter(|user| !user.is_empty()).or_else(framework_user);
     user.filter(|user| context.settings.switches_user && !user.is_empty())
@@ -176,7 +157,7 @@ fn user(command: &CommandInfo, context: LaunchContext<'_>) -> Option<String> {
 fn environment(
     task: &TaskInfo,
     command: &CommandInfo,
-    context: LaunchContext<'_>,
+    context: Context<'_>,
 ) -> Result<Vec<(String, String)>, Unrunnable> {
     let settings = context.settings;
     let address = &settings.description.address;
@@ -196,11 +177,10 @@ fn environment(
         set(name, value);
     }
     set("LIBPROCESS_PORT", "0");
-    set("MESOS_FRAMEWORK_ID", context.key.framework.as_str());
-    // Compat: as in Mesos, a command's executor has the same id as the task.
-    set("MESOS_EXECUTOR_ID", context.key.task.as_str());
-    set("MESOS_DIRECTORY", context.sandbox);
-    set("MESOS_SLAVE_ID", context.agent);
+    set("MESOS_FRAMEWORK_ID", context.executor.framework.as_str());
+    set("MESOS_EXECUTOR_ID", context.executor.id.as_str());
+    set("MESOS_DIRECTORY", &context.executor.sandbox);
+    set("MESOS_SLAVE_ID", context.agent.as_str());
     set("MESOS_SLAVE_PID", &format!("slave(1)@{endpoint}"));
     set("MESOS_AGENT_ENDPOINT", &endpoint);
     set("MESOS_CHECKPOINT", if is_checkpointed { "1" } else { "0" });
@@ -218,7 +198,7 @@ fn environment(
         }
         set(&variable.name, &secrets::value_of(variable)?);
     }
-    set("MESOS_SANDBOX", context.sandbox);
+    set("MESOS_SANDBOX", &context.executor.sandbox);
     set("MESOS_ALLOCATION_ROLE", allocation_role(task));
     Ok(all)
 }

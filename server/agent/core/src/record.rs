@@ -4,6 +4,8 @@
 //! created, and an update is recorded before it is sent. Replaying any prefix of a journal yields a state that the
 //! agent was once in.
 
+use std::time::Duration;
+
 use model::{AgentId, ContainerId, Epoch, FrameworkId, TaskId};
 use prost::Message;
 use proto::mesos::v1;
@@ -158,6 +160,11 @@ impl Entry {
         Entry::Framework { info: Proto::of(info) }
     }
 
+    pub(crate) fn kill_ordered(key: &TaskKey, grace: Duration) -> Self {
+        let TaskKey { framework, task } = key.clone();
+        Entry::KillOrdered { framework, task, grace_ms: millis(grace) }
+    }
+
     pub(crate) fn updated(key: &TaskKey, status: &v1::TaskStatus) -> Self {
         Entry::Updated {
             framework: key.framework.clone(),
@@ -165,6 +172,10 @@ impl Entry {
             status: Proto::of(status),
         }
     }
+}
+
+fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Turns the secrets of a task into variables and files.
 //!
-//! Invariant: secret values pass only from the master's launch request to the launch effect. They never appear in the
-//! agent's state, its journal or any message.
+//! Invariant: secret values pass only from the master's launch request to the steps of that launch. They never appear
+//! in the agent's snapshot, its journal or any message.
 
 use std::fmt;
 

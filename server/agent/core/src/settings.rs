@@ -47,8 +47,8 @@ pub struct Settings {
     pub docker_stop_timeout: Duration,
     /// How long an ended container is kept in the engine.
     pub remove_delay: Duration,
-    /// How many ended tasks are remembered per framework.
-    pub max_completed_tasks: usize,
+    /// How many ended executors are remembered per framework.
+    pub max_completed_executors: usize,
 }
 
 impl Settings {

@@ -7,6 +7,8 @@ use imbl::OrdMap;
 use model::{AgentId, FrameworkId, TaskState};
 use proto::mesos::v1;
 
+use crate::container::ContainerName;
+use crate::executor::Executor;
 use crate::settings::Settings;
 use crate::task::{Task, TaskKey};
 
@@ -27,10 +29,14 @@ pub struct Snapshot {
     pub drain_started_at: Option<v1::TimeInfo>,
     /// The frameworks that have, or had, tasks here.
     pub frameworks: OrdMap<FrameworkId, Arc<v1::FrameworkInfo>>,
-    /// Live tasks and the most recently ended ones.
+    /// Live executors and the most recently ended ones.
+    pub executors: OrdMap<ContainerName, Arc<Executor>>,
+    /// The tasks of these executors.
     pub tasks: OrdMap<TaskKey, Arc<Task>>,
     /// Number of tasks that have ended since the process started, by terminal state.
     pub ended: BTreeMap<TaskState, u64>,
+    /// Number of executors that have ended since the process started.
+    pub ended_executors: u64,
     /// Number of containers that could not be launched since the process started.
     pub launch_failures: u64,
     /// Number of status updates created since the process started.
@@ -41,6 +47,16 @@ impl Snapshot {
     /// Whether the agent has found out the state of every container that existed before the agent restarted.
     #[must_use]
     pub fn is_recovered(&self) -> bool {
-        !self.tasks.values().any(|task| task.is_recovering)
+        !self.executors.values().any(|executor| executor.is_recovering)
+    }
+
+    /// The executors whose containers run, or are about to.
+    pub fn live_executors(&self) -> impl Iterator<Item = &Executor> {
+        self.executors.values().map(AsRef::as_ref).filter(|executor| executor.is_live())
+    }
+
+    /// The tasks of an executor, beginning with the completed ones.
+    pub fn tasks_of<'a>(&'a self, executor: &'a Executor) -> impl Iterator<Item = &'a Task> {
+        executor.task_keys().filter_map(|key| self.tasks.get(&key).map(AsRef::as_ref))
     }
 }

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::{AgentId, ContainerId, FrameworkId, TaskId, TaskState};
+use model::{AgentId, FrameworkId, TaskId, TaskState};
 use proto::mesos::v1;
 
-use crate::container::Kind;
+use crate::container::ContainerName;
 use crate::update_stream::UpdateStream;
 
 /// Identifies a task in the cluster; task ids are unique only within a framework.
@@ -36,19 +36,6 @@ impl std::fmt::Display for TaskKey {
     }
 }
 
-/// The lifecycle phase of a task's container.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Phase {
-    /// The image is being looked up or pulled.
-    Pulling,
-    /// The container is being created and started.
-    Starting,
-    /// The container is running.
-    Running,
-    /// The container has ended or never existed, and the terminal update of the task has been recorded.
-    Ended,
-}
-
 /// A task and everything the agent knows about it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Task {
@@ -58,81 +45,28 @@ pub struct Task {
     pub launch_id: String,
     /// The definition of the task.
     pub info: Arc<v1::TaskInfo>,
-    /// Container id of the current run.
-    pub container: ContainerId,
-    /// Name of the container in the engine.
-    pub container_name: String,
-    /// Absolute path of the sandbox on this machine.
-    pub sandbox: String,
-    /// The container's lifecycle phase.
-    pub phase: Phase,
+    /// The container of its executor.
+    pub executor: ContainerName,
+    /// Its place among the tasks that this executor has been given.
+    pub number: u64,
     /// The latest state.
     pub state: TaskState,
     /// The task's status history, without `data`. If consecutive updates have the same state, only the latest is kept.
     pub statuses: Vec<v1::TaskStatus>,
     /// The updates that are not acknowledged yet.
     pub updates: UpdateStream,
-    /// The grace period, if the task is being killed.
-    pub kill: Option<Duration>,
-    /// Whether the task is being killed for reaching its time limit.
-    pub is_timed_out: bool,
-    /// Whether the agent has restarted and is still waiting for the engine to report the container's state.
-    pub is_recovering: bool,
-    /// Whether the machine has rebooted since the task was accepted. If so, the task must not be started again, because
-    /// it may already have ended. The reboot may have lost the last journal records, including the record of the task's
-    /// end.
-    pub is_from_earlier_boot: bool,
-    /// Whether the engine may hold a container for the task.
-    pub container_may_exist: bool,
-    /// Why the launch failed; kept while the partly created container is being removed.
-    pub launch_failure: Option<String>,
 }
 
 impl Task {
-    /// Which containerizer runs the task.
-    #[must_use]
-    pub fn kind(&self) -> Kind {
-        Kind::of_name(&self.container_name)
-    }
-
     /// Whether the task has ended and all its updates are acknowledged.
     #[must_use]
     pub fn is_complete(&self) -> bool {
-        self.phase == Phase::Ended && self.updates.is_empty()
-    }
-
-    /// Whether the task ended before its container was seen running. The engine may still have created the container.
-    #[must_use]
-    pub fn failed_to_launch(&self) -> bool {
-        use v1::task_status::Reason;
-        let reason = self.statuses.last().and_then(|status| status.reason);
-        let is_launch_reason = |reason| {
-            reason == Reason::ContainerLaunchFailed as i32
-                || reason == Reason::TaskKilledDuringLaunch as i32
-        };
-        self.phase == Phase::Ended && reason.is_some_and(is_launch_reason)
+        self.state.is_terminal() && self.updates.is_empty()
     }
 
     /// Records an update as the latest one.
     pub(crate) fn record(&mut self, status: &v1::TaskStatus) {
         self.state = TaskState::from_number(status.state).unwrap_or(TaskState::Unknown);
-        self.phase = match self.state {
-            TaskState::Starting => Phase::Starting,
-            TaskState::Running => Phase::Running,
-            TaskState::Staging
-            | TaskState::Killing
-            | TaskState::Unreachable
-            | TaskState::Unknown => self.phase,
-            TaskState::Finished
-            | TaskState::Failed
-            | TaskState::Killed
-            | TaskState::Error
-            | TaskState::Lost
-            | TaskState::Dropped
-            | TaskState::Gone
-            | TaskState::GoneByOperator => Phase::Ended,
-        };
-        self.is_from_earlier_boot &= self.phase != Phase::Ended;
         let kept = v1::TaskStatus { data: None, ..status.clone() };
         match self.statuses.last_mut() {
             Some(last) if last.state == kept.state => *last = kept,
@@ -177,13 +111,6 @@ impl Task {
     pub(crate) fn started_at(&self) -> Option<f64> {
         let states = [TaskState::Starting, TaskState::Running].map(TaskState::number);
         self.statuses.iter().find(|status| states.contains(&status.state))?.timestamp
-    }
-
-    /// When the agent learned that the task had ended, in seconds since the Unix epoch.
-    #[must_use]
-    pub fn ended_at(&self) -> Option<f64> {
-        let last = self.statuses.last().filter(|_| self.phase == Phase::Ended);
-        last?.timestamp
     }
 
     /// The time limit of the task, counted from its start; a negative limit is ignored.

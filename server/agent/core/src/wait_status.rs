@@ -5,17 +5,9 @@
 //! earlier version of the agent.
 
 use crate::process_task::signal_name;
-use crate::task::Task;
 
-impl Task {
-    /// The exit code times 256, or the number of the signal that ended the command; `None` if neither is known.
-    #[must_use]
-    pub fn wait_status(&self) -> Option<i32> {
-        of_message(self.statuses.last()?.message.as_deref()?)
-    }
-}
-
-fn of_message(message: &str) -> Option<i32> {
+/// The exit code times 256, or the number of the signal that ended the command; `None` if neither is known.
+pub(crate) fn of_message(message: &str) -> Option<i32> {
     let clause = message.split([':', ';']).next()?;
     if let Some(name) = clause.strip_prefix("Command terminated with signal ") {
         return (1..=64).find(|signal| signal_name(*signal) == name);

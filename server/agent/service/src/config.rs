@@ -76,8 +76,8 @@ pub struct AgentConfig {
     pub container_dns: Vec<NetworkDns>,
     /// Path at which a Docker container sees its sandbox.
     pub sandbox_mount: String,
-    /// How many completed tasks are kept per framework.
-    pub max_completed_tasks: usize,
+    /// How many completed executors are kept per framework.
+    pub max_completed_executors: usize,
     /// How long sandboxes of ended tasks are kept.
     pub retention: Retention,
     /// Garbage collection of the images this agent pulled; disabled if absent.

@@ -46,20 +46,18 @@ impl EffectRunner {
                 warn!("closing the link to the master: {reason}");
                 self.link.close(connection, retry_after);
             }
-            Effect::Launch(launch) => self.containers.launch(*launch),
-            Effect::LaunchProcess(launch) => self.containers.launch_process(*launch),
-            Effect::CancelLaunch(container) => self.containers.cancel(&container),
-            Effect::Describe(watched) => self.containers.describe(watched),
-            Effect::Watch(watched) => self.containers.watch(watched),
+            Effect::Launch(step, launch) => self.containers.take_step(step, launch),
+            Effect::CancelLaunch(name) => self.containers.cancel(&name),
+            Effect::Describe(name) => self.containers.describe(name),
+            Effect::Watch { name, sandbox } => self.containers.watch(name, sandbox),
             Effect::Probe(probe) => self.prober.submit(*probe),
-            Effect::Stop { task, name, grace } => self.containers.stop(task, name, grace),
+            Effect::Stop { name, grace } => self.containers.stop(name, grace),
             Effect::Remove(name) => self.containers.remove(name),
-            Effect::Discard { task, container, name } => {
-                self.containers.discard(task, container, name);
+            Effect::Discard(name) => self.containers.discard(name),
+            Effect::FindContainers(kind) => {
+                self.containers.find(kind, self.label.0, self.label.1.clone())
             }
-            Effect::FindContainers => self.containers.find(self.label.0, self.label.1.clone()),
             Effect::FindExitTime(name) => self.containers.find_exit_time(name),
-            Effect::FindProcesses => self.containers.find_processes(),
             Effect::Exit(message) => {
                 self.shutdown_reason.get_or_init(|| ShutDownByMaster(message));
                 self.stop.cancel();

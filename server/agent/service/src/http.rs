@@ -7,6 +7,7 @@
 mod access;
 mod calls;
 mod endpoint;
+mod executors;
 mod metrics;
 mod served;
 mod state;

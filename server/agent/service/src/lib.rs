@@ -229,7 +229,7 @@ fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resourc
         docker_stop_timeout: config.docker_stop_timeout,
         container_dns: config.container_dns.clone(),
         remove_delay: config.remove_delay,
-        max_completed_tasks: config.max_completed_tasks,
+        max_completed_executors: config.max_completed_executors,
     }
 }
 

@@ -116,7 +116,7 @@ async fn run_probe(task_access: &dyn TaskAccess, probe: &Probe) -> Outcome {
     let (port, is_v6) = match &probe.action {
         ProbeAction::Command { line, environment } => {
             let code = async {
-                match task_access.run(&probe.name, line, environment).await {
+                match task_access.run(probe.name.as_str(), line, environment).await {
                     Ok(code) => Outcome::Exited(i32::try_from(code).unwrap_or(i32::MAX)),
                     Err(error) => error_outcome(&error),
                 }
@@ -127,7 +127,7 @@ async fn run_probe(task_access: &dyn TaskAccess, probe: &Probe) -> Outcome {
     };
     // Start the check's time limit only after the task's network has been looked up, so that a slow engine does not
     // make the task fail its check.
-    match task_access.network(&probe.name).await {
+    match task_access.network(probe.name.as_str()).await {
         Ok(network) => {
             with_timeout(probe.timeout, probe_network(&network, port, is_v6, probe)).await
         }

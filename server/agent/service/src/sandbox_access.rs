@@ -9,14 +9,14 @@ use std::io;
 use std::os::unix::fs::{MetadataExt as _, lchown};
 use std::path::{Path, PathBuf};
 
+use agent_core::Snapshot;
 use agent_core::container::Kind;
-use agent_core::{Phase, Snapshot};
 use host::private::{CLOSED, PASSABLE, set_mode};
 use tracing::warn;
 
 use super::sandboxes::folders;
 
-/// How many folders lie between the work directory and `runs`: `slaves/AGENT/frameworks/FRAMEWORK/executors/TASK`.
+/// How many folders lie between the work directory and `runs`: `slaves/AGENT/frameworks/FRAMEWORK/executors/EXECUTOR`.
 const DEPTH: usize = 6;
 const OPEN: u32 = 0o777;
 
@@ -38,10 +38,9 @@ impl SandboxAccess {
 
     /// Protects all sandboxes, whichever version or flags they were made with. Running tasks keep their access.
     pub(crate) fn protect_all(self, work_dir: &Path, state: &Snapshot) {
-        let live = state.tasks.values().filter(|task| task.phase != Phase::Ended);
-        let commands = live.filter(|task| Kind::of_name(&task.container_name) == Kind::Process);
+        let commands = state.live_executors().filter(|it| it.name.kind() == Kind::Process);
         let in_use: BTreeSet<_> =
-            commands.filter_map(|task| Path::new(&task.sandbox).parent()).collect();
+            commands.filter_map(|executor| Path::new(&executor.sandbox).parent()).collect();
         let mut level: Vec<PathBuf> =
             Vec::from_iter(Some(work_dir.join("slaves")).filter(|it| it.exists()));
         let mut outcomes = Vec::new();

@@ -75,11 +75,14 @@ enum Known {
 }
 
 fn known(snapshot: &Snapshot) -> BTreeMap<PathBuf, Known> {
-    let of_task = |task: &agent_core::Task| {
-        let ended = task.ended_at().filter(|_| task.is_complete());
-        (PathBuf::from(&task.sandbox), ended.map_or(Known::Live, Known::Ended))
-    };
-    snapshot.tasks.values().map(|task| of_task(task)).collect()
+    let all = snapshot.executors.values().map(|executor| {
+        let end = executor.end().filter(|_| executor.is_complete());
+        (
+            PathBuf::from(&executor.sandbox),
+            end.map_or(Known::Live, |end| Known::Ended(end.at.as_secs_f64())),
+        )
+    });
+    all.collect()
 }
 
 /// Maximum sandbox age at the given disk usage.

@@ -111,7 +111,7 @@ fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
         docker_stop_timeout: Duration::ZERO,
         sandbox_mount: "/mnt/mesos/sandbox".to_owned(),
         container_dns: Vec::new(),
-        max_completed_tasks: 150,
+        max_completed_executors: 150,
         retention: Retention {
             delay: Duration::from_secs(604_800),
             disk_headroom: 0.1,

@@ -87,10 +87,11 @@ async fn known_containers_are_measured_while_the_engine_hangs() {
     let mut meter = Meter::new(Some(docker), None);
     let root = Identity::of(std::process::id()).unwrap();
     let known = Location { root, cgroups: Vec::new(), has_own_network: false };
-    meter.located.insert("mesos-7".to_owned(), known);
-    let names = (0..500).map(|number| format!("mesos-{number}")).collect();
+    let name = |number: u32| ContainerName::parse(&format!("mesos-{number}")).unwrap();
+    meter.located.insert(name(7), known);
+    let names = (0..500).map(name).collect();
     let measuring = meter.measure(names, Timestamp::default);
     let measured = tokio::time::timeout(LOCATE_TIMEOUT * 10, measuring).await.unwrap();
     assert_eq!(measured.len(), 1);
-    assert!(measured["mesos-7"].statistics.mem_rss_bytes > Some(0));
+    assert!(measured[&name(7)].statistics.mem_rss_bytes > Some(0));
 }

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use agent_core::Phase;
 use coordination::Election;
 use marathon_core::Snapshot;
 use marathon_core::instance::{Condition, Goal};
@@ -140,9 +139,8 @@ impl World {
             if let Some(task) = snapshot.tasks.values().find(|task| !task.updates.is_empty()) {
                 return Err(format!("an update of task {} is not acknowledged", task.key.task));
             }
-            let mut tasks = snapshot.tasks.values();
-            if let Some(task) = tasks.find(|t| t.kill.is_some() && t.phase != Phase::Ended) {
-                return Err(format!("task {} is still being killed", task.key.task));
+            if let Some(executor) = snapshot.live_executors().find(|it| it.stop.is_some()) {
+                return Err(format!("executor {executor} is still being stopped"));
             }
         }
         Ok(())

@@ -21,7 +21,7 @@ impl World {
 
     /// Answers a health check made by the agent.
     pub(crate) fn answer_agent(&self, machine: usize, probe: &Probe) -> Outcome {
-        match self.machines[machine].engine.containers.get(&probe.name) {
+        match self.machines[machine].engine.containers.get(probe.name.as_str()) {
             Some(container) if container.answers() => Outcome::Responded(200),
             Some(_) => Outcome::Failed("no answer".to_owned()),
             None => Outcome::NotRun("no such container".to_owned()),

@@ -1,12 +1,12 @@
-//! Simulates the agent's container jobs, with the same steps as `server/agent/service/src/engine.rs`.
+//! Carries out the agent's effects on containers: each is a job that calls the engine until it has an answer to report.
 //!
 //! Jobs end when the agent process ends. The engine still carries out any calls that the jobs have already made.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use agent_core::container::{ContainerSpec, Exit, FoundContainer, Inspection};
-use agent_core::{Command, Launch, LaunchFailure, TaskKey, Watched};
-use model::ContainerId;
+use agent_core::container::{ContainerName, ContainerSpec, Exit, FoundContainer, Inspection, Kind};
+use agent_core::{Command, Launch, LaunchFailure, Spec, Step};
 
 use crate::bug::Bug;
 use crate::event::{AgentEvent, EngineEvent, Event, ProcessId};
@@ -57,47 +57,33 @@ pub(crate) enum EngineReply {
     Silent(&'static str),
 }
 
-/// Steps of a launch.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stage {
-    Pull,
-    Create,
-    Start,
-    Inspect,
-}
-
 /// A job under way.
 #[derive(Debug)]
 pub(crate) enum Job {
-    Launch { launch: Box<Launch>, stage: Stage, is_cancelled: bool },
-    Describe(Watched),
-    Watch(Watched),
-    Stop { task: Option<(TaskKey, ContainerId)>, name: String, grace: Duration },
-    Remove(String),
-    Discard { task: TaskKey, container: ContainerId, name: String },
+    Launch(Step, Arc<Launch>),
+    Describe(ContainerName),
+    Watch(ContainerName),
+    Stop { name: ContainerName, grace: Duration },
+    Remove(ContainerName),
+    Discard(ContainerName),
     Find,
 }
 
 impl Job {
-    pub(crate) fn launch(launch: Box<Launch>) -> Self {
-        Self::Launch { launch, stage: Stage::Pull, is_cancelled: false }
-    }
-
-    /// Returns the next call to make.
     fn call(&self) -> EngineCall {
         match self {
-            Self::Launch { launch, stage, .. } => match stage {
-                Stage::Pull => EngineCall::Pull,
-                Stage::Create => EngineCall::Create(Box::new(launch.spec.clone())),
-                Stage::Start => EngineCall::Start(launch.spec.name.clone()),
-                Stage::Inspect => EngineCall::Inspect(launch.spec.name.clone()),
+            Self::Launch(Step::Prepare | Step::Pull, _) => EngineCall::Pull,
+            Self::Launch(Step::Create, launch) => match &launch.spec {
+                Spec::Docker(spec) => EngineCall::Create(spec.clone()),
+                Spec::Process(_) => unreachable!("the simulated agents run only containers"),
             },
-            Self::Describe(watched) => EngineCall::Inspect(watched.name.clone()),
-            Self::Watch(watched) => EngineCall::Wait(watched.name.clone()),
-            Self::Stop { name, grace, .. } => {
-                EngineCall::Stop { name: name.clone(), grace: *grace }
+            Self::Launch(Step::Start, launch) => EngineCall::Start(launch.name.to_string()),
+            Self::Describe(name) => EngineCall::Inspect(name.to_string()),
+            Self::Watch(name) => EngineCall::Wait(name.to_string()),
+            Self::Stop { name, grace } => {
+                EngineCall::Stop { name: name.to_string(), grace: *grace }
             }
-            Self::Remove(name) | Self::Discard { name, .. } => EngineCall::Remove(name.clone()),
+            Self::Remove(name) | Self::Discard(name) => EngineCall::Remove(name.to_string()),
             Self::Find => EngineCall::List,
         }
     }
@@ -121,7 +107,9 @@ impl World {
         let (boot, incarnation) = (state.boot, state.incarnation);
         let Some(job) = state.agent.as_ref().and_then(|agent| agent.jobs.get(&id)) else { return };
         let mut call = job.call();
-        if self.options.bug == Some(Bug::ContainerRenamed) && matches!(job, Job::Launch { .. }) {
+        if self.options.bug == Some(Bug::ContainerRenamed)
+            && matches!(job, Job::Launch(..) | Job::Describe(_))
+        {
             call.rename(incarnation);
         }
         let delay = match (&call, self.random.below(30)) {
@@ -133,90 +121,54 @@ impl World {
         self.schedule(self.now + delay, Event::Engine { machine, boot, what });
     }
 
-    /// Cancels a launch. Cancelling has no effect once the container is being started.
-    pub(crate) fn cancel_launch(&mut self, machine: usize, container: &ContainerId) {
+    /// Cuts a pull short.
+    pub(crate) fn cancel_launch(&mut self, machine: usize, name: ContainerName) {
         let Some(agent) = &mut self.machines[machine].agent else { return };
-        let found = agent.jobs.iter_mut().find_map(|(id, job)| match job {
-            Job::Launch { launch, stage, is_cancelled } if launch.container == *container => {
-                *is_cancelled = true;
-                (*stage == Stage::Pull).then(|| (*id, launch.task.clone()))
-            }
-            _ => None,
-        });
-        if let Some((id, task)) = found {
-            agent.jobs.remove(&id);
-            let failed = Command::LaunchFailed(task, container.clone(), LaunchFailure::Cancelled);
-            self.enqueue_for_agent(machine, failed);
+        let jobs = agent.jobs.len();
+        agent.jobs.retain(
+            |_, job| !matches!(job, Job::Launch(Step::Pull, launch) if launch.name == name),
+        );
+        if agent.jobs.len() < jobs {
+            self.enqueue_for_agent(machine, Command::LaunchFailed(name, LaunchFailure::Cancelled));
         }
     }
 
     pub(crate) fn engine_answered(&mut self, machine: usize, id: JobId, answer: EngineReply) {
         let Some(agent) = &mut self.machines[machine].agent else { return };
         let Some(job) = agent.jobs.remove(&id) else { return };
-        match job {
-            Job::Launch { launch, stage, is_cancelled } => {
-                self.advance_launch(machine, id, launch, stage, is_cancelled, answer);
+        let failure = match &answer {
+            EngineReply::Failed(reason) => Some(LaunchFailure::Failed(reason.clone())),
+            EngineReply::Silent(reason) => Some(LaunchFailure::NoResponse((*reason).to_owned())),
+            EngineReply::Unknown => Some(LaunchFailure::Failed("no such container".to_owned())),
+            _ => None,
+        };
+        let report = match (job, answer, failure) {
+            (Job::Launch(step, launch), _, None) => Command::StepTaken(launch.name.clone(), step),
+            (Job::Launch(_, launch), _, Some(failure)) => {
+                Command::LaunchFailed(launch.name.clone(), failure)
             }
-            Job::Describe(watched) => match answer {
-                EngineReply::Inspected(inspection) => {
-                    let Watched { task, container, .. } = watched;
-                    self.enqueue_for_agent(
-                        machine,
-                        Command::ContainerLaunched(task, container, inspection),
-                    );
-                }
-                EngineReply::Unknown => {
-                    let Watched { task, container, .. } = watched;
-                    let ended = Command::ContainerEnded(task, container, Exit::Vanished);
-                    self.enqueue_for_agent(machine, ended);
-                }
-                _ => self.try_again(machine, id, Job::Describe(watched)),
-            },
-            Job::Watch(watched) => match answer {
-                EngineReply::Ended(exit) => {
-                    let ended = Command::ContainerEnded(watched.task, watched.container, exit);
-                    self.enqueue_for_agent(machine, ended);
-                }
-                _ => self.try_again(machine, id, Job::Watch(watched)),
-            },
-            // If stopping a task's container fails, the agent's core retries. The core does not retry for a container
-            // that belongs to no task, so in that case this job does the retrying.
-            Job::Stop { task, name, grace } => match (answer, task) {
-                (EngineReply::Failed(reason), Some((task, container))) => {
-                    self.enqueue_for_agent(machine, Command::StopFailed(task, container, reason));
-                }
-                (EngineReply::Silent(reason), Some((task, container))) => {
-                    self.enqueue_for_agent(
-                        machine,
-                        Command::StopFailed(task, container, reason.to_owned()),
-                    );
-                }
-                (EngineReply::Failed(_) | EngineReply::Silent(_), None) => {
-                    self.try_again(machine, id, Job::Stop { task: None, name, grace });
-                }
-                _ => {}
-            },
-            Job::Remove(name) => {
-                if matches!(answer, EngineReply::Failed(_) | EngineReply::Silent(_)) {
-                    self.try_again(machine, id, Job::Remove(name));
-                }
+            (Job::Describe(name), EngineReply::Inspected(found), _) => {
+                Command::ContainerLaunched(name, found)
             }
-            Job::Discard { task, container, name } => {
-                if matches!(answer, EngineReply::Failed(_) | EngineReply::Silent(_)) {
-                    let delayed = Command::DiscardDelayed(task.clone(), container.clone());
-                    self.enqueue_for_agent(machine, delayed);
-                    self.try_again(machine, id, Job::Discard { task, container, name });
-                } else {
-                    self.enqueue_for_agent(machine, Command::ContainerDiscarded(task, container));
-                }
+            (Job::Describe(name), EngineReply::Unknown, _) => {
+                Command::ContainerEnded(name, Exit::Vanished)
             }
-            Job::Find => match answer {
-                EngineReply::Listed(found) => {
-                    self.enqueue_for_agent(machine, Command::ContainersFound(found));
-                }
-                _ => self.try_again(machine, id, Job::Find),
-            },
-        }
+            (Job::Watch(name), EngineReply::Ended(exit), _) => Command::ContainerEnded(name, exit),
+            (Job::Stop { .. } | Job::Remove(_), _, None) => return,
+            (Job::Stop { name, .. }, _, Some(failure)) => {
+                Command::StopFailed(name, format!("{failure:?}"))
+            }
+            (Job::Discard(name), _, None) => Command::ContainerDiscarded(name),
+            (Job::Discard(name), _, Some(_)) => {
+                self.try_again(machine, id, Job::Discard(name.clone()));
+                Command::DiscardDelayed(name)
+            }
+            (Job::Find, EngineReply::Listed(found), _) => {
+                Command::ContainersFound(Kind::Docker, found)
+            }
+            (job, ..) => return self.try_again(machine, id, job),
+        };
+        self.enqueue_for_agent(machine, report);
     }
 
     fn try_again(&mut self, machine: usize, id: JobId, job: Job) {
@@ -225,55 +177,6 @@ impl World {
             agent.jobs.insert(id, job);
             let what = AgentEvent::Retry(id);
             self.schedule(self.now + RETRY_DELAY, Event::Agent { machine, incarnation, what });
-        }
-    }
-
-    fn advance_launch(
-        &mut self,
-        machine: usize,
-        id: JobId,
-        launch: Box<Launch>,
-        stage: Stage,
-        is_cancelled: bool,
-        answer: EngineReply,
-    ) {
-        let (task, container) = (launch.task.clone(), launch.container.clone());
-        let failed = |reason| Command::LaunchFailed(task.clone(), container.clone(), reason);
-        let next = match (stage, answer) {
-            // The container is already running, so the launch must not fail just because the engine does not answer
-            // now.
-            (Stage::Inspect, EngineReply::Failed(_) | EngineReply::Silent(_)) => {
-                return self.try_again(machine, id, Job::Launch { launch, stage, is_cancelled });
-            }
-            (_, EngineReply::Failed(reason)) => {
-                return self.enqueue_for_agent(machine, failed(LaunchFailure::Failed(reason)));
-            }
-            (_, EngineReply::Silent(reason)) => {
-                let reason = LaunchFailure::NoResponse(reason.to_owned());
-                return self.enqueue_for_agent(machine, failed(reason));
-            }
-            (_, EngineReply::Unknown) => {
-                let reason = LaunchFailure::Failed("no such container".to_owned());
-                return self.enqueue_for_agent(machine, failed(reason));
-            }
-            (Stage::Inspect, EngineReply::Inspected(inspection)) => {
-                let launched = Command::ContainerLaunched(task, container, inspection);
-                return self.enqueue_for_agent(machine, launched);
-            }
-            (Stage::Pull, _) => {
-                let ready = Command::ImageReady(task.clone(), container.clone());
-                self.enqueue_for_agent(machine, ready);
-                Stage::Create
-            }
-            (Stage::Create, _) => Stage::Start,
-            (Stage::Start | Stage::Inspect, _) => Stage::Inspect,
-        };
-        if is_cancelled && matches!(next, Stage::Create | Stage::Start) {
-            return self.enqueue_for_agent(machine, failed(LaunchFailure::Cancelled));
-        }
-        if let Some(agent) = &mut self.machines[machine].agent {
-            agent.jobs.insert(id, Job::Launch { launch, stage: next, is_cancelled });
-            self.send_engine_call(machine, id);
         }
     }
 }

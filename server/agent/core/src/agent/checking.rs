@@ -8,15 +8,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use model::{ContainerId, Instant, TaskState};
+use model::{Instant, TaskState};
 use proto::mesos::v1;
 use proto::mesos::v1::task_status::Reason;
 
 use crate::Agent;
 use crate::check::{CheckKind, HealthCount, Outcome, Plan, Probe, Verdict};
 use crate::command::Timer;
+use crate::container::ContainerName;
 use crate::effect::Effect;
-use crate::task::{Phase, StatusChange, Task, TaskKey};
+use crate::task::{StatusChange, Task, TaskKey};
 
 /// The checks of running tasks.
 #[derive(Debug, Default)]
@@ -26,10 +27,16 @@ pub(super) struct Checks {
     probes_started: u64,
 }
 
+impl Checks {
+    pub(super) fn end_all(&mut self) {
+        self.running.clear();
+    }
+}
+
 /// The state of one check for one launch of a task.
 #[derive(Debug, Clone)]
 struct Check {
-    container: ContainerId,
+    container: ContainerName,
     plan: Arc<Plan>,
     started_at: Instant,
     count: HealthCount,
@@ -40,17 +47,12 @@ struct Check {
 }
 
 impl Agent {
-    /// Starts the checks of a running task.
-    pub(super) fn begin_checks(&mut self, now: Instant, key: &TaskKey) -> Vec<Effect> {
-        let Some(task) = self.tasks.get(key).filter(|task| task.phase == Phase::Running) else {
-            return Vec::new();
-        };
-        if task.kill.is_some() {
-            return Vec::new();
-        }
+    /// Starts the checks of the task in a running container.
+    pub(super) fn begin_checks(&mut self, now: Instant, name: &ContainerName) -> Vec<Effect> {
+        let Some(task) = self.own_task(name) else { return Vec::new() };
         let health = task.info.health_check.as_ref().map(|check| Plan::of_health(check));
         let status = task.info.check.as_ref().map(|check| Plan::of_check(check));
-        let (container, last_reported) = (task.container.clone(), last_reported_health(task));
+        let (key, last_reported) = (task.key.clone(), last_reported_health(task));
         let mut effects = Vec::new();
         for (kind, plan) in [(CheckKind::Health, health), (CheckKind::Status, status)] {
             let plan = match plan {
@@ -63,10 +65,10 @@ impl Agent {
                 }
                 None => continue,
             };
-            let timer = Timer::Check(key.clone(), container.clone(), kind);
+            let timer = Timer::Check(name.clone(), kind);
             let at = now + plan.delay;
             effects.push(Effect::ArmTimer { at, timer });
-            let (plan, container) = (Arc::new(plan), container.clone());
+            let (plan, container) = (Arc::new(plan), name.clone());
             let (count, due) = (HealthCount::resumed(last_reported), Some(at));
             let check = Check { container, plan, started_at: now, count, pending_probe: None, due };
             self.checks.running.insert((key.clone(), kind), check);
@@ -78,27 +80,20 @@ impl Agent {
     pub(super) fn check(
         &mut self,
         now: Instant,
-        key: &TaskKey,
-        container: &ContainerId,
+        name: &ContainerName,
         kind: CheckKind,
     ) -> Vec<Effect> {
-        let check_key = (key.clone(), kind);
-        let Some(check) = self.checks.running.get_mut(&check_key) else { return Vec::new() };
-        // Timers cannot be cancelled, so ignore a stale timer, such as one from an earlier launch of the task.
-        if check.container != *container || check.due.is_none_or(|due| now < due) {
-            return Vec::new();
-        }
-        let task = self.tasks.get(key).filter(|task| is_checked(task, container));
-        let Some(name) = task.map(|task| task.container_name.clone()) else {
-            self.checks.running.remove(&check_key);
+        // Timers cannot be cancelled, so this one may be stale.
+        let Some(task) = self.checked_task(name) else { return Vec::new() };
+        let check = self.checks.running.get_mut(&(task.clone(), kind));
+        let Some(check) = check.filter(|check| check.due.is_some_and(|due| due <= now)) else {
             return Vec::new();
         };
         self.checks.probes_started += 1;
         let number = self.checks.probes_started;
         let (action, timeout) = (check.plan.action.clone(), check.plan.timeout);
         (check.pending_probe, check.due) = (Some(number), None);
-        let (task, container) = (key.clone(), container.clone());
-        let probe = Probe { task, container, name, kind, number, action, timeout };
+        let probe = Probe { task, name: name.clone(), kind, number, action, timeout };
         vec![Effect::Probe(Box::new(probe))]
     }
 
@@ -121,11 +116,11 @@ impl Agent {
         (check.pending_probe, check.due) = (None, Some(due));
         let plan = Arc::clone(&check.plan);
         let container = check.container.clone();
-        if self.tasks.get(key).is_none_or(|task| !is_checked(task, &container)) {
+        if self.checked_task(&container).is_none() {
             self.checks.running.remove(&(key.clone(), kind));
             return Vec::new();
         }
-        let timer = Timer::Check(key.clone(), container, kind);
+        let timer = Timer::Check(container, kind);
         let mut effects = vec![Effect::ArmTimer { at: due, timer }];
         effects.extend(match kind {
             CheckKind::Health => self.handle_health_outcome(now, key, outcome),
@@ -160,8 +155,7 @@ impl Agent {
                 let mut effects = self.update_status(now, key, change);
                 if kills {
                     tracing::info!(task.id = %key.task, "killing task {key}: its health check failed too many times in a row");
-                    let grace = self.tasks.get(key).map(|task| self.kill_grace(task));
-                    effects.extend(self.end_task(now, key, grace.unwrap_or_default()));
+                    effects.extend(self.kill(now, key, None));
                 }
                 effects
             }
@@ -202,18 +196,19 @@ impl Agent {
 
     /// Stops the checks of a task that has ended. Returns the task's final health: `Some(false)` if the task was killed
     /// while it was unhealthy, and `None` otherwise.
-    pub(super) fn end_checks(&mut self, key: &TaskKey) -> Option<bool> {
+    pub(super) fn end_checks(&mut self, name: &ContainerName) -> Option<bool> {
+        let key = self.live(name)?.own_task()?;
         for kind in [CheckKind::Health, CheckKind::Status] {
             self.checks.running.remove(&(key.clone(), kind));
         }
-        let task = self.tasks.get(key)?;
-        (task.kill.is_some() && last_reported_health(task) == Some(false)).then_some(false)
+        let is_killed = self.live(name)?.stop.is_some();
+        (is_killed && last_reported_health(self.own_task(name)?) == Some(false)).then_some(false)
     }
-}
 
-/// Whether the task's checks should continue. False if `container` is no longer the task's current container.
-fn is_checked(task: &Task, container: &ContainerId) -> bool {
-    task.container == *container && task.phase == Phase::Running && task.kill.is_none()
+    /// The task in a container, as long as its checks should continue.
+    fn checked_task(&self, name: &ContainerName) -> Option<TaskKey> {
+        self.live(name).filter(|executor| executor.stop.is_none())?.own_task()
+    }
 }
 
 /// A TASK_RUNNING update for reporting a check result.

@@ -5,42 +5,37 @@
 
 use std::time::Duration;
 
-use model::{ContainerId, Instant};
+use model::Instant;
 
 use crate::Agent;
 use crate::command::Timer;
+use crate::container::ContainerName;
 use crate::effect::Effect;
 use crate::record::Entry;
-use crate::task::{Phase, TaskKey};
+use crate::task::TaskKey;
 
 impl Agent {
-    /// Arms the timer for a running task's time limit, if it has one.
-    pub(super) fn arm_deadline(&self, now: Instant, key: &TaskKey) -> Option<Effect> {
-        let task = self.tasks.get(key).filter(|task| task.kill.is_none())?;
+    /// Arms the timer for the time limit of the task in a running container, if it has one.
+    pub(super) fn arm_deadline(&self, now: Instant, name: &ContainerName) -> Option<Effect> {
+        let task = self.own_task(name)?;
         let limit = task.max_completion_time()?;
         let elapsed = task.started_at().map_or(Duration::ZERO, |at| self.elapsed_since(at));
-        let timer = Timer::Deadline(key.clone(), task.container.clone());
+        let timer = Timer::Deadline(name.clone());
         Some(Effect::ArmTimer { at: now + limit.saturating_sub(elapsed), timer })
     }
 
     /// Kills a task that has reached its time limit, unless it is already being killed.
-    pub(super) fn deadline_passed(
-        &mut self,
-        now: Instant,
-        key: &TaskKey,
-        container: &ContainerId,
-    ) -> Vec<Effect> {
-        match self.current_task_mut(key, container) {
-            Some(task) if task.phase == Phase::Running && task.kill.is_none() => {
-                task.is_timed_out = true;
-            }
-            Some(_) | None => return Vec::new(),
-        }
+    pub(super) fn deadline_passed(&mut self, now: Instant, name: &ContainerName) -> Vec<Effect> {
+        let Some(executor) = self.live_mut(name).filter(|it| it.stop.is_none()) else {
+            return Vec::new();
+        };
+        let Some(key) = executor.own_task() else { return Vec::new() };
+        executor.is_timed_out = true;
         tracing::info!(task.id = %key.task, "killing task {key}: it has reached its maximum completion time");
-        let (framework, task) = (key.framework.clone(), key.task.clone());
+        let TaskKey { framework, task } = key;
         let mut effects = vec![Self::journal(Entry::OutOfTime { framework, task })];
         // Compat: as in Mesos, there is no grace period.
-        effects.extend(self.end_task(now, key, Duration::ZERO));
+        effects.extend(self.stop_own_task(now, name, Duration::ZERO));
         effects
     }
 

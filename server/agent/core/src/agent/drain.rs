@@ -16,9 +16,9 @@ impl Agent {
     /// applies to tasks that are already being killed.
     pub(super) fn update_drain(&mut self, now: Instant, update: UpdateDrain) -> Vec<Effect> {
         self.drain = update;
-        let kills: Vec<_> =
-            self.tasks.iter().filter_map(|(key, task)| Some((key.clone(), task.kill?))).collect();
-        kills.into_iter().flat_map(|(key, grace)| self.end_task(now, &key, grace)).collect()
+        let stops: Vec<_> =
+            self.executors.values().filter_map(|it| Some((it.name.clone(), it.stop?))).collect();
+        stops.into_iter().flat_map(|(name, grace)| self.stop_own_task(now, &name, grace)).collect()
     }
 
     pub(super) fn limit_grace(&self, grace: Duration) -> Duration {

@@ -1,380 +1,227 @@
-//! Launches tasks, from the master's launch request to a running container.
+//! Takes a launch through its steps, from an accepted executor to a running container.
+//!
+//! Each launch has at most one step under way. A stop takes effect between two steps; only fetching and pulling, which
+//! leave nothing in the engine, are cut short.
 
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use bytes::Bytes;
-use model::{AgentId, ContainerId, FrameworkId, Instant, TaskId, TaskState};
-use proto::link::RunTask;
+use model::{Instant, TaskState};
 use proto::mesos::v1::TaskInfo;
 use proto::mesos::v1::task_status::Reason;
 
 use crate::Agent;
-use crate::check;
 use crate::command::LaunchFailure;
-use crate::container::{Inspection, Kind};
-use crate::docker_task::{self, LaunchContext, Unrunnable};
-use crate::effect::{Effect, Launch, Watched};
-use crate::fetch::FetchItem;
-use crate::process_task;
-use crate::record::{Entry, Proto};
-use crate::secrets::{self, SecretFile};
-use crate::task::{Phase, StatusChange, Task, TaskKey};
-use crate::update_stream::UpdateStream;
+use crate::container::{ContainerName, Inspection, Kind};
+use crate::docker_task::Unrunnable;
+use crate::effect::Effect;
+use crate::executor::Phase;
+use crate::launch::{Context, Launch, Step};
+use crate::task::StatusChange;
 
-impl Agent {
-    pub(super) fn run_task(&mut self, now: Instant, request: RunTask) -> Vec<Effect> {
-        let Some(agent) = self.id.clone() else {
-            return Vec::new(); // Only a registered agent receives launch requests.
-        };
-        let framework =
-            request.framework.id.as_ref().map(|id| id.value.as_str()).unwrap_or_default();
-        let (framework, task) =
-            match (FrameworkId::parse(framework), TaskId::parse(&request.task.task_id.value)) {
-                (Ok(framework), Ok(task)) => (framework, task),
-                (Err(invalid), _) | (_, Err(invalid)) => {
-                    let change = StatusChange::from_agent(
-                        TaskState::Error,
-                        Reason::TaskInvalid,
-                        format!("Invalid id: {invalid}"),
-                    );
-                    return self.update_about(framework, &request.task.task_id.value, change);
-                }
-            };
-        let key = TaskKey { framework, task };
-        if let Some(known) = self.tasks.get(&key)
-            && (!known.is_complete() || known.launch_id == request.launch_id)
-        {
-            return self.repeat_status(now, &key);
-        }
-        if self.shutdown_reason.is_some() {
-            let change = StatusChange::from_agent(
-                TaskState::Dropped,
-                Reason::AgentRestarted,
-                "The agent is shutting down",
-            );
-            return self.update_unknown_task(&key, change);
-        }
-        if self.is_disk_full {
-            // Compat: report TASK_FAILED rather than TASK_DROPPED, because Marathon would relaunch a dropped task
-            // without any back-off.
-            let text = format!(
-                "Failed to launch container: the disk of agent {agent} is full (work directory {}); free some space to launch tasks here again",
-                self.settings.work_dir
-            );
-            let change =
-                StatusChange::from_agent(TaskState::Failed, Reason::ContainerLaunchFailed, text);
-            return self.update_unknown_task(&key, change);
-        }
-        self.accept_task(now, &agent, key, request)
+/// How many containers of one kind are created and started at the same time. The engine only handles a few at a time
+/// anyway, and more commands would only compete for CPU.
+const MAX_CONCURRENT_STARTS: usize = 16;
+
+/// Maximum number of times to pull an image. A pull is repeated if the image is removed before the container is
+/// created, by a user or by another agent that shares the engine.
+const MAX_PULLS: u32 = 3;
+
+/// The launches under way. They hold the values of secrets, so they are neither journalled nor published.
+#[derive(Debug, Default)]
+pub(super) struct Launches {
+    all: BTreeMap<ContainerName, Launching>,
+    turns: BTreeMap<Kind, Turns>,
+}
+
+#[derive(Debug)]
+struct Launching {
+    launch: Arc<Launch>,
+    /// The step under way; `None` while the launch waits for its turn to create the container.
+    step: Option<Step>,
+    pulls: u32,
+}
+
+/// Whose turn it is to create and start a container.
+#[derive(Debug, Default)]
+struct Turns {
+    /// May still name launches that have been cancelled.
+    waiting: VecDeque<ContainerName>,
+    starting: BTreeSet<ContainerName>,
+}
+
+impl Launches {
+    fn take_step(&mut self, name: &ContainerName, step: Step) -> Option<Effect> {
+        let launching = self.all.get_mut(name)?;
+        launching.step = Some(step);
+        launching.pulls += u32::from(step == Step::Pull);
+        Some(Effect::Launch(step, Arc::clone(&launching.launch)))
     }
 
-    fn accept_task(
+    fn end_turn(&mut self, name: &ContainerName) {
+        self.turns.entry(name.kind()).or_default().starting.remove(name);
+    }
+
+    pub(super) fn finish(&mut self, name: &ContainerName) {
+        self.all.remove(name);
+        self.end_turn(name);
+    }
+
+    /// Gives the next turn to a waiting launch, if one is free.
+    fn next_turn(&mut self) -> Option<ContainerName> {
+        self.turns.values_mut().find_map(|turns| {
+            while turns.starting.len() < MAX_CONCURRENT_STARTS {
+                let name = turns.waiting.pop_front()?;
+                if self.all.contains_key(&name) {
+                    turns.starting.insert(name.clone());
+                    return Some(name);
+                }
+            }
+            None
+        })
+    }
+}
+
+impl Agent {
+    /// Launches an executor's container from scratch. `program` includes the values of its secrets.
+    pub(super) fn begin_launch(
         &mut self,
         now: Instant,
-        agent: &AgentId,
-        key: TaskKey,
-        request: RunTask,
+        name: &ContainerName,
+        program: TaskInfo,
     ) -> Vec<Effect> {
+        let (Some(executor), Some(agent)) = (self.live(name), &self.id) else { return Vec::new() };
+        let framework = self.frameworks.get(&executor.framework).map(Arc::as_ref);
+        match Launch::of(program, Context { executor, agent, settings: &self.settings, framework })
+        {
+            Ok(launch) => {
+                let launching = Launching { launch: Arc::new(launch), step: None, pulls: 0 };
+                self.launches.all.insert(name.clone(), launching);
+                Vec::from_iter(self.launches.take_step(name, Step::Prepare))
+            }
+            Err(refusal) => self.end_executor(now, name, refused(&refusal)),
+        }
+    }
+
+    pub(super) fn step_taken(
+        &mut self,
+        now: Instant,
+        name: &ContainerName,
+        step: Step,
+    ) -> Vec<Effect> {
+        let launching = self.launches.all.get(name).filter(|it| it.step == Some(step));
+        let (Some(launching), Some(executor)) = (launching, self.live(name)) else {
+            return Vec::new();
+        };
+        match step {
+            Step::Start => {
+                self.launches.finish(name);
+                match name.kind() {
+                    Kind::Docker => vec![Effect::Describe(name.clone())],
+                    Kind::Process => self.container_launched(now, name, Inspection::default()),
+                }
+            }
+            _ if executor.stop.is_some() => self.launch_failed(now, name, LaunchFailure::Cancelled),
+            Step::Prepare if launching.launch.pulls() => {
+                Vec::from_iter(self.launches.take_step(name, Step::Pull))
+            }
+            Step::Prepare | Step::Pull => self.wait_for_turn(now, name),
+            Step::Create => Vec::from_iter(self.launches.take_step(name, Step::Start)),
+        }
+    }
+
+    fn wait_for_turn(&mut self, now: Instant, name: &ContainerName) -> Vec<Effect> {
+        if let Some(launching) = self.launches.all.get_mut(name) {
+            launching.step = None;
+        }
+        self.launches.turns.entry(name.kind()).or_default().waiting.push_back(name.clone());
+        let Some(executor) = self.live_mut(name).filter(|it| it.phase == Phase::Pulling) else {
+            return Vec::new();
+        };
+        executor.enter(Phase::Starting);
+        self.update_own_task(now, name, StatusChange::from_executor(TaskState::Starting))
+    }
+
+    pub(super) fn create_waiting_containers(&mut self) -> Vec<Effect> {
         let mut effects = Vec::new();
-        // Compat: accept the task even if its framework was shut down earlier. A newly elected master does not know
-        // about the shutdown, so it may let that framework launch tasks again.
-        let was_shut_down = self.ended_frameworks.contains(&key.framework);
-        self.ended_frameworks.retain(|ended| *ended != key.framework);
-        let is_known =
-            self.frameworks.get(&key.framework).is_some_and(|known| **known == request.framework);
-        if was_shut_down || !is_known {
-            effects.push(Self::journal(Entry::framework(&request.framework)));
-            self.frameworks.insert(key.framework.clone(), Arc::new(request.framework));
-        }
-        if let Some(ended) = self.completed.get_mut(&key.framework) {
-            ended.retain(|task| *task != key.task);
-        }
-        let container = ContainerId::generate(format_args!("{}", self.uuids.next_text()));
-        let stored_info = request.task.without_secret_values();
-        effects.push(Self::journal(Entry::Taken {
-            framework: key.framework.clone(),
-            launch_id: request.launch_id.clone(),
-            info: Proto::of(&stored_info),
-            container: container.clone(),
-        }));
-        let task =
-            self.new_task(agent, key.clone(), request.launch_id, Arc::new(stored_info), container);
-        let launch = self.launch_effect(&task, request.task);
-        self.tasks.insert(key.clone(), Arc::new(task));
-        match launch {
-            Ok(launch) => effects.push(launch),
-            Err(refusal) => effects.extend(self.update_status(now, &key, refused(&refusal))),
+        while let Some(name) = self.launches.next_turn() {
+            if let Some(executor) = self.live_mut(&name) {
+                executor.container_may_exist = true;
+            }
+            effects.extend(self.launches.take_step(&name, Step::Create));
         }
         effects
     }
 
-    pub(super) fn new_task(
-        &self,
-        agent: &AgentId,
-        key: TaskKey,
-        launch_id: String,
-        info: Arc<TaskInfo>,
-        container: ContainerId,
-    ) -> Task {
-        let kind = if process_task::is_command(&info) { Kind::Process } else { Kind::Docker };
-        let container_name = format!("{}{agent}.{container}", kind.prefix());
-        let sandbox = format!(
-            "{}/slaves/{agent}/frameworks/{}/executors/{}/runs/{container}",
-            self.settings.work_dir, key.framework, key.task
-        );
-        Task {
-            key,
-            launch_id,
-            info,
-            container,
-            container_name,
-            sandbox,
-            phase: Phase::Pulling,
-            state: TaskState::Staging,
-            statuses: Vec::new(),
-            updates: UpdateStream::default(),
-            kill: None,
-            is_timed_out: false,
-            is_recovering: false,
-            is_from_earlier_boot: false,
-            container_may_exist: false,
-            launch_failure: None,
+    /// Cancels a launch as far as its step allows. The rest follows when that step is answered.
+    pub(super) fn cancel_launch(&mut self, now: Instant, name: &ContainerName) -> Vec<Effect> {
+        let mut effects = vec![Effect::CancelLaunch(name.clone())];
+        if self.launches.all.get(name).is_some_and(|launching| launching.step.is_none()) {
+            effects.extend(self.launch_failed(now, name, LaunchFailure::Cancelled));
         }
-    }
-
-    /// Returns the effect that launches a task's container from scratch. `info` includes the values of the task's
-    /// secrets; `task.info` does not.
-    pub(super) fn launch_effect(
-        &self,
-        task: &Task,
-        mut info: TaskInfo,
-    ) -> Result<Effect, Unrunnable> {
-        check::validate(&task.info).map_err(Unrunnable::Unsupported)?;
-        let folder =
-            format!("{}/{}/{}", self.settings.work_dir, secrets::FOLDER, task.container_name);
-        let secret_files = secrets::take_files(&mut info, &folder)?;
-        if task.kind() == Kind::Process {
-            return self.process_launch_effect(task, &info, secret_files);
-        }
-        if !self.settings.runs_docker {
-            let text = "the task has a DOCKER container, and this agent was started without the docker \
-                        containerizer (--containerizers)";
-            return Err(Unrunnable::Unsupported(text.to_owned()));
-        }
-        let labels = [
-            ("ekiden.cluster", self.settings.cluster.as_str()),
-            ("ekiden.agent-dir", self.settings.directory_id.as_str()),
-            ("ekiden.agent", self.id.as_ref().map(AgentId::as_str).unwrap_or_default()),
-            ("ekiden.framework", task.key.framework.as_str()),
-            ("ekiden.task", task.key.task.as_str()),
-        ];
-        let context = LaunchContext {
-            container_name: &task.container_name,
-            address: &self.settings.ip,
-            sandbox: &task.sandbox,
-            sandbox_mount: &self.settings.sandbox_mount,
-            labels: &labels,
-            limits_cpu: self.settings.limits_cpu,
-            dns: &self.settings.container_dns,
-        };
-        let spec = docker_task::container_spec(&info, context)?;
-        Ok(Effect::Launch(Box::new(Launch {
-            task: task.key.clone(),
-            container: task.container.clone(),
-            fetch: fetch_items(task)?,
-            secret_files,
-            spec,
-        })))
-    }
-
-    /// Returns the launch effect for a task that has no container image.
-    fn process_launch_effect(
-        &self,
-        task: &Task,
-        info: &TaskInfo,
-        secret_files: Vec<SecretFile>,
-    ) -> Result<Effect, Unrunnable> {
-        if !self.settings.runs_processes {
-            let text = "the task is a command without a container, and this agent was started without the mesos \
-                        containerizer (--containerizers)";
-            return Err(Unrunnable::Unsupported(text.to_owned()));
-        }
-        let context = process_task::LaunchContext {
-            name: &task.container_name,
-            key: &task.key,
-            agent: self.id.as_ref().map(AgentId::as_str).unwrap_or_default(),
-            sandbox: &task.sandbox,
-            settings: &self.settings,
-            framework: self.frameworks.get(&task.key.framework).map(Arc::as_ref),
-        };
-        let spec = process_task::process_spec(info, context)?;
-        Ok(Effect::LaunchProcess(Box::new(Launch {
-            task: task.key.clone(),
-            container: task.container.clone(),
-            fetch: fetch_items(task)?,
-            secret_files,
-            spec,
-        })))
-    }
-
-    /// Handles a launch request for an already known task by reporting the task's current state.
-    fn repeat_status(&mut self, now: Instant, key: &TaskKey) -> Vec<Effect> {
-        let Some(task) = self.tasks.get(key) else {
-            return Vec::new();
-        };
-        if !task.updates.is_empty() {
-            return self.send_head(now, key);
-        }
-        let (state, is_complete) = (task.state, task.is_complete());
-        if state == TaskState::Staging {
-            return Vec::new(); // The master already knows this state.
-        }
-        let change =
-            StatusChange::from_executor(state).with_message("The agent already has this task");
-        if is_complete {
-            self.update_unknown_task(key, change)
-        } else {
-            self.update_status(now, key, change)
-        }
+        effects
     }
 
     /// Reports the progress of fetching files or pulling the image, unless the previous update is still unacknowledged.
     ///
     /// Compat: Mesos reports nothing between accepting a task and starting its container.
-    pub(super) fn image_progress(
+    pub(super) fn launch_progress(
         &mut self,
         now: Instant,
-        key: &TaskKey,
-        container: &ContainerId,
+        name: &ContainerName,
         text: String,
     ) -> Vec<Effect> {
-        match self.current_task_mut(key, container) {
-            Some(task)
-                if task.phase == Phase::Pulling
-                    && task.kill.is_none()
-                    && !task.is_recovering
-                    && task.updates.is_empty() =>
-            {
-                self.update_status(
-                    now,
-                    key,
-                    StatusChange::from_executor(TaskState::Staging).with_message(text),
-                )
-            }
-            Some(_) | None => Vec::new(),
-        }
-    }
-
-    pub(super) fn image_ready(
-        &mut self,
-        now: Instant,
-        key: &TaskKey,
-        container: &ContainerId,
-    ) -> Vec<Effect> {
-        match self.current_task_mut(key, container) {
-            Some(task) if task.phase == Phase::Pulling => {
-                task.phase = Phase::Starting;
-                // From now on the container may exist in the engine, even if the launch is being cancelled.
-                task.container_may_exist = true;
-                match task.kill {
-                    None => self.update_status(
-                        now,
-                        key,
-                        StatusChange::from_executor(TaskState::Starting),
-                    ),
-                    Some(_) => Vec::new(),
-                }
-            }
-            Some(_) | None => Vec::new(),
-        }
-    }
-
-    pub(super) fn container_launched(
-        &mut self,
-        now: Instant,
-        key: &TaskKey,
-        container: &ContainerId,
-        inspection: Inspection,
-    ) -> Vec<Effect> {
-        let Some(task) = self.current_task_mut(key, container) else {
-            return Vec::new();
-        };
-        if task.phase == Phase::Ended {
+        let is_pulling =
+            self.live(name).is_some_and(|it| it.phase == Phase::Pulling && it.stop.is_none());
+        if !is_pulling || self.own_task(name).is_none_or(|task| !task.updates.is_empty()) {
             return Vec::new();
         }
-        task.phase = Phase::Running;
-        task.is_recovering = false;
-        let mut effects = vec![Effect::Watch(watched(task))];
-        if task.kill.is_some() {
-            effects.extend(self.stop_running(now, key));
-        } else {
-            let json = secrets::redact_inspection(&task.info, inspection.json)
-                .filter(|json| !json.is_empty());
-            let change = StatusChange {
-                data: json.map(Bytes::from),
-                addresses: inspection.addresses,
-                ..StatusChange::from_executor(TaskState::Running)
-            };
-            effects.extend(self.update_status(now, key, change));
-            effects.extend(self.begin_checks(now, key));
-            effects.extend(self.arm_deadline(now, key));
-        }
-        effects
+        self.update_own_task(
+            now,
+            name,
+            StatusChange::from_executor(TaskState::Staging).with_message(text),
+        )
     }
 
     pub(super) fn launch_failed(
         &mut self,
         now: Instant,
-        key: &TaskKey,
-        container: &ContainerId,
+        name: &ContainerName,
         failure: LaunchFailure,
     ) -> Vec<Effect> {
-        let Some(task) = self.current_task_mut(key, container) else {
+        let Some(is_stopped) = self.live(name).map(|it| it.stop.is_some()) else {
             return Vec::new();
         };
-        if task.phase == Phase::Ended {
-            return Vec::new();
+        let may_pull = |it: &Launching| it.launch.pulls() && it.pulls < MAX_PULLS && !is_stopped;
+        if matches!(failure, LaunchFailure::ImageGone(_))
+            && self.launches.all.get(name).is_some_and(may_pull)
+        {
+            self.launches.end_turn(name);
+            return Vec::from_iter(self.launches.take_step(name, Step::Pull));
         }
-        let (container_may_exist, name, is_killed) =
-            (task.container_may_exist, task.container_name.clone(), task.kill.is_some());
-        if container_may_exist && !matches!(failure, LaunchFailure::NoResponse(_)) {
+        self.launches.finish(name);
+        let (message, is_answered) = match failure {
+            LaunchFailure::Cancelled => (None, true),
+            LaunchFailure::Failed(message) | LaunchFailure::ImageGone(message) => {
+                (Some(message), true)
+            }
+            LaunchFailure::NoResponse(message) => (Some(message), false),
+        };
+        let Some(executor) = self.live_mut(name) else { return Vec::new() };
+        let container_may_exist = executor.container_may_exist;
+        if container_may_exist && is_answered {
             // A slow engine could still act on a start request, even one sent before the agent restarted. Remove the
             // container before reporting that the task has ended, so that the container cannot start after that report.
-            task.is_recovering = false;
-            task.launch_failure = match failure {
-                LaunchFailure::Failed(message) => Some(message),
-                LaunchFailure::Cancelled | LaunchFailure::NoResponse(_) => None,
-            };
-            let (task, container) = (key.clone(), container.clone());
-            return vec![Effect::Discard { task, container, name }];
+            (executor.is_recovering, executor.launch_failure) = (false, message);
+            return vec![Effect::Discard(name.clone())];
         }
-        let change = match failure {
-            LaunchFailure::Cancelled => StatusChange::from_agent(
-                TaskState::Killed,
-                Reason::TaskKilledDuringLaunch,
-                "Killed before delivery to the executor",
-            ),
-            LaunchFailure::Failed(message) | LaunchFailure::NoResponse(message) => {
-                let (state, reason) = if is_killed {
-                    (TaskState::Killed, Reason::TaskKilledDuringLaunch)
-                } else {
-                    (TaskState::Failed, Reason::ContainerLaunchFailed)
-                };
-                StatusChange::from_agent(
-                    state,
-                    reason,
-                    format!("Failed to launch container: {message}"),
-                )
-            }
-        };
-        let mut effects = self.update_status(now, key, change);
+        let mut effects = self.end_executor(now, name, not_launched(message, is_stopped));
         if container_may_exist {
             // The engine has not answered, so it may still start the container. We reported the failure above without
             // waiting, because the engine may stay unresponsive for a long time. Remove the container as soon as the
             // engine responds, so that a delayed start request fails. If the agent restarts before the removal, the
-            // reason in the journalled status update tells the agent that the launch failed. The agent then requests
-            // the removal again.
-            effects.push(Effect::Remove(name));
+            // journal tells it that the launch failed, and it requests the removal again.
+            effects.push(Effect::Remove(name.clone()));
         }
         effects.extend(self.exit_if_empty());
         effects
@@ -383,55 +230,46 @@ impl Agent {
     /// Called when the engine is taking too long to remove the container of a launch that did not succeed. A failed
     /// launch is reported now, without waiting for the removal, so that the framework can relaunch the task elsewhere.
     /// A cancelled launch is still reported only after the removal.
-    pub(super) fn discard_delayed(
-        &mut self,
-        now: Instant,
-        key: &TaskKey,
-        container: &ContainerId,
-    ) -> Vec<Effect> {
-        match self.current_task_mut(key, container).and_then(|task| task.launch_failure.take()) {
-            Some(message) => {
-                self.launch_failed(now, key, container, LaunchFailure::NoResponse(message))
-            }
+    pub(super) fn discard_delayed(&mut self, now: Instant, name: &ContainerName) -> Vec<Effect> {
+        match self.live_mut(name).and_then(|executor| executor.launch_failure.take()) {
+            Some(message) => self.launch_failed(now, name, LaunchFailure::NoResponse(message)),
             None => Vec::new(),
         }
     }
 
-    /// Sends the terminal status update for a failed or cancelled launch. Called once the task's container has been
-    /// removed, so the container can no longer start.
+    /// Reports a failed or cancelled launch. Called once its container has been removed, and so can no longer start.
     pub(super) fn container_discarded(
         &mut self,
         now: Instant,
-        key: &TaskKey,
-        container: &ContainerId,
+        name: &ContainerName,
     ) -> Vec<Effect> {
-        let Some(task) = self.current_task_mut(key, container) else {
-            return Vec::new();
-        };
-        task.container_may_exist = false;
-        let failure =
-            task.launch_failure.take().map_or(LaunchFailure::Cancelled, LaunchFailure::Failed);
-        self.launch_failed(now, key, container, failure)
+        let Some(executor) = self.live_mut(name) else { return Vec::new() };
+        executor.container_may_exist = false;
+        let failure = executor.launch_failure.take();
+        self.launch_failed(
+            now,
+            name,
+            failure.map_or(LaunchFailure::Cancelled, LaunchFailure::Failed),
+        )
     }
 }
 
-/// The files to fetch into the sandbox before the task starts.
-fn fetch_items(task: &Task) -> Result<Vec<FetchItem>, Unrunnable> {
-    let items = FetchItem::all_of(task.info.command.as_ref());
-    items.map_err(|invalid| Unrunnable::Unsupported(invalid.to_string()))
-}
-
-pub(super) fn watched(task: &Task) -> Watched {
-    Watched {
-        task: task.key.clone(),
-        container: task.container.clone(),
-        name: task.container_name.clone(),
-        sandbox: task.sandbox.clone(),
-    }
+/// The status update for a launch that has failed with `message`, or else was cancelled.
+fn not_launched(message: Option<String>, is_stopped: bool) -> StatusChange {
+    let (state, reason) = if is_stopped || message.is_none() {
+        (TaskState::Killed, Reason::TaskKilledDuringLaunch)
+    } else {
+        (TaskState::Failed, Reason::ContainerLaunchFailed)
+    };
+    let message = match message {
+        Some(message) => format!("Failed to launch container: {message}"),
+        None => "Killed before delivery to the executor".to_owned(),
+    };
+    StatusChange::from_agent(state, reason, message)
 }
 
 /// The status update for a task that this agent cannot run.
-pub(super) fn refused(refusal: &Unrunnable) -> StatusChange {
+fn refused(refusal: &Unrunnable) -> StatusChange {
     match refusal {
         Unrunnable::Unsupported(_) => {
             StatusChange::from_agent(TaskState::Error, Reason::TaskInvalid, refusal.to_string())

@@ -247,13 +247,8 @@ impl Agent {
     }
 
     fn frameworks_of_held_tasks(&self) -> Vec<v1::FrameworkInfo> {
-        self.frameworks
-            .iter()
-            .filter(|(id, _)| {
-                self.tasks.values().any(|task| task.key.framework == **id && !task.is_complete())
-            })
-            .map(|(_, info)| v1::FrameworkInfo::clone(info))
-            .collect()
+        let busy = self.busy_frameworks().into_iter().filter_map(|id| self.frameworks.get(id));
+        busy.map(|info| v1::FrameworkInfo::clone(info)).collect()
     }
 
     fn admission_arrived(

@@ -11,9 +11,10 @@ use proto::mesos::v1;
 use super::{Agent, Link};
 use crate::container::Kind;
 use crate::effect::Effect;
+use crate::executor::Executor;
 use crate::record::{Entry, Proto, Record, UnreadableRecord};
 use crate::settings::Settings;
-use crate::task::{Phase, Task, TaskKey};
+use crate::task::{Task, TaskKey};
 use crate::uuids::Uuids;
 
 /// A restarted agent's progress in recovering the state of its containers.
@@ -49,15 +50,18 @@ impl Agent {
             epoch: Epoch::default(),
             master: None,
             frameworks: OrdMap::new(),
+            executors: OrdMap::new(),
             tasks: OrdMap::new(),
             completed: BTreeMap::new(),
             ended_frameworks: Vec::new(),
             checks: Default::default(),
+            launches: Default::default(),
             removals: BTreeSet::new(),
             shutdown_reason: None,
             drain: proto::link::UpdateDrain::default(),
             is_disk_full: false,
             ended: BTreeMap::new(),
+            ended_executors: 0,
             launch_failures: 0,
             status_updates: 0,
             wall: Timestamp::default(),
@@ -68,16 +72,9 @@ impl Agent {
         if let Some(boot) = agent.settings.description.boot_id.clone() {
             agent.replay_booted(boot);
         }
-        let live: Vec<TaskKey> = agent
-            .tasks
-            .iter()
-            .filter(|(_, task)| task.phase != Phase::Ended)
-            .map(|(key, _)| key.clone())
-            .collect();
-        for key in live {
-            if let Some(task) = agent.task_mut(&key) {
-                task.is_recovering = true;
-                task.container_may_exist = true;
+        for name in agent.live_names(|_| true) {
+            if let Some(executor) = agent.executor_mut(&name) {
+                (executor.is_recovering, executor.container_may_exist) = (true, true);
             }
         }
         Ok(agent)
@@ -86,12 +83,12 @@ impl Agent {
     /// The effects to carry out once after [`Agent::recover`].
     #[must_use]
     pub fn start(&self) -> Vec<Effect> {
-        vec![Effect::FindProcesses, Effect::FindContainers]
+        [Kind::Process, Kind::Docker].map(Effect::FindContainers).into()
     }
 
     /// Whether the agent knows the state of every container left from before its restart.
     pub(super) fn is_recovered(&self) -> bool {
-        !self.tasks.values().any(|task| task.is_recovering)
+        !self.executors.values().any(|executor| executor.is_recovering)
     }
 
     /// The agent's id, if it has ever registered.
@@ -120,17 +117,14 @@ impl Agent {
             entries.push(Entry::Follows { epoch: self.epoch });
         }
         entries.extend(self.frameworks.values().map(|info| Entry::framework(info)));
-        let from_earlier_boots = self.tasks.values().filter(|task| task.is_from_earlier_boot);
-        entries.extend(from_earlier_boots.flat_map(|task| checkpoint_of(task)));
+        let from_earlier_boots = self.executors.values().filter(|it| it.is_from_earlier_boot);
+        entries.extend(from_earlier_boots.flat_map(|executor| self.checkpoint_of(executor)));
         entries.extend(self.boot_record().map(|Record::V1(booted)| booted));
-        let ended = self.completed.iter().flat_map(|(framework, tasks)| {
-            tasks.iter().map(|task| TaskKey { framework: framework.clone(), task: task.clone() })
-        });
-        let ended = ended.filter_map(|key| self.tasks.get(&key));
-        let live = self.tasks.values().filter(|task| !task.is_complete());
-        for task in ended.chain(live).filter(|task| !task.is_from_earlier_boot) {
-            entries.extend(checkpoint_of(task));
-        }
+        let completed =
+            self.completed.values().flatten().filter_map(|name| self.executors.get(name));
+        let others =
+            self.executors.values().filter(|it| !it.is_complete() && !it.is_from_earlier_boot);
+        entries.extend(completed.chain(others).flat_map(|executor| self.checkpoint_of(executor)));
         entries.extend(
             self.ended_frameworks
                 .iter()
@@ -139,10 +133,32 @@ impl Agent {
         entries.into_iter().map(Record::V1).collect()
     }
 
+    /// The journal entries that rebuild one executor with its tasks.
+    fn checkpoint_of(&self, executor: &Executor) -> Vec<Entry> {
+        let mut entries = Vec::new();
+        for task in executor.task_keys().filter_map(|key| self.tasks.get(&key)) {
+            let TaskKey { framework, task: id } = task.key.clone();
+            entries.push(Entry::Taken {
+                framework: framework.clone(),
+                launch_id: task.launch_id.clone(),
+                info: Proto::of(&*task.info),
+                container: executor.container.clone(),
+            });
+            entries.extend(updates_of(task));
+            entries
+                .extend(executor.is_timed_out.then_some(Entry::OutOfTime { framework, task: id }));
+            entries.extend(executor.stop.map(|grace| Entry::kill_ordered(&task.key, grace)));
+        }
+        entries
+    }
+
     pub(super) fn reset_state(&mut self) {
         self.id = None;
         self.frameworks.clear();
+        self.executors.clear();
         self.tasks.clear();
+        self.launches = Default::default();
+        self.checks.end_all();
         self.completed.clear();
         self.ended_frameworks.clear();
     }
@@ -169,19 +185,19 @@ impl Agent {
             }
             Entry::Updated { framework, task, status } => {
                 let status: v1::TaskStatus = status.read()?;
-                self.replay_updated(&TaskKey { framework, task }, status);
+                self.record_update(&TaskKey { framework, task }, status);
             }
             Entry::Acknowledged { framework, task, uuid } => {
                 self.replay_acknowledged(framework, task, &uuid)
             }
             Entry::KillOrdered { framework, task, grace_ms } => {
-                if let Some(task) = self.task_mut(&TaskKey { framework, task }) {
-                    task.kill = Some(Duration::from_millis(grace_ms));
+                if let Some(executor) = self.executor_of(&TaskKey { framework, task }) {
+                    executor.stop = Some(Duration::from_millis(grace_ms));
                 }
             }
             Entry::OutOfTime { framework, task } => {
-                if let Some(task) = self.task_mut(&TaskKey { framework, task }) {
-                    task.is_timed_out = true;
+                if let Some(executor) = self.executor_of(&TaskKey { framework, task }) {
+                    executor.is_timed_out = true;
                 }
             }
             Entry::FrameworkEnded { framework } => self.forget_updates(&framework),
@@ -191,19 +207,12 @@ impl Agent {
         Ok(())
     }
 
-    /// Replays a status update. If the task's framework has been shut down, the update needs no acknowledgement.
-    fn replay_updated(&mut self, key: &TaskKey, status: v1::TaskStatus) {
-        let is_shut_down = self.ended_frameworks.contains(&key.framework);
-        let Some(task) = self.task_mut(key) else { return };
-        task.record(&status);
-        if !is_shut_down {
-            task.updates.push(status);
-        } else if task.is_complete() {
-            self.complete(key);
-        }
+    fn executor_of(&mut self, key: &TaskKey) -> Option<&mut Executor> {
+        let name = self.tasks.get(key)?.executor.clone();
+        self.executor_mut(&name)
     }
 
-    /// Replays a change of the boot ID by marking all live tasks as belonging to an earlier boot. These tasks must not
+    /// Replays a change of the boot ID by marking all live executors as belonging to an earlier boot. These must not
     /// be started again. They may already have ended, and the journal records of their ending may have been lost in a
     /// power failure.
     fn replay_booted(&mut self, boot: String) {
@@ -211,9 +220,9 @@ impl Agent {
             return;
         }
         self.boot = Some(boot);
-        for key in self.tasks.keys().cloned().collect::<Vec<_>>() {
-            if let Some(task) = self.task_mut(&key).filter(|task| task.phase != Phase::Ended) {
-                task.is_from_earlier_boot = true;
+        for name in self.live_names(|_| true) {
+            if let Some(executor) = self.executor_mut(&name) {
+                executor.is_from_earlier_boot = true;
             }
         }
     }
@@ -233,37 +242,22 @@ impl Agent {
         };
         let task = TaskId::named(&info.task_id.value)
             .ok_or_else(|| UnreadableRecord("a task has an invalid id".to_owned()))?;
-        let key = TaskKey { framework, task };
-        if let Some(ended) = self.completed.get_mut(&key.framework) {
-            ended.retain(|task| *task != key.task);
-        }
-        let task: Task = self.new_task(&agent, key.clone(), launch_id, Arc::new(info), container);
-        self.tasks.insert(key, Arc::new(task));
+        self.add_built_in(&agent, TaskKey { framework, task }, launch_id, info, container);
         Ok(())
     }
 
     fn replay_acknowledged(&mut self, framework: FrameworkId, task: TaskId, uuid: &[u8]) {
         let key = TaskKey { framework, task };
-        let is_complete = self.task_mut(&key).is_some_and(|task| {
-            task.updates.acknowledge(uuid);
-            task.is_complete()
-        });
-        if is_complete {
-            self.complete(&key);
+        if self.task_mut(&key).is_some_and(|task| task.updates.acknowledge(uuid)) {
+            self.complete_task(&key);
         }
     }
 }
 
-/// The journal entries that rebuild one task. Acknowledged updates are listed before pending updates, and each is
-/// followed by its acknowledgement.
-fn checkpoint_of(task: &Task) -> Vec<Entry> {
-    let key = &task.key;
-    let mut entries = vec![Entry::Taken {
-        framework: key.framework.clone(),
-        launch_id: task.launch_id.clone(),
-        info: Proto::of(&*task.info),
-        container: task.container.clone(),
-    }];
+/// The journal entries that rebuild the updates of a task. Acknowledged updates are listed before pending updates, and
+/// each is followed by its acknowledgement.
+fn updates_of(task: &Task) -> Vec<Entry> {
+    let (key, mut entries) = (&task.key, Vec::new());
     for status in &task.statuses {
         if task.updates.iter().any(|pending| pending.uuid == status.uuid) {
             continue;
@@ -276,15 +270,5 @@ fn checkpoint_of(task: &Task) -> Vec<Entry> {
         });
     }
     entries.extend(task.updates.iter().map(|status| Entry::updated(key, status)));
-    if task.is_timed_out {
-        entries.push(Entry::OutOfTime { framework: key.framework.clone(), task: key.task.clone() });
-    }
-    if let Some(grace) = task.kill {
-        entries.push(Entry::KillOrdered {
-            framework: key.framework.clone(),
-            task: key.task.clone(),
-            grace_ms: u64::try_from(grace.as_millis()).unwrap_or(u64::MAX),
-        });
-    }
     entries
 }

@@ -13,3 +13,4 @@ mod linking;
 mod property;
 mod restarting;
 mod secrets;
+mod steps;

@@ -1,26 +1,33 @@
 //! Creates status updates, records them in the journal and sends them, one at a time per task. Each update is resent
 //! until it is acknowledged.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use model::{FrameworkId, Instant};
+use model::{FrameworkId, Instant, TaskState, Timestamp};
 use proto::link::{AcknowledgeUpdate, UpdateStatus, agent_frame};
 use proto::mesos::v1;
 
 use crate::Agent;
 use crate::command::Timer;
+use crate::container::ContainerName;
 use crate::effect::Effect;
+use crate::executor::{End, Phase};
 use crate::record::Entry;
 use crate::task::{StatusChange, TaskKey};
 
-/// How many frameworks are remembered after their shutdown.
-///
-/// Source: apache/mesos: src/slave/constants.hpp (`MAX_COMPLETED_FRAMEWORKS`).
-const MAX_COMPLETED_FRAMEWORKS: usize = 50;
-
 impl Agent {
+    /// Creates a status update of the task that runs directly in a container.
+    pub(super) fn update_own_task(
+        &mut self,
+        now: Instant,
+        name: &ContainerName,
+        change: StatusChange,
+    ) -> Vec<Effect> {
+        let key = self.executors.get(name).and_then(|executor| executor.own_task());
+        key.map_or_else(Vec::new, |key| self.update_status(now, &key, change))
+    }
+
     /// Creates a status update and sends it, unless an earlier update of the task is still unacknowledged.
     pub(super) fn update_status(
         &mut self,
@@ -31,40 +38,51 @@ impl Agent {
         let Some(task) = self.tasks.get(key) else {
             return Vec::new();
         };
-        let container = task.container.to_string();
+        let container = self.executors.get(&task.executor).map(|it| it.container.to_string());
         // Compat: Mesos reports the container's IP address only in the TASK_RUNNING update; all later updates carry the
         // agent's address. Ekiden repeats the container's address, because clients still need it while the task is
         // being killed.
         let addresses =
             if change.addresses.is_empty() { task.addresses() } else { change.addresses };
         let change = self.repeat_checks(key, StatusChange { addresses, ..change });
-        let new_state = change.state;
-        let is_shut_down = self.ended_frameworks.contains(&key.framework);
-        let status = self.status(key.task.as_str(), Some(container), change);
-        let journal = Self::journal(Entry::updated(key, &status));
-        if new_state.is_terminal() {
-            *self.ended.entry(new_state).or_default() += 1;
+        let status = self.status(key.task.as_str(), container, change);
+        self.publish(now, key, status)
+    }
+
+    /// Journals a status update and sends it, unless an earlier update of the task is still unacknowledged.
+    pub(super) fn publish(
+        &mut self,
+        now: Instant,
+        key: &TaskKey,
+        status: v1::TaskStatus,
+    ) -> Vec<Effect> {
+        let state = TaskState::from_number(status.state).unwrap_or(TaskState::Unknown);
+        tracing::info!(task.id = %key.task, "task `{}` is {state}", key.task);
+        if state.is_terminal() {
+            *self.ended.entry(state).or_default() += 1;
         }
-        if status.reason == Some(v1::task_status::Reason::ContainerLaunchFailed as i32) {
-            self.launch_failures += 1;
-        }
-        let Some(task) = self.task_mut(key) else {
-            return Vec::new();
-        };
-        task.record(&status);
-        tracing::info!(task.id = %key.task, "task `{}` is {new_state}", key.task);
-        if is_shut_down {
-            let is_complete = task.is_complete();
-            if is_complete {
-                self.complete(key);
-            }
-            return vec![journal];
-        }
-        let mut effects = vec![journal];
-        if task.updates.push(status) {
+        let mut effects = vec![Self::journal(Entry::updated(key, &status))];
+        if self.record_update(key, status) {
             effects.extend(self.send_head(now, key));
         }
         effects
+    }
+
+    /// Makes `status` the latest of its task, and returns whether it is the next one to send. The updates of a
+    /// framework that has been shut down are not sent, and need no acknowledgement.
+    pub(super) fn record_update(&mut self, key: &TaskKey, status: v1::TaskStatus) -> bool {
+        let is_shut_down = self.ended_frameworks.contains(&key.framework);
+        let Some(task) = self.task_mut(key) else { return false };
+        task.record(&status);
+        let (name, phase) = (task.executor.clone(), phase_after(task.state, &status));
+        let is_head = !is_shut_down && task.updates.push(status);
+        if let (Some(executor), Some(phase)) = (self.live_mut(&name), phase)
+            && (executor.phase, phase) != (Phase::Running, Phase::Starting)
+        {
+            executor.enter(phase);
+        }
+        self.complete_task(key);
+        is_head
     }
 
     /// Sends an update for a task that is unknown to this agent. The update is not stored, so it is never resent.
@@ -137,17 +155,13 @@ impl Agent {
         if !task.updates.acknowledge(&ack.uuid) {
             return Vec::new(); // A duplicate acknowledgement, or one for an unknown update.
         }
-        let is_complete = task.is_complete();
         let mut effects = vec![Self::journal(Entry::Acknowledged {
             framework: key.framework.clone(),
             task: key.task.clone(),
             uuid: ack.uuid.to_vec(),
         })];
-        if is_complete {
-            self.complete(&key);
-        } else {
-            effects.extend(self.send_head(now, &key));
-        }
+        effects.extend(self.send_head(now, &key));
+        self.complete_task(&key);
         effects
     }
 
@@ -205,47 +219,6 @@ impl Agent {
         effects
     }
 
-    /// Adds a task to the completed list, evicting the oldest entries if the list exceeds its limit.
-    pub(super) fn complete(&mut self, key: &TaskKey) {
-        if let Some(task) = self.task_mut(key)
-            && let Some(kept) = model::ended::task_info(&task.info)
-        {
-            task.info = Arc::new(kept);
-        }
-        let limit = self.settings.max_completed_tasks;
-        let ended = self.completed.entry(key.framework.clone()).or_default();
-        ended.retain(|task| *task != key.task);
-        ended.push_back(key.task.clone());
-        let surplus = ended.len().saturating_sub(limit);
-        let forgotten: Vec<_> = ended.drain(..surplus).collect();
-        for task in forgotten {
-            self.tasks.remove(&TaskKey { framework: key.framework.clone(), task });
-        }
-        if self.ended_frameworks.contains(&key.framework) {
-            self.forget_frameworks();
-        }
-    }
-
-    /// Trims the list of shut-down frameworks to its limit, dropping the oldest first. Keeps frameworks that have live
-    /// tasks on this agent.
-    pub(super) fn forget_frameworks(&mut self) {
-        let busy: BTreeSet<FrameworkId> = self
-            .tasks
-            .values()
-            .filter(|task| !task.is_complete())
-            .map(|task| task.key.framework.clone())
-            .collect();
-        let idle = self.ended_frameworks.iter().filter(|framework| !busy.contains(*framework));
-        let idle: Vec<FrameworkId> = idle.cloned().collect();
-        for framework in idle.iter().take(idle.len().saturating_sub(MAX_COMPLETED_FRAMEWORKS)) {
-            self.ended_frameworks.retain(|ended| ended != framework);
-            self.frameworks.remove(framework);
-            for task in self.completed.remove(framework).unwrap_or_default() {
-                self.tasks.remove(&TaskKey { framework: framework.clone(), task });
-            }
-        }
-    }
-
     pub(super) fn update_framework(&mut self, info: v1::FrameworkInfo) -> Vec<Effect> {
         let Some(id) = info.id.as_ref().and_then(|id| FrameworkId::named(&id.value)) else {
             return Vec::new();
@@ -260,6 +233,23 @@ impl Agent {
             Some(_) | None => Vec::new(),
         }
     }
+}
+
+/// The phase that a built-in executor is in after an update of its task, if the update says so. The journal has no
+/// other record of it.
+fn phase_after(state: TaskState, status: &v1::TaskStatus) -> Option<Phase> {
+    if state.is_terminal() {
+        #[expect(clippy::cast_possible_truncation, reason = "it was made from whole milliseconds")]
+        let at = Timestamp::from_millis((status.timestamp() * 1e3).round() as i64);
+        return Some(Phase::Ended(End::of(
+            at,
+            status.reason.and_then(|it| it.try_into().ok()),
+            status.message(),
+        )));
+    }
+    [(TaskState::Starting, Phase::Starting), (TaskState::Running, Phase::Running)]
+        .into_iter()
+        .find_map(|(reported, phase)| (reported == state).then_some(phase))
 }
 
 fn framework_id(key: &TaskKey) -> v1::FrameworkId {

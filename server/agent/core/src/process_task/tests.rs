@@ -4,21 +4,14 @@ use proto::mesos::v1::{
 
 use super::*;
 use crate::fixtures::{marathon, nginx_task, scalar_resource, settings, shell_task};
+use crate::{Executor, Settings};
 
 fn spec_with(task: &TaskInfo, settings: &Settings) -> Result<ProcessSpec, Unrunnable> {
-    let key = TaskKey { framework: "F".into(), task: task.task_id.value.parse().unwrap() };
-    let framework = marathon();
-    process_spec(
-        task,
-        LaunchContext {
-            name: "process-S5.c",
-            key: &key,
-            agent: "S5",
-            sandbox: "/sandbox",
-            settings,
-            framework: Some(&framework),
-        },
-    )
+    let id = task.task_id.value.parse().unwrap();
+    let (agent, framework) = ("S5".into(), marathon());
+    let executor = Executor::new("", &agent, "F".into(), id, "c".into(), task);
+    let executor = &Executor { sandbox: "/sandbox".to_owned(), ..executor };
+    process_spec(task, Context { executor, agent: &agent, settings, framework: Some(&framework) })
 }
 
 fn spec(task: &TaskInfo) -> ProcessSpec {

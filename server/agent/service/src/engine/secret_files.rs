@@ -11,7 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use agent_core::secrets::{FOLDER, SecretFile};
-use agent_core::{LaunchFailure, Phase, Snapshot};
+use agent_core::{LaunchFailure, Snapshot};
 use tracing::warn;
 
 /// The folder that holds the secret files of all containers.
@@ -25,8 +25,7 @@ impl SecretFolder {
         let folder = work_dir.join(FOLDER);
         for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
             let name = entry.file_name();
-            let mut live = state.tasks.values().filter(|task| task.phase != Phase::Ended);
-            if !live.any(|task| name == task.container_name.as_str()) {
+            if !state.live_executors().any(|executor| name == executor.name.as_str()) {
                 log_failure(&entry.path(), fs::remove_dir_all(entry.path()));
             }
         }
@@ -40,9 +39,8 @@ impl SecretFolder {
     }
 }
 
-/// Writes the secret files for a task launch. Call this only after reporting `ImageReady` to the agent's core. The
-/// files are deleted when the container is removed, and the core is guaranteed to request that removal only once it has
-/// received `ImageReady`. Files written earlier could therefore be left behind.
+/// Writes the secret files of a launch, just before its container is created. They are deleted with the container, so
+/// files written in an earlier step could be left behind.
 pub(super) async fn write(files: &[SecretFile]) -> Result<(), LaunchFailure> {
     for file in files {
         let copy = file.clone();

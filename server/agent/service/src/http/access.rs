@@ -5,10 +5,9 @@
 
 use std::sync::Arc;
 
-use agent_core::{Snapshot, Task, TaskKey};
+use agent_core::{Executor, Snapshot};
 use axum::extract::Request;
 use model::users::user_of;
-use model::{FrameworkId, TaskId};
 use proto::mesos::v1::ContainerId;
 use proto::mesos::v1::agent::Call;
 use proto::mesos::v1::agent::call::Type;
@@ -112,21 +111,25 @@ pub(super) fn check_call(
     Ok(all)
 }
 
-/// Filters the snapshot down to the tasks on which the caller may perform all `actions`. Frameworks need no filtering
-/// here, because views omit any framework that has no tasks.
+/// Filters the snapshot down to the executors on which the caller may perform all `actions`, with their tasks.
+/// Frameworks need no filtering here, because views omit any framework that has no executors.
 fn visible(caller: &Caller, actions: &[Action], all: &Arc<Snapshot>) -> Arc<Snapshot> {
     let mut shown = Arc::clone(all);
     for &action in actions.iter().filter(|&&action| !caller.may_on_all_tasks(action)) {
-        for task in all.tasks.values() {
-            if check_task(caller, action, task, all).is_err() {
-                Arc::make_mut(&mut shown).tasks.remove(&task.key);
+        for executor in all.executors.values() {
+            if check_executor(caller, action, executor, all).is_err() {
+                let shown = Arc::make_mut(&mut shown);
+                shown.executors.remove(&executor.name);
+                for key in executor.task_keys() {
+                    shown.tasks.remove(&key);
+                }
             }
         }
     }
     shown
 }
 
-/// Checks that the caller may perform `action` on the container's task. An unknown container passes this check, so that
+/// Checks that the caller may perform `action` on a container. An unknown container passes this check, so that
 /// the API call goes on to return 404.
 fn check_container(
     caller: &Caller,
@@ -134,37 +137,37 @@ fn check_container(
     id: Option<&ContainerId>,
     all: &Snapshot,
 ) -> Result<(), Forbidden> {
-    let task =
-        id.and_then(|id| all.tasks.values().find(|task| task.container.as_str() == id.value));
-    task.map_or(Ok(()), |task| check_task(caller, action, task, all))
+    let executor =
+        id.and_then(|id| all.executors.values().find(|it| it.container.as_str() == id.value));
+    executor.map_or(Ok(()), |executor| check_executor(caller, action, executor, all))
 }
 
-fn check_task(
+fn check_executor(
     caller: &Caller,
     action: Action,
-    task: &Task,
+    executor: &Executor,
     all: &Snapshot,
 ) -> Result<(), Forbidden> {
-    caller.check_task(action, task.key.task.as_str(), user(action, task, all))
+    caller.check_task(action, executor.id.as_str(), user(action, executor, all))
 }
 
 fn check_file(caller: &Caller, path: &str, all: &Snapshot) -> Result<(), Forbidden> {
     caller.check_file(path, |sandbox| {
-        let key = TaskKey {
-            framework: FrameworkId::named(sandbox.framework)?,
-            task: TaskId::named(sandbox.task)?,
-        };
-        let task = all.tasks.get(&key)?;
-        // The sandbox may belong to an earlier task with the same id, which may have run as a different user. In that
-        // case, treat the user as unknown.
-        let is_this_run = sandbox.container.is_none_or(|id| id == task.container.as_str());
-        user(Action::AccessSandbox, task, all).filter(|_| is_this_run)
+        // The sandbox may belong to a forgotten run of the executor, which may have run as a different user. In that
+        // case, the user is unknown.
+        let runs = all.executors.values().filter(|it| {
+            (it.framework.as_str(), it.id.as_str()) == (sandbox.framework, sandbox.task)
+                && sandbox.container.is_none_or(|id| id == it.container.as_str())
+        });
+        let latest = runs.max_by_key(|it| (it.is_live(), it.end().map(|end| end.at)))?;
+        user(Action::AccessSandbox, latest, all)
     })
 }
 
 /// The OS user that the ACL rules for `action` are matched against.
-fn user<'a>(action: Action, task: &'a Task, all: &'a Snapshot) -> Option<&'a str> {
-    let framework = all.frameworks.get(&task.key.framework)?;
-    let task_user = task.info.command.as_ref().and_then(|command| command.user.as_deref());
+fn user<'a>(action: Action, executor: &'a Executor, all: &'a Snapshot) -> Option<&'a str> {
+    let framework = all.frameworks.get(&executor.framework)?;
+    let command = all.tasks_of(executor).next().and_then(|task| task.info.command.as_ref());
+    let task_user = command.and_then(|command| command.user.as_deref());
     Some(user_of(task_user.filter(|_| action != Action::ViewFramework), framework))
 }

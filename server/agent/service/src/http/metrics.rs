@@ -9,7 +9,7 @@ use web::operator::prometheus::Kind::{self, Counter, Gauge};
 use web::operator::prometheus::{self, Exposition};
 use web::operator::{system, timer};
 
-use super::state::{live_tasks, resources_of, sum};
+use super::executors::all_allocated;
 use super::usage::{self, Sample};
 use super::{Api, Shared};
 use crate::sandboxes;
@@ -41,7 +41,7 @@ pub(super) fn snapshot(api: &Api) -> BTreeMap<String, f64> {
 fn resources(snapshot: &Snapshot, all: &mut BTreeMap<String, f64>) {
     let total = model::v1::resources_from_v1(&snapshot.settings.description.info.resources)
         .unwrap_or_default();
-    let used = sum(live_tasks(snapshot).map(resources_of));
+    let used = all_allocated(snapshot);
     for name in ["cpus", "mem", "disk", "gpus"] {
         let amount = |resources: &Resources| resources.scalar(name).to_f64();
         let (total, used) = (amount(&total), amount(&used));
@@ -57,7 +57,7 @@ fn resources(snapshot: &Snapshot, all: &mut BTreeMap<String, f64>) {
 fn tasks(snapshot: &Snapshot, all: &mut BTreeMap<String, f64>) {
     use TaskState::{Failed, Finished, Gone, Killed, Killing, Lost, Running, Staging, Starting};
     for state in [Staging, Starting, Running, Killing] {
-        let count = live_tasks(snapshot).filter(|task| task.state == state).count();
+        let count = snapshot.tasks.values().filter(|task| task.state == state).count();
         all.insert(name(state), count as f64);
     }
     for state in [Finished, Failed, Killed, Lost, Gone] {
@@ -65,9 +65,9 @@ fn tasks(snapshot: &Snapshot, all: &mut BTreeMap<String, f64>) {
     }
     let (mut registering, mut running, mut terminating) = (0, 0, 0);
     let mut frameworks = BTreeSet::new();
-    for task in live_tasks(snapshot) {
-        frameworks.insert(&task.key.framework);
-        match (task.kill, task.phase) {
+    for executor in snapshot.live_executors() {
+        frameworks.insert(&executor.framework);
+        match (executor.stop, executor.phase) {
             (Some(_), _) => terminating += 1,
             (None, Phase::Running) => running += 1,
             (None, _) => registering += 1,
@@ -79,7 +79,7 @@ fn tasks(snapshot: &Snapshot, all: &mut BTreeMap<String, f64>) {
         ("executors_registering", registering),
         ("executors_running", running),
         ("executors_terminating", terminating),
-        ("executors_terminated", snapshot.ended.values().sum()),
+        ("executors_terminated", snapshot.ended_executors),
         ("container_launch_errors", snapshot.launch_failures),
         ("valid_status_updates", snapshot.status_updates),
     ];
@@ -123,12 +123,13 @@ pub(super) fn exposition(
     sample: &Sample,
 ) -> Exposition {
     let mut text = prometheus::exposition(metrics);
-    for task in usage::running(snapshot) {
-        let Some(statistics) = sample.statistics(task) else { continue };
+    for executor in usage::running(snapshot) {
+        let Some(statistics) = sample.statistics(snapshot, executor) else { continue };
+        let task = executor.own_task().and_then(|key| snapshot.tasks.get(&key));
         let labels = [
-            ("framework_id", task.key.framework.as_str()),
-            ("task_id", task.key.task.as_str()),
-            ("task_name", task.info.name.as_str()),
+            ("framework_id", executor.framework.as_str()),
+            ("task_id", executor.id.as_str()),
+            ("task_name", task.map_or("", |task| task.info.name.as_str())),
         ];
         for (kind, name, value) in series(&statistics) {
             let Some(value) = value else { continue };

@@ -34,10 +34,14 @@ impl Sandboxes for Api {
 
 /// `/files/debug`: for the log and for each known sandbox, maps the served path to the path on disk.
 pub(super) fn paths(api: &Api, snapshot: &Snapshot) -> BTreeMap<String, String> {
-    let sandboxes = snapshot.tasks.iter().flat_map(|(key, task)| {
-        let short = format!("/frameworks/{}/executors/{}/runs/latest", key.framework, key.task);
-        let latest = Path::new(&task.sandbox).with_file_name("latest").display().to_string();
-        [short, latest, task.sandbox.clone()].map(|name| (name, task.sandbox.clone()))
+    // Of the runs of one executor, the one that ended last, or not at all, comes last and so gets the name `latest`.
+    let mut executors: Vec<_> = snapshot.executors.values().collect();
+    executors.sort_by_key(|executor| (executor.is_live(), executor.end().map(|end| end.at)));
+    let sandboxes = executors.into_iter().flat_map(|executor| {
+        let (framework, id, sandbox) = (&executor.framework, &executor.id, &executor.sandbox);
+        let short = format!("/frameworks/{framework}/executors/{id}/runs/latest");
+        let latest = Path::new(sandbox).with_file_name("latest").display().to_string();
+        [short, latest, sandbox.clone()].map(|name| (name, sandbox.clone()))
     });
     sandboxes.chain(log_file(api).map(|file| (LOG.to_owned(), file))).collect()
 }

@@ -1,12 +1,12 @@
 //! `/state` of the agent, built from a snapshot.
 //!
-//! Docker tasks have no executor of their own. As in Mesos, each is shown under an executor that has the task's id.
+//! Tasks are shown under their executors, and executors under their frameworks.
 
 use std::collections::BTreeMap;
 
-use agent_core::{Phase, Snapshot, Task};
+use agent_core::{Executor, Snapshot, Task};
 use model::v1::{resources_from_v1, resources_to_v1};
-use model::{FrameworkId, Quantity, Resources, Scalar};
+use model::{FrameworkId, Quantity, Resources};
 use proto::mesos::v1;
 use serde_json::Value;
 use web::auth::Caller;
@@ -18,20 +18,14 @@ use wire::mesos::v0::{
 };
 
 use super::Api;
-
-/// Resources of an executor, in addition to those of its tasks: 0.1 CPUs and 32 MB.
-const EXECUTOR_CPUS_THOUSANDTHS: i64 = 100;
-const EXECUTOR_MEM_THOUSANDTHS: i64 = 32_000;
-
-/// Longest command text that is shown in full.
-const MAX_COMMAND_LENGTH: usize = 15;
+use super::executors::{self, all_allocated, is_queued, sum};
 
 pub(super) fn state(api: &Api, caller: &Caller, snapshot: &Snapshot) -> AgentState {
     let shared = &api.shared;
     let info = &snapshot.settings.description.info;
     let (live, ended) = frameworks(snapshot);
     let total = resources_from_v1(&info.resources).unwrap_or_default();
-    let allocated = sum(live_tasks(snapshot).map(resources_of));
+    let allocated = all_allocated(snapshot);
     let flags =
         if caller.may_on_all(Action::ViewFlags) { shared.flags.clone() } else { BTreeMap::new() };
     AgentState {
@@ -99,11 +93,7 @@ fn attribute(attribute: &v1::Attribute) -> (String, Value) {
     (attribute.name.clone(), value)
 }
 
-pub(super) fn live_tasks(snapshot: &Snapshot) -> impl Iterator<Item = &Task> {
-    snapshot.tasks.values().map(AsRef::as_ref).filter(|task| task.phase != Phase::Ended)
-}
-
-/// Returns two lists: the frameworks that have live tasks, and the frameworks whose tasks have all ended.
+/// Returns two lists: the frameworks that have live executors, and the frameworks whose executors have all ended.
 fn frameworks(snapshot: &Snapshot) -> (Vec<AgentFramework>, Vec<AgentFramework>) {
     snapshot
         .frameworks
@@ -119,12 +109,12 @@ fn framework(snapshot: &Snapshot, id: &FrameworkId, info: &v1::FrameworkInfo) ->
     let multi_role = info.capabilities.iter().any(|capability| {
         capability.r#type == Some(v1::framework_info::capability::Type::MultiRole as i32)
     });
-    let (executors, completed_executors) = snapshot
-        .tasks
-        .values()
-        .filter(|task| task.key.framework == *id)
-        .map(|task| executor(snapshot, task))
-        .partition(|executor| executor.completed_tasks.is_empty());
+    let mut own: Vec<_> = snapshot.executors.values().filter(|it| it.framework == *id).collect();
+    own.sort_by_key(|executor| &executor.id);
+    let executors = own.iter().filter(|it| it.is_live()).map(|it| executor(snapshot, it)).collect();
+    own.retain(|executor| !executor.is_live());
+    own.sort_by_key(|executor| executor.end().map(|end| end.at));
+    let completed_executors = own.iter().map(|it| executor(snapshot, it)).collect();
     AgentFramework {
         id: id.to_string(),
         name: info.name.clone(),
@@ -144,82 +134,32 @@ fn role_of(info: &v1::FrameworkInfo) -> &str {
     info.role.as_deref().unwrap_or("*")
 }
 
-pub(super) fn executor_allowance() -> Resources {
-    Resources::new()
-        .with(
-            "cpus",
-            Quantity::Scalar(
-                Scalar::from_thousandths(EXECUTOR_CPUS_THOUSANDTHS).unwrap_or(Scalar::ZERO),
-            ),
-        )
-        .with(
-            "mem",
-            Quantity::Scalar(
-                Scalar::from_thousandths(EXECUTOR_MEM_THOUSANDTHS).unwrap_or(Scalar::ZERO),
-            ),
-        )
-}
-
-pub(super) fn executor_name(task: &Task) -> String {
-    format!("Command Executor (Task: {}) (Command: {})", task.key.task, command(&task.info))
-}
-
-fn executor(snapshot: &Snapshot, task: &Task) -> AgentExecutor {
-    let allowance = executor_allowance();
-    let is_ended = task.phase == Phase::Ended;
-    let mut executor = AgentExecutor {
-        id: task.key.task.to_string(),
-        name: executor_name(task),
-        source: task.key.task.to_string(),
-        container: task.container.to_string(),
-        directory: task.sandbox.clone(),
-        role: role(&task.info),
-        labels: labels(task.info.labels.as_ref()),
-        discovery: task
-            .info
-            .discovery
-            .as_ref()
-            .and_then(|discovery| serde_json::to_value(discovery).ok()),
+fn executor(snapshot: &Snapshot, executor: &Executor) -> AgentExecutor {
+    let info = executors::info(snapshot, executor);
+    let own = resources_from_v1(&info.resources).unwrap_or_default();
+    let held = sum([own, executors::allocated(snapshot, executor)].into_iter());
+    let mut view = AgentExecutor {
+        id: executor.id.to_string(),
+        name: info.name.unwrap_or_default(),
+        source: info.source.unwrap_or_default(),
+        container: executor.container.to_string(),
+        directory: executor.sandbox.clone(),
+        resources: summary_of(&held),
+        role: snapshot.tasks_of(executor).last().and_then(|task| role(&task.info)),
+        labels: labels(info.labels.as_ref()),
+        discovery: info.discovery.and_then(|discovery| serde_json::to_value(discovery).ok()),
         ..AgentExecutor::default()
     };
-    if is_ended {
-        executor.resources = summary_of(&allowance);
-        executor.completed_tasks.push(task_view(snapshot, task));
-        return executor;
-    }
-    executor.resources = summed([allowance, resources_of(task)].into_iter());
-    if task.phase == Phase::Pulling {
-        executor.queued_tasks.push(queued(snapshot, task));
-    } else {
-        executor.tasks.push(task_view(snapshot, task));
-    }
-    executor
-}
-
-/// The command as shown in the executor's name. Long text is cut to twelve characters.
-fn command(info: &v1::TaskInfo) -> String {
-    let Some(command) = &info.command else {
-        return "NO EXECUTABLE".to_owned();
-    };
-    let abbreviate = |text: &str| {
-        if text.chars().count() <= MAX_COMMAND_LENGTH {
-            return text.to_owned();
-        }
-        let beginning: String = text.chars().take(MAX_COMMAND_LENGTH - 3).collect();
-        format!("{beginning}...")
-    };
-    match (command.shell.unwrap_or(true), &command.value) {
-        (true, None) => "NO COMMAND".to_owned(),
-        (true, Some(value)) => format!("sh -c '{}'", abbreviate(value)),
-        (false, None) => "NO EXECUTABLE".to_owned(),
-        (false, Some(value)) => {
-            let argv: Vec<&str> = [value.as_str()]
-                .into_iter()
-                .chain(command.arguments.iter().map(String::as_str))
-                .collect();
-            format!("[{}]", abbreviate(&argv.join(", ")))
+    for task in snapshot.tasks_of(executor) {
+        if task.state.is_terminal() {
+            view.completed_tasks.push(task_view(snapshot, task));
+        } else if is_queued(executor, task) {
+            view.queued_tasks.push(queued(snapshot, task));
+        } else {
+            view.tasks.push(task_view(snapshot, task));
         }
     }
+    view
 }
 
 fn task_view(snapshot: &Snapshot, task: &Task) -> v0::Task {
@@ -308,21 +248,8 @@ fn role(info: &v1::TaskInfo) -> Option<String> {
     Some(allocated.unwrap_or_else(|| "*".to_owned()))
 }
 
-pub(super) fn resources_of(task: &Task) -> Resources {
-    resources_from_v1(&task.info.resources).unwrap_or_default()
-}
-
 fn summary(resources: &[v1::Resource]) -> ResourceSummary {
     summary_of(&resources_from_v1(resources).unwrap_or_default())
-}
-
-fn summed(all: impl Iterator<Item = Resources>) -> ResourceSummary {
-    summary_of(&sum(all))
-}
-
-/// The sum of all resources; a port that two tasks hold is counted once.
-pub(super) fn sum(all: impl Iterator<Item = Resources>) -> Resources {
-    all.fold(Resources::new(), |sum, more| sum.reported_with(&more))
 }
 
 fn summary_of(resources: &Resources) -> ResourceSummary {
@@ -378,30 +305,5 @@ mod tests {
             summary,
             serde_json::json!({"cpus": 0.5, "gpus": 0.0, "mem": 64.0, "disk": 0.0, "ports": "[31030-31030]"})
         );
-    }
-
-    #[test]
-    fn a_port_shared_by_two_tasks_is_counted_once_and_the_rest_is_summed() {
-        let resources = |text: &str| Resources::parse(text).unwrap();
-        let tasks = [
-            resources("cpus:1;mem:32;ports:[31000-31001]"),
-            resources("cpus:2;mem:64;ports:[31001-31002]"),
-        ];
-        let all = resources("cpus:3;mem:96;ports:[31000-31002]");
-        assert_eq!(sum(tasks.into_iter()), all);
-    }
-
-    #[test]
-    fn the_executor_name_shows_the_abbreviated_command() {
-        let info =
-            |command: Option<v1::CommandInfo>| v1::TaskInfo { command, ..v1::TaskInfo::default() };
-        let shell = |text: &str| v1::CommandInfo {
-            value: Some(text.to_owned()),
-            ..v1::CommandInfo::default()
-        };
-        assert_eq!(command(&info(None)), "NO EXECUTABLE");
-        assert_eq!(command(&info(Some(shell("sleep 5; echo done")))), "sh -c 'sleep 5; ech...'");
-        let image = v1::CommandInfo { shell: Some(false), ..v1::CommandInfo::default() };
-        assert_eq!(command(&info(Some(image))), "NO EXECUTABLE");
     }
 }

@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use agent_core::{Phase, Snapshot, Task};
+use agent_core::container::ContainerName;
+use agent_core::{Executor, Phase, Snapshot};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use containerizer::{Meter, Usage};
@@ -20,7 +21,7 @@ use web::query::Query;
 use wire::mesos::v0::ExecutorUsage;
 
 use super::Api;
-use super::state::{executor_name, live_tasks, resources_of};
+use super::executors::{allocated, info};
 
 /// How long a sample is reused.
 const MAX_SAMPLE_AGE: Duration = Duration::from_millis(500);
@@ -29,8 +30,8 @@ const MAX_SAMPLE_AGE: Duration = Duration::from_millis(500);
 pub(super) struct Sample {
     taken: Instant,
     /// The containers that were running, whether they could be measured or not.
-    running: BTreeSet<String>,
-    measured: BTreeMap<String, Usage>,
+    running: BTreeSet<ContainerName>,
+    measured: BTreeMap<ContainerName, Usage>,
 }
 
 /// The usage meter and the latest sample that it took.
@@ -44,7 +45,7 @@ pub(super) async fn sample(api: &Api) -> Arc<Sample> {
     let (requested_at, clock) = (Instant::now(), api.shared.clock);
     let mut sampler = api.shared.sampler.lock().await;
     let snapshot = api.snapshot();
-    let running: BTreeSet<_> = running(&snapshot).map(|task| task.container_name.clone()).collect();
+    let running: BTreeSet<_> = running(&snapshot).map(|it| it.name.clone()).collect();
     // If a sample was taken while we waited for the lock, always reuse it. That way, no request has to wait for two
     // measurements.
     if let Some(latest) = &sampler.latest
@@ -59,15 +60,19 @@ pub(super) async fn sample(api: &Api) -> Arc<Sample> {
     sample
 }
 
-pub(super) fn running(snapshot: &Snapshot) -> impl Iterator<Item = &Task> {
-    live_tasks(snapshot).filter(|task| task.phase == Phase::Running)
+pub(super) fn running(snapshot: &Snapshot) -> impl Iterator<Item = &Executor> {
+    snapshot.live_executors().filter(|executor| executor.phase == Phase::Running)
 }
 
 impl Sample {
-    /// The task's usage and limits; `None` if it could not be measured.
-    pub(super) fn statistics(&self, task: &Task) -> Option<v1::ResourceStatistics> {
-        let measured = self.measured.get(&task.container_name)?.statistics.clone();
-        let requested = resources_of(task);
+    /// The container's usage and limits; `None` if it could not be measured.
+    pub(super) fn statistics(
+        &self,
+        snapshot: &Snapshot,
+        executor: &Executor,
+    ) -> Option<v1::ResourceStatistics> {
+        let measured = self.measured.get(&executor.name)?.statistics.clone();
+        let requested = allocated(snapshot, executor);
         let cpus = Some(requested.scalar("cpus").to_f64());
         let memory = requested.scalar("mem").thousandths().saturating_mul(1 << 20) / 1_000;
         let memory = u64::try_from(memory).ok();
@@ -82,19 +87,24 @@ impl Sample {
         })
     }
 
-    fn status(&self, task: &Task) -> Option<v1::ContainerStatus> {
-        let reported = task.statuses.last()?.container_status.clone()?;
-        let executor_pid = self.measured.get(&task.container_name).map(|usage| usage.pid);
+    fn status(&self, snapshot: &Snapshot, executor: &Executor) -> Option<v1::ContainerStatus> {
+        let reported = snapshot
+            .tasks_of(executor)
+            .find_map(|task| task.statuses.last()?.container_status.clone())?;
+        let executor_pid = self.measured.get(&executor.name).map(|usage| usage.pid);
         Some(v1::ContainerStatus { executor_pid, ..reported })
     }
 
-    fn executor(&self, task: &Task) -> ExecutorUsage {
+    fn executor(&self, snapshot: &Snapshot, executor: &Executor) -> ExecutorUsage {
+        let info = info(snapshot, executor);
         ExecutorUsage {
-            framework_id: task.key.framework.to_string(),
-            executor_id: task.key.task.to_string(),
-            executor_name: executor_name(task),
-            source: task.key.task.to_string(),
-            statistics: self.statistics(task).and_then(|found| serde_json::to_value(found).ok()),
+            framework_id: executor.framework.to_string(),
+            executor_id: executor.id.to_string(),
+            executor_name: info.name.unwrap_or_default(),
+            source: info.source.unwrap_or_default(),
+            statistics: self
+                .statistics(snapshot, executor)
+                .and_then(|found| serde_json::to_value(found).ok()),
             container_id: None,
             status: None,
         }
@@ -104,7 +114,7 @@ impl Sample {
 /// Builds the response of `/monitor/statistics`. Tasks that have no statistics are left out, because clients expect
 /// statistics in every entry.
 pub(super) fn statistics(snapshot: &Snapshot, sample: &Sample) -> Vec<ExecutorUsage> {
-    let all = running(snapshot).map(|task| sample.executor(task));
+    let all = running(snapshot).map(|executor| sample.executor(snapshot, executor));
     all.filter(|executor| executor.statistics.is_some()).collect()
 }
 
@@ -116,27 +126,29 @@ pub(super) fn containers(snapshot: &Snapshot, sample: &Sample, query: &Query) ->
                     framework_id only";
         return (StatusCode::BAD_REQUEST, text).into_response();
     }
-    let tasks = running(snapshot).filter(|task| {
-        let ids = [task.container.as_str(), task.key.framework.as_str(), task.key.task.as_str()];
+    let executors = running(snapshot).filter(|it| {
+        let ids = [it.container.as_str(), it.framework.as_str(), it.id.as_str()];
         wanted.into_iter().zip(ids).all(|(wanted, id)| wanted.is_none_or(|wanted| wanted == id))
     });
-    let containers = tasks.map(|task| ExecutorUsage {
-        container_id: Some(task.container.to_string()),
-        status: sample.status(task).and_then(|status| serde_json::to_value(status).ok()),
-        ..sample.executor(task)
+    let containers = executors.map(|executor| ExecutorUsage {
+        container_id: Some(executor.container.to_string()),
+        status: sample
+            .status(snapshot, executor)
+            .and_then(|status| serde_json::to_value(status).ok()),
+        ..sample.executor(snapshot, executor)
     });
     json(query, &containers.collect::<Vec<_>>())
 }
 
 /// GET_CONTAINERS. The call's options are ignored, because there are no nested or standalone containers.
 pub(super) fn containers_v1(snapshot: &Snapshot, sample: &Sample) -> GetContainers {
-    let containers = running(snapshot).map(|task| get_containers::Container {
-        framework_id: Some(v1::FrameworkId { value: task.key.framework.to_string() }),
-        executor_id: Some(v1::ExecutorId { value: task.key.task.to_string() }),
-        executor_name: Some(executor_name(task)),
-        container_id: v1::ContainerId { value: task.container.to_string(), parent: None },
-        container_status: sample.status(task),
-        resource_statistics: sample.statistics(task),
+    let containers = running(snapshot).map(|executor| get_containers::Container {
+        framework_id: Some(v1::FrameworkId { value: executor.framework.to_string() }),
+        executor_id: Some(v1::ExecutorId { value: executor.id.to_string() }),
+        executor_name: info(snapshot, executor).name,
+        container_id: v1::ContainerId { value: executor.container.to_string(), parent: None },
+        container_status: sample.status(snapshot, executor),
+        resource_statistics: sample.statistics(snapshot, executor),
     });
     GetContainers { containers: containers.collect() }
 }

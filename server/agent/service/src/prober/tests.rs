@@ -1,17 +1,16 @@
 use agent_core::TaskKey;
 use agent_core::check::CheckKind;
+use agent_core::container::ContainerName;
 use containerizer::NoOp;
 use fixtures::http::{Closed, INFORMATIONAL, Served, serve_in_pieces};
 use fixtures::tls;
-use model::ContainerId;
 
 use super::*;
 
 fn probe(action: ProbeAction, timeout: Option<Duration>) -> Probe {
     Probe {
         task: TaskKey { framework: "F".into(), task: "t".into() },
-        container: ContainerId::from("c"),
-        name: "mesos-S0.c".to_owned(),
+        name: ContainerName::parse("mesos-S0.c").unwrap(),
         kind: CheckKind::Health,
         number: 3,
         action,

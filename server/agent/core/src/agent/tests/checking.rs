@@ -5,11 +5,11 @@ use proto::link::{Ping, RunTask, master_frame};
 use proto::mesos::v1;
 use proto::mesos::v1::task_status::Reason;
 
-use super::harness::{Harness, key, launch, state_of, update, updates};
+use super::harness::{Begun, Harness, key, launch, state_of, update, updates};
 use crate::check::{CheckKind, Outcome, Probe, ProbeAction};
-use crate::container::{FoundContainer, FoundState};
+use crate::container::{ContainerName, FoundContainer, FoundState, Kind};
 use crate::fixtures::{marathon, nginx_task};
-use crate::{Command, Effect, Launch};
+use crate::{Command, Effect};
 
 /// An nginx task with an HTTP health check: first probe after 15 s, then every 10 s, with a grace period of 10 s. The
 /// second failure kills the task.
@@ -28,15 +28,12 @@ fn checked(task: &str) -> v1::TaskInfo {
     v1::TaskInfo { health_check: Some(Box::new(check)), ..nginx_task(task, 31_000) }
 }
 
-fn running(info: v1::TaskInfo) -> (Harness, model::ContainerId) {
+fn running(info: v1::TaskInfo) -> (Harness, ContainerName) {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run_info(info));
-    harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
-    harness.apply(Command::ContainerLaunched(
-        launch.task.clone(),
-        launch.container.clone(),
-        super::harness::inspection(),
-    ));
+    harness.prepared(&launch.container);
+    harness
+        .apply(Command::ContainerLaunched(launch.container.clone(), super::harness::inspection()));
     harness.acknowledge_head("t");
     harness.acknowledge_head("t");
     (harness, launch.container)
@@ -71,8 +68,7 @@ fn a_task_is_probed_on_schedule_and_its_health_is_reported() {
     let first = probe(&pass(&mut harness, 1)).unwrap();
     let path = "/health".to_owned();
     assert_eq!(first.action, ProbeAction::Http { is_tls: false, port: 80, path, is_v6: false });
-    assert_eq!((&first.container, first.kind), (&container, CheckKind::Health));
-    assert_eq!(first.name, format!("mesos-S5.{container}"));
+    assert_eq!((&first.name, first.kind), (&container, CheckKind::Health));
     let reported = update(&answer(&mut harness, &first, Outcome::Responded(200))).status;
     assert_eq!((reported.state(), reported.healthy), (v1::TaskState::TaskRunning, Some(true)));
     assert_eq!(reported.reason(), Reason::TaskHealthCheckStatusUpdated);
@@ -111,7 +107,7 @@ fn every_counted_failure_is_reported_and_the_last_one_kills_the_task() {
         None,
         "a task that is being killed is not probed any more"
     );
-    let reported = harness.ended("t", &container, 137);
+    let reported = harness.ended(&container, 137);
     harness.acknowledge_head("t");
     let last = harness.agent.snapshot().tasks[&key("t")].statuses.last().unwrap().clone();
     assert_eq!(
@@ -122,7 +118,7 @@ fn every_counted_failure_is_reported_and_the_last_one_kills_the_task() {
 }
 
 /// Launches a task that reuses the id of an earlier task.
-fn run_again(harness: &mut Harness, info: v1::TaskInfo) -> Launch {
+fn run_again(harness: &mut Harness, info: v1::TaskInfo) -> Begun<crate::container::ContainerSpec> {
     let request = RunTask {
         framework: marathon(),
         task: info,
@@ -130,12 +126,9 @@ fn run_again(harness: &mut Harness, info: v1::TaskInfo) -> Launch {
         executor_launch_id: None,
     };
     let launch = launch(&harness.answer(master_frame::Body::RunTask(Box::new(request))));
-    harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
-    harness.apply(Command::ContainerLaunched(
-        launch.task.clone(),
-        launch.container.clone(),
-        super::harness::inspection(),
-    ));
+    harness.prepared(&launch.container);
+    harness
+        .apply(Command::ContainerLaunched(launch.container.clone(), super::harness::inspection()));
     launch
 }
 
@@ -155,20 +148,20 @@ fn a_delayed_probe_result_counts_and_no_other_probe_starts_meanwhile() {
 fn a_task_with_a_reused_id_is_checked_on_its_own_schedule() {
     let (mut harness, container) = running(checked("t"));
     pass(&mut harness, 5);
-    harness.ended("t", &container, 0);
+    harness.ended(&container, 0);
     harness.acknowledge_head("t");
     let again = run_again(&mut harness, checked("t"));
     // The check timer from the task's previous launch fires during this wait, and must not trigger a probe.
     assert_eq!(probe(&pass(&mut harness, 14)), None);
     let first = probe(&pass(&mut harness, 1)).expect("the check of the new run");
-    assert_eq!(first.container, again.container);
+    assert_eq!(first.name, again.container);
 }
 
 #[test]
 fn a_probe_result_from_an_earlier_launch_is_ignored() {
     let (mut harness, container) = running(checked("t"));
     let late = probe(&pass(&mut harness, 15)).unwrap();
-    harness.ended("t", &container, 0);
+    harness.ended(&container, 0);
     harness.acknowledge_head("t");
     run_again(&mut harness, checked("t"));
     assert!(answer(&mut harness, &late, Outcome::Responded(503)).is_empty());
@@ -183,7 +176,7 @@ fn a_probe_result_from_an_earlier_launch_is_ignored() {
 fn a_task_that_exits_is_no_longer_probed() {
     let (mut harness, container) = running(checked("t"));
     let pending = probe(&pass(&mut harness, 15)).unwrap();
-    let ended = harness.ended("t", &container, 0);
+    let ended = harness.ended(&container, 0);
     assert_eq!(update(&ended).status.healthy, None);
     assert!(answer(&mut harness, &pending, Outcome::Responded(200)).is_empty());
     assert_eq!(probe(&pass(&mut harness, 60)), None);
@@ -196,11 +189,14 @@ fn a_restarted_agent_resumes_checks_from_the_last_reported_result() {
     answer(&mut harness, &first, Outcome::Responded(200));
     harness.acknowledge_head("t");
     harness.restart();
-    harness.apply(Command::ContainersFound(vec![FoundContainer {
-        name: format!("mesos-S5.{container}"),
-        labels: Default::default(),
-        state: FoundState::Running,
-    }]));
+    harness.apply(Command::ContainersFound(
+        Kind::Docker,
+        vec![FoundContainer {
+            name: container.to_string(),
+            labels: Default::default(),
+            state: FoundState::Running,
+        }],
+    ));
     harness.reconnect();
     let second = probe(&pass(&mut harness, 15)).unwrap();
     assert!(

@@ -2,44 +2,35 @@
 
 use std::time::Duration;
 
-use model::{ContainerId, TaskState};
+use model::TaskState;
 
 use super::harness::*;
-use crate::container::{Exit, Inspection, ProcessExit, ProcessSpec};
+use crate::container::{ContainerName, Exit, Inspection, ProcessExit};
 use crate::fixtures::{nginx_task, settings, shell_task};
-use crate::{Command, Effect, Launch, Settings, TaskKey};
+use crate::{Command, Effect, Settings};
 
-/// Extracts the `LaunchProcess` request from the effects.
-pub(super) fn process(effects: &[Effect]) -> Launch<ProcessSpec> {
-    let launch = effects.iter().find_map(|effect| match effect {
-        Effect::LaunchProcess(launch) => Some(Launch::clone(launch)),
-        _ => None,
-    });
-    launch.unwrap_or_else(|| panic!("no command in {effects:?}"))
-}
-
-pub(super) fn launched(task: TaskKey, container: ContainerId) -> Command {
-    let inspection = Inspection { json: String::new(), addresses: Vec::new() };
-    Command::ContainerLaunched(task, container, inspection)
+pub(super) fn launched(container: ContainerName) -> Command {
+    Command::ContainerLaunched(container, Inspection::default())
 }
 
 #[test]
 fn a_command_runs_as_a_process_and_its_exit_is_reported_as_in_mesos() {
     let mut harness = Harness::admitted();
-    let Launch { task, container, spec, .. } = process(&harness.run_info(shell_task("basic-0.1")));
-    assert_eq!(spec.name, format!("process-S5.{container}"));
-    harness.apply(Command::ImageReady(task.clone(), container.clone()));
+    let Begun { container, spec, .. } = process(&harness.run_info(shell_task("basic-0.1")));
+    assert_eq!(spec.name, container.as_str());
+    assert!(spec.name.starts_with("process-S5."));
+    harness.prepared(&container);
     harness.acknowledge_head("basic-0.1");
-    let running = update(&harness.apply(launched(task.clone(), container.clone())));
+    let running = update(&harness.apply(launched(container.clone())));
     assert_eq!((state_of(&running), running.status.data), (TaskState::Running, None));
     harness.acknowledge_head("basic-0.1");
     let exit = Exit::Process(ProcessExit::Exited(7));
-    let effects = harness.apply(Command::ContainerEnded(task, container, exit));
+    let effects = harness.apply(Command::ContainerEnded(container.clone(), exit));
     let failed = update(&effects);
     assert_eq!(failed.status.message.as_deref(), Some("Command exited with status 7"));
     assert_eq!(state_of(&failed), TaskState::Failed);
     assert!(
-        effects.contains(&Effect::Remove(spec.name)),
+        effects.contains(&Effect::Remove(container)),
         "its output is in the sandbox: {effects:?}"
     );
 }
@@ -47,9 +38,9 @@ fn a_command_runs_as_a_process_and_its_exit_is_reported_as_in_mesos() {
 #[test]
 fn a_killed_command_gets_the_executors_grace_period() {
     let mut harness = Harness::admitted();
-    let Launch { task, container, .. } = process(&harness.run_info(shell_task("t")));
-    harness.apply(Command::ImageReady(task.clone(), container.clone()));
-    harness.apply(launched(task, container));
+    let Begun { container, .. } = process(&harness.run_info(shell_task("t")));
+    harness.prepared(&container);
+    harness.apply(launched(container));
     let effects = harness.kill("t", None);
     let grace = effects.iter().find_map(|effect| match effect {
         Effect::Stop { grace, .. } => Some(*grace),

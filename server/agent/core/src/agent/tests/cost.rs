@@ -20,7 +20,7 @@ fn many_ended_tasks_with_long_labels_and_variables() {
             let variables = json!({"variables": [{"name": "A", "value": long[..3_000 * size]}]});
             task.command.as_mut().unwrap().environment = from_value(variables).unwrap();
             let container = launch(&harness.run_info(task)).container;
-            harness.ended(&id, &container, 1);
+            harness.ended(&container, 1);
             while !harness.agent.snapshot().tasks[&key(&id)].is_complete() {
                 harness.acknowledge_head(&id);
             }

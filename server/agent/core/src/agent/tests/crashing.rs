@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use model::{ContainerId, Instant, TaskState, Timestamp};
+use model::{Instant, TaskState, Timestamp};
 use proto::link::{
     AcknowledgeUpdate, AgentFrame, KillTask, MasterFrame, Registered, Reregistered, RunTask,
     UpdateStatus, agent_frame, master_frame,
@@ -17,9 +17,9 @@ use proto::link::{
 use proto::mesos::v1;
 
 use super::harness::{EPOCH, framework, inspection, terms};
-use crate::container::{Exit, FoundContainer, FoundState, Kind, ProcessExit};
+use crate::container::{ContainerName, Exit, FoundContainer, FoundState, Kind, ProcessExit};
 use crate::fixtures::{marathon, nginx_task, settings, shell_task};
-use crate::{Agent, Command, ConnectionId, Effect, LaunchFailure, Record, TaskKey, Timer, Watched};
+use crate::{Agent, Command, ConnectionId, Effect, Launch, LaunchFailure, Record, Step, Timer};
 
 /// Signals that the simulated agent process has crashed.
 #[derive(Debug)]
@@ -57,10 +57,10 @@ struct Scenario {
 
 #[derive(Debug, Clone)]
 enum Call {
-    Create(String),
-    Start(String),
-    Stop(String),
-    Remove(String),
+    Create(ContainerName),
+    Start(ContainerName),
+    Stop(ContainerName),
+    Remove(ContainerName),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,10 +73,10 @@ enum State {
 /// The engine, which outlives the agent's process.
 #[derive(Default)]
 struct Engine {
-    containers: BTreeMap<String, State>,
-    starts: BTreeMap<String, u32>,
+    containers: BTreeMap<ContainerName, State>,
+    starts: BTreeMap<ContainerName, u32>,
     /// Containers that fail to start, for instance because their port is taken.
-    refused: BTreeSet<String>,
+    refused: BTreeSet<ContainerName>,
     late: Vec<Call>,
 }
 
@@ -125,29 +125,11 @@ impl Engine {
     }
 }
 
-/// An engine operation in progress, split into the same steps as in the real driver.
-enum Job {
-    Launch { launch: Launching, step: u8 },
-    Describe(Watched),
-    Watch(Watched),
-    Stop(String),
-    Remove(String),
-    Discard(TaskKey, ContainerId, String),
-    Find(Kind),
-}
-
-/// A launch in progress, of either a Docker container or a command.
-struct Launching {
-    task: TaskKey,
-    container: ContainerId,
-    name: String,
-}
-
 /// The agent's in-memory state, which is lost in a crash.
 struct Process {
     agent: Agent,
-    jobs: VecDeque<Job>,
-    cancelled: BTreeSet<ContainerId>,
+    /// The effects that wait for the engine.
+    jobs: VecDeque<Effect>,
     reports: VecDeque<Command>,
     frames: VecDeque<master_frame::Body>,
     timers: Vec<(Instant, Timer)>,
@@ -175,7 +157,7 @@ struct World {
     now: Instant,
     engine: Engine,
     journal: Vec<Record>,
-    names: BTreeMap<String, BTreeSet<String>>,
+    names: BTreeMap<String, BTreeSet<ContainerName>>,
     master_tasks: BTreeMap<String, MasterTask>,
     process: Option<Process>,
     processes: u64,
@@ -271,7 +253,6 @@ impl World {
         self.process = Some(Process {
             agent,
             jobs: VecDeque::new(),
-            cancelled: BTreeSet::new(),
             reports: VecDeque::new(),
             frames: VecDeque::new(),
             timers: Vec::new(),
@@ -304,43 +285,27 @@ impl World {
                 Effect::Journal(_) => unreachable!("records were handled above"),
                 Effect::Send(_, frame) => self.receive_frame(*frame),
                 Effect::CloseLink { reason, .. } => panic!("the agent closed the link: {reason}"),
-                Effect::Launch(launch) => {
-                    self.begin_launch(launch.task, launch.container, launch.spec.name);
+                Effect::Launch(Step::Prepare, ref launch) => {
+                    self.begin_launch(launch);
+                    self.live().jobs.push_back(effect);
                 }
-                Effect::LaunchProcess(launch) => {
-                    self.begin_launch(launch.task, launch.container, launch.spec.name);
-                }
-                Effect::CancelLaunch(container) => {
-                    self.live().cancelled.insert(container);
-                }
-                Effect::Describe(watched) => self.live().jobs.push_back(Job::Describe(watched)),
+                Effect::CancelLaunch(_) => {}
                 Effect::Probe(probe) => panic!("no task here has a check: {probe:?}"),
-                Effect::Watch(watched) => self.live().jobs.push_back(Job::Watch(watched)),
-                Effect::Stop { name, .. } => self.live().jobs.push_back(Job::Stop(name)),
-                Effect::Remove(name) => self.live().jobs.push_back(Job::Remove(name)),
-                Effect::Discard { task, container, name } => {
-                    self.live().jobs.push_back(Job::Discard(task, container, name));
-                }
-                Effect::FindContainers => self.live().jobs.push_back(Job::Find(Kind::Docker)),
-                Effect::FindExitTime(name) => {
-                    self.live().reports.push_back(Command::ExitTimeFound(name, None));
-                }
-                Effect::FindProcesses => self.live().jobs.push_back(Job::Find(Kind::Process)),
                 Effect::ArmTimer { at, timer } => self.live().timers.push((at, timer)),
                 Effect::Exit(reason) => panic!("the agent exited: {reason}"),
+                job => self.live().jobs.push_back(job),
             }
         }
         Ok(())
     }
 
-    fn begin_launch(&mut self, task: TaskKey, container: ContainerId, name: String) {
-        assert_eq!(Kind::of_name(&name), self.scenario.kind);
-        self.names.entry(task.task.to_string()).or_default().insert(name.clone());
-        if task.task.as_str() == "c" {
-            self.engine.refused.insert(name.clone());
+    fn begin_launch(&mut self, launch: &Launch) {
+        assert_eq!(launch.name.kind(), self.scenario.kind);
+        let executor = launch.sandbox().rsplit('/').nth(2).unwrap();
+        self.names.entry(executor.to_owned()).or_default().insert(launch.name.clone());
+        if executor == "c" {
+            self.engine.refused.insert(launch.name.clone());
         }
-        let launch = Launching { task, container, name };
-        self.live().jobs.push_back(Job::Launch { launch, step: 0 });
     }
 
     /// Handles a frame as the master does.
@@ -376,7 +341,7 @@ impl World {
     /// Checks that a report of a running task is accurate. It is accurate if the task's container is running, or if the
     /// agent has not yet handled the container's exit event.
     fn is_report_accurate(&self, state: i32, task: &str) -> bool {
-        let runs = |name: &String| self.engine.containers.get(name) == Some(&State::Running);
+        let runs = |name: &ContainerName| self.engine.containers.get(name) == Some(&State::Running);
         state != TaskState::Running.number()
             || self.names[task].iter().any(runs)
             || self.process.as_ref().is_some_and(|process| !process.reports.is_empty())
@@ -432,60 +397,45 @@ impl World {
         Ok(true)
     }
 
-    /// Advances the first job that can make progress.
+    /// Carries out the first job that does not wait for a container's end.
     fn next_work(&mut self) -> Result<bool, Crashed> {
-        for _ in 0..self.live().jobs.len() {
-            let job = self.live().jobs.pop_front().expect("the loop runs once per job");
-            let state = |name: &str| self.engine.containers.get(name).copied();
-            let next = match job {
-                Job::Launch { launch, step } => return self.launch(launch, step),
-                Job::Watch(watched) if state(&watched.name) == Some(State::Running) => {
-                    Job::Watch(watched)
+        let containers = self.engine.containers.clone();
+        let waits = |job: &Effect| matches!(job, Effect::Watch { name, .. } if containers.get(name) == Some(&State::Running));
+        let jobs = &mut self.live().jobs;
+        let Some(job) = jobs.iter().position(|job| !waits(job)).and_then(|at| jobs.remove(at))
+        else {
+            return Ok(false);
+        };
+        let answer = match job {
+            Effect::Launch(step, launch) => self.take_step(step, launch.name.clone())?,
+            Effect::Watch { name, .. } => {
+                let exit = match containers.get(&name) {
+                    Some(State::Exited(status)) => self.exit(*status),
+                    _ => Exit::Vanished,
+                };
+                Command::ContainerEnded(name, exit)
+            }
+            Effect::Describe(name) if containers.contains_key(&name) => {
+                Command::ContainerLaunched(name, inspection())
+            }
+            Effect::Describe(name) => Command::ContainerEnded(name, Exit::Vanished),
+            Effect::Stop { name, .. } => return self.call(Call::Stop(name)),
+            Effect::Remove(name) => return self.call(Call::Remove(name)),
+            Effect::Discard(name) => {
+                self.call(Call::Remove(name.clone()))?;
+                Command::ContainerDiscarded(name)
+            }
+            Effect::FindExitTime(name) => Command::ExitTimeFound(name, None),
+            Effect::FindContainers(kind) => {
+                let found = self.list(kind);
+                if self.scenario.fate == Fate::Late {
+                    self.engine.execute_late_calls();
                 }
-                Job::Watch(watched) => {
-                    let exit = match state(&watched.name) {
-                        Some(State::Exited(status)) => self.exit(status),
-                        _ => Exit::Vanished,
-                    };
-                    self.report(Command::ContainerEnded(watched.task, watched.container, exit))?;
-                    return Ok(true);
-                }
-                Job::Describe(watched) => {
-                    let (task, container) = (watched.task.clone(), watched.container.clone());
-                    self.report(match state(&watched.name) {
-                        Some(_) => Command::ContainerLaunched(task, container, inspection()),
-                        None => Command::ContainerEnded(task, container, Exit::Vanished),
-                    })?;
-                    return Ok(true);
-                }
-                Job::Stop(name) => {
-                    self.call(Call::Stop(name))?;
-                    return Ok(true);
-                }
-                Job::Remove(name) => {
-                    self.call(Call::Remove(name))?;
-                    return Ok(true);
-                }
-                Job::Discard(task, container, name) => {
-                    self.call(Call::Remove(name))?;
-                    self.report(Command::ContainerDiscarded(task, container))?;
-                    return Ok(true);
-                }
-                Job::Find(kind) => {
-                    let found = self.list(kind);
-                    if self.scenario.fate == Fate::Late {
-                        self.engine.execute_late_calls();
-                    }
-                    self.report(match kind {
-                        Kind::Docker => Command::ContainersFound(found),
-                        Kind::Process => Command::ProcessesFound(found),
-                    })?;
-                    return Ok(true);
-                }
-            };
-            self.live().jobs.push_back(next);
-        }
-        Ok(false)
+                Command::ContainersFound(kind, found)
+            }
+            other => panic!("{other:?} is no job"),
+        };
+        self.report(answer).map(|()| true)
     }
 
     fn exit(&self, status: i64) -> Exit {
@@ -496,32 +446,18 @@ impl World {
         }
     }
 
-    fn launch(&mut self, launch: Launching, step: u8) -> Result<bool, Crashed> {
-        let (task, container) = (launch.task.clone(), launch.container.clone());
-        let name = launch.name.clone();
-        if step < 3 && self.live().cancelled.contains(&container) {
-            self.report(Command::LaunchFailed(task, container, LaunchFailure::Cancelled))?;
-            return Ok(true);
-        }
-        match step {
-            0 => self.report(Command::ImageReady(task, container))?,
-            1 => {
-                self.call(Call::Create(name))?;
+    fn take_step(&mut self, step: Step, name: ContainerName) -> Result<Command, Crashed> {
+        let has_succeeded = match step {
+            Step::Prepare | Step::Pull => true,
+            Step::Create => self.call(Call::Create(name.clone()))?,
+            Step::Start => self.call(Call::Start(name.clone()))?,
+        };
+        Ok(match has_succeeded {
+            true => Command::StepTaken(name, step),
+            false => {
+                Command::LaunchFailed(name, LaunchFailure::Failed("the port is taken".to_owned()))
             }
-            2 => {
-                if !self.call(Call::Start(name))? {
-                    let failure = LaunchFailure::Failed("the port is taken".to_owned());
-                    self.report(Command::LaunchFailed(task, container, failure))?;
-                    return Ok(true);
-                }
-            }
-            _ => {
-                self.report(Command::ContainerLaunched(task, container, inspection()))?;
-                return Ok(true);
-            }
-        }
-        self.live().jobs.push_back(Job::Launch { launch, step: step + 1 });
-        Ok(true)
+        })
     }
 
     fn call(&mut self, call: Call) -> Result<bool, Crashed> {
@@ -540,8 +476,8 @@ impl World {
     }
 
     fn list(&self, kind: Kind) -> Vec<FoundContainer> {
-        let found = |(name, state): (&String, &State)| FoundContainer {
-            name: name.clone(),
+        let found = |(name, state): (&ContainerName, &State)| FoundContainer {
+            name: name.to_string(),
             labels: BTreeMap::new(),
             state: match state {
                 State::Created => FoundState::Created,
@@ -550,7 +486,7 @@ impl World {
             },
         };
         let containers = self.engine.containers.iter();
-        containers.filter(|(name, _)| Kind::of_name(name) == kind).map(found).collect()
+        containers.filter(|(name, _)| name.kind() == kind).map(found).collect()
     }
 
     /// Makes the simulated master launch `tasks`. The agent receives the requests only while it is registered.

@@ -1,15 +1,18 @@
 //! An agent with a scripted master and a journal in memory.
 
-use model::{ContainerId, Instant, TaskState, Timestamp};
+use model::{Instant, TaskState, Timestamp};
 use proto::link::{
     AcknowledgeUpdate, AgentFrame, KillTask, MasterFrame, Registered, Reregister, Reregistered,
     RunTask, Terms, UpdateStatus, agent_frame, master_frame,
 };
 use proto::mesos::v1;
 
-use crate::container::{Exit, Inspection};
+use crate::container::{ContainerName, ContainerSpec, Exit, Inspection, Kind, ProcessSpec};
 use crate::fixtures::{marathon, nginx_task, settings};
-use crate::{Agent, Command, ConnectionId, Effect, Launch, Record, Settings, TaskKey, Timer};
+use crate::secrets::SecretFile;
+use crate::{
+    Agent, Command, ConnectionId, Effect, Launch, Record, Settings, Spec, Step, TaskKey, Timer,
+};
 
 /// The epoch of the master, unless a test specifies another.
 pub(super) const EPOCH: u64 = 7;
@@ -56,7 +59,7 @@ impl Harness {
 
     /// A registered agent that keeps at most `limit` completed tasks per framework.
     pub(super) fn with_completed_limit(limit: usize) -> Self {
-        Self::with(Settings { max_completed_tasks: limit, ..settings() })
+        Self::with(Settings { max_completed_executors: limit, ..settings() })
     }
 
     /// A registered agent with these settings.
@@ -160,14 +163,10 @@ impl Harness {
     }
 
     /// Launches a task, drives it to TASK_RUNNING, and acknowledges that update.
-    pub(super) fn running(&mut self, task: &str) -> ContainerId {
+    pub(super) fn running(&mut self, task: &str) -> ContainerName {
         let launch = launch(&self.run(task));
-        self.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
-        self.apply(Command::ContainerLaunched(
-            launch.task.clone(),
-            launch.container.clone(),
-            inspection(),
-        ));
+        self.prepared(&launch.container);
+        self.apply(Command::ContainerLaunched(launch.container.clone(), inspection()));
         self.acknowledge_head(task);
         self.acknowledge_head(task);
         launch.container
@@ -185,14 +184,15 @@ impl Harness {
         self.answer(master_frame::Body::KillTask(request))
     }
 
-    pub(super) fn ended(
-        &mut self,
-        task: &str,
-        container: &ContainerId,
-        status: i64,
-    ) -> Vec<Effect> {
+    /// Reports that the files and the image are there, and returns the effects of that.
+    pub(super) fn prepared(&mut self, container: &ContainerName) -> Vec<Effect> {
+        let steps = [Step::Prepare, Step::Pull].into_iter();
+        steps.flat_map(|step| self.apply(Command::StepTaken(container.clone(), step))).collect()
+    }
+
+    pub(super) fn ended(&mut self, container: &ContainerName, status: i64) -> Vec<Effect> {
         let exit = Exit::Exited { status, out_of_memory: false };
-        self.apply(Command::ContainerEnded(key(task), container.clone(), exit))
+        self.apply(Command::ContainerEnded(container.clone(), exit))
     }
 
     /// Acknowledges a task's in-flight update.
@@ -242,13 +242,42 @@ pub(super) fn inspection() -> Inspection {
     Inspection { json: r#"[{"Id":"b35f"}]"#.to_owned(), addresses: vec!["172.17.0.2".to_owned()] }
 }
 
-/// Extracts the launch from the effects.
-pub(super) fn launch(effects: &[Effect]) -> Launch {
+/// A launch that has begun, with the specification of one kind of container.
+#[derive(Debug, PartialEq)]
+pub(super) struct Begun<S> {
+    pub(super) container: ContainerName,
+    pub(super) spec: S,
+    pub(super) secret_files: Vec<SecretFile>,
+}
+
+/// Extracts the launch that the effects begin.
+pub(super) fn begun(effects: &[Effect]) -> Launch {
     let launch = effects.iter().find_map(|effect| match effect {
-        Effect::Launch(launch) => Some(Launch::clone(launch)),
+        Effect::Launch(Step::Prepare, launch) => Some(Launch::clone(launch)),
         _ => None,
     });
     launch.unwrap_or_else(|| panic!("no launch in {effects:?}"))
+}
+
+/// Extracts the launch of a Docker container.
+pub(super) fn launch(effects: &[Effect]) -> Begun<ContainerSpec> {
+    let Launch { name, spec: Spec::Docker(spec), secret_files, .. } = begun(effects) else {
+        panic!("no container in {effects:?}")
+    };
+    Begun { container: name, spec: *spec, secret_files }
+}
+
+/// Extracts the launch of a command.
+pub(super) fn process(effects: &[Effect]) -> Begun<ProcessSpec> {
+    let Launch { name, spec: Spec::Process(spec), secret_files, .. } = begun(effects) else {
+        panic!("no command in {effects:?}")
+    };
+    Begun { container: name, spec: *spec, secret_files }
+}
+
+/// The name of a Docker container of the agent `S5`.
+pub(super) fn docker(container: &'static str) -> ContainerName {
+    ContainerName::new(Kind::Docker, &"S5".into(), &container.into())
 }
 
 /// Extracts the frames that the effects send, and returns their bodies.

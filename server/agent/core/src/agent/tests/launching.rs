@@ -7,9 +7,9 @@ use proto::mesos::v1;
 use proto::mesos::v1::task_status::{Reason, Source};
 
 use super::harness::*;
-use crate::container::Exit;
+use crate::container::{Exit, Kind};
 use crate::fixtures::{marathon, nginx_task};
-use crate::{Command, Effect, Entry, LaunchFailure, Record};
+use crate::{Command, Effect, Entry, LaunchFailure, Record, Step};
 
 #[test]
 fn a_task_is_journalled_before_its_container_is_launched() {
@@ -19,17 +19,12 @@ fn a_task_is_journalled_before_its_container_is_launched() {
         .iter()
         .position(|e| matches!(e, Effect::Journal(Record::V1(Entry::Taken { .. }))))
         .unwrap();
-    let launched = effects.iter().position(|e| matches!(e, Effect::Launch(_))).unwrap();
+    let launched = effects.iter().position(|e| matches!(e, Effect::Launch(..))).unwrap();
     assert!(journalled < launched);
     let launch = launch(&effects);
-    assert_eq!(launch.spec.name, format!("mesos-S5.{}", launch.container));
-    assert_eq!(
-        launch.spec.sandbox,
-        format!(
-            "/var/lib/mesos/slaves/S5/frameworks/F/executors/nginx.1/runs/{}",
-            launch.container
-        )
-    );
+    let id = launch.spec.name.strip_prefix("mesos-S5.").unwrap();
+    let sandbox = format!("/var/lib/mesos/slaves/S5/frameworks/F/executors/nginx.1/runs/{id}");
+    assert_eq!(launch.spec.sandbox, sandbox);
     assert_eq!(launch.spec.labels["ekiden.agent-dir"], "dir-1");
     assert_eq!(launch.spec.labels["ekiden.task"], "nginx.1");
     assert_eq!(launch.spec.ports[0].host_ip, "127.0.0.11");
@@ -39,8 +34,8 @@ fn a_task_is_journalled_before_its_container_is_launched() {
 fn starting_and_running_are_reported_in_order() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    let (task, container) = (launch.task, launch.container);
-    let starting = update(&harness.apply(Command::ImageReady(task.clone(), container.clone())));
+    let container = launch.container;
+    let starting = update(&harness.prepared(&container));
     assert_eq!(state_of(&starting), TaskState::Starting);
     let addresses =
         &starting.status.container_status.as_ref().unwrap().network_infos[0].ip_addresses;
@@ -50,13 +45,9 @@ fn starting_and_running_are_reported_in_order() {
         "the agent's address is used until the container has its own"
     );
 
-    let effects = harness.apply(Command::ContainerLaunched(task, container.clone(), inspection()));
+    let effects = harness.apply(Command::ContainerLaunched(container.clone(), inspection()));
     assert!(updates(&effects).is_empty(), "the previous update is not acknowledged yet");
-    assert!(
-        effects
-            .iter()
-            .any(|e| matches!(e, Effect::Watch(watched) if watched.container == container))
-    );
+    assert!(effects.iter().any(|e| matches!(e, Effect::Watch { name, .. } if *name == container)));
 
     let running = update(&harness.acknowledge_head("nginx.1"));
     assert_eq!(state_of(&running), TaskState::Running);
@@ -66,7 +57,10 @@ fn starting_and_running_are_reported_in_order() {
     assert_eq!(status.executor_id.unwrap().value, "nginx.1");
     assert_eq!(status.uuid.unwrap().len(), 16);
     let container_status = status.container_status.unwrap();
-    assert_eq!(container_status.container_id.unwrap().value, container.as_str());
+    assert_eq!(
+        format!("mesos-S5.{}", container_status.container_id.unwrap().value),
+        container.as_str()
+    );
     assert_eq!(
         container_status.network_infos[0].ip_addresses[0].ip_address.as_deref(),
         Some("172.17.0.2")
@@ -80,7 +74,7 @@ fn an_exit_status_decides_between_finished_and_failed() {
     {
         let mut harness = Harness::admitted();
         let container = harness.running("nginx.1");
-        let update = update(&harness.ended("nginx.1", &container, status));
+        let update = update(&harness.ended(&container, status));
         assert_eq!(state_of(&update), state);
         assert_eq!(update.status.message, Some(format!("Container exited with status {status}")));
     }
@@ -90,8 +84,7 @@ fn an_exit_status_decides_between_finished_and_failed() {
 fn a_container_removed_by_hand_fails_its_task() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
-    let update =
-        update(&harness.apply(Command::ContainerEnded(key("nginx.1"), container, Exit::Vanished)));
+    let update = update(&harness.apply(Command::ContainerEnded(container, Exit::Vanished)));
     assert_eq!(state_of(&update), TaskState::Failed);
     assert_eq!(update.status.reason, Some(Reason::ExecutorTerminated as i32));
 }
@@ -101,8 +94,7 @@ fn a_failed_launch_fails_the_task_with_the_engines_message() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     let failure = LaunchFailure::Failed("failed to pull image `x`: no such host".to_owned());
-    let update =
-        update(&harness.apply(Command::LaunchFailed(launch.task, launch.container, failure)));
+    let update = update(&harness.apply(Command::LaunchFailed(launch.container, failure)));
     assert_eq!(state_of(&update), TaskState::Failed);
     assert_eq!(update.status.source, Some(Source::Agent as i32));
     assert_eq!(update.status.reason, Some(Reason::ContainerLaunchFailed as i32));
@@ -118,7 +110,7 @@ fn a_failed_launch_stays_counted_when_its_task_is_forgotten() {
     for task in ["a", "b", "c"] {
         let launch = launch(&harness.run(task));
         let failure = LaunchFailure::Failed("no such host".to_owned());
-        harness.apply(Command::LaunchFailed(launch.task, launch.container, failure));
+        harness.apply(Command::LaunchFailed(launch.container, failure));
         harness.acknowledge_head(task);
     }
     let snapshot = harness.agent.snapshot();
@@ -131,7 +123,7 @@ fn a_task_without_a_command_or_container_is_an_error() {
     let mut task = nginx_task("shell.1", 31_000);
     (task.container, task.command) = (None, None);
     let effects = harness.run_info(task);
-    assert!(!effects.iter().any(|e| matches!(e, Effect::Launch(_))));
+    assert!(!effects.iter().any(|e| matches!(e, Effect::Launch(..))));
     let update = update(&effects);
     assert_eq!(state_of(&update), TaskState::Error);
     assert!(update.status.message.unwrap().contains("neither a command nor a container"));
@@ -152,7 +144,7 @@ fn a_kill_reports_killing_stops_the_container_and_reports_killed() {
         .iter()
         .find_map(|e| if let Effect::Stop { grace, .. } = e { Some(*grace) } else { None });
     assert_eq!(stop, Some(Duration::from_secs(5)));
-    harness.ended("nginx.1", &container, 0);
+    harness.ended(&container, 0);
     assert_eq!(harness.state("nginx.1"), TaskState::Killed);
     let killed = update(&harness.acknowledge_head("nginx.1"));
     assert_eq!(killed.status.message.as_deref(), Some("Container exited with status 0"));
@@ -180,7 +172,7 @@ fn the_tasks_grace_period_applies_if_the_kill_specifies_none() {
         grace_period: Some(v1::DurationInfo { nanoseconds: 9_000_000_000 }),
     });
     let launch = launch(&harness.run_info(task));
-    harness.apply(Command::ContainerLaunched(launch.task, launch.container, inspection()));
+    harness.apply(Command::ContainerLaunched(launch.container, inspection()));
     let effects = harness.kill("nginx.1", None);
     assert!(
         effects
@@ -199,7 +191,7 @@ fn a_kill_during_the_pull_cancels_the_launch() {
             |e| matches!(e, Effect::CancelLaunch(container) if *container == launch.container)
         )
     );
-    let failed = Command::LaunchFailed(launch.task, launch.container, LaunchFailure::Cancelled);
+    let failed = Command::LaunchFailed(launch.container, LaunchFailure::Cancelled);
     let update = update(&harness.apply(failed));
     assert_eq!(state_of(&update), TaskState::Killed);
     assert_eq!(update.status.reason, Some(Reason::TaskKilledDuringLaunch as i32));
@@ -210,14 +202,10 @@ fn a_container_that_starts_despite_a_cancelled_launch_is_stopped() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
     harness.kill("nginx.1", None);
-    let effects = harness.apply(Command::ContainerLaunched(
-        launch.task,
-        launch.container.clone(),
-        inspection(),
-    ));
+    let effects = harness.apply(Command::ContainerLaunched(launch.container.clone(), inspection()));
     assert!(effects.iter().any(|e| matches!(e, Effect::Stop { .. })));
-    assert!(effects.iter().any(|e| matches!(e, Effect::Watch(_))));
-    harness.ended("nginx.1", &launch.container, 143);
+    assert!(effects.iter().any(|e| matches!(e, Effect::Watch { .. })));
+    harness.ended(&launch.container, 143);
     assert_eq!(harness.state("nginx.1"), TaskState::Killed);
 }
 
@@ -226,7 +214,7 @@ fn a_failed_container_stop_is_retried() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     harness.kill("nginx.1", None);
-    harness.apply(Command::StopFailed(key("nginx.1"), container, "no answer".to_owned()));
+    harness.apply(Command::StopFailed(container, "no answer".to_owned()));
     let effects = harness.pass(5);
     assert!(effects.iter().any(|e| matches!(e, Effect::Stop { .. })), "{effects:?}");
     assert!(updates(&effects).is_empty(), "TASK_KILLING is sent once");
@@ -244,10 +232,10 @@ fn a_repeated_launch_request_is_answered_with_the_tasks_state() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     let effects = harness.run("nginx.1");
-    assert!(!effects.iter().any(|e| matches!(e, Effect::Launch(_))));
+    assert!(!effects.iter().any(|e| matches!(e, Effect::Launch(..))));
     assert_eq!(state_of(&update(&effects)), TaskState::Running);
     harness.acknowledge_head("nginx.1");
-    harness.ended("nginx.1", &container, 0);
+    harness.ended(&container, 0);
     harness.acknowledge_head("nginx.1");
     let effects = harness.run("nginx.1");
     assert_eq!(state_of(&update(&effects)), TaskState::Finished, "the same launch, after its end");
@@ -260,7 +248,7 @@ fn a_container_keeps_its_address_in_every_later_update() {
     let repeated = update(&harness.run("nginx.1"));
     harness.acknowledge_head("nginx.1");
     let killing = update(&harness.kill("nginx.1", None));
-    harness.ended("nginx.1", &container, 0);
+    harness.ended(&container, 0);
     let killed = update(&harness.acknowledge_head("nginx.1"));
     for (update, state) in
         [(repeated, TaskState::Running), (killing, TaskState::Killing), (killed, TaskState::Killed)]
@@ -283,7 +271,7 @@ fn a_framework_shutdown_kills_its_tasks_without_status_updates() {
             .iter()
             .any(|e| matches!(e, Effect::Stop { grace, .. } if *grace == Duration::from_secs(3)))
     );
-    assert!(updates(&harness.ended("nginx.1", &container, 0)).is_empty());
+    assert!(updates(&harness.ended(&container, 0)).is_empty());
     assert!(harness.reconnect().0.tasks.is_empty());
 }
 
@@ -296,19 +284,19 @@ fn a_framework_that_returns_after_a_shutdown_gets_updates_again() {
         let container = harness.running("nginx.1");
         let shutdown = proto::link::ShutdownFramework { framework_id: framework() };
         harness.answer(proto::link::master_frame::Body::ShutdownFramework(shutdown));
-        harness.ended("nginx.1", &container, 0);
+        harness.ended(&container, 0);
         if restarts {
             harness.restart();
-            harness.apply(Command::ContainersFound(Vec::new()));
+            harness.apply(Command::ContainersFound(Kind::Docker, Vec::new()));
             harness.reconnect();
         }
         let launch = launch(&harness.run("nginx.2"));
         if restarts {
             harness.restart();
+            harness.apply(Command::ContainersFound(Kind::Docker, Vec::new()));
             harness.reconnect();
         }
-        let ready = Command::ImageReady(launch.task.clone(), launch.container.clone());
-        let effects = harness.apply(ready);
+        let effects = harness.prepared(&launch.container);
         assert_eq!(state_of(&update(&effects)), TaskState::Starting, "restarts: {restarts}");
     }
 }
@@ -319,9 +307,9 @@ fn tasks_of_a_shut_down_framework_are_not_reported_after_a_restart() {
     let container = harness.running("nginx.1");
     let shutdown = proto::link::ShutdownFramework { framework_id: framework() };
     harness.answer(proto::link::master_frame::Body::ShutdownFramework(shutdown));
-    harness.ended("nginx.1", &container, 0);
+    harness.ended(&container, 0);
     harness.restart();
-    harness.apply(Command::ContainersFound(Vec::new()));
+    harness.apply(Command::ContainersFound(Kind::Docker, Vec::new()));
     let (reregister, effects) = harness.reconnect();
     assert!(reregister.tasks.is_empty(), "{reregister:?}");
     assert!(updates(&effects).is_empty(), "{effects:?}");
@@ -334,7 +322,7 @@ fn an_agent_that_is_shutting_down_waits_for_its_containers() {
     let request = proto::link::Shutdown { message: Some("drained".to_owned()) };
     let effects = harness.answer(proto::link::master_frame::Body::Shutdown(request));
     assert!(!effects.iter().any(|e| matches!(e, Effect::Exit(_))));
-    let effects = harness.ended("nginx.1", &container, 0);
+    let effects = harness.ended(&container, 0);
     assert!(effects.contains(&Effect::Exit("drained".to_owned())));
 }
 
@@ -343,7 +331,7 @@ fn ended_tasks_are_remembered_up_to_a_limit() {
     let mut harness = Harness::admitted();
     for task in ["a", "b", "c"] {
         let container = harness.running(task);
-        harness.ended(task, &container, 0);
+        harness.ended(&container, 0);
         harness.acknowledge_head(task);
     }
     let kept: Vec<String> =
@@ -355,33 +343,30 @@ fn ended_tasks_are_remembered_up_to_a_limit() {
 fn an_exited_container_is_removed_after_the_delay() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
-    harness.ended("nginx.1", &container, 0);
+    harness.ended(&container, 0);
     assert!(harness.pass(59).iter().all(|e| !matches!(e, Effect::Remove(_))));
     let effects = harness.pass(1);
-    assert!(effects.contains(&Effect::Remove(format!("mesos-S5.{container}"))));
+    assert!(effects.contains(&Effect::Remove(container)));
 }
 
 #[test]
 fn a_cancelled_launch_is_reported_only_after_its_container_is_removed() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    // The kill request reaches the agent's core before `ImageReady` does. By then, the creation of the container may
-    // already be under way.
+    let container = launch.container;
+    harness.prepared(&container);
+    harness.acknowledge_head("nginx.1");
     harness.kill("nginx.1", None);
-    harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
-    let (task, container) = (launch.task, launch.container);
-    let failed = Command::LaunchFailed(task.clone(), container.clone(), LaunchFailure::Cancelled);
-    let name = format!("mesos-S5.{container}");
-    let discard = Effect::Discard { task: task.clone(), container: container.clone(), name };
-    assert_eq!(harness.apply(failed), [discard]);
+    let created = Command::StepTaken(container.clone(), Step::Create);
+    assert_eq!(harness.apply(created), [Effect::Discard(container.clone())]);
     assert_eq!(
         harness.state("nginx.1"),
-        TaskState::Staging,
+        TaskState::Starting,
         "the engine may still start the container"
     );
-    let effects = harness.apply(Command::ContainerDiscarded(task.clone(), container.clone()));
+    let effects = harness.apply(Command::ContainerDiscarded(container.clone()));
     assert_eq!(state_of(&update(&effects)), TaskState::Killed);
-    assert_eq!(harness.apply(Command::ContainerDiscarded(task, container)), []);
+    assert_eq!(harness.apply(Command::ContainerDiscarded(container)), []);
 }
 
 #[test]
@@ -390,14 +375,14 @@ fn a_failed_launch_is_reported_only_after_its_container_is_removed() {
     let launch = launch(&harness.run("nginx.1"));
     // The failure must not be reported while the container exists. If the agent has restarted, the engine may still be
     // processing a start request from before the restart.
-    harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
-    let (task, container) = (launch.task, launch.container);
+    harness.prepared(&launch.container);
+    let container = launch.container;
     let failure = LaunchFailure::Failed("no such image".to_owned());
-    let effects = harness.apply(Command::LaunchFailed(task.clone(), container.clone(), failure));
-    assert!(matches!(effects.as_slice(), [Effect::Discard { .. }]), "{effects:?}");
+    let effects = harness.apply(Command::LaunchFailed(container.clone(), failure));
+    assert!(matches!(effects.as_slice(), [Effect::Discard(_)]), "{effects:?}");
     assert_eq!(harness.state("nginx.1"), TaskState::Starting, "the failure is not reported yet");
     harness.acknowledge_head("nginx.1");
-    let effects = harness.apply(Command::ContainerDiscarded(task, container));
+    let effects = harness.apply(Command::ContainerDiscarded(container));
     let reported = update(&effects);
     assert_eq!(state_of(&reported), TaskState::Failed);
     assert!(reported.status.message().contains("no such image"), "{reported:?}");
@@ -408,20 +393,20 @@ fn a_delayed_removal_holds_back_a_cancellation_but_not_a_launch_failure() {
     for is_cancelled in [false, true] {
         let mut harness = Harness::admitted();
         let launch = launch(&harness.run("nginx.1"));
-        harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
+        harness.prepared(&launch.container);
         harness.acknowledge_head("nginx.1");
-        let (task, container) = (launch.task, launch.container);
+        let container = launch.container;
         let failure = if is_cancelled {
             LaunchFailure::Cancelled
         } else {
             LaunchFailure::Failed("the engine is shutting down".to_owned())
         };
-        harness.apply(Command::LaunchFailed(task.clone(), container.clone(), failure));
-        let effects = harness.apply(Command::DiscardDelayed(task.clone(), container.clone()));
+        harness.apply(Command::LaunchFailed(container.clone(), failure));
+        let effects = harness.apply(Command::DiscardDelayed(container.clone()));
         let reported = updates(&effects);
         let state = if is_cancelled { TaskState::Starting } else { TaskState::Failed };
         assert_eq!((reported.len(), harness.state("nginx.1")), (usize::from(!is_cancelled), state));
-        let effects = harness.apply(Command::ContainerDiscarded(task, container));
+        let effects = harness.apply(Command::ContainerDiscarded(container));
         assert_eq!(updates(&effects).len(), usize::from(is_cancelled));
     }
 }
@@ -430,11 +415,10 @@ fn a_delayed_removal_holds_back_a_cancellation_but_not_a_launch_failure() {
 fn an_unanswered_start_fails_the_task_and_then_removes_the_container() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
+    harness.prepared(&launch.container);
     let failure = LaunchFailure::NoResponse("no answer within 60 s".to_owned());
-    let effects =
-        harness.apply(Command::LaunchFailed(launch.task, launch.container.clone(), failure));
-    let name = format!("mesos-S5.{}", launch.container);
+    let effects = harness.apply(Command::LaunchFailed(launch.container.clone(), failure));
+    let name = launch.container;
     let journalled = effects.iter().position(|e| matches!(e, Effect::Journal(_))).unwrap();
     let removed = effects.iter().position(|e| *e == Effect::Remove(name.clone())).unwrap();
     assert!(journalled < removed, "{effects:?}");
@@ -497,9 +481,9 @@ fn shut_down_frameworks_are_remembered_up_to_a_limit() {
 fn pull_progress_is_reported_without_queueing_up_updates() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    let (task, container) = (launch.task, launch.container);
+    let container = launch.container;
     let progress = |harness: &mut Harness, text: &str| {
-        let change = Command::ImageProgress(task.clone(), container.clone(), text.to_owned());
+        let change = Command::LaunchProgress(container.clone(), text.to_owned());
         updates(&harness.apply(change))
     };
     let reported = progress(&mut harness, "1 of 3 layers");
@@ -513,7 +497,7 @@ fn pull_progress_is_reported_without_queueing_up_updates() {
     harness.acknowledge_head("nginx.1");
     assert_eq!(progress(&mut harness, "3 of 3 layers").len(), 1);
     harness.acknowledge_head("nginx.1");
-    harness.apply(Command::ImageReady(task.clone(), container.clone()));
+    harness.prepared(&container);
     harness.acknowledge_head("nginx.1");
     assert!(progress(&mut harness, "late").is_empty(), "the container is being created");
 }
@@ -523,7 +507,7 @@ fn an_oom_killed_container_fails_with_the_memory_limit_reason() {
     let mut harness = Harness::admitted();
     let container = harness.running("nginx.1");
     let exit = Exit::Exited { status: 137, out_of_memory: true };
-    let ended = harness.apply(Command::ContainerEnded(key("nginx.1"), container, exit));
+    let ended = harness.apply(Command::ContainerEnded(container, exit));
     let status = update(&ended).status;
     assert_eq!(status.state, TaskState::Failed.number());
     assert_eq!(status.reason, Some(Reason::ContainerLimitationMemory as i32));
@@ -548,7 +532,7 @@ fn a_full_disk_fails_new_tasks_unjournalled_and_spares_existing_ones() {
     assert_eq!(state_of(&update(&harness.run("here"))), TaskState::Running, "a known task");
     harness.acknowledge_head("here");
     assert!(harness.kill("here", None).iter().any(|e| matches!(e, Effect::Stop { .. })));
-    harness.ended("here", &container, 0);
+    harness.ended(&container, 0);
     assert_eq!(harness.state("here"), TaskState::Killed);
 
     harness.apply(Command::DiskChanged { is_full: false });

@@ -183,7 +183,7 @@ fn an_agent_unknown_to_the_master_registers_as_a_new_agent() {
 fn an_update_is_sent_again_until_it_is_acknowledged() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    let first = update(&harness.apply(Command::ImageReady(launch.task, launch.container)));
+    let first = update(&harness.prepared(&launch.container));
     let resent_after = |seconds: u64, harness: &mut Harness| {
         // Pings keep the link alive.
         harness.answer(master_frame::Body::Ping(Ping { sequence: 1 }));
@@ -204,10 +204,10 @@ fn reregistering_reports_every_task_and_resends_its_oldest_update() {
     let mut harness = Harness::admitted();
     harness.running("a");
     let launch = launch(&harness.run("b"));
-    harness.apply(Command::ImageReady(launch.task, launch.container));
+    harness.prepared(&launch.container);
     harness.close();
-    let container = harness.agent.snapshot().tasks[&key("a")].container.clone();
-    assert!(updates(&harness.ended("a", &container, 1)).is_empty(), "there is no link");
+    let container = harness.agent.snapshot().tasks[&key("a")].executor.clone();
+    assert!(updates(&harness.ended(&container, 1)).is_empty(), "there is no link");
     let (reregister, effects) = harness.reconnect();
     let tasks: Vec<_> = reregister
         .tasks
@@ -224,7 +224,7 @@ fn reregistering_reports_every_task_and_resends_its_oldest_update() {
 fn an_acknowledgement_for_another_update_changes_nothing() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    let first = update(&harness.apply(Command::ImageReady(launch.task, launch.container)));
+    let first = update(&harness.prepared(&launch.container));
     assert!(harness.acknowledge("nginx.1", &[9; 16]).is_empty());
     assert!(harness.acknowledge("stranger", &first.status.uuid.clone().unwrap()).is_empty());
     let uuid = first.status.uuid.unwrap();
@@ -236,9 +236,9 @@ fn an_acknowledgement_for_another_update_changes_nothing() {
 fn status_data_is_omitted_from_a_reregistration_but_not_from_updates() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run("nginx.1"));
-    harness.apply(Command::ImageReady(launch.task.clone(), launch.container.clone()));
+    harness.prepared(&launch.container);
     harness.acknowledge_head("nginx.1");
-    harness.apply(Command::ContainerLaunched(launch.task, launch.container, inspection()));
+    harness.apply(Command::ContainerLaunched(launch.container, inspection()));
     harness.close();
     let (reregister, effects) = harness.reconnect();
     let [waiting] = &reregister.tasks[0].unacknowledged[..] else { panic!("{reregister:?}") };

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use proto::link::{Ping, UpdateStatus, master_frame};
 
 use super::harness::*;
-use crate::container::{FoundContainer, FoundState};
+use crate::container::{ContainerName, FoundContainer, FoundState, Kind};
 use crate::{Command, Effect, LaunchFailure};
 
 /// The next step of a test; tasks are identified by number.
@@ -47,7 +47,7 @@ fn step() -> impl Strategy<Value = Step> {
 #[derive(Default)]
 struct World {
     /// Containers by task, with their state in the engine.
-    containers: BTreeMap<String, (model::ContainerId, FoundState)>,
+    containers: BTreeMap<String, (ContainerName, FoundState)>,
     launched_tasks: BTreeSet<String>,
     /// Updates in the order in which the framework first received them.
     seen: BTreeMap<String, Vec<UpdateStatus>>,
@@ -56,13 +56,13 @@ struct World {
 impl World {
     fn observe(&mut self, effects: &[Effect]) {
         for effect in effects {
-            if let Effect::Launch(launch) = effect {
-                let task = launch.task.task.to_string();
+            if let Effect::Launch(crate::Step::Prepare, launch) = effect {
+                let task = launch.sandbox().rsplit('/').nth(2).unwrap().to_owned();
                 let known = self
                     .containers
                     .entry(task.clone())
-                    .or_insert((launch.container.clone(), FoundState::Created));
-                assert_eq!(known.0, launch.container, "a second container for `{task}`");
+                    .or_insert((launch.name.clone(), FoundState::Created));
+                assert_eq!(known.0, launch.name, "a second container for `{task}`");
                 assert_eq!(known.1, FoundState::Created, "`{task}` has already run");
                 self.launched_tasks.insert(task);
             }
@@ -101,15 +101,13 @@ fn run_step(harness: &mut Harness, world: &mut World, step: &Step) -> Vec<Effect
         Step::Run(task) => harness.run(&name(task)),
         Step::Kill(task) => harness.kill(&name(task), None),
         Step::ImageReady(task) => match launched(world, task) {
-            Some((container, FoundState::Created)) => {
-                harness.apply(Command::ImageReady(key(&name(task)), container))
-            }
+            Some((container, FoundState::Created)) => harness.prepared(&container),
             _ => Vec::new(),
         },
         Step::Launched(task) => match launched(world, task) {
             Some((container, FoundState::Created)) => {
                 world.containers.insert(name(task), (container.clone(), FoundState::Running));
-                harness.apply(Command::ContainerLaunched(key(&name(task)), container, inspection()))
+                harness.apply(Command::ContainerLaunched(container, inspection()))
             }
             _ => Vec::new(),
         },
@@ -117,14 +115,14 @@ fn run_step(harness: &mut Harness, world: &mut World, step: &Step) -> Vec<Effect
             Some((container, FoundState::Created)) => {
                 let failure = LaunchFailure::Failed("no".to_owned());
                 world.containers.insert(name(task), (container.clone(), FoundState::Exited));
-                harness.apply(Command::LaunchFailed(key(&name(task)), container, failure))
+                harness.apply(Command::LaunchFailed(container, failure))
             }
             _ => Vec::new(),
         },
         Step::Ends(task) => match launched(world, task) {
             Some((container, FoundState::Running)) => {
                 world.containers.insert(name(task), (container.clone(), FoundState::Exited));
-                harness.ended(&name(task), &container, 0)
+                harness.ended(&container, 0)
             }
             _ => Vec::new(),
         },
@@ -146,13 +144,13 @@ fn run_step(harness: &mut Harness, world: &mut World, step: &Step) -> Vec<Effect
         Step::Restart => {
             harness.restart();
             let mut effects = harness.reconnect().1;
-            let found = |(container, state): &(model::ContainerId, FoundState)| FoundContainer {
-                name: format!("mesos-S5.{container}"),
+            let found = |(container, state): &(ContainerName, FoundState)| FoundContainer {
+                name: container.to_string(),
                 labels: [].into(),
                 state: *state,
             };
             let found = world.containers.values().map(found).collect();
-            effects.extend(harness.apply(Command::ContainersFound(found)));
+            effects.extend(harness.apply(Command::ContainersFound(Kind::Docker, found)));
             effects
         }
         Step::Pass(seconds) => {
@@ -179,7 +177,7 @@ proptest! {
         for task in ["t0", "t1", "t2"] {
             let container = world.containers.get(task).cloned();
             if let Some((container, _)) = container {
-                let effects = harness.ended(task, &container, 0);
+                let effects = harness.ended(&container, 0);
                 world.observe(&effects);
             }
             for _ in 0..50 {

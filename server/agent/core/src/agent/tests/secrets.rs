@@ -5,9 +5,8 @@ use proto::mesos::v1::environment::Variable;
 use proto::mesos::v1::{Environment, Secret, TaskInfo};
 use serde_json::json;
 
-use super::commands::process;
 use super::harness::*;
-use crate::container::Inspection;
+use crate::container::{Inspection, Kind};
 use crate::fixtures::{nginx_task, shell_task};
 use crate::{Command, Effect};
 
@@ -48,14 +47,13 @@ fn the_value_is_not_stored_and_the_container_is_removed_on_exit() {
     let launch = launch(&harness.run_info(docker_task()));
     let json = json!([{"Config": {"Env": [format!("DB={VALUE}"), "DB2=x"]}}]).to_string();
     let inspection = Inspection { json, addresses: Vec::new() };
-    let effects =
-        harness.apply(Command::ContainerLaunched(key("t"), launch.container.clone(), inspection));
+    let effects = harness.apply(Command::ContainerLaunched(launch.container.clone(), inspection));
     assert_eq!(update(&effects).status.data.unwrap(), r#"[{"Config":{"Env":["DB2=x"]}}]"#);
     assert!(!format!("{launch:?} {:?}", harness.agent.snapshot().tasks).contains(VALUE));
     for record in &harness.journal {
         assert!(!String::from_utf8_lossy(&record.to_bytes()).contains(VALUE));
     }
-    assert!(harness.ended("t", &launch.container, 0).contains(&Effect::Remove(launch.spec.name)));
+    assert!(harness.ended(&launch.container, 0).contains(&Effect::Remove(launch.container)));
 }
 
 #[test]
@@ -63,9 +61,9 @@ fn a_restart_during_the_launch_fails_the_task() {
     let mut harness = Harness::admitted();
     let launch = launch(&harness.run_info(docker_task()));
     harness.restart();
-    let effects = harness.apply(Command::ContainersFound(Vec::new()));
-    assert!(effects.iter().any(|effect| matches!(effect, Effect::Discard { .. })), "{effects:?}");
-    harness.apply(Command::ContainerDiscarded(launch.task, launch.container));
+    let effects = harness.apply(Command::ContainersFound(Kind::Docker, Vec::new()));
+    assert!(effects.iter().any(|effect| matches!(effect, Effect::Discard(_))), "{effects:?}");
+    harness.apply(Command::ContainerDiscarded(launch.container));
     assert_eq!(harness.state("t"), TaskState::Failed);
 }
 

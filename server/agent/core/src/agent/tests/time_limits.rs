@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use model::{ContainerId, TaskState, Timestamp};
+use model::{TaskState, Timestamp};
 use proto::link::master_frame;
 use proto::mesos::v1;
 use proto::mesos::v1::task_status::{Reason, Source};
 
-use super::commands::{launched, process};
+use super::commands::launched;
 use super::harness::*;
 use crate::check::Outcome;
-use crate::container::{Exit, FoundContainer, FoundState, ProcessExit};
+use crate::container::{ContainerName, Exit, FoundContainer, FoundState, Kind, ProcessExit};
 use crate::fixtures::{nginx_task, settings, shell_task};
-use crate::{Command, Effect, Launch, Settings};
+use crate::{Command, Effect, Settings};
 
 fn seconds(count: i64) -> v1::DurationInfo {
     v1::DurationInfo { nanoseconds: count * 1_000_000_000 }
@@ -24,18 +24,10 @@ fn with_policy(task: v1::TaskInfo, grace: Option<i64>) -> v1::TaskInfo {
 }
 
 /// Starts a Docker task or a command task, leaving its TASK_RUNNING update unacknowledged.
-fn start(harness: &mut Harness, task: v1::TaskInfo) -> ContainerId {
-    let effects = harness.run_info(task);
-    let is_command = effects.iter().any(|effect| matches!(effect, Effect::LaunchProcess(_)));
-    let (task, container) = if is_command {
-        let Launch { task, container, .. } = process(&effects);
-        (task, container)
-    } else {
-        let Launch { task, container, .. } = launch(&effects);
-        (task, container)
-    };
-    harness.apply(Command::ImageReady(task.clone(), container.clone()));
-    harness.apply(launched(task, container.clone()));
+fn start(harness: &mut Harness, task: v1::TaskInfo) -> ContainerName {
+    let container = begun(&harness.run_info(task)).name;
+    harness.prepared(&container);
+    harness.apply(launched(container.clone()));
     container
 }
 
@@ -148,7 +140,7 @@ fn a_task_over_its_time_limit_is_killed_immediately_and_fails() {
         assert!(graces(&pass(&mut harness, 99)).is_empty());
         assert_eq!(graces(&pass(&mut harness, 1)), [0]);
         assert_eq!(harness.state("t"), TaskState::Running, "nobody requested a kill");
-        harness.apply(Command::ContainerEnded(key("t"), container, exit));
+        harness.apply(Command::ContainerEnded(container, exit));
         let last = last_status(&harness);
         assert_eq!((last.state(), last.source()), (v1::TaskState::TaskFailed, Source::Executor));
         assert_eq!(last.reason(), Reason::MaxCompletionTimeReached);
@@ -163,16 +155,18 @@ fn the_time_limit_does_not_apply_to_a_task_that_is_being_killed() {
     pass(&mut harness, 90);
     assert_eq!(graces(&harness.kill("t", Some(60))), [60]);
     assert!(graces(&pass(&mut harness, 30)).is_empty());
-    harness.ended("t", &container, 0);
+    harness.ended(&container, 0);
     assert_eq!(last_status(&harness).state(), v1::TaskState::TaskKilled);
 }
 
 /// Restarts the agent and tells it that the task's container is in `state`.
-fn restart(harness: &mut Harness, container: &ContainerId, state: FoundState) -> Vec<Effect> {
+fn restart(harness: &mut Harness, container: &ContainerName, state: FoundState) -> Vec<Effect> {
     harness.restart();
-    let (name, labels) = (format!("mesos-S5.{container}"), Default::default());
-    let effects =
-        harness.apply(Command::ContainersFound(vec![FoundContainer { name, labels, state }]));
+    let (name, labels) = (container.to_string(), Default::default());
+    let effects = harness.apply(Command::ContainersFound(
+        Kind::Docker,
+        vec![FoundContainer { name, labels, state }],
+    ));
     harness.reconnect();
     effects
 }
@@ -191,7 +185,7 @@ fn an_agent_restart_does_not_extend_the_time_limit() {
     harness.journal = harness.agent.checkpoint();
     let effects = restart(&mut harness, &container, FoundState::Running);
     assert_eq!(graces(&effects), [0]);
-    harness.ended("t", &container, 137);
+    harness.ended(&container, 137);
     assert_eq!(last_status(&harness).reason(), Reason::MaxCompletionTimeReached);
 }
 
@@ -199,24 +193,23 @@ fn an_agent_restart_does_not_extend_the_time_limit() {
 /// `limit`.
 fn seconds_until_removal(
     harness: &mut Harness,
-    container: &str,
+    name: &ContainerName,
     ended: Option<Timestamp>,
     limit: u64,
 ) -> u64 {
     harness.restart();
     harness.reconnect();
-    let name = format!("mesos-S5.{container}");
     let (labels, state) = (Default::default(), FoundState::Exited);
-    let list = vec![FoundContainer { name: name.clone(), labels, state }];
-    let effects = harness.apply(Command::ContainersFound(list.clone()));
+    let list = vec![FoundContainer { name: name.to_string(), labels, state }];
+    let effects = harness.apply(Command::ContainersFound(Kind::Docker, list.clone()));
     if effects.contains(&Effect::FindExitTime(name.clone())) {
         assert!(
-            !harness.apply(Command::ContainersFound(list)).contains(&effects[0]),
+            !harness.apply(Command::ContainersFound(Kind::Docker, list)).contains(&effects[0]),
             "asked for the end time twice"
         );
         harness.apply(Command::ExitTimeFound(name.clone(), ended));
     }
-    let removal = Effect::Remove(name);
+    let removal = Effect::Remove(name.clone());
     (0..limit).find(|_| pass(harness, 1).contains(&removal)).map_or(limit, |passed| passed + 1)
 }
 
@@ -225,17 +218,17 @@ fn agent_restarts_do_not_extend_the_container_removal_delay() {
     let mut harness =
         Harness::with(Settings { remove_delay: Duration::from_secs(100), ..settings() });
     let container = harness.running("nginx.1");
-    harness.ended("nginx.1", &container, 0);
-    let known = container.as_str();
+    harness.ended(&container, 0);
+    let (known, stranger) = (&container, &docker("stranger"));
     for expected in [30, 30, 30, 10] {
         assert_eq!(seconds_until_removal(&mut harness, known, None, 30), expected);
     }
     // If the agent no longer knows the task, only the engine can say when the task's container ended.
     for (age_ms, expected) in [(95_000, 5), (1_000_000_000, 1), (-86_400_000, 100)] {
         let ended = Timestamp::from_millis(harness.wall().as_millis() - age_ms);
-        assert_eq!(seconds_until_removal(&mut harness, "stranger", Some(ended), 101), expected);
+        assert_eq!(seconds_until_removal(&mut harness, stranger, Some(ended), 101), expected);
     }
-    assert_eq!(seconds_until_removal(&mut harness, "stranger", None, 101), 100);
+    assert_eq!(seconds_until_removal(&mut harness, stranger, None, 101), 100);
 }
 
 #[test]
@@ -248,7 +241,7 @@ fn a_container_with_rm_is_removed_as_soon_as_it_exits() {
         let mut harness = Harness::admitted();
         let container = start(&mut harness, task);
         let exit = Exit::Exited { status: 0, out_of_memory: false };
-        let effects = harness.apply(Command::ContainerEnded(key("t"), container, exit));
+        let effects = harness.apply(Command::ContainerEnded(container, exit));
         let is_removed = effects.iter().any(|effect| matches!(effect, Effect::Remove(_)));
         assert_eq!(is_removed, expected, "--rm={value}");
     }

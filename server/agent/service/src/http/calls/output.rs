@@ -74,7 +74,7 @@ pub(super) async fn attach(
 ) -> Result<Response, Rejection> {
     let mut tails = Vec::new();
     for (kind, name) in [(data::Type::Stdout, "stdout"), (data::Type::Stderr, "stderr")] {
-        let path = format!("{}/{name}", watch.task.sandbox);
+        let path = format!("{}/{name}", watch.executor.sandbox);
         let (file, size) = files::open_if_present(api, &path).await?.unzip();
         tails.push(Tail { kind, path, file, offset: size.unwrap_or(0) });
     }

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use agent_core::{Phase, Snapshot};
-use model::v1::resources_to_v1;
+use agent_core::Snapshot;
 use proto::mesos::v1;
 use proto::mesos::v1::agent::response::{
     GetAgent, GetExecutors, GetFlags, GetFrameworks, GetMetrics, GetState, GetTasks, GetVersion,
@@ -11,7 +10,7 @@ use proto::mesos::v1::agent::response::{
 };
 use web::build_info::Build;
 
-use crate::http::state::{executor_allowance, executor_name};
+use crate::http::executors::{info, is_queued};
 
 pub(super) fn flags(flags: &BTreeMap<String, String>) -> GetFlags {
     let flags = flags
@@ -62,11 +61,11 @@ pub(super) fn tasks(snapshot: &Snapshot) -> GetTasks {
     // An agent takes tasks only once it has an id.
     let Some(agent) = &snapshot.id else { return all };
     for task in snapshot.tasks.values() {
-        let list = match task.phase {
-            Phase::Pulling => &mut all.queued_tasks,
-            Phase::Starting | Phase::Running => &mut all.launched_tasks,
-            Phase::Ended if task.is_complete() => &mut all.completed_tasks,
-            Phase::Ended => &mut all.terminated_tasks,
+        let list = match snapshot.executors.get(&task.executor) {
+            _ if task.is_complete() => &mut all.completed_tasks,
+            _ if task.state.is_terminal() => &mut all.terminated_tasks,
+            Some(executor) if is_queued(executor, task) => &mut all.queued_tasks,
+            Some(_) | None => &mut all.launched_tasks,
         };
         list.push(task.to_v1(agent));
     }
@@ -75,33 +74,23 @@ pub(super) fn tasks(snapshot: &Snapshot) -> GetTasks {
 
 pub(super) fn executors(snapshot: &Snapshot) -> GetExecutors {
     let mut all = GetExecutors::default();
-    for task in snapshot.tasks.values() {
-        let executor_info = v1::ExecutorInfo {
-            executor_id: v1::ExecutorId { value: task.key.task.to_string() },
-            framework_id: Some(v1::FrameworkId { value: task.key.framework.to_string() }),
-            name: Some(executor_name(task)),
-            source: Some(task.key.task.to_string()),
-            resources: resources_to_v1(&executor_allowance(), None),
-            labels: task.info.labels.clone(),
-            discovery: task.info.discovery.clone(),
-            ..v1::ExecutorInfo::default()
-        };
-        let is_live = task.phase != Phase::Ended;
-        let list = if is_live { &mut all.executors } else { &mut all.completed_executors };
-        list.push(get_executors::Executor { executor_info });
+    for executor in snapshot.executors.values() {
+        let list =
+            if executor.is_live() { &mut all.executors } else { &mut all.completed_executors };
+        list.push(get_executors::Executor { executor_info: info(snapshot, executor) });
     }
     all
 }
 
 /// Lists this agent's active and completed frameworks. As in `/state`, a framework counts as completed once all its
-/// tasks on this agent have ended.
+/// executors on this agent have ended.
 pub(super) fn frameworks(snapshot: &Snapshot) -> GetFrameworks {
-    let mut has_live_tasks: BTreeMap<_, bool> = BTreeMap::new();
-    for task in snapshot.tasks.values() {
-        *has_live_tasks.entry(&task.key.framework).or_default() |= task.phase != Phase::Ended;
+    let mut are_live: BTreeMap<_, bool> = BTreeMap::new();
+    for executor in snapshot.executors.values() {
+        *are_live.entry(&executor.framework).or_default() |= executor.is_live();
     }
     let mut all = GetFrameworks::default();
-    for (id, is_live) in has_live_tasks {
+    for (id, is_live) in are_live {
         let Some(info) = snapshot.frameworks.get(id) else { continue };
         let list = if is_live { &mut all.frameworks } else { &mut all.completed_frameworks };
         list.push(get_frameworks::Framework { framework_info: v1::FrameworkInfo::clone(info) });

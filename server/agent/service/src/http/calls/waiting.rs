@@ -1,8 +1,8 @@
-//! Follows the container of one task until it ends, for WAIT_CONTAINER and ATTACH_CONTAINER_OUTPUT.
+//! Follows the container of one executor until it ends, for WAIT_CONTAINER and ATTACH_CONTAINER_OUTPUT.
 
 use std::sync::Arc;
 
-use agent_core::{Phase, Snapshot, Task};
+use agent_core::{Executor, Snapshot};
 use axum::http::StatusCode;
 use proto::mesos::v1;
 use proto::mesos::v1::agent::response::WaitContainer;
@@ -13,38 +13,37 @@ use crate::http::{Api, MAX_FOLLOWING};
 
 /// Tracks the state of one container on behalf of one client.
 pub(super) struct Watch {
-    /// The task as it was when the call arrived.
-    pub(super) task: Arc<Task>,
+    /// The executor as it was when the call arrived.
+    pub(super) executor: Arc<Executor>,
     snapshots: watch::Receiver<Arc<Snapshot>>,
     _permit: OwnedSemaphorePermit,
 }
 
 impl Watch {
-    /// Starts to follow a container, which must belong to a task in `snapshot`.
+    /// Starts to follow a container, which must belong to an executor in `snapshot`.
     pub(super) fn new(
         api: &Api,
         snapshot: &Snapshot,
         id: &v1::ContainerId,
     ) -> Result<Self, Rejection> {
-        let task = snapshot.tasks.values().find(|task| task.container.as_str() == id.value);
-        let task = task.filter(|_| id.parent.is_none()).ok_or_else(|| not_found(&id.value))?;
+        let executor = snapshot.executors.values().find(|it| it.container.as_str() == id.value);
+        let executor =
+            executor.filter(|_| id.parent.is_none()).ok_or_else(|| not_found(&id.value))?;
         let permit = Arc::clone(&api.shared.following).try_acquire_owned().map_err(|_| {
             let text = format!(
                 "{MAX_FOLLOWING} clients are already following containers; try again later"
             );
             Rejection::new(StatusCode::SERVICE_UNAVAILABLE, text)
         })?;
-        Ok(Self { task: Arc::clone(task), snapshots: api.snapshot.clone(), _permit: permit })
-    }
-
-    /// The task as it is now; `None` if the agent has forgotten this run of it.
-    fn current(&self) -> Option<Arc<Task>> {
-        let task = self.snapshots.borrow().tasks.get(&self.task.key).cloned();
-        task.filter(|task| task.container == self.task.container)
+        Ok(Self {
+            executor: Arc::clone(executor),
+            snapshots: api.snapshot.clone(),
+            _permit: permit,
+        })
     }
 
     pub(super) fn has_ended(&self) -> bool {
-        self.current().is_none_or(|task| task.phase == Phase::Ended)
+        self.snapshots.borrow().executors.get(&self.executor.name).is_none_or(|it| !it.is_live())
     }
 
     pub(super) fn is_agent_stopping(&self) -> bool {
@@ -59,11 +58,14 @@ impl Watch {
                 Rejection::new(StatusCode::SERVICE_UNAVAILABLE, text)
             })?;
         }
-        let task = self.current().ok_or_else(|| not_found(self.task.container.as_str()))?;
-        let last = task.statuses.last().cloned().unwrap_or_default();
+        let snapshot = Arc::clone(&self.snapshots.borrow());
+        let executor = snapshot.executors.get(&self.executor.name);
+        let executor = executor.ok_or_else(|| not_found(self.executor.container.as_str()))?;
+        let task = executor.own_task().and_then(|key| snapshot.tasks.get(&key));
+        let last = task.and_then(|task| task.statuses.last()).cloned().unwrap_or_default();
         Ok(WaitContainer {
-            exit_status: task.wait_status(),
-            state: Some(task.state.number()),
+            exit_status: executor.end().and_then(|end| end.wait_status),
+            state: task.map(|task| task.state.number()),
             reason: last.reason,
             limitation: last.limitation,
             message: last.message,

@@ -1,0 +1,175 @@
+//! An executor on this agent. It owns a container, a sandbox and tasks.
+//!
+//! A task that brings no executor gets a built-in one with the task's id. Its container runs the task itself, and the
+//! agent writes the task's updates.
+
+use std::time::Duration;
+
+use imbl::{OrdMap, Vector};
+use model::{AgentId, ContainerId, ExecutorId, FrameworkId, TaskId, Timestamp};
+use proto::mesos::v1;
+use proto::mesos::v1::task_status::Reason;
+use serde::{Deserialize, Serialize};
+
+use crate::container::{ContainerName, Kind};
+use crate::task::TaskKey;
+use crate::{docker_task, process_task, wait_status};
+
+/// The lifecycle phase of an executor's container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Phase {
+    /// Its files are being fetched, or its image is being pulled.
+    Pulling,
+    /// The container is being created and started.
+    Starting,
+    /// The container is running.
+    Running,
+    /// The container has ended or never existed, and the terminal updates of its tasks have been recorded.
+    Ended(End),
+}
+
+/// When and how a container ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct End {
+    /// When the agent learned of it.
+    pub at: Timestamp,
+    /// Whether the container was never seen running. The engine may still have created it.
+    pub failed_to_launch: bool,
+    /// The exit code times 256, or the number of the signal that ended the process, if either is known.
+    pub wait_status: Option<i32>,
+}
+
+impl End {
+    /// The end that a terminal update with this reason and message reports.
+    pub(crate) fn of(at: Timestamp, reason: Option<Reason>, message: &str) -> Self {
+        let failed_to_launch =
+            matches!(reason, Some(Reason::ContainerLaunchFailed | Reason::TaskKilledDuringLaunch));
+        Self { at, failed_to_launch, wait_status: wait_status::of_message(message) }
+    }
+}
+
+/// One run of an executor.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Executor {
+    /// The framework that it belongs to.
+    pub framework: FrameworkId,
+    /// Its id, which a later run may have again.
+    pub id: ExecutorId,
+    /// Id of its container, which is different in each run.
+    pub container: ContainerId,
+    /// Name of the container in the engine.
+    pub name: ContainerName,
+    /// Absolute path of the sandbox on this machine.
+    pub sandbox: String,
+    /// The container's lifecycle phase.
+    pub phase: Phase,
+    /// The tasks that are alive or have unacknowledged updates, by their [`number`](crate::Task::number).
+    pub tasks: OrdMap<u64, TaskId>,
+    /// The other tasks that are still remembered, oldest first.
+    pub completed_tasks: Vector<TaskId>,
+    /// The grace period, if the container is being stopped.
+    pub stop: Option<Duration>,
+    /// Whether the agent has restarted and is still waiting for the engine to report the container's state.
+    pub is_recovering: bool,
+    /// How many tasks it has been given.
+    pub(crate) tasks_taken: u64,
+    /// Whether the container is being stopped because its task has reached its time limit.
+    pub(crate) is_timed_out: bool,
+    /// Whether the machine has rebooted since the executor was accepted. If so, it must not be started again, because
+    /// it may already have ended. The reboot may have lost the last journal records, including the record of that end.
+    pub(crate) is_from_earlier_boot: bool,
+    /// Whether the engine may hold a container for it.
+    pub(crate) container_may_exist: bool,
+    /// Why the launch failed; kept while the partly created container is being removed.
+    pub(crate) launch_failure: Option<String>,
+    /// Whether the container is given secrets, which the agent does not store.
+    pub(crate) has_secrets: bool,
+    /// Whether to remove the container as soon as it ends: with `--rm`, and with secrets, because the engine stores
+    /// secret variables until the container is removed.
+    pub(crate) is_auto_removed: bool,
+}
+
+impl Executor {
+    /// An executor whose container runs `program`. It has no tasks yet.
+    pub(crate) fn new(
+        work_dir: &str,
+        agent: &AgentId,
+        framework: FrameworkId,
+        id: ExecutorId,
+        container: ContainerId,
+        program: &v1::TaskInfo,
+    ) -> Self {
+        let kind = if process_task::is_command(program) { Kind::Process } else { Kind::Docker };
+        Self {
+            name: ContainerName::new(kind, agent, &container),
+            sandbox: format!(
+                "{work_dir}/slaves/{agent}/frameworks/{framework}/executors/{id}/runs/{container}"
+            ),
+            framework,
+            id,
+            container,
+            phase: Phase::Pulling,
+            tasks: OrdMap::new(),
+            completed_tasks: Vector::new(),
+            stop: None,
+            is_recovering: false,
+            tasks_taken: 0,
+            is_timed_out: false,
+            is_from_earlier_boot: false,
+            container_may_exist: false,
+            launch_failure: None,
+            has_secrets: program.has_secrets(),
+            is_auto_removed: program.has_secrets() || docker_task::is_auto_removed(program),
+        }
+    }
+
+    /// When and how its container ended; `None` until it has.
+    #[must_use]
+    pub fn end(&self) -> Option<End> {
+        match self.phase {
+            Phase::Ended(end) => Some(end),
+            Phase::Pulling | Phase::Starting | Phase::Running => None,
+        }
+    }
+
+    /// Whether its container runs, or is about to.
+    #[must_use]
+    pub fn is_live(&self) -> bool {
+        self.end().is_none()
+    }
+
+    /// Whether it has ended, and all updates of its tasks are acknowledged.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        !self.is_live() && self.tasks.is_empty()
+    }
+
+    /// All its tasks that the agent remembers, beginning with the completed ones.
+    pub fn task_keys(&self) -> impl Iterator<Item = TaskKey> {
+        self.completed_tasks.iter().chain(self.tasks.values()).map(|task| self.key_of(task))
+    }
+
+    pub(crate) fn key_of(&self, task: &TaskId) -> TaskKey {
+        TaskKey { framework: self.framework.clone(), task: task.clone() }
+    }
+
+    /// The task that the container itself runs.
+    #[must_use]
+    pub fn own_task(&self) -> Option<TaskKey> {
+        self.task_keys().next()
+    }
+
+    pub(crate) fn enter(&mut self, phase: Phase) {
+        self.phase = phase;
+        if !self.is_live() {
+            (self.is_recovering, self.is_from_earlier_boot) = (false, false);
+        }
+    }
+}
+
+impl std::fmt::Display for Executor {
+    /// Writes both ids in backquotes, for messages.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "`{}` of framework `{}`", self.id, self.framework)
+    }
+}

@@ -1,0 +1,133 @@
+//! What the steps of a launch work on, and how it follows from what an executor's container runs.
+
+use std::fmt;
+
+use model::AgentId;
+use proto::mesos::v1::{FrameworkInfo, TaskInfo};
+
+use crate::container::{ContainerName, ContainerSpec, Kind, ProcessSpec};
+use crate::docker_task::{self, Unrunnable};
+use crate::executor::Executor;
+use crate::fetch::FetchItem;
+use crate::secrets::{self, SecretFile};
+use crate::settings::Settings;
+use crate::{check, process_task};
+
+/// One step of a launch. Each can be repeated, so a restarted agent begins again with the first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Step {
+    /// Create the sandbox and fetch the files into it. They come first, because they may include the registry's
+    /// credentials.
+    Prepare,
+    /// Make sure that the image is present.
+    Pull,
+    /// Write the secret files, and create the container.
+    Create,
+    /// Start the container.
+    Start,
+}
+
+/// A container to start.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Launch {
+    /// The container.
+    pub name: ContainerName,
+    /// Files to fetch into the sandbox first.
+    pub fetch: Vec<FetchItem>,
+    /// Files that `spec` mounts. They are removed with the container.
+    pub secret_files: Vec<SecretFile>,
+    /// What to run.
+    pub spec: Spec,
+}
+
+/// The specification of a container, for the containerizer that runs it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Spec {
+    /// A container with an image.
+    Docker(Box<ContainerSpec>),
+    /// A command without one.
+    Process(Box<ProcessSpec>),
+}
+
+impl fmt::Debug for Launch {
+    // The environment may contain secrets.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Launch").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+/// What a launch depends on, besides the program that it starts.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Context<'a> {
+    pub(crate) executor: &'a Executor,
+    pub(crate) agent: &'a AgentId,
+    pub(crate) settings: &'a Settings,
+    /// The executor's framework, if it is known.
+    pub(crate) framework: Option<&'a FrameworkInfo>,
+}
+
+impl Launch {
+    /// The launch of `program`, which includes the values of its secrets.
+    pub(crate) fn of(mut program: TaskInfo, context: Context<'_>) -> Result<Self, Unrunnable> {
+        let (name, settings) = (context.executor.name.clone(), context.settings);
+        check::validate(&program).map_err(Unrunnable::Unsupported)?;
+        let folder = format!("{}/{}/{name}", settings.work_dir, secrets::FOLDER);
+        let secret_files = secrets::take_files(&mut program, &folder)?;
+        let missing = |what: &str, containerizer: &str| {
+            Err(Unrunnable::Unsupported(format!(
+                "the task {what}, and this agent was started without the {containerizer} containerizer \
+                 (--containerizers)"
+            )))
+        };
+        let spec = match name.kind() {
+            Kind::Docker if !settings.runs_docker => {
+                return missing("has a DOCKER container", "docker");
+            }
+            Kind::Process if !settings.runs_processes => {
+                return missing("is a command without a container", "mesos");
+            }
+            Kind::Docker => Spec::Docker(Box::new(container_spec(&program, context)?)),
+            Kind::Process => {
+                Spec::Process(Box::new(process_task::process_spec(&program, context)?))
+            }
+        };
+        let fetch = FetchItem::all_of(program.command.as_ref())
+            .map_err(|invalid| Unrunnable::Unsupported(invalid.to_string()))?;
+        Ok(Self { name, fetch, secret_files, spec })
+    }
+
+    /// Absolute path of the sandbox.
+    #[must_use]
+    pub fn sandbox(&self) -> &str {
+        match &self.spec {
+            Spec::Docker(spec) => &spec.sandbox,
+            Spec::Process(spec) => &spec.sandbox,
+        }
+    }
+
+    /// Whether [`Step::Pull`] is among its steps.
+    pub(crate) fn pulls(&self) -> bool {
+        matches!(&self.spec, Spec::Docker(spec) if !spec.options.never_pulls)
+    }
+}
+
+fn container_spec(program: &TaskInfo, context: Context<'_>) -> Result<ContainerSpec, Unrunnable> {
+    let Context { executor, agent, settings, .. } = context;
+    let labels = [
+        ("ekiden.cluster", settings.cluster.as_str()),
+        ("ekiden.agent-dir", settings.directory_id.as_str()),
+        ("ekiden.agent", agent.as_str()),
+        ("ekiden.framework", executor.framework.as_str()),
+        ("ekiden.task", executor.id.as_str()),
+    ];
+    let context = docker_task::LaunchContext {
+        container_name: executor.name.as_str(),
+        address: &settings.ip,
+        sandbox: &executor.sandbox,
+        sandbox_mount: &settings.sandbox_mount,
+        labels: &labels,
+        limits_cpu: settings.limits_cpu,
+        dns: &settings.container_dns,
+    };
+    docker_task::container_spec(program, context)
+}

@@ -1,0 +1,214 @@
+//! Carries out the steps of launches. The core decides which step comes next.
+
+use std::convert::Infallible;
+use std::fmt::Display;
+use std::path::Path;
+use std::sync::{Arc, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use agent_core::container::{ContainerName, ContainerSpec, Kind};
+use agent_core::{Command, Launch, LaunchFailure, Spec, Step};
+use containerizer::{Error, Owner, Pull, PullOutcome};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+use tracing::{debug, warn};
+
+use super::{Containers, secret_files};
+use crate::images::Held;
+use crate::work_dir;
+
+/// Interval between two progress reports of a pull.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
+
+/// What is kept for each launch until its container has been created.
+pub(super) type Preparations = std::collections::BTreeMap<ContainerName, Preparation>;
+
+#[derive(Default)]
+pub(super) struct Preparation {
+    cancel: CancellationToken,
+    /// Keeps the image from being collected between the pull and the creation.
+    image: Option<Held>,
+}
+
+impl Containers {
+    /// Takes one step, and reports how it went.
+    pub(crate) fn take_step(&self, step: Step, launch: Arc<Launch>) {
+        let cancel = matches!(step, Step::Prepare | Step::Pull).then(|| {
+            let mut preparations = self.preparations();
+            let preparation = preparations.entry(launch.name.clone()).or_default();
+            if let (Step::Pull, Spec::Docker(spec), Some(images)) =
+                (step, &launch.spec, &self.images)
+            {
+                preparation.image = Some(images.hold(&spec.image));
+            }
+            preparation.cancel.clone()
+        });
+        let this = self.clone();
+        self.spawn(async move {
+            let work = Box::pin(this.step(step, &launch));
+            let outcome = cancel.unwrap_or_default().run_until_cancelled(work).await;
+            let outcome = outcome.unwrap_or(Err(LaunchFailure::Cancelled));
+            if step == Step::Create || outcome.is_err() {
+                this.preparations().remove(&launch.name);
+            }
+            let name = launch.name.clone();
+            this.report(match outcome {
+                Ok(()) => Command::StepTaken(name, step),
+                Err(failure) => Command::LaunchFailed(name, failure),
+            })
+            .await;
+        });
+    }
+
+    /// Cuts a fetch or a pull short, and lets go of the image.
+    pub(crate) fn cancel(&self, name: &ContainerName) {
+        if let Some(preparation) = self.preparations().remove(name) {
+            preparation.cancel.cancel();
+        }
+    }
+
+    async fn step(&self, step: Step, launch: &Launch) -> Result<(), LaunchFailure> {
+        let engine = self.engine(&launch.name);
+        let answer = match (step, &launch.spec) {
+            (Step::Prepare, _) => {
+                let prepared = self.prepare(launch).await;
+                return prepared
+                    .map_err(|text| LaunchFailure::Failed(self.note_failure(launch, text)));
+            }
+            (Step::Pull, Spec::Docker(spec)) => self.pull(&launch.name, spec).await,
+            (Step::Pull, Spec::Process(_)) => Ok(()),
+            (Step::Create, spec) => {
+                secret_files::write(&launch.secret_files).await?;
+                match spec {
+                    Spec::Docker(spec) => engine.create(spec).await,
+                    Spec::Process(spec) => engine.create_process(spec).await,
+                }
+            }
+            (Step::Start, _) => engine.start(launch.name.as_str()).await,
+        };
+        answer.map_err(|error| {
+            if step == Step::Create && error.is_missing_image() {
+                return LaunchFailure::ImageGone(error.to_string());
+            }
+            let message = self.note_failure(launch, error.to_string());
+            if error.is_engine_response() || launch.name.kind() == Kind::Process {
+                LaunchFailure::Failed(message)
+            } else {
+                LaunchFailure::NoResponse(message)
+            }
+        })
+    }
+
+    /// Creates the sandbox and fetches the files into it. A fetch delays only its own launch.
+    async fn prepare(&self, launch: &Launch) -> Result<(), String> {
+        let (user, is_handed_over) = match &launch.spec {
+            Spec::Docker(spec) => (spec.sandbox_owner.as_deref(), true),
+            // The command's supervisor will make the user the owner of the sandbox.
+            Spec::Process(spec) => {
+                (spec.user.as_deref().filter(|_| !launch.fetch.is_empty()), false)
+            }
+        };
+        let owner = match user {
+            Some(user) => Some(work_dir::ids(user).await.map_err(text)?),
+            None => None,
+        };
+        let sandbox = Path::new(launch.sandbox()).to_owned();
+        let created = tokio::task::spawn_blocking(move || {
+            work_dir::create_sandbox(&sandbox)?;
+            let owner = owner.filter(|_| is_handed_over);
+            owner.map_or(Ok(()), |owner| work_dir::chown_sandbox(&sandbox, owner))
+        });
+        created.await.map_err(text)?.map_err(text)?;
+        self.protect(launch).await?;
+        if launch.fetch.is_empty() {
+            return Ok(());
+        }
+        let owner = owner.map(|(uid, gid)| Owner { uid, gid });
+        let fetched = tokio::select! {
+            fetched = self.fetcher.fetch(&launch.fetch, Path::new(launch.sandbox()), owner) => fetched,
+            never = self.report_fetch(launch) => match never {},
+        };
+        self.activity.counts().fetches_succeeded += u64::from(fetched.is_ok());
+        self.activity.counts().fetches_failed += u64::from(fetched.is_err());
+        fetched.map_err(text)?;
+        self.protect(launch).await
+    }
+
+    async fn protect(&self, launch: &Launch) -> Result<(), String> {
+        let (access, sandbox, kind) = (self.access, launch.sandbox(), launch.name.kind());
+        let path = Path::new(sandbox).to_owned();
+        let protected = tokio::task::spawn_blocking(move || access.protect(&path, kind)).await;
+        let protected = protected.unwrap_or_else(|error| Err(error.into()));
+        protected.map_err(|error| format!("could not set the permissions of `{sandbox}`: {error}"))
+    }
+
+    /// Sends a progress report if the fetch is slow, so that the launch does not look stuck.
+    async fn report_fetch(&self, launch: &Launch) -> Infallible {
+        tokio::time::sleep(PROGRESS_INTERVAL).await;
+        let count = launch.fetch.len();
+        let text = format!("Fetching {count} {}", if count == 1 { "file" } else { "files" });
+        self.report(Command::LaunchProgress(launch.name.clone(), text)).await;
+        std::future::pending().await
+    }
+
+    /// Makes sure that the image is present, and reports the progress of a pull.
+    async fn pull(&self, name: &ContainerName, spec: &ContainerSpec) -> Result<(), Error> {
+        let (sender, updates) = watch::channel(String::new());
+        let progress = move |text| drop(sender.send_replace(text));
+        let request = Pull {
+            image: &spec.image,
+            force: spec.force_pull,
+            platform: spec.options.platform.as_deref(),
+            sandbox: Path::new(&spec.sandbox),
+            progress: &progress,
+        };
+        let start = tokio::time::Instant::now();
+        let pulled = tokio::select! {
+            biased;
+            pulled = self.engine(name).pull(&request) => pulled?,
+            never = self.report_pull(name, updates) => match never {},
+        };
+        if let (PullOutcome::Image, Some(images)) = (pulled, self.images.clone()) {
+            self.activity.record_pull(start.elapsed());
+            // A cancellation must not leave a pulled image unrecorded, or it would never be collected.
+            let image = spec.image.clone();
+            let _stopping = self.spawn(async move { images.note(&image).await }).await;
+        }
+        Ok(())
+    }
+
+    async fn report_pull(
+        &self,
+        name: &ContainerName,
+        mut updates: watch::Receiver<String>,
+    ) -> Infallible {
+        loop {
+            tokio::time::sleep(PROGRESS_INTERVAL).await;
+            if updates.has_changed().unwrap_or(false) {
+                let text = updates.borrow_and_update().clone();
+                self.report(Command::LaunchProgress(name.clone(), text)).await;
+            }
+        }
+    }
+
+    /// Logs why a launch failed, and writes it to the sandbox, where users look first.
+    fn note_failure(&self, launch: &Launch, message: String) -> String {
+        let (name, sandbox) = (&launch.name, launch.sandbox().to_owned());
+        warn!(container.name = %name, "the container of `{sandbox}` could not be launched: {message}");
+        let note = format!("Failed to launch container: {message}");
+        self.tracker.spawn_blocking(move || {
+            if let Err(error) = work_dir::note_failure(Path::new(&sandbox), &note) {
+                debug!("could not write the launch failure to `{sandbox}`: {error}");
+            }
+        });
+        message
+    }
+
+    fn preparations(&self) -> MutexGuard<'_, Preparations> {
+        self.preparations.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn text(error: impl Display) -> String {
+    error.to_string()
+}
