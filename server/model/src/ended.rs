@@ -5,7 +5,7 @@
 //! always stay.
 
 use prost::Message;
-use proto::mesos::v1::{CommandInfo, ContainerInfo, Task, TaskInfo};
+use proto::mesos::v1::{CommandInfo, ContainerInfo, ExecutorInfo, Task, TaskInfo};
 
 /// The most bytes that are kept of one list or text, such as the labels.
 pub const MAX_PART: usize = 16 << 10;
@@ -32,7 +32,17 @@ pub fn task_info(task: &TaskInfo) -> Option<TaskInfo> {
     task.health_check.take_if(|it| is_long(it));
     task.check.take_if(|it| is_long(it));
     task.data.take_if(|it| is_long(it));
+    task.executor.iter_mut().for_each(|executor| shorten_executor(executor));
     Some(task)
+}
+
+fn shorten_executor(executor: &mut ExecutorInfo) {
+    executor.name.iter_mut().chain(&mut executor.source).for_each(shorten_text);
+    executor.labels.iter_mut().for_each(|labels| shorten_list(&mut labels.labels));
+    executor.container.iter_mut().for_each(shorten_container);
+    executor.command.iter_mut().for_each(shorten_command);
+    executor.discovery.take_if(|it| is_long(it));
+    executor.data.take_if(|it| is_long(it));
 }
 
 fn shorten_command(command: &mut CommandInfo) {
@@ -85,6 +95,7 @@ mod tests {
             "environment": {"variables": [{"name": "A", "value": text}]}});
         json!({"name": "t", "task_id": {"value": "t"}, "agent_id": {"value": "S"},
             "framework_id": {"value": "F"}, "state": "TASK_FAILED", "data": text, "command": command,
+            "executor": {"executor_id": {"value": "e"}, "data": text, "command": {"arguments": [text]}},
             "labels": {"labels": [{"key": "long", "value": text}, {"key": "short", "value": "x"}]},
             "discovery": {"visibility": "FRAMEWORK", "name": text}, "health_check": {"command": command},
             "container": {"type": "DOCKER", "volumes": [{"mode": "RO", "container_path": text}],
@@ -101,7 +112,7 @@ mod tests {
         assert!(kept.encoded_len() < 100, "{}", kept.encoded_len());
         assert_eq!(kept.labels.unwrap().labels[0].key, "short");
         let kept = task_info(&serde_json::from_value(long).unwrap()).unwrap();
-        assert!(kept.encoded_len() < MAX_PART + 100, "{}", kept.encoded_len());
+        assert!(kept.encoded_len() < MAX_PART + 120, "{}", kept.encoded_len());
         assert_eq!(kept.container.unwrap().docker.unwrap().image, "nginx");
     }
 }

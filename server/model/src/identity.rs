@@ -3,7 +3,7 @@
 //! An instance id is `<safe path>.instance-<uuid>`, and a task id is `<instance id>._app.<incarnation>`. Path segments
 //! never contain an underscore, so the app id can be recovered from either kind of id.
 
-use crate::{AppId, InstanceId, TaskId};
+use crate::{AppId, ExecutorId, InstanceId, TaskId};
 
 /// The placeholder container name in task ids, since an app has only one container.
 const ANONYMOUS_CONTAINER: &str = "_app";
@@ -11,6 +11,11 @@ const ANONYMOUS_CONTAINER: &str = "_app";
 /// The id of the task that is the `incarnation`-th run of `instance`.
 pub fn task_of(instance: &InstanceId, incarnation: u64) -> TaskId {
     TaskId::generate(format_args!("{instance}.{ANONYMOUS_CONTAINER}.{incarnation}"))
+}
+
+/// The id of the task that a custom executor is named after. Marathon calls its executors `marathon-<task id>`.
+pub fn task_of_executor(executor: &ExecutorId) -> &str {
+    executor.as_str().strip_prefix("marathon-").unwrap_or(executor.as_str())
 }
 
 /// The app that the instance belongs to; `None` if the text is not an instance id.

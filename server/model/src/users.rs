@@ -7,14 +7,21 @@ pub fn user_of<'a>(task_user: Option<&'a str>, framework: &'a FrameworkInfo) -> 
     name(task_user.filter(|user| !user.is_empty()).unwrap_or(framework.user.as_str()))
 }
 
-/// Returns the Unix users that the framework must be allowed to run as in order to launch this task: the task's own
-/// user, and any user named in Docker's `user` parameter.
+/// Returns the user that the task's command names, or else the command of its executor.
+pub fn named_user(task: &TaskInfo) -> Option<&str> {
+    let command = task.command.as_ref().or_else(|| task.executor.as_ref()?.command.as_ref());
+    command?.user.as_deref()
+}
+
+/// Returns the Unix users that the framework must be allowed to run as in order to launch this task: the user of the
+/// task or its executor, and any user named in Docker's `user` parameter.
 pub fn launch_users<'a>(
     task: &'a TaskInfo,
     framework: &'a FrameworkInfo,
 ) -> impl Iterator<Item = &'a str> {
-    let own = task.command.as_ref().and_then(|command| command.user.as_deref());
-    let docker = task.container.iter().flat_map(|container| &container.docker);
+    let own = named_user(task);
+    let of_executor = task.executor.iter().flat_map(|executor| &executor.container);
+    let docker = task.container.iter().chain(of_executor).flat_map(|container| &container.docker);
     let parameters = docker.flat_map(|docker| &docker.parameters).filter(|it| it.key == "user");
     std::iter::once(user_of(own, framework)).chain(parameters.map(|it| name(&it.value)))
 }
@@ -40,5 +47,16 @@ mod tests {
         let task = TaskInfo { container, ..TaskInfo::default() };
         let framework = FrameworkInfo { user: "www".to_owned(), ..FrameworkInfo::default() };
         assert_eq!(launch_users(&task, &framework).collect::<Vec<_>>(), ["www", "root"]);
+    }
+
+    #[test]
+    fn the_users_of_an_executor_need_permission() {
+        let task = serde_json::json!({"name": "t", "task_id": {"value": "t"}, "agent_id": {"value": "S"},
+            "executor": {"executor_id": {"value": "e"}, "command": {"user": "spark"},
+                "container": {"type": "DOCKER",
+                    "docker": {"image": "i", "parameters": [{"key": "user", "value": "0"}]}}}});
+        let task = serde_json::from_value(task).unwrap();
+        let framework = FrameworkInfo { user: "www".to_owned(), ..FrameworkInfo::default() };
+        assert_eq!(launch_users(&task, &framework).collect::<Vec<_>>(), ["spark", "root"]);
     }
 }
