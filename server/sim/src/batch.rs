@@ -291,7 +291,13 @@ impl World {
             let request = RequestId(u64::MAX);
             self.enqueue_for_master(
                 node,
-                Command::Call { request, stream: Some(stream), call, allowed_users: None },
+                Command::Call {
+                    request,
+                    stream: Some(stream),
+                    call,
+                    allowed_users: None,
+                    executor_support: Ok(()),
+                },
             );
         }
     }

@@ -111,7 +111,13 @@ fn end_nginx(master: &mut Master) {
     let stream = Some(StreamId::new("s"));
     apply(
         master,
-        Command::Call { request: RequestId(1), stream, call: Box::new(call), allowed_users: None },
+        Command::Call {
+            request: RequestId(1),
+            stream,
+            call: Box::new(call),
+            allowed_users: None,
+            executor_support: Ok(()),
+        },
     );
 }
 

@@ -208,7 +208,13 @@ impl Bench {
     fn call(framework: usize, call: Call) -> Command {
         let call = Box::new(Call { framework_id: Some(framework_id(framework)), ..call });
         let stream = Some(StreamId::new(format!("stream-{framework}")));
-        Command::Call { request: RequestId(0), stream, call, allowed_users: None }
+        Command::Call {
+            request: RequestId(0),
+            stream,
+            call,
+            allowed_users: None,
+            executor_support: Ok(()),
+        }
     }
 
     fn acknowledge(&self, n: usize) -> Command {

@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use imbl::{OrdMap, OrdSet};
-use model::{AgentId, FrameworkId, OfferId, Resources, TaskId, Timestamp};
+use model::{AgentId, ExecutorId, FrameworkId, OfferId, Resources, TaskId, Timestamp};
 use proto::link::AgentDescription;
 use proto::mesos::v1::{Address, AgentInfo, KillPolicy, Url};
 
@@ -45,12 +45,14 @@ pub struct Agent {
     pub disconnected_at: Option<Timestamp>,
     /// Total resources.
     pub total: Resources,
-    /// Resources used by tasks.
+    /// Resources used by tasks and executors.
     pub used: Resources,
     /// Resources offered to frameworks.
     pub offered: Resources,
     /// Tasks that have not ended, or whose final update has not been acknowledged.
     pub tasks: OrdSet<(FrameworkId, TaskId)>,
+    /// Custom executors that have not ended.
+    pub executors: OrdSet<(FrameworkId, ExecutorId)>,
     /// Outstanding offers.
     pub offers: OrdSet<OfferId>,
     /// Nonce from the agent's first registration; identifies the agent if it misses the reply and retries.
@@ -107,7 +109,7 @@ impl Agent {
         self.link.is_some()
     }
 
-    /// Returns the resources that are neither used by tasks nor currently offered.
+    /// Returns the resources that are neither used nor currently offered.
     pub fn free(&self) -> Resources {
         let rest = self.total.checked_sub(&self.used);
         rest.and_then(|rest| rest.checked_sub(&self.offered)).unwrap_or_default()
@@ -186,6 +188,11 @@ impl Agents {
 
     pub(crate) fn get(&self, id: &AgentId) -> Option<&Arc<Agent>> {
         self.registered.get(id)
+    }
+
+    /// Returns the link of an agent that is connected.
+    pub(crate) fn link(&self, id: &AgentId) -> Option<LinkId> {
+        self.get(id)?.link
     }
 
     /// Returns the description of a registered, recovered or unreachable agent.

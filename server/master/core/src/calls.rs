@@ -1,7 +1,5 @@
 //! Scheduler calls other than SUBSCRIBE: checks the caller and dispatches the call.
 
-use std::collections::BTreeSet;
-
 use model::{FrameworkId, RequestId};
 use proto::mesos::v1::scheduler::{Call, call};
 use tracing::debug;
@@ -9,6 +7,7 @@ use tracing::debug;
 use crate::command::StreamId;
 use crate::effect::{Refusal, Reply};
 use crate::master::Master;
+use crate::offers::LaunchRules;
 
 impl Master {
     /// Handles a scheduler call. Checks that the call carries the id of the framework's current event stream, then
@@ -18,7 +17,7 @@ impl Master {
         request: RequestId,
         stream: Option<&StreamId>,
         call: Call,
-        allowed_users: Option<&BTreeSet<String>>,
+        rules: &LaunchRules,
     ) {
         let id = call.framework_id.as_ref().and_then(|id| FrameworkId::named(&id.value));
         let checked = match &id {
@@ -29,7 +28,7 @@ impl Master {
             Ok(id) => {
                 debug!(framework.id = %id, "framework `{id}` called {:?}", call.r#type());
                 self.count_call(id, &call);
-                self.dispatch_call(request, id, call, allowed_users);
+                self.dispatch_call(request, id, call, rules);
             }
             Err(refusal) => self.refuse(request, refusal),
         }
@@ -51,12 +50,12 @@ impl Master {
         request: RequestId,
         id: &FrameworkId,
         call: Call,
-        allowed_users: Option<&BTreeSet<String>>,
+        rules: &LaunchRules,
     ) {
         let mut reply = Reply::Accepted;
         match call.r#type() {
             call::Type::Teardown => self.remove_framework(id),
-            call::Type::Accept => self.accept(id, call.accept.unwrap_or_default(), allowed_users),
+            call::Type::Accept => self.accept(id, call.accept.unwrap_or_default(), rules),
             call::Type::Decline => self.decline(id, &call.decline.unwrap_or_default()),
             call::Type::Revive => self.revive(id, call.revive),
             call::Type::Suppress => self.suppress(id, call.suppress),
@@ -83,7 +82,7 @@ impl Master {
             call::Type::Shutdown => {
                 self.shutdown_executor(id, &call.shutdown.unwrap_or_default());
             }
-            call::Type::Message => self.message_executor(&call.message.unwrap_or_default()),
+            call::Type::Message => self.message_executor(id, call.message.unwrap_or_default()),
             call::Type::ReconcileOperations => {
                 let query = call.reconcile_operations.unwrap_or_default();
                 reply = Reply::Operations(self.reconcile_operations(&query));

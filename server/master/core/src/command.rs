@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
+use model::formats::NotYet;
 use model::{AgentId, FrameworkId, Instant, OfferId, RequestId};
 use proto::link::AgentFrame;
 use proto::mesos::v1::scheduler::{Call, call};
@@ -68,6 +69,8 @@ pub enum Command {
         call: Box<Call>,
         /// The OS users that the call may run tasks as; `None` allows any user.
         allowed_users: Option<BTreeSet<String>>,
+        /// Whether the cluster's feature level allows custom executors.
+        executor_support: Result<(), NotYet>,
     },
     /// An operator opened an event stream.
     AddSubscriber {

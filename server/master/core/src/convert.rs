@@ -45,6 +45,19 @@ pub(crate) fn write_resources(resources: &Resources, form: Form<'_>) -> Vec<pb::
     list
 }
 
+/// Marks resources as allocated to `role`, as in the offer.
+pub(crate) fn allocate_to(resources: &mut [pb::Resource], role: &Role) {
+    for resource in resources {
+        resource.allocation_info = Some(resource::AllocationInfo { role: Some(role.to_string()) });
+    }
+}
+
+/// Returns the role that resources are marked as allocated to, or else `*`.
+pub(crate) fn allocated_role(resources: &[pb::Resource]) -> Role {
+    let mut roles = resources.iter().filter_map(|it| it.allocation_info.as_ref()?.role.as_deref());
+    roles.next().map_or_else(Role::any, Role::from)
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

@@ -26,6 +26,8 @@ pub(crate) struct TestMaster {
     links: u64,
     streams: u64,
     requests: u64,
+    /// The cluster's feature level.
+    pub(crate) level: u16,
     /// Records stored so far.
     pub(crate) records: BTreeMap<String, Bytes>,
     /// Changes sent to subscribers so far.
@@ -62,6 +64,7 @@ pub(crate) fn description(port: i32, total: &str) -> AgentDescription {
         },
         address: pb::Address { hostname: Some("node".into()), ip: Some("10.0.0.21".into()), port },
         version: "1.11.0".into(),
+        runs_executors: Some(true),
         ..AgentDescription::default()
     }
 }
@@ -108,6 +111,7 @@ impl TestMaster {
             links: 0,
             streams: 0,
             requests: 0,
+            level: model::formats::NEWEST.level,
             records: BTreeMap::new(),
             published: Vec::new(),
         }
@@ -169,6 +173,17 @@ impl TestMaster {
         total: &str,
         held: &[(TaskInfo, TaskState)],
     ) -> Vec<Effect> {
+        self.reregister_with(agent, total, held, Vec::new())
+    }
+
+    /// Like [`Self::reregister`], for an agent that also reports executors.
+    pub(crate) fn reregister_with(
+        &mut self,
+        agent: &str,
+        total: &str,
+        held: &[(TaskInfo, TaskState)],
+        executors: Vec<link::HeldExecutor>,
+    ) -> Vec<Effect> {
         let port = self.port_of(agent);
         let tasks = held.iter().map(|(info, state)| {
             let framework = FrameworkId::from("m-0000");
@@ -190,7 +205,7 @@ impl TestMaster {
             agent: description(port, total),
             tasks: tasks.collect(),
             frameworks: if held.is_empty() { Vec::new() } else { vec![info] },
-            executors: Vec::new(),
+            executors,
         };
         let link = self.open_link();
         self.first_frame(link, agent_frame::Body::Reregister(reregister))
@@ -250,7 +265,9 @@ impl TestMaster {
         call.framework_id = Some(pb::FrameworkId { value: framework.into() });
         let request = RequestId(self.requests);
         self.requests += 1;
-        self.apply(Command::Call { request, stream, call: Box::new(call), allowed_users: None })
+        let (call, executor_support) =
+            (Box::new(call), model::formats::EXECUTORS.require(self.level));
+        self.apply(Command::Call { request, stream, call, allowed_users: None, executor_support })
     }
 
     pub(crate) fn accept(&mut self, offers: &[OfferId], tasks: &[TaskInfo]) -> Vec<Effect> {

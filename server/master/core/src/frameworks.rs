@@ -8,18 +8,21 @@ mod teardown;
 mod tests;
 mod unreachable;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use imbl::{OrdMap, OrdSet, Vector};
-use model::{FrameworkId, Instant, OfferId, Role, TaskId, Timestamp};
+use model::{
+    AgentId, ExecutorId, FrameworkId, Instant, OfferId, Resources, Role, TaskId, Timestamp,
+};
 use proto::mesos::v1::FrameworkInfo;
 use proto::mesos::v1::framework_info::capability;
 use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use crate::command::StreamId;
 use crate::convert::{Form, ReservedBy};
+use crate::executors::Executor;
 use crate::record::FrameworkRecord;
 use crate::tasks::Task;
 
@@ -96,6 +99,8 @@ pub struct Framework {
     pub unreachable_tasks: UnreachableTasks,
     /// Tasks that have ended, oldest first.
     pub completed_tasks: Vector<Arc<Task>>,
+    /// Custom executors that have not ended, with or without tasks.
+    pub executors: OrdMap<(AgentId, ExecutorId), Arc<Executor>>,
     /// Outstanding offers.
     pub offers: OrdSet<OfferId>,
 }
@@ -119,6 +124,7 @@ impl Framework {
             tasks: OrdMap::new(),
             unreachable_tasks: UnreachableTasks::default(),
             completed_tasks: Vector::new(),
+            executors: OrdMap::new(),
             offers: OrdSet::new(),
         }
     }
@@ -126,6 +132,29 @@ impl Framework {
     /// Returns the roles in which it may hold resources.
     pub fn roles(&self) -> Vec<Role> {
         roles_of(&self.info)
+    }
+
+    /// Looks up a custom executor.
+    pub fn executor(&self, agent: &AgentId, id: &ExecutorId) -> Option<&Arc<Executor>> {
+        self.executors.get(&(agent.clone(), id.clone()))
+    }
+
+    /// Returns the task whose built-in executor has this id on this agent.
+    pub(crate) fn built_in_task(&self, agent: &AgentId, id: &ExecutorId) -> Option<&Arc<Task>> {
+        let task = self.tasks.get(id.as_str());
+        task.filter(|task| task.agent == *agent && task.executor_id().is_none())
+    }
+
+    /// Returns the resources that each of its tasks and executors holds, with their role.
+    pub fn held(&self) -> impl Iterator<Item = (&Role, &Resources)> {
+        let tasks = self.tasks.values().filter_map(|task| task.held());
+        tasks.chain(self.executors.values().filter_map(|executor| executor.held()))
+    }
+
+    /// Returns the agents on which it has tasks or executors.
+    pub(crate) fn agents(&self) -> BTreeSet<&AgentId> {
+        let of_executors = self.executors.keys().map(|(agent, _)| agent);
+        self.tasks.values().map(|task| &task.agent).chain(of_executors).collect()
     }
 
     /// Whether the framework has the label that opts in to launch progress updates.
@@ -235,6 +264,24 @@ impl Frameworks {
 
     pub(crate) fn task_mut(&mut self, framework: &FrameworkId, task: &TaskId) -> Option<&mut Task> {
         self.get_mut(framework)?.tasks.get_mut(task).map(Arc::make_mut)
+    }
+
+    pub(crate) fn executor(
+        &self,
+        framework: &FrameworkId,
+        agent: &AgentId,
+        id: &ExecutorId,
+    ) -> Option<&Arc<Executor>> {
+        self.get(framework)?.executor(agent, id)
+    }
+
+    pub(crate) fn executor_mut(
+        &mut self,
+        framework: &FrameworkId,
+        agent: &AgentId,
+        id: &ExecutorId,
+    ) -> Option<&mut Executor> {
+        self.get_mut(framework)?.executors.get_mut(&(agent.clone(), id.clone())).map(Arc::make_mut)
     }
 
     pub(crate) fn moves_tasks(&self, id: &FrameworkId) -> bool {

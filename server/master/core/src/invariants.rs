@@ -1,14 +1,17 @@
 //! Checks the invariants listed in `lib.rs` after each of many random commands.
 
+mod executors;
 mod subscriber;
 
 use std::collections::BTreeMap;
 
 use model::{Resources, TaskState};
 use proptest::prelude::*;
+use proto::link::HeldExecutor;
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::scheduler::{Call, call};
 
+use crate::executors::tests::started;
 use crate::fixture::{TestMaster, cluster, framework_info, resources, task, uuid};
 use crate::switches::tests::{answer, drain, moves_tasks, no_schedule, node, schedule, weights};
 use crate::{Command, Effect, Machine, Reply, StreamId, Switch};
@@ -28,13 +31,16 @@ fn framework(id: &str) -> pb::FrameworkInfo {
 enum Step {
     Register,
     CloseLink(usize),
-    /// An agent re-registers. The first number selects the agent. The second number says how many of its tasks the
-    /// agent fails to report.
+    /// An agent re-registers. The first number selects the agent. The second number says how many of its tasks and
+    /// executors the agent fails to report.
     Return(usize, usize),
     Subscribe,
     Resubscribe(usize),
     CloseStream(usize),
-    Launch(usize, u32),
+    /// The offer, the task's CPUs, and the number of its custom executor.
+    Launch(usize, u32, Option<u8>),
+    EndExecutor(usize),
+    ShutDownExecutor(usize),
     Decline(usize),
     Update(usize, usize),
     Acknowledge(usize),
@@ -56,7 +62,10 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         2 => Just(Step::Subscribe),
         1 => any.prop_map(Step::Resubscribe),
         1 => any.prop_map(Step::CloseStream),
-        6 => (any, 1u32..5).prop_map(|(offer, cpus)| Step::Launch(offer, cpus)),
+        5 => (any, 1u32..5).prop_map(|(offer, cpus)| Step::Launch(offer, cpus, None)),
+        5 => (any, 0u8..3).prop_map(|(offer, executor)| Step::Launch(offer, 1, Some(executor))),
+        2 => any.prop_map(Step::EndExecutor),
+        1 => any.prop_map(Step::ShutDownExecutor),
         1 => any.prop_map(Step::Decline),
         4 => (any, 0usize..4).prop_map(|(task, state)| Step::Update(task, state)),
         3 => any.prop_map(Step::Acknowledge),
@@ -74,14 +83,19 @@ fn pick<T: Clone>(all: &[T], n: usize) -> Option<T> {
     if all.is_empty() { None } else { Some(all[n % all.len()].clone()) }
 }
 
-/// The cluster, and the tasks that each agent really holds.
+/// The cluster, and the tasks and executors that each agent really holds.
 struct Harness {
     cluster: TestMaster,
     held: BTreeMap<String, Vec<(pb::TaskInfo, TaskState)>>,
+    executors: BTreeMap<String, Vec<HeldExecutor>>,
     launched: u32,
 }
 
 impl Harness {
+    fn new() -> Self {
+        Self { cluster: cluster(), held: BTreeMap::new(), executors: BTreeMap::new(), launched: 0 }
+    }
+
     fn agents(&self) -> Vec<String> {
         self.cluster.master.agents.registered.keys().map(ToString::to_string).collect()
     }
@@ -128,17 +142,10 @@ impl Harness {
                     self.cluster.apply(Command::StreamClosed { stream });
                 }
             }
-            Step::Launch(n, cpus) => self.launch(n, cpus),
-            Step::Decline(n) => {
-                let offers: Vec<_> = self.cluster.master.offers.values().cloned().collect();
-                if let Some(offer) = pick(&offers, n) {
-                    let offer_ids = vec![pb::OfferId { value: offer.id.to_string() }];
-                    let decline = Some(call::Decline { offer_ids, filters: None });
-                    let r#type = Some(call::Type::Decline.into());
-                    let call = Call { r#type, decline, ..Call::default() };
-                    self.call_as_framework(offer.framework.as_str(), call);
-                }
-            }
+            Step::Launch(n, cpus, executor) => self.launch(n, cpus, executor),
+            Step::EndExecutor(n) => self.end_executor(n),
+            Step::ShutDownExecutor(n) => self.shut_down_executor(n),
+            Step::Decline(n) => self.decline(n),
             Step::Update(n, state) => self.update(n, state),
             Step::Acknowledge(n) => self.acknowledge(n),
             Step::Operate(kind, n) => self.operate(kind, n),
@@ -171,7 +178,8 @@ impl Harness {
         }
         for agent in agents {
             let held = self.held.get(agent).cloned().unwrap_or_default();
-            self.cluster.reregister(agent, TOTAL, &held);
+            let executors = self.executors.get(agent).cloned().unwrap_or_default();
+            self.cluster.reregister_with(agent, TOTAL, &held, executors);
         }
     }
 
@@ -188,7 +196,7 @@ impl Harness {
                 .collect();
             format!("{} {} {tasks:?}", framework.id, framework.info.name)
         });
-        agents.chain(frameworks).collect()
+        agents.chain(frameworks).chain(self.describe_executors()).collect()
     }
 
     fn operate(&mut self, kind: u8, n: u8) {
@@ -213,6 +221,17 @@ impl Harness {
         self.held.retain(|id, _| agents.description(&id.parse().unwrap()).is_some());
     }
 
+    fn decline(&mut self, n: usize) {
+        let offers: Vec<_> = self.cluster.master.offers.values().cloned().collect();
+        if let Some(offer) = pick(&offers, n) {
+            let offer_ids = vec![pb::OfferId { value: offer.id.to_string() }];
+            let decline = Some(call::Decline { offer_ids, filters: None });
+            let r#type = Some(call::Type::Decline.into());
+            let call = Call { r#type, decline, ..Call::default() };
+            self.call_as_framework(offer.framework.as_str(), call);
+        }
+    }
+
     fn answer(&mut self, n: usize) {
         let offers: Vec<_> = self.cluster.master.notices.offers.values().cloned().collect();
         if let Some(offer) = pick(&offers, n) {
@@ -226,10 +245,12 @@ impl Harness {
         let held: Vec<_> =
             self.held.get(&agent).into_iter().flatten().skip(lost).cloned().collect();
         self.held.insert(agent.clone(), held.clone());
-        self.cluster.reregister(&agent, TOTAL, &held);
+        let executors = self.executors.entry(agent.clone()).or_default();
+        executors.truncate(executors.len().saturating_sub(lost));
+        self.cluster.reregister_with(&agent, TOTAL, &held, executors.clone());
     }
 
-    fn launch(&mut self, n: usize, cpus: u32) {
+    fn launch(&mut self, n: usize, cpus: u32, executor: Option<u8>) {
         let offers: Vec<_> = self.cluster.master.offers.values().cloned().collect();
         let Some(offer) = pick(&offers, n) else { return };
         self.launched += 1;
@@ -237,6 +258,7 @@ impl Harness {
         let picked = offer.resources.pick(&resources(&requested));
         let requested = picked.map_or(requested, |picked| picked.to_string());
         let info = task(&format!("t{}@{}", self.launched, offer.agent), &requested);
+        let info = executors::run_by(info, executor);
         let launch = pb::offer::operation::Launch { task_infos: vec![info.clone()] };
         let operation = pb::offer::Operation {
             r#type: Some(pb::offer::operation::Type::Launch.into()),
@@ -253,6 +275,7 @@ impl Harness {
             offer.framework.as_str(),
             Call { r#type, accept, ..Call::default() },
         );
+        self.executors.entry(offer.agent.to_string()).or_default().extend(started(&effects));
         let is_sent = crate::fixture::frames(&effects)
             .iter()
             .any(|frame| matches!(frame, proto::link::master_frame::Body::RunTask(_)));
@@ -312,7 +335,8 @@ impl Harness {
             assert!(!state.gone_agents.contains_key(id));
             assert!(!maintenance.down().contains(&Machine::of(&agent.description)));
             assert!(agent.offers.is_empty() || !switches.is_deactivated(id));
-            let is_done = agent.is_connected() && agent.tasks.is_empty();
+            let is_done =
+                agent.is_connected() && agent.tasks.is_empty() && agent.executors.is_empty();
             assert!(!(is_done && is_draining(id)), "the drain of {id} did not end");
         }
         let mut inverse_offers = BTreeMap::new();
@@ -335,6 +359,7 @@ impl Harness {
 
     fn check(&self) {
         self.check_switches();
+        self.check_executors();
         let master = &self.cluster.master;
         let sum = |all: &mut dyn Iterator<Item = &Resources>| {
             all.fold(Resources::new(), |sum, more| sum.checked_add(more).expect("ports overlap"))
@@ -342,12 +367,10 @@ impl Harness {
         for agent in master.agents.registered.values() {
             let tasks = master.frameworks.known.values().flat_map(|f| f.tasks.values());
             let active = tasks.filter(|t| t.agent == agent.id && !t.state.is_terminal());
-            assert_eq!(
-                agent.used,
-                sum(&mut active.map(|t| &t.resources)),
-                "resources used on {}",
-                agent.id
-            );
+            let executors = master.executors_on(&agent.id);
+            let mut held =
+                active.map(|t| &t.resources).chain(executors.iter().map(|e| &e.resources));
+            assert_eq!(agent.used, sum(&mut held), "resources used on {}", agent.id);
             let offers = master.offers.values().filter(|offer| offer.agent == agent.id);
             assert_eq!(agent.offered, sum(&mut offers.map(|o| &o.resources)));
             let free =
@@ -403,7 +426,7 @@ proptest! {
 
     #[test]
     fn invariants_hold_after_any_commands(steps in steps()) {
-        let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+        let mut harness = Harness::new();
         for step in &steps {
             harness.step(step);
             harness.check();
@@ -412,7 +435,7 @@ proptest! {
 
     #[test]
     fn the_cached_state_equals_the_plain_rendering(steps in steps(), stride in 1..5_usize) {
-        let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+        let mut harness = Harness::new();
         let mut cache = crate::view::Cache::default();
         for steps in steps.chunks(stride) {
             steps.iter().for_each(|step| harness.step(step));
@@ -422,7 +445,7 @@ proptest! {
 
     #[test]
     fn a_new_leader_rebuilds_the_same_state_from_records_and_agents(steps in steps()) {
-        let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+        let mut harness = Harness::new();
         for step in &steps {
             harness.step(step);
         }
@@ -437,7 +460,7 @@ proptest! {
 
     #[test]
     fn refused_calls_change_nothing(steps in steps(), n in any::<usize>()) {
-        let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+        let mut harness = Harness::new();
         for step in &steps {
             harness.step(step);
         }
@@ -467,7 +490,7 @@ proptest! {
     #[test]
     fn equal_commands_have_equal_effects(steps in steps()) {
         let run = || {
-            let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+            let mut harness = Harness::new();
             for step in &steps {
                 harness.step(step);
             }

@@ -7,7 +7,7 @@
 //! and executors are rebuilt from what agents report when they re-register.
 //!
 //! **Invariants**, checked after random commands in `invariants.rs`:
-//! * on every agent, offered + used + free = total;
+//! * on every agent, offered + used + free = total, where tasks and custom executors are what uses resources;
 //! * no task is on two agents, and only connected frameworks and agents have offers;
 //! * a deactivated agent has no offers, and no agent is registered on a machine that is down;
 //! * no framework learns that an agent is unreachable before that has been stored.
@@ -50,6 +50,7 @@ pub use command::{Command, LinkId, StreamId, Timer};
 pub use config::Config;
 pub use counters::Counters;
 pub use effect::{Effect, Refusal, Reply};
+pub use executors::Executor;
 pub use frameworks::{
     Capabilities, Connection, Framework, InvalidConstraints, OfferConstraints, UnreachableTasks,
     roles_of,

@@ -16,7 +16,7 @@ use crate::config::Config;
 use crate::counters::Counters;
 use crate::effect::{Effect, Refusal, Reply};
 use crate::frameworks::Frameworks;
-use crate::offers::Offer;
+use crate::offers::{LaunchRules, Offer};
 use crate::snapshot::Snapshot;
 use crate::switches::{InverseOfferNotices, Switches};
 
@@ -71,8 +71,9 @@ impl Core for Master {
             Command::AgentFrame { link, frame } => self.agent_frame(link, *frame),
             Command::LinkClosed { link } => self.link_closed(link),
             Command::Subscribe { stream, subscribe } => self.subscribe(stream, *subscribe),
-            Command::Call { request, stream, call, allowed_users } => {
-                self.call(request, stream.as_ref(), *call, allowed_users.as_ref());
+            Command::Call { request, stream, call, allowed_users, executor_support } => {
+                let rules = LaunchRules { allowed_users, executor_support };
+                self.call(request, stream.as_ref(), *call, &rules);
             }
             Command::AddSubscriber { stream } => self.add_subscriber(stream),
             Command::StreamClosed { stream } => {

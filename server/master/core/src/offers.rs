@@ -7,6 +7,7 @@
 mod accept;
 mod allocate;
 mod decline;
+mod launch;
 #[cfg(test)]
 mod tests;
 
@@ -19,6 +20,7 @@ use crate::update::events;
 
 pub(crate) use self::allocate::message as offer_message;
 pub(crate) use self::decline::refusal_of;
+pub(crate) use self::launch::LaunchRules;
 
 /// All free resources of one agent, offered to one framework in one role.
 #[derive(Debug, Clone, PartialEq)]

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use imbl::{OrdMap, Vector};
-use model::{AgentId, FrameworkId, OfferId, Role, TaskId, Timestamp};
+use model::{AgentId, ExecutorId, FrameworkId, OfferId, Role, TaskId, Timestamp};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::FrameworkInfo;
 
 use crate::agents::{Agent, UnreachableAgent};
 use crate::config::Config;
 use crate::counters::Counters;
+use crate::executors::Executor;
 use crate::frameworks::Framework;
 use crate::offers::Offer;
 use crate::record::AgentRecord;
@@ -67,6 +68,26 @@ impl Snapshot {
         self.frameworks.values().flat_map(|framework| framework.tasks.values())
     }
 
+    /// Looks up a custom executor that has not ended.
+    pub fn executor(
+        &self,
+        framework: &FrameworkId,
+        agent: &AgentId,
+        id: &ExecutorId,
+    ) -> Option<&Arc<Executor>> {
+        self.frameworks.get(framework)?.executor(agent, id)
+    }
+
+    /// Returns the custom executors of all frameworks.
+    pub fn executors(&self) -> impl Iterator<Item = &Arc<Executor>> {
+        self.frameworks.values().flat_map(|framework| framework.executors.values())
+    }
+
+    /// Returns the custom executors on one agent.
+    pub fn executors_on<'a>(&'a self, agent: &'a Agent) -> impl Iterator<Item = &'a Arc<Executor>> {
+        agent.executors.iter().filter_map(|(framework, id)| self.executor(framework, &agent.id, id))
+    }
+
     /// Whether GET_STATE is certain to answer the same for both snapshots. Does not look at single tasks or agents.
     pub fn has_same_state(&self, other: &Self) -> bool {
         let [own, others] = [self, other].map(|it| it.completed_frameworks.iter().map(Arc::as_ptr));
@@ -79,7 +100,7 @@ impl Snapshot {
             && self.switches == other.switches
     }
 
-    /// Hides each framework that `is_shown` rejects, along with its tasks and offers.
+    /// Hides each framework that `is_shown` rejects, along with its tasks, executors and offers.
     pub fn retain_frameworks(&mut self, is_shown: impl Fn(&FrameworkInfo) -> bool) {
         self.frameworks = filtered(&self.frameworks, |_, framework| is_shown(&framework.info));
         self.completed_frameworks =
@@ -107,6 +128,17 @@ impl Snapshot {
         };
         self.frameworks = self.frameworks.iter().map(|(id, it)| (id.clone(), reduce(it))).collect();
         self.completed_frameworks = self.completed_frameworks.iter().map(reduce).collect();
+    }
+
+    /// Hides the executors that `is_shown` rejects. They still count towards each agent's resource totals.
+    pub fn retain_executors(&mut self, is_shown: impl Fn(&FrameworkInfo, &Executor) -> bool) {
+        for (id, framework) in &self.frameworks.clone() {
+            let executors = filtered(&framework.executors, |_, it| is_shown(&framework.info, it));
+            if executors.len() < framework.executors.len() {
+                let visible = Framework { executors, ..Framework::clone(framework) };
+                self.frameworks.insert(id.clone(), Arc::new(visible));
+            }
+        }
     }
 
     /// Hides each role that `is_shown` rejects, along with its weight.

@@ -9,9 +9,12 @@ mod status;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use model::users::named_user;
 use model::{AgentId, FrameworkId, Resources, Role, TaskId, TaskState};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::{TaskInfo, TaskStatus};
+
+use crate::convert::allocated_role;
 
 /// A task that has been launched.
 #[derive(Debug, Clone, PartialEq)]
@@ -56,6 +59,7 @@ impl Task {
             name: info.name.clone(),
             task_id: info.task_id.clone(),
             framework_id: pb::FrameworkId { value: framework.to_string() },
+            executor_id: info.executor.as_ref().map(|executor| executor.executor_id.clone()),
             agent_id: info.agent_id.clone(),
             state: TaskState::Staging.number(),
             resources: info.resources.clone(),
@@ -64,7 +68,7 @@ impl Task {
             container: info.container.clone(),
             health_check: info.health_check.as_deref().cloned(),
             kill_policy: info.kill_policy,
-            user: info.command.as_ref().and_then(|command| command.user.clone()),
+            user: named_user(info).map(str::to_owned),
             limits: info.limits.clone(),
             ..pb::Task::default()
         };
@@ -92,11 +96,7 @@ impl Task {
         state: TaskState,
     ) -> Self {
         let statuses = std::mem::take(&mut message.statuses);
-        let role = message
-            .resources
-            .iter()
-            .find_map(|resource| resource.allocation_info.as_ref()?.role.as_deref())
-            .map_or_else(Role::any, Role::from);
+        let role = allocated_role(&message.resources);
         let forwarded = message
             .status_update_uuid
             .take()
@@ -123,6 +123,16 @@ impl Task {
     /// Returns the name given by its framework.
     pub fn name(&self) -> &str {
         &self.description.name
+    }
+
+    /// Returns the id of its custom executor; `None` if a built-in executor runs it.
+    pub fn executor_id(&self) -> Option<&str> {
+        self.description.executor_id.as_ref().map(|id| id.value.as_str())
+    }
+
+    /// Returns its role and resources, unless it has ended.
+    pub(crate) fn held(&self) -> Option<(&Role, &Resources)> {
+        (!self.state.is_terminal()).then_some((&self.role, &self.resources))
     }
 
     /// Adds a status to the history. If the previous status has the same state, the new status replaces it.

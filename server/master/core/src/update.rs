@@ -4,6 +4,8 @@ use model::{TaskState, Timestamp};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::{TaskStatus, task_status};
 
+use crate::tasks::Task;
+
 /// A task status decided by the master, without an update from the agent.
 #[derive(Debug, Clone)]
 pub(crate) struct MasterStatus {
@@ -13,6 +15,8 @@ pub(crate) struct MasterStatus {
     pub(crate) message: String,
     /// When the agent became unreachable, if that is the reason for the update.
     pub(crate) unreachable_since: Option<Timestamp>,
+    /// The task's custom executor.
+    pub(crate) executor: Option<pb::ExecutorId>,
 }
 
 impl MasterStatus {
@@ -21,7 +25,12 @@ impl MasterStatus {
         reason: task_status::Reason,
         message: impl Into<String>,
     ) -> Self {
-        Self { state, reason, message: message.into(), unreachable_since: None }
+        Self { state, reason, message: message.into(), unreachable_since: None, executor: None }
+    }
+
+    /// Names the custom executor of `task`, if it has one.
+    pub(crate) fn about(self, task: &Task) -> Self {
+        Self { executor: task.description.executor_id.clone(), ..self }
     }
 
     /// Builds the status. It has no uuid, so frameworks do not acknowledge it.
@@ -46,6 +55,7 @@ impl MasterStatus {
             source: Some(task_status::Source::Master.into()),
             reason: Some(reason.into()),
             agent_id: agent.map(|agent| pb::AgentId { value: agent.to_owned() }),
+            executor_id: self.executor,
             timestamp: Some(wall.as_secs_f64()),
             unreachable_time: self.unreachable_since.map(time_info),
             ..TaskStatus::default()
@@ -100,6 +110,10 @@ pub(crate) mod events {
             update_operation_status: Some(event::UpdateOperationStatus { status }),
             ..event_of(event::Type::UpdateOperationStatus)
         }
+    }
+
+    pub(crate) fn message(message: event::Message) -> Event {
+        Event { message: Some(message), ..event_of(event::Type::Message) }
     }
 
     pub(crate) fn failure(failure: event::Failure) -> Event {

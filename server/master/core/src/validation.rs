@@ -3,10 +3,12 @@
 //! Source: apache/mesos: src/master/validation.cpp, src/common/validation.cpp.
 
 mod call;
+mod executor;
 mod framework;
 mod task;
 
 pub use call::{InvalidCall, call};
+pub(crate) use executor::{InvalidExecutor, RunBy};
 pub(crate) use framework::MAX_BYTES;
 pub use framework::{InvalidFramework, framework};
-pub use task::{InvalidTask, task};
+pub(crate) use task::{InvalidTask, MAX_PAYLOAD, ValidTask, task};

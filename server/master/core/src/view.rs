@@ -6,6 +6,7 @@ mod agents;
 mod amounts;
 pub(crate) mod cache;
 mod directory;
+mod executors;
 mod frameworks;
 mod metrics;
 mod registry;

@@ -195,6 +195,7 @@ impl World {
             stream: Some(stream),
             call: Box::new(call),
             allowed_users: None,
+            executor_support: Ok(()),
         };
         self.enqueue_for_master(node, command);
     }

@@ -41,8 +41,9 @@ impl Master {
             Some(agent_frame::Body::Reregister(reregister)) => self.reregister(link, reregister),
             Some(agent_frame::Body::UpdateStatus(update)) => self.update_status(link, update),
             Some(agent_frame::Body::Pong(_)) => {}
-            Some(agent_frame::Body::ExecutorEnded(_) | agent_frame::Body::ExecutorMessage(_)) => {
-                self.counters.dropped_messages += 1
+            Some(agent_frame::Body::ExecutorEnded(ended)) => self.executor_ended(link, &ended),
+            Some(agent_frame::Body::ExecutorMessage(message)) => {
+                self.message_framework(link, message);
             }
             // Multi-part re-registrations are reassembled before they reach the core.
             Some(agent_frame::Body::ReregisterPart(_)) | None => {

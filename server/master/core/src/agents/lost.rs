@@ -55,6 +55,7 @@ impl Master {
         self.count_unreachable();
         self.store_unreachable(agent.record(Admission::Unreachable(self.wall)));
         self.rescind_agents_offers(id);
+        self.remove_executors_on(id);
         for (framework, task) in &agent.tasks {
             self.task_unreachable(framework, task);
         }
@@ -128,12 +129,13 @@ impl Master {
         self.notify_agent_lost(id);
     }
 
-    /// Cleans up an agent's offers, tasks and connection after its removal has been stored.
+    /// Cleans up an agent's offers, executors, tasks and connection after its removal has been stored.
     pub(super) fn clean_up_agent(&mut self, id: &AgentId, status: &MasterStatus) {
         self.cancel_unreachable(id);
         let Some(agent) = self.agents.get(id).cloned() else { return };
         self.counters.slave_removals += 1;
         self.rescind_agents_offers(id);
+        self.remove_executors_on(id);
         for (framework, task) in &agent.tasks {
             self.end_task(framework, task, status.clone());
         }

@@ -7,7 +7,8 @@ use model::v1::resources_from_v1;
 use model::{AgentId, FrameworkId, Resources, TaskId, TaskState};
 use prost::Message as _;
 use proto::link::{
-    AgentDescription, Register, Registered, Reregister, Reregistered, Terms, master_frame, refused,
+    AgentDescription, HeldExecutor, HeldTask, Register, Registered, Reregister, Reregistered,
+    Terms, master_frame, refused,
 };
 use proto::mesos::v1 as pb;
 use tracing::{info, warn};
@@ -48,6 +49,7 @@ impl Master {
             used: Resources::new(),
             offered: Resources::new(),
             tasks: imbl::OrdSet::new(),
+            executors: imbl::OrdSet::new(),
             offers: imbl::OrdSet::new(),
             nonce: register.nonce,
         };
@@ -64,7 +66,7 @@ impl Master {
         self.allocator.add_agent(id, total);
     }
 
-    /// Re-registers an agent, along with the tasks that it reports.
+    /// Re-registers an agent, along with the tasks and executors that it reports.
     pub(crate) fn reregister(&mut self, link: LinkId, reregister: Reregister) {
         self.counters.messages_reregister_slave += 1;
         let Ok(id) = AgentId::parse(&reregister.agent_id.value) else {
@@ -84,12 +86,18 @@ impl Master {
             // was removed on purpose, so the agent must kill that framework's tasks.
             self.restore_frameworks(&reregister.frameworks);
         }
-        self.admit(link, id, reregister.agent, total, Some(&reregister.tasks));
+        self.admit(
+            link,
+            id,
+            reregister.agent,
+            total,
+            Some((&reregister.tasks, &reregister.executors)),
+        );
     }
 
     /// Marks the agent as registered and connected, regardless of its previous state.
     ///
-    /// `held` lists the tasks that the agent reports. It is `None` for an agent that missed the reply to its first
+    /// `held` lists what the agent reports. It is `None` for an agent that missed the reply to its first
     /// registration. Such an agent has no id or tasks yet, so it gets the same reply as a new agent.
     fn admit(
         &mut self,
@@ -97,7 +105,7 @@ impl Master {
         id: AgentId,
         description: AgentDescription,
         total: Resources,
-        held: Option<&[proto::link::HeldTask]>,
+        held: Option<(&[HeldTask], &[HeldExecutor])>,
     ) {
         let description = with_id(description, &id);
         self.counters.slave_reregistrations += 1;
@@ -195,6 +203,7 @@ impl Master {
             used: Resources::new(),
             offered: Resources::new(),
             tasks: imbl::OrdSet::new(),
+            executors: imbl::OrdSet::new(),
             offers: imbl::OrdSet::new(),
             nonce: record.nonce,
         });
@@ -247,7 +256,7 @@ impl Master {
         }
     }
 
-    /// Reconciles the master's list of tasks on this agent with the tasks that the agent reports.
+    /// Reconciles the master's lists of tasks and executors on this agent with those that the agent reports.
     ///
     /// Messages on the link arrive in order and the agent's list is complete, so a task missing from that list either
     /// never reached the agent or no longer exists.
@@ -255,7 +264,7 @@ impl Master {
         &mut self,
         id: &AgentId,
         link: LinkId,
-        held: &[proto::link::HeldTask],
+        (held, executors): (&[HeldTask], &[HeldExecutor]),
         was_unreachable: bool,
     ) {
         let reported: BTreeSet<(FrameworkId, TaskId)> = held
@@ -282,6 +291,7 @@ impl Master {
                 "Reconciliation: Task is unknown to the agent",
             );
         }
+        self.reconcile_executors(id, link, executors);
         // Add the reported tasks last, since they may use ports freed by the tasks that were just removed.
         for task in held {
             self.adopt_reported_task(id, link, &task.task, was_unreachable);

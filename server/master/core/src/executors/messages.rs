@@ -1,42 +1,110 @@
-//! SHUTDOWN and MESSAGE: calls from a framework to the executors of its tasks.
+//! SHUTDOWN and MESSAGE: calls from a framework to its executors, and the messages that executors send back.
 //!
-//! Every task is run by one of the agent's built-in executors. The executor has the same id as the task.
+//! A built-in executor has the same id as its task. Messages are never stored or repeated.
 
-use model::{AgentId, FrameworkId, TaskId};
-use proto::mesos::v1::scheduler::call;
+use std::sync::Arc;
+
+use model::{AgentId, ExecutorId, FrameworkId};
+use proto::link::{ExecutorMessage, ShutdownExecutor, master_frame};
+use proto::mesos::v1 as pb;
+use proto::mesos::v1::scheduler::{call, event};
 use proto::mesos::v1::{DurationInfo, KillPolicy};
 use tracing::{debug, info};
 
+use crate::command::LinkId;
+use crate::executors::Executor;
 use crate::master::Master;
+use crate::tasks::Task;
+use crate::update::events;
+use crate::validation::MAX_PAYLOAD;
 
 /// The kill grace period for a task whose executor is being shut down. These 3 s fit within the 5 s that
 /// `--executor_shutdown_grace_period` allows.
 const SHUTDOWN_GRACE_NANOS: i64 = 3_000_000_000;
 
+/// The executor that a call names.
+enum Addressee {
+    Custom(Arc<Executor>),
+    BuiltIn(Arc<Task>),
+}
+
 impl Master {
-    /// Shuts down an executor, and its task with it.
-    pub(crate) fn shutdown_executor(&mut self, framework: &FrameworkId, call: &call::Shutdown) {
-        let agent = &call.agent_id.value;
-        let Some(id) = TaskId::named(&call.executor_id.value) else { return };
-        let task = self.frameworks.task(framework, &id);
-        if task.is_none_or(|task| task.agent.as_str() != agent || task.state.is_terminal()) {
-            debug!(task.id = %id, "agent `{agent}` has no executor `{id}` to shut down");
-            return;
-        }
-        info!(task.id = %id, "shutting down the executor of task `{id}`");
-        let grace_period = Some(DurationInfo { nanoseconds: SHUTDOWN_GRACE_NANOS });
-        self.request_kill(framework, &id, Some(KillPolicy { grace_period }));
+    fn addressee(
+        &self,
+        framework: &FrameworkId,
+        agent: &pb::AgentId,
+        id: &pb::ExecutorId,
+    ) -> Option<Addressee> {
+        let (agent, id) = AgentId::named(&agent.value).zip(ExecutorId::named(&id.value))?;
+        let framework = self.frameworks.get(framework)?;
+        let custom = framework.executor(&agent, &id).cloned().map(Addressee::Custom);
+        let task = framework.built_in_task(&agent, &id).filter(|task| !task.state.is_terminal());
+        custom.or_else(|| task.cloned().map(Addressee::BuiltIn))
     }
 
-    /// Counts a message to an executor. The built-in executors ignore messages.
-    pub(crate) fn message_executor(&mut self, call: &call::Message) {
-        self.counters.messages_framework_to_executor += 1;
-        let agent = AgentId::named(&call.agent_id.value).and_then(|id| self.agents.get(&id));
-        if agent.is_some_and(|agent| agent.is_connected()) {
-            self.counters.valid_framework_to_executor_messages += 1;
-        } else {
-            self.counters.invalid_framework_to_executor_messages += 1;
+    /// Handles SHUTDOWN, which ends an executor and its tasks with it.
+    pub(crate) fn shutdown_executor(&mut self, framework: &FrameworkId, call: &call::Shutdown) {
+        let (agent, id) = (&call.agent_id.value, &call.executor_id.value);
+        match self.addressee(framework, &call.agent_id, &call.executor_id) {
+            Some(Addressee::Custom(executor)) => self.shut_down_executor(&executor),
+            Some(Addressee::BuiltIn(task)) => {
+                info!(task.id = %id, "shutting down the executor of task `{id}`");
+                let grace_period = Some(DurationInfo { nanoseconds: SHUTDOWN_GRACE_NANOS });
+                self.request_kill(framework, &task.id, Some(KillPolicy { grace_period }));
+            }
+            None => debug!("agent {agent:?} has no executor {id:?} to shut down"),
         }
+    }
+
+    /// Asks a custom executor to end, either now or when its agent reconnects.
+    pub(super) fn shut_down_executor(&mut self, executor: &Executor) {
+        let Executor { id, framework, agent, .. } = executor;
+        info!(executor.id = %id, agent.id = %agent, "shutting down executor `{id}` on agent `{agent}`");
+        if let Some(executor) = self.frameworks.executor_mut(framework, agent, id) {
+            executor.is_shutting_down = true;
+        }
+        if let Some(link) = self.agents.link(agent) {
+            let shutdown = ShutdownExecutor {
+                framework_id: pb::FrameworkId { value: framework.to_string() },
+                executor_id: executor.info.executor_id.clone(),
+            };
+            self.send_frame(link, master_frame::Body::ShutdownExecutor(shutdown));
+        }
+    }
+
+    /// Handles MESSAGE. The built-in executors ignore messages, so theirs are only counted.
+    pub(crate) fn message_executor(&mut self, framework: &FrameworkId, call: call::Message) {
+        self.counters.messages_framework_to_executor += 1;
+        let call::Message { agent_id, executor_id, data } = call;
+        let link = AgentId::named(&agent_id.value).and_then(|id| self.agents.link(&id));
+        let addressee = self.addressee(framework, &agent_id, &executor_id);
+        let Some((link, addressee)) = link.zip(addressee).filter(|_| data.len() <= MAX_PAYLOAD)
+        else {
+            self.counters.invalid_framework_to_executor_messages += 1;
+            return;
+        };
+        self.counters.valid_framework_to_executor_messages += 1;
+        if matches!(addressee, Addressee::Custom(_)) {
+            let framework_id = pb::FrameworkId { value: framework.to_string() };
+            let message = ExecutorMessage { framework_id, executor_id, data };
+            self.send_frame(link, master_frame::Body::ExecutorMessage(message));
+        }
+    }
+
+    /// Passes an executor's message on to its framework, if that is connected.
+    pub(crate) fn message_framework(&mut self, link: LinkId, message: ExecutorMessage) {
+        self.counters.messages_executor_to_framework += 1;
+        let ExecutorMessage { framework_id, executor_id, data } = message;
+        let route = self.executor_behind(link, &framework_id, &executor_id).and_then(|executor| {
+            let stream = self.frameworks.get(&executor.framework)?.stream()?.clone();
+            Some((pb::AgentId { value: executor.agent.to_string() }, stream))
+        });
+        let Some((agent_id, stream)) = route else {
+            self.counters.invalid_executor_to_framework_messages += 1;
+            return;
+        };
+        self.counters.valid_executor_to_framework_messages += 1;
+        self.send_event(&stream, events::message(event::Message { agent_id, executor_id, data }));
     }
 }
 
@@ -48,6 +116,7 @@ mod tests {
     use proto::mesos::v1::{AgentId as PbAgentId, ExecutorId};
 
     use super::*;
+    use crate::executors::tests;
     use crate::fixture::{TestMaster, cluster, frames, reply};
     use crate::{Effect, Reply};
 
@@ -56,12 +125,7 @@ mod tests {
     }
 
     fn shutdown(cluster: &mut TestMaster, executor: &str, agent: &str) -> Vec<Effect> {
-        let shutdown = call::Shutdown {
-            executor_id: ExecutorId { value: executor.into() },
-            agent_id: PbAgentId { value: agent.into() },
-        };
-        let r#type = Some(call::Type::Shutdown.into());
-        cluster.call(Call { r#type, shutdown: Some(shutdown), ..Call::default() })
+        cluster.call(tests::shutdown(executor, agent))
     }
 
     #[test]

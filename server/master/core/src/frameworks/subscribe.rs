@@ -197,12 +197,11 @@ impl Master {
         Reply::Done
     }
 
-    /// Sends the current `FrameworkInfo` to the agents that have tasks of the framework.
+    /// Sends the current `FrameworkInfo` to the agents that have tasks or executors of the framework.
     fn send_info_to_agents(&mut self, id: &FrameworkId) {
         let Some(framework) = self.frameworks.get(id).cloned() else { return };
-        let agents: BTreeSet<_> = framework.tasks.values().map(|task| &task.agent).collect();
-        for agent in agents {
-            if let Some(link) = self.agents.get(agent).and_then(|agent| agent.link) {
+        for agent in framework.agents() {
+            if let Some(link) = self.agents.link(agent) {
                 let framework = (*framework.info).clone();
                 let body = master_frame::Body::UpdateFramework(UpdateFramework { framework });
                 self.send_frame(link, body);

@@ -1,7 +1,6 @@
 //! Removes a framework, either because the framework or an operator asked for it, or because the framework stayed
 //! disconnected for too long.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::{FrameworkId, Instant, RequestId, TaskState};
@@ -52,11 +51,13 @@ impl Master {
         self.effects.push(Effect::Persist(FrameworkRecord::delete(id)));
         self.allocator.set_framework_active(id, false);
         self.drop_frameworks_offers(id);
-        let agents: BTreeSet<_> = framework.tasks.values().map(|task| &task.agent).collect();
-        for agent in agents {
-            if let Some(link) = self.agents.get(agent).and_then(|agent| agent.link) {
+        for agent in framework.agents() {
+            if let Some(link) = self.agents.link(agent) {
                 self.shut_down_framework(link, id);
             }
+        }
+        for executor in framework.executors.values() {
+            self.remove_executor(executor);
         }
         for task in framework.tasks.keys() {
             // Do not send an UPDATE event, because the framework can no longer receive events.

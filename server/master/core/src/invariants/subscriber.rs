@@ -7,15 +7,15 @@ use proto::mesos::v1::master::response::{GetState, get_agents, get_frameworks};
 use super::*;
 use crate::view::v1;
 
-/// A subscriber's copy of the master's state, limited to what events report. Offers, acknowledgements and agent
-/// connections produce no events, so they are left out.
+/// A subscriber's copy of the master's state, limited to what events report. Offers, acknowledgements, agent
+/// connections and executors produce no events, so they are left out. A task names its executor, though.
 #[derive(Debug, Default, PartialEq)]
 struct Mirror {
     agents: BTreeMap<String, pb::AgentInfo>,
     /// Frameworks, and whether each is connected.
     frameworks: BTreeMap<String, (pb::FrameworkInfo, bool)>,
-    /// The agent and state of each task that has not ended, by framework and task id.
-    tasks: BTreeMap<(String, String), (String, i32)>,
+    /// The agent, custom executor and state of each task that has not ended, by framework and task id.
+    tasks: BTreeMap<(String, String), ((String, Option<pb::ExecutorId>), i32)>,
 }
 
 fn has_ended(state: i32) -> bool {
@@ -52,7 +52,7 @@ impl Mirror {
     fn put_task(&mut self, task: pb::Task) {
         assert!(self.frameworks.contains_key(&task.framework_id.value));
         let key = (task.framework_id.value, task.task_id.value);
-        self.tasks.insert(key, (task.agent_id.value, task.state));
+        self.tasks.insert(key, ((task.agent_id.value, task.executor_id), task.state));
     }
 
     fn apply(&mut self, event: Event) {
@@ -63,7 +63,12 @@ impl Mirror {
             self.put_task(added.task);
         } else if let Some(update) = event.task_updated {
             match self.tasks.get_mut(&(update.framework_id.value, update.status.task_id.value)) {
-                Some((_, state)) => *state = update.state,
+                Some(((_, executor), state)) => {
+                    if update.status.source == Some(pb::task_status::Source::Master.into()) {
+                        assert_eq!(update.status.executor_id, *executor);
+                    }
+                    *state = update.state;
+                }
                 None => assert!(has_ended(update.state), "an unknown task was updated"),
             }
         } else if let Some(added) = event.agent_added {
@@ -88,7 +93,7 @@ proptest! {
 
     #[test]
     fn subscribed_plus_events_equals_get_state(steps in steps(), start in 0usize..15) {
-        let mut harness = Harness { cluster: cluster(), held: BTreeMap::new(), launched: 0 };
+        let mut harness = Harness::new();
         let mut mirror = Mirror::default();
         for (n, step) in steps.iter().enumerate() {
             harness.step(step);

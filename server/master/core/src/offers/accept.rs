@@ -4,32 +4,28 @@
 //! remain. A refused task does not block later tasks.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use allocator::Share;
-use model::users::launch_users;
 use model::{AgentId, FrameworkId, OfferId, Resources, Role, TaskState};
-use proto::link::{RunTask, master_frame};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::offer::operation;
 use proto::mesos::v1::scheduler::call;
 use proto::mesos::v1::task_status::Reason;
 use proto::mesos::v1::{OperationState, TaskInfo};
-use tracing::{info, warn};
+use tracing::warn;
 
 use crate::master::Master;
+use crate::offers::LaunchRules;
 use crate::offers::decline::refusal_of;
-use crate::tasks::Task;
 use crate::update::{MasterStatus, events};
-use crate::validation;
 
 /// Combined resources of the accepted offers.
-struct Accepted {
-    framework: FrameworkId,
-    agent: AgentId,
-    role: Role,
-    /// Resources that no task has taken yet.
-    remaining: Resources,
+pub(super) struct Accepted {
+    pub(super) framework: FrameworkId,
+    pub(super) agent: AgentId,
+    pub(super) role: Role,
+    /// Resources that no task or executor has taken yet.
+    pub(super) remaining: Resources,
 }
 
 impl Accepted {
@@ -44,7 +40,7 @@ impl Master {
         &mut self,
         framework: &FrameworkId,
         accept: call::Accept,
-        allowed_users: Option<&BTreeSet<String>>,
+        rules: &LaunchRules,
     ) {
         self.counters.messages_launch_tasks += 1;
         let mut accepted = match self.take_accepted(framework, &accept.offer_ids) {
@@ -57,7 +53,7 @@ impl Master {
         };
         let offered = accepted.remaining.clone();
         for operation in accept.operations {
-            self.operate(&mut accepted, operation, allowed_users);
+            self.operate(&mut accepted, operation, rules);
         }
         let mut refuse = refusal_of(accept.filters.as_ref());
         let (share, remaining) = (accepted.share(), &accepted.remaining);
@@ -173,13 +169,13 @@ impl Master {
         &mut self,
         accepted: &mut Accepted,
         operation: pb::offer::Operation,
-        allowed_users: Option<&BTreeSet<String>>,
+        rules: &LaunchRules,
     ) {
         let r#type = operation::Type::try_from(operation.r#type.unwrap_or_default());
         match r#type {
             Ok(operation::Type::Launch) => {
                 for task in operation.launch.unwrap_or_default().task_infos {
-                    self.launch(accepted, task, allowed_users);
+                    self.launch(accepted, task, rules);
                 }
             }
             Ok(operation::Type::LaunchGroup) => {
@@ -197,91 +193,6 @@ impl Master {
             Err(_) => self.refuse_operation(&accepted.framework, &operation, "Unknown operation"),
         }
     }
-
-    /// Launches one task, or tells the framework why it was not launched.
-    fn launch(
-        &mut self,
-        accepted: &mut Accepted,
-        mut info: TaskInfo,
-        allowed_users: Option<&BTreeSet<String>>,
-    ) {
-        let Some(framework) = self.frameworks.get(&accepted.framework).cloned() else { return };
-        let forbidden = allowed_users.and_then(|allowed| {
-            launch_users(&info, &framework.info).find(|&user| !allowed.contains(user))
-        });
-        let checked = match forbidden {
-            Some(user) => Err((
-                Reason::TaskUnauthorized,
-                format!("Not authorized to launch as user '{user}'"),
-            )),
-            None => validation::task(&info, &framework, &accepted.agent, &accepted.remaining)
-                .map_err(|problem| (Reason::TaskInvalid, problem.to_string())),
-        };
-        let (id, resources) = match checked {
-            Ok(valid) => valid,
-            Err((reason, message)) => {
-                warn!(task.id = %info.task_id.value, "refused task `{}`: {message}", info.task_id.value);
-                let error = MasterStatus::new(TaskState::Error, reason, message);
-                self.reject_launch(&accepted.framework, &info, error);
-                return;
-            }
-        };
-        let Some((link, used)) = self
-            .agents
-            .get(&accepted.agent)
-            .and_then(|agent| Some((agent.link?, agent.used.checked_add(&resources)?)))
-        else {
-            let message = "Agent disconnected";
-            let dropped = MasterStatus::new(TaskState::Dropped, Reason::AgentDisconnected, message);
-            self.reject_launch(&accepted.framework, &info, dropped);
-            return;
-        };
-        allocate_to(&mut info.resources, &accepted.role);
-        info.require_secret_support();
-        let redacted = info.without_secret_values();
-        let task = Task::launched(
-            id,
-            &redacted,
-            &framework.id,
-            &accepted.agent,
-            &accepted.role,
-            resources,
-        );
-        accepted.remaining = accepted.remaining.checked_sub(&task.resources).unwrap_or_default();
-        info!(task.id = %task.id, agent.id = %task.agent, "launching task `{}`", task.id);
-        let launch_id = format!("{}-L{}", self.config.master.id, self.id_counters.launches);
-        self.id_counters.launches += 1;
-        if let Some(agent) = self.agents.get_mut(&accepted.agent) {
-            agent.used = used;
-            agent.tasks.insert((framework.id.clone(), task.id.clone()));
-        }
-        let id = task.id.clone();
-        if let Some(framework) = self.frameworks.get_mut(&framework.id) {
-            framework.tasks.insert(id.clone(), Arc::new(task));
-        }
-        self.publish_task_added(&framework.id, &id);
-        let framework = (*framework.info).clone();
-        self.send_frame(
-            link,
-            master_frame::Body::RunTask(
-                RunTask { framework, task: info, launch_id, executor_launch_id: None }.into(),
-            ),
-        );
-    }
-
-    /// Sends the framework the final status of a task that was never launched.
-    fn reject_launch(&mut self, id: &FrameworkId, info: &TaskInfo, status: MasterStatus) {
-        let Some(framework) = self.frameworks.get(id) else { return };
-        let is_partition_aware = framework.capabilities.partition_aware;
-        let Some(stream) = framework.stream().cloned() else { return };
-        let (task, agent) = (&info.task_id.value, &info.agent_id.value);
-        let status = status.status(task, Some(agent), is_partition_aware, self.wall);
-        if let Some(state) = TaskState::from_number(status.state) {
-            self.counters.task_ended(id, state);
-            self.counters.details.count_reason(&status);
-        }
-        self.send_event(&stream, events::update(status));
-    }
 }
 
 /// Returns the tasks that an operation launches.
@@ -290,14 +201,6 @@ fn tasks_of(operation: &pb::offer::Operation) -> &[TaskInfo] {
         return &launch.task_infos;
     }
     operation.launch_group.as_ref().map_or(&[], |group| &group.task_group.tasks)
-}
-
-/// Marks the task's resources as allocated to `role`, as in the offer.
-fn allocate_to(resources: &mut [pb::Resource], role: &Role) {
-    for resource in resources {
-        resource.allocation_info =
-            Some(pb::resource::AllocationInfo { role: Some(role.to_string()) });
-    }
 }
 
 #[cfg(test)]

@@ -86,6 +86,8 @@ impl Master {
 
 pub(crate) fn message(offer: &Offer, framework: &Framework, agent: &Agent) -> pb::Offer {
     let form = framework.form(&offer.role);
+    let own = agent.executors.iter().filter(|(owner, _)| *owner == framework.id);
+    let executors = own.filter_map(|(_, id)| framework.executor(&agent.id, id));
     pb::Offer {
         id: pb::OfferId { value: offer.id.to_string() },
         framework_id: pb::FrameworkId { value: offer.framework.to_string() },
@@ -94,6 +96,7 @@ pub(crate) fn message(offer: &Offer, framework: &Framework, agent: &Agent) -> pb
         url: Some(agent.url()),
         resources: write_resources(&offer.resources, form),
         attributes: agent.info().attributes.clone(),
+        executor_ids: executors.map(|executor| executor.info.executor_id.clone()).collect(),
         domain: agent.info().domain.clone(),
         allocation_info: form
             .allocated_to

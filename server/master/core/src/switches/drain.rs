@@ -2,7 +2,7 @@
 //!
 //! The master itself kills the tasks on a draining agent, and resends the kills whenever the agent reconnects.
 //! Frameworks that move their own tasks get an inverse offer instead, and their tasks are killed only when the drain
-//! time-out has passed.
+//! time-out has passed. A custom executor is shut down as soon as it has no tasks left.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ pub struct Drain {
     pub max_grace_period: Option<pb::DurationInfo>,
     /// Whether the agent is marked gone once it is drained.
     pub mark_gone: bool,
-    /// Whether all tasks on the agent have ended and their final updates have been acknowledged.
+    /// Whether all tasks and executors on the agent have ended and the final updates have been acknowledged.
     pub is_drained: bool,
 }
 
@@ -147,6 +147,7 @@ impl Master {
                 self.send_kill(link, framework, task, None);
             }
         }
+        self.shut_down_idle_executors(id);
         if is_waiting {
             self.arm(self.now + remaining, Timer::DrainDeadline { link });
         }
@@ -171,10 +172,11 @@ impl Master {
         self.send_frame(link, master_frame::Body::UpdateDrain(update));
     }
 
-    /// Completes the drain of an agent that has no tasks left.
+    /// Completes the drain of an agent that has no tasks or executors left.
     pub(super) fn finish_drain(&mut self, id: &AgentId) {
         let Some(drain) = self.switches.drain(id).filter(|drain| !drain.is_drained) else { return };
-        let is_empty = self.agents.get(id).is_some_and(|a| a.is_connected() && a.tasks.is_empty());
+        let agent = self.agents.get(id).filter(|agent| agent.is_connected());
+        let is_empty = agent.is_some_and(|a| a.tasks.is_empty() && a.executors.is_empty());
         if !is_empty || self.is_storage_full {
             return;
         }

@@ -1,6 +1,6 @@
 //! Inverse offers, which ask a framework to leave an agent.
 //!
-//! A framework gets an inverse offer if it has tasks or offers on an agent that has a maintenance window. The
+//! A framework gets an inverse offer if it has tasks, executors or offers on an agent with a maintenance window. The
 //! framework's reply includes a filter; when that filter expires, the framework gets another inverse offer.
 //!
 //! A framework can set a label to declare that it moves its own tasks. Such a framework also gets an inverse offer for
@@ -114,6 +114,7 @@ impl Master {
         let mut affected = BTreeSet::new();
         if let Some(agent) = self.agents.get(id) {
             affected.extend(agent.tasks.iter().map(|(framework, _)| framework.clone()));
+            affected.extend(agent.executors.iter().map(|(framework, _)| framework.clone()));
             let offers = agent.offers.iter().filter_map(|offer| self.offers.get(offer));
             affected.extend(offers.map(|offer| offer.framework.clone()));
         }

@@ -25,6 +25,7 @@ impl Master {
             reason: Reason::AgentRemoved,
             message: format!("Agent {} is unreachable", task.agent),
             unreachable_since: Some(self.wall),
+            executor: task.description.executor_id.clone(),
         };
         self.free_task(&task);
         let (wall, limit) = (self.wall, self.config.max_unreachable_tasks);
@@ -83,7 +84,7 @@ impl Master {
         let Some(framework_mut) = self.frameworks.get_mut(framework) else { return };
         let Some(task) = framework_mut.unreachable_tasks.remove(id) else { return };
         let is_partition_aware = framework_mut.capabilities.partition_aware;
-        let agent = task.agent.clone();
+        let (agent, gone) = (task.agent.clone(), gone.about(&task));
         let status =
             gone.clone().status(id.as_str(), Some(agent.as_str()), is_partition_aware, wall);
         let mut task = (*task).clone();
@@ -120,9 +121,8 @@ impl Master {
 
     /// Ends a task and tells its framework.
     pub(crate) fn end_task(&mut self, framework: &FrameworkId, id: &TaskId, status: MasterStatus) {
-        let Some(agent) = self.frameworks.task(framework, id).map(|task| task.agent.clone()) else {
-            return;
-        };
+        let Some(task) = self.frameworks.task(framework, id) else { return };
+        let (agent, status) = (task.agent.clone(), status.about(task));
         self.end_task_silently(framework, id, status.clone());
         self.send_master_update(framework, id, Some(&agent), status);
     }
@@ -138,7 +138,7 @@ impl Master {
         let is_partition_aware = known.capabilities.partition_aware;
         let Some(task) = known.tasks.get(id).cloned() else { return };
         if !task.state.is_terminal() {
-            let status = status.status(
+            let status = status.about(&task).status(
                 id.as_str(),
                 Some(task.agent.as_str()),
                 is_partition_aware,

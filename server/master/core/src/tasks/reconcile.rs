@@ -26,7 +26,7 @@ impl Master {
         }
         for task in known.unreachable_tasks.values() {
             let agent = Some(&task.agent);
-            let unreachable = self.reconciled_unreachable(&task.agent);
+            let unreachable = self.reconciled_unreachable(&task.agent).about(task);
             self.send_master_update(framework, &task.id, agent, unreachable);
         }
     }
@@ -61,7 +61,8 @@ impl Master {
             }
             Some(_) | None => answer(TaskState::Unknown, "Reconciliation: Task is unknown"),
         };
-        self.send_update_about(framework, id, agent, status);
+        let executor = unreachable.and_then(|task| task.description.executor_id.clone());
+        self.send_update_about(framework, id, agent, MasterStatus { executor, ..status });
     }
 
     /// Whether a task that the master does not know may be on an agent that has yet to re-register.
@@ -95,6 +96,7 @@ fn latest_status(task: &Task, wall: Timestamp) -> TaskStatus {
         source: Some(task_status::Source::Master.into()),
         reason: Some(task_status::Reason::Reconciliation.into()),
         agent_id: Some(pb::AgentId { value: task.agent.to_string() }),
+        executor_id: task.description.executor_id.clone(),
         timestamp: Some(wall.as_secs_f64()),
         healthy: last.and_then(|status| status.healthy),
         check_status: last.and_then(|status| status.check_status),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use allocator::Share;
 use model::v1::resources_from_v1;
-use model::{AgentId, FrameworkId, TaskId, TaskState};
+use model::{AgentId, FrameworkId, Resources, TaskId, TaskState};
 use proto::link::{AcknowledgeUpdate, UpdateStatus, master_frame};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::task_status::Reason;
@@ -125,13 +125,28 @@ impl Master {
 
     /// Releases the resources of a task.
     pub(crate) fn free_task(&mut self, task: &Task) {
-        if let Some(agent) = self.agents.get_mut(&task.agent)
-            && let Some(used) = agent.used.checked_sub(&task.resources)
+        let share = Share { framework: task.framework.clone(), role: task.role.clone() };
+        self.free(&share, &task.agent, &task.resources);
+        self.leave_executor(task);
+    }
+
+    /// Releases resources that a task or an executor has used.
+    pub(crate) fn free(&mut self, share: &Share, agent: &AgentId, resources: &Resources) {
+        if let Some(agent) = self.agents.get_mut(agent)
+            && let Some(used) = agent.used.checked_sub(resources)
         {
             agent.used = used;
         }
-        let share = Share { framework: task.framework.clone(), role: task.role.clone() };
-        self.allocator.release(self.now, &share, &task.agent, &task.resources, None);
+        self.allocator.release(self.now, share, agent, resources, None);
+    }
+
+    /// Books resources that an agent reports as used. Returns false, and changes nothing, if one of the ports is in use.
+    pub(crate) fn hold(&mut self, share: &Share, agent: &AgentId, resources: &Resources) -> bool {
+        let Some(holder) = self.agents.get_mut(agent) else { return false };
+        let Some(used) = holder.used.checked_add(resources) else { return false };
+        holder.used = used;
+        self.allocator.hold(share, agent, resources);
+        true
     }
 
     /// Records a task reported by a re-registering agent. Tells the agent to kill the task instead if its framework is
@@ -169,8 +184,10 @@ impl Master {
             framework.unreachable_tasks.remove(&task_id);
         }
         if was_unreachable && !state.is_terminal() {
-            let message = "Agent reregistered";
-            let status = MasterStatus::new(state, Reason::AgentReregistered, message);
+            let status = MasterStatus {
+                executor: message.executor_id.clone(),
+                ..MasterStatus::new(state, Reason::AgentReregistered, "Agent reregistered")
+            };
             self.send_master_update(&framework_id, &task_id, Some(agent), status);
         }
     }
@@ -198,15 +215,12 @@ impl Master {
             state,
         );
         let share = Share { framework: task.framework.clone(), role: task.role.clone() };
-        let holder = self.agents.get_mut(agent)?;
-        holder.tasks.insert((task.framework.clone(), task.id.clone()));
+        self.agents.get_mut(agent)?.tasks.insert((task.framework.clone(), task.id.clone()));
         if !state.is_terminal() {
-            if let Some(used) = holder.used.checked_add(&task.resources) {
-                holder.used = used;
-                self.allocator.hold(&share, agent, &task.resources);
-            } else {
+            if !self.hold(&share, agent, &task.resources) {
                 warn!("agent `{agent}` reported tasks that use the same port");
             }
+            self.join_executor(&task);
         }
         let framework = self.frameworks.get_mut(&task.framework)?;
         framework.tasks.insert(task.id.clone(), Arc::new(task));

@@ -2,14 +2,33 @@
 
 use model::v1::resources_from_v1;
 use model::{AgentId, InvalidId, InvalidResource, Resources, TaskId};
+use prost::Message as _;
+use proto::link::MAX_FRAME;
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::{TaskInfo, health_check};
 
 use crate::frameworks::Framework;
+use crate::validation::{InvalidExecutor, MAX_BYTES, RunBy, executor};
+
+/// The most bytes of a task, or of a message to an executor. The rest of a frame is for the `FrameworkInfo` and for ids.
+/// A larger frame would break the agent's link.
+pub(crate) const MAX_PAYLOAD: usize = MAX_FRAME - (2 << 20);
+const _: () = assert!(MAX_PAYLOAD + 2 * MAX_BYTES < MAX_FRAME);
+
+/// A task that may be launched.
+#[derive(Debug)]
+pub(crate) struct ValidTask {
+    pub(crate) id: TaskId,
+    /// The resources that the task will hold.
+    pub(crate) resources: Resources,
+    pub(crate) run_by: RunBy,
+    /// What the launch takes from the offers: the resources of the task, and those of its executor if that is new.
+    pub(crate) total: Resources,
+}
 
 /// Why a task is rejected with TASK_ERROR. The messages match those of Mesos wherever Mesos has an equivalent.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
-pub enum InvalidTask {
+pub(crate) enum InvalidTask {
     /// The id is not valid as the name of a folder.
     #[error("Invalid TaskID: {0}")]
     Id(#[from] InvalidId),
@@ -30,9 +49,12 @@ pub enum InvalidTask {
     /// The task must have either a command or an executor.
     #[error("Task should have at least one (but not both) of CommandInfo or ExecutorInfo present")]
     CommandOrExecutor,
-    /// The task has a custom executor.
-    #[error("Custom executors are not supported")]
-    Executor,
+    /// The task cannot run on its executor.
+    #[error(transparent)]
+    Executor(#[from] InvalidExecutor),
+    /// The task does not fit into a frame of the agent's link.
+    #[error("Task has {0} bytes, but at most {MAX_PAYLOAD} can be sent to an agent")]
+    TooLarge(usize),
     /// A resource is invalid.
     #[error("Task uses invalid resources: {0}")]
     Resources(#[from] InvalidResource),
@@ -79,16 +101,14 @@ pub enum InvalidTask {
 
 /// Validates a task against its framework, the offered agent and the resources remaining in the offers.
 ///
-/// Returns the task's id, and the resources that it will hold.
-///
 /// # Errors
 /// Returns the first problem found.
-pub fn task(
+pub(crate) fn task(
     info: &TaskInfo,
     framework: &Framework,
     agent: &AgentId,
     available: &Resources,
-) -> Result<(TaskId, Resources), InvalidTask> {
+) -> Result<ValidTask, InvalidTask> {
     let id = TaskId::parse(&info.task_id.value)?;
     if framework.tasks.contains_key(&id) {
         return Err(InvalidTask::Duplicate(id.to_string()));
@@ -99,6 +119,9 @@ pub fn task(
     if info.agent_id.value != agent.as_str() {
         let (named, offered) = (info.agent_id.value.clone(), agent.clone());
         return Err(InvalidTask::Agent { named, offered });
+    }
+    if info.encoded_len() > MAX_PAYLOAD {
+        return Err(InvalidTask::TooLarge(info.encoded_len()));
     }
     check_command(info)?;
     check_times(info)?;
@@ -116,14 +139,21 @@ pub fn task(
     if !available.contains(&requested) {
         return Err(InvalidTask::InsufficientResources { requested, available: available.clone() });
     }
-    Ok((id, requested))
+    let run_by = executor::of_task(info, framework, agent)?;
+    let total = run_by.total(&requested, available)?;
+    Ok(ValidTask { id, resources: requested, run_by, total })
 }
 
 fn check_command(info: &TaskInfo) -> Result<(), InvalidTask> {
     if info.executor.is_some() == info.command.is_some() {
         return Err(InvalidTask::CommandOrExecutor);
     }
-    let Some(command) = &info.command else { return Err(InvalidTask::Executor) };
+    let checked = info.command.as_ref().map_or(Ok(()), check_environment);
+    checked.map_err(|(name, problem)| InvalidTask::Environment(name, problem))
+}
+
+/// Fails with the name of the first invalid variable, and what is wrong with it.
+pub(super) fn check_environment(command: &pb::CommandInfo) -> Result<(), (String, &'static str)> {
     let variables = command.environment.iter().flat_map(|environment| &environment.variables);
     for variable in variables {
         let problem = match variable.r#type() {
@@ -138,7 +168,7 @@ fn check_command(info: &TaskInfo) -> Result<(), InvalidTask> {
                 continue;
             }
         };
-        return Err(InvalidTask::Environment(variable.name.clone(), problem));
+        return Err((variable.name.clone(), problem));
     }
     Ok(())
 }
@@ -216,7 +246,7 @@ fn check_health(check: &pb::HealthCheck) -> Result<(), &'static str> {
     Ok(())
 }
 
-fn check_container(container: &pb::ContainerInfo) -> Result<(), &'static str> {
+pub(super) fn check_container(container: &pb::ContainerInfo) -> Result<(), &'static str> {
     for volume in &container.volumes {
         let sources = [volume.host_path.is_some(), volume.image.is_some(), volume.source.is_some()];
         if sources.into_iter().filter(|is_set| *is_set).count() != 1 {

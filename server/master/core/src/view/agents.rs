@@ -91,14 +91,13 @@ pub(crate) fn slave(agent: &Agent, snapshot: &Snapshot) -> v0::Slave {
 }
 
 fn slave_full(agent: &Agent, snapshot: &Snapshot) -> v0::SlaveFull {
-    let tasks = agent.tasks.iter().filter_map(|(framework, task)| snapshot.task(framework, task));
     let offers = agent.offers.iter().filter_map(|id| snapshot.offers.get(id));
     v0::SlaveFull {
         slave: slave(agent, snapshot),
         full: v0::SlaveResourcesFull {
             reserved_resources_full: reserved(&agent.total, full),
             unreserved_resources_full: full(&agent.total.unreserved()),
-            used_resources_full: values(&v1::allocated(tasks)),
+            used_resources_full: values(&v1::allocated_on(agent, snapshot)),
             offered_resources_full: values(&v1::offered(offers)),
         },
     }

@@ -17,9 +17,10 @@ use serde::Serialize;
 use wire::mesos::v0;
 
 use self::list::List;
-use super::{Facts, agents, frameworks, state, tasks};
+use super::{Facts, agents, executors, frameworks, state, tasks};
 use crate::record::AgentRecord;
-use crate::{Agent, Drain, Framework, Offer, Snapshot, Task};
+use crate::view::amounts::Sum;
+use crate::{Agent, Drain, Executor, Framework, Offer, Snapshot, Task};
 
 /// A piece of JSON text. Clones share the same bytes.
 pub trait Fragment: Clone + Default + From<Vec<u8>> + AsRef<[u8]> {}
@@ -85,6 +86,7 @@ struct CachedFramework<F> {
     unreachable: List<Task, F>,
     completed: List<Task, F>,
     offers: List<Offer, F>,
+    executors: List<Executor, F>,
 }
 
 impl<F: Fragment> CachedFramework<F> {
@@ -104,8 +106,10 @@ impl<F: Fragment> CachedFramework<F> {
                 self.completed.render(framework.completed_tasks.iter(), tasks::task),
             ),
             ("offers", self.offers.render(offers, frameworks::offer)),
+            ("executors", self.executors.render(framework.executors.values(), executors::executor)),
         ];
-        let outline = frameworks::outline(framework, &self.tasks.held(), &self.offers.held());
+        let used = Sum::total([&self.tasks.held(), &self.executors.held()]);
+        let outline = frameworks::outline(framework, &used, &self.offers.held());
         self.fragments = fill(&outline, lists);
         self.source = Some(Arc::clone(framework));
     }

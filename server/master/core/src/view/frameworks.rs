@@ -7,7 +7,7 @@ use crate::frameworks::Framework;
 use crate::offers::Offer;
 use crate::snapshot::Snapshot;
 use crate::view::amounts::{Sum, summary};
-use crate::view::{seconds, tasks};
+use crate::view::{executors, seconds, tasks};
 
 /// Response of `/frameworks`; limited to one framework if an id is given.
 pub fn frameworks(snapshot: &Snapshot, id: Option<&str>) -> v0::Frameworks {
@@ -21,10 +21,9 @@ pub fn frameworks(snapshot: &Snapshot, id: Option<&str>) -> v0::Frameworks {
     }
 }
 
-/// Returns the resources used by a framework's tasks, and those offered to it.
+/// Returns the resources used by a framework's tasks and executors, and those offered to it.
 pub(crate) fn holdings(framework: &Framework, snapshot: &Snapshot) -> (Sum, Sum) {
-    let live = framework.tasks.values().filter(|task| !task.state.is_terminal());
-    let used = Sum::of(live.map(|task| &task.resources));
+    let used = Sum::of(framework.held().map(|(_, resources)| resources));
     let offers = framework.offers.iter().filter_map(|id| snapshot.offers.get(id));
     (used, Sum::of(offers.map(|offer| &offer.resources)))
 }
@@ -49,11 +48,12 @@ pub(crate) fn framework(framework: &Framework, snapshot: &Snapshot) -> v0::Frame
             .collect(),
         completed_tasks: framework.completed_tasks.iter().map(|task| tasks::task(task)).collect(),
         offers: offers.map(|o| offer(o)).collect(),
+        executors: framework.executors.values().map(|it| executors::executor(it)).collect(),
         ..outline(framework, &used, &offered)
     }
 }
 
-/// A framework without its tasks and offers.
+/// A framework without its tasks, offers and executors.
 pub(super) fn outline(framework: &Framework, used: &Sum, offered: &Sum) -> v0::Framework {
     let info = &framework.info;
     let is_multi_role = framework.capabilities.multi_role;

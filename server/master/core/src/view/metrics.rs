@@ -26,14 +26,10 @@ const ALWAYS_ZERO: &[&str] = &[
     // agents.
     "master/messages_authenticate",
     "master/messages_deactivate_framework",
-    "master/messages_executor_to_framework",
-    "master/messages_exited_executor",
     "master/messages_operation_status_update",
     "master/messages_unregister_slave",
     "master/slave_removals/reason_unregistered",
     "master/messages_update_slave",
-    "master/valid_executor_to_framework_messages",
-    "master/invalid_executor_to_framework_messages",
     "master/valid_operation_status_updates",
     "master/invalid_operation_status_updates",
     // This counter is always zero: operation status updates never request an acknowledgement, so no acknowledgement is
@@ -136,7 +132,7 @@ fn resources(metrics: &mut BTreeMap<String, f64>, snapshot: Option<&Snapshot>) {
     }
 }
 
-fn counter_values(counters: &Counters) -> [(&'static str, u64); 43] {
+fn counter_values(counters: &Counters) -> [(&'static str, u64); 47] {
     let c = counters;
     let acknowledgements = c.messages_operation_status_update_acknowledgement;
     [
@@ -176,6 +172,10 @@ fn counter_values(counters: &Counters) -> [(&'static str, u64); 43] {
         ("master/messages_framework_to_executor", c.messages_framework_to_executor),
         ("master/valid_framework_to_executor_messages", c.valid_framework_to_executor_messages),
         ("master/invalid_framework_to_executor_messages", c.invalid_framework_to_executor_messages),
+        ("master/messages_executor_to_framework", c.messages_executor_to_framework),
+        ("master/valid_executor_to_framework_messages", c.valid_executor_to_framework_messages),
+        ("master/invalid_executor_to_framework_messages", c.invalid_executor_to_framework_messages),
+        ("master/messages_exited_executor", c.messages_exited_executor),
         ("master/messages_register_slave", c.messages_register_slave),
         ("master/messages_reregister_slave", c.messages_reregister_slave),
         ("master/messages_status_update", c.messages_status_update),

@@ -18,7 +18,7 @@ struct RoleUsage<'a> {
     allocated_or_offered: Sum,
     reserved: Sum,
     /// The resources that the role consumes: all its reserved resources, whether in use or not, plus the unreserved
-    /// resources that its tasks use.
+    /// resources that its tasks and executors use.
     consumed: Sum,
 }
 
@@ -62,12 +62,12 @@ fn known(snapshot: &Snapshot) -> BTreeMap<String, RoleUsage<'_>> {
             }
             roles.entry(role.to_string()).or_default().frameworks.insert(&framework.id);
         }
-        for task in framework.tasks.values().filter(|task| !task.state.is_terminal()) {
-            for name in with_ancestors(&task.role) {
+        for (role, resources) in framework.held() {
+            for name in with_ancestors(role) {
                 let role = roles.entry(name.to_owned()).or_default();
-                role.allocated.add(&task.resources);
-                role.allocated_or_offered.add(&task.resources);
-                role.consumed.add(&task.resources.unreserved());
+                role.allocated.add(resources);
+                role.allocated_or_offered.add(resources);
+                role.consumed.add(&resources.unreserved());
             }
         }
     }

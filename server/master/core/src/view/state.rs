@@ -94,6 +94,9 @@ pub fn state_summary(snapshot: &Snapshot, facts: &Facts) -> v0::StateSummary {
             count_task(counts, task.state);
             frameworks.insert(framework.id.as_str());
         }
+        for (agent, _) in framework.executors.keys() {
+            by_agent.entry(agent.as_str()).or_default().1.insert(framework.id.as_str());
+        }
     }
     let slaves = snapshot.agents.values().map(|agent| {
         let (counts, frameworks) = by_agent.remove(agent.id.as_str()).unwrap_or_default();
@@ -116,7 +119,7 @@ fn all_tasks(framework: &Framework) -> impl Iterator<Item = &Task> {
 fn summary_of(framework: &Framework, snapshot: &Snapshot) -> v0::SummaryFramework {
     let (used, offered) = holdings(framework, snapshot);
     let mut counts = v0::TaskCounts::default();
-    let mut agents = BTreeSet::new();
+    let mut agents: BTreeSet<_> = framework.executors.keys().map(|(id, _)| id.as_str()).collect();
     for task in all_tasks(framework) {
         count_task(&mut counts, task.state);
         agents.insert(task.agent.as_str());

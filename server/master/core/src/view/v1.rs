@@ -10,7 +10,8 @@ use std::sync::Arc;
 use model::{Resources, Role};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::master::response::{
-    GetAgents, GetExecutors, GetFrameworks, GetState, GetTasks, get_agents, get_frameworks,
+    GetAgents, GetExecutors, GetFrameworks, GetState, GetTasks, get_agents, get_executors,
+    get_frameworks,
 };
 
 use crate::agents::Agent;
@@ -29,16 +30,22 @@ pub use super::roles::v1::roles;
 pub fn state(snapshot: &Snapshot) -> GetState {
     GetState {
         get_tasks: Some(tasks(snapshot)),
-        get_executors: Some(executors()),
+        get_executors: Some(executors(snapshot)),
         get_frameworks: Some(frameworks(snapshot)),
         get_agents: Some(agents(snapshot)),
     }
 }
 
-/// Response of GET_EXECUTORS. It is empty, because all executors are built in, and Mesos does not list built-in
-/// executors either.
-pub fn executors() -> GetExecutors {
-    GetExecutors::default()
+/// Response of GET_EXECUTORS. As in Mesos, it does not list built-in executors.
+pub fn executors(snapshot: &Snapshot) -> GetExecutors {
+    let executors = snapshot.executors().map(|executor| get_executors::Executor {
+        executor_info: pb::ExecutorInfo {
+            resources: list(&executor.resources, Some(&executor.role)),
+            ..(*executor.info).clone()
+        },
+        agent_id: pb::AgentId { value: executor.agent.to_string() },
+    });
+    GetExecutors { executors: executors.collect(), ..GetExecutors::default() }
 }
 
 /// Response of GET_TASKS. For removed frameworks, it lists only the tasks that have ended.
@@ -85,7 +92,6 @@ fn task(task: &Task) -> pb::Task {
 }
 
 pub(crate) fn agent(agent: &Agent, snapshot: &Snapshot) -> get_agents::Agent {
-    let tasks = agent.tasks.iter().filter_map(|(framework, task)| snapshot.task(framework, task));
     let drain = snapshot.switches.drain(&agent.id);
     get_agents::Agent {
         agent_info: agent_info(agent.info()),
@@ -96,7 +102,7 @@ pub(crate) fn agent(agent: &Agent, snapshot: &Snapshot) -> get_agents::Agent {
         registered_time: Some(time_info(agent.registered_at)),
         reregistered_time: agent.reregistered_at.map(time_info),
         total_resources: list(&agent.total, None),
-        allocated_resources: allocated(tasks),
+        allocated_resources: allocated_on(agent, snapshot),
         offered_resources: offered(agent.offers.iter().filter_map(|id| snapshot.offers.get(id))),
         capabilities: agent.description.capabilities.clone(),
         resource_providers: Vec::new(),
@@ -129,16 +135,17 @@ pub(crate) fn framework(framework: &Framework, snapshot: &Snapshot) -> get_frame
         unregistered_time: framework.unregistered_at.map(time_info),
         offers: messages.collect(),
         inverse_offers: inverse.map(|offer| offer.message.clone()).collect(),
-        allocated_resources: allocated(framework.tasks.values()),
+        allocated_resources: by_role(framework.held()),
         offered_resources: offered(offers()),
         offer_constraints: Some(framework.constraints.message().clone()),
     }
 }
 
-/// Lists the resources that these tasks still hold, by role.
-pub(super) fn allocated<'a>(tasks: impl Iterator<Item = &'a Arc<Task>>) -> Vec<pb::Resource> {
-    let live = tasks.filter(|task| !task.state.is_terminal());
-    by_role(live.map(|task| (&task.role, &task.resources)))
+/// Lists the resources that the tasks and executors on an agent hold, by role.
+pub(super) fn allocated_on(agent: &Agent, snapshot: &Snapshot) -> Vec<pb::Resource> {
+    let tasks =
+        agent.tasks.iter().filter_map(|(framework, id)| snapshot.task(framework, id)?.held());
+    by_role(tasks.chain(snapshot.executors_on(agent).filter_map(|executor| executor.held())))
 }
 
 /// Lists the resources of these offers, by role.

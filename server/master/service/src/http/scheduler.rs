@@ -15,6 +15,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use master_core::{Command, Refusal, Reply, StreamId, validation};
+use model::formats::EXECUTORS;
 use proto::mesos::v1::scheduler::{self, Call, Event, call, event};
 use web::auth::Caller;
 use web::operator::transport::{self, Media, Rejection};
@@ -73,9 +74,10 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     };
     let stream = stream_id(&parts.headers);
     let allowed_users = acls::allowed_users(&caller, &call, &leading.snapshot());
-    let call = Box::new(call);
-    let reply =
-        leading.call(|request| Command::Call { request, stream, call, allowed_users }).await;
+    let (call, executor_support) = (Box::new(call), shared.features.require(EXECUTORS));
+    let command =
+        |request| Command::Call { request, stream, call, allowed_users, executor_support };
+    let reply = leading.call(command).await;
     match reply {
         Ok(Reply::Accepted) => StatusCode::ACCEPTED.into_response(),
         Ok(Reply::Done) => StatusCode::OK.into_response(),

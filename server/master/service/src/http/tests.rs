@@ -88,6 +88,7 @@ fn follower_on(storage: coordination::Storage) -> TestService {
     let shared = Arc::new(Shared {
         generation: 0,
         storage,
+        features: crate::Features::Level(model::formats::NEWEST.level),
         config,
         clock: Clock,
         tracker: TaskTracker::new(),

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use master_core::{Change, Snapshot};
+use master_core::{Change, Executor, Snapshot};
+use model::identity::task_of_executor;
 use model::users::user_of;
 use proto::mesos::v1::{FrameworkInfo, Task};
 use web::auth::Caller;
@@ -18,6 +19,9 @@ pub fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot> {
     }
     if !caller.may_on_all_tasks(Action::ViewTask) {
         Arc::make_mut(&mut shown).retain_tasks(|info, task| sees_task(caller, info, task));
+    }
+    if !caller.may_on_all_tasks(Action::ViewExecutor) {
+        Arc::make_mut(&mut shown).retain_executors(|info, it| sees_executor(caller, info, it));
     }
     if !caller.may_on_all(Action::ViewRole) {
         Arc::make_mut(&mut shown)
@@ -54,4 +58,10 @@ fn sees_task(caller: &Caller, framework: &FrameworkInfo, task: &Task) -> bool {
     let user = user_of(task.user.as_deref(), framework);
     sees_framework(caller, framework)
         && caller.check_task(Action::ViewTask, &task.task_id.value, Some(user)).is_ok()
+}
+
+/// A deployer sees the executors of the tasks that it may see.
+fn sees_executor(caller: &Caller, framework: &FrameworkInfo, executor: &Executor) -> bool {
+    let (task, user) = (task_of_executor(&executor.id), user_of(executor.user(), framework));
+    caller.check_task(Action::ViewExecutor, task, Some(user)).is_ok()
 }

@@ -12,7 +12,7 @@ fn check(info: &TaskInfo) -> Result<Resources, String> {
     let framework = Framework::new("m-0000".into(), info_, connection, Timestamp::from_millis(0));
     let available = resources("cpus:2;mem:100;ports:[31000-31009]");
     task(info, &framework, &"m-S0".into(), &available)
-        .map(|(_, resources)| resources)
+        .map(|valid| valid.resources)
         .map_err(|problem| problem.to_string())
 }
 
@@ -38,12 +38,10 @@ fn ids_and_agents_are_checked() {
 }
 
 #[test]
-fn a_task_needs_a_command_and_no_executor() {
+fn a_task_needs_either_a_command_or_an_executor() {
     assert!(refused(|t| t.command = None).starts_with("Task should have at least one"));
     let executor = Box::new(pb::ExecutorInfo::default());
-    assert!(refused(|t| t.executor = Some(executor.clone())).contains("(but not both)"));
-    let custom = refused(|t| (t.executor, t.command) = (Some(executor), None));
-    assert_eq!(custom, "Custom executors are not supported");
+    assert!(refused(|t| t.executor = Some(executor)).contains("(but not both)"));
 }
 
 #[test]

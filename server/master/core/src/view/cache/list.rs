@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::Fragment;
 use crate::record::AgentRecord;
 use crate::view::amounts::Sum;
-use crate::{Agent, Offer, Task};
+use crate::{Agent, Executor, Offer, Task};
 
 /// Mean number of elements in a chunk. It is small in tests, so that even short lists span many chunks.
 const MEAN_LENGTH: u64 = if cfg!(test) { 2 } else { 64 };
@@ -34,6 +34,16 @@ impl Element for Task {
 
     fn held(&self) -> Option<&Resources> {
         (!self.state.is_terminal()).then_some(&self.resources)
+    }
+}
+
+impl Element for Executor {
+    fn id(&self) -> &str {
+        self.id.as_str()
+    }
+
+    fn held(&self) -> Option<&Resources> {
+        Some(&self.resources)
     }
 }
 

@@ -33,6 +33,7 @@ pub fn event(change: &Change) -> Event {
             let status = status.unwrap_or_else(|| TaskStatus {
                 task_id: description.task_id.clone(),
                 agent_id: Some(description.agent_id.clone()),
+                executor_id: description.executor_id.clone(),
                 state,
                 ..TaskStatus::default()
             });

@@ -60,7 +60,7 @@ pub(super) fn read(
         Type::GetState => reply.get_state = Some(view::state(snapshot)),
         Type::GetAgents => reply.get_agents = Some(view::agents(snapshot)),
         Type::GetFrameworks => reply.get_frameworks = Some(view::frameworks(snapshot)),
-        Type::GetExecutors => reply.get_executors = Some(view::executors()),
+        Type::GetExecutors => reply.get_executors = Some(view::executors(snapshot)),
         Type::GetTasks => reply.get_tasks = Some(view::tasks(snapshot)),
         Type::GetRoles => reply.get_roles = Some(view::roles(snapshot)),
         Type::GetWeights => {
