@@ -67,6 +67,10 @@ fn runs(effects: &[Effect]) -> Vec<&link::RunTask> {
     runs
 }
 
+fn json_of(message: impl serde::Serialize) -> serde_json::Value {
+    serde_json::to_value(message).unwrap()
+}
+
 /// A task with one CPU on the executor `e`.
 fn job(id: &str) -> TaskInfo {
     on_executor(task(id, "cpus:1"), "e", "cpus:0.5;mem:100")
@@ -313,7 +317,7 @@ fn messages_from_an_executor_reach_its_framework_while_that_is_connected() {
     let effects = cluster.report(from("e"));
     let expected = serde_json::json!([{"type": "MESSAGE", "message":
         {"agent_id": {"value": AGENT}, "executor_id": {"value": "e"}, "data": "aGVsbG8="}}]);
-    assert_eq!(serde_json::to_value(events(&effects)).unwrap(), expected);
+    assert_eq!(json_of(events(&effects)), expected);
     assert!(events(&cluster.report(from("other"))).is_empty());
     cluster.close_stream(0);
     assert!(events(&cluster.report(from("e"))).is_empty());

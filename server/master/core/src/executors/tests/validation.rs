@@ -155,6 +155,8 @@ fn the_values_of_secrets_reach_the_agent_and_are_not_kept() {
     let mut sent = runs(&effects)[1].task.clone();
     assert_eq!(sent.secrets_mut().iter().filter(|it| it.value.is_some()).count(), 3);
     assert_eq!(sent.command, None);
-    assert!(format!("{sent:?}").contains("hunter2"));
-    assert!(!format!("{:?}", cluster.master).contains("hunter2"));
+    let kept = json_of(crate::view::v1::state(&cluster.master.snapshot())).to_string();
+    let value = "aHVudGVyMg==";
+    assert!(json_of(sent).to_string().contains(value));
+    assert!(kept.contains("KEY") && !kept.contains(value), "{kept}");
 }

@@ -1,13 +1,9 @@
 //! Executors in the classic endpoints and the operator API.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::*;
 use crate::view::{self, Facts, v1};
-
-fn json_of(view: impl serde::Serialize) -> Value {
-    serde_json::to_value(view).unwrap()
-}
 
 #[test]
 fn the_state_lists_an_executor_as_mesos_does() {
