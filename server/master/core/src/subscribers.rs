@@ -129,9 +129,8 @@ impl Master {
 
     /// Publishes a task's latest status if that status contains new information. `before` is an earlier copy of the
     /// task; nothing is published if the task's state has changed since that copy was made.
-    pub(crate) fn publish_task_status(&mut self, before: Option<&Arc<Task>>) {
+    pub(crate) fn publish_task_status(&mut self, before: &Task) {
         self.publish(|master| {
-            let before = before?;
             let task = master.frameworks.task(&before.framework, &before.id)?;
             let status = task.statuses.last()?;
             let is_new = before.statuses.last().is_none_or(|last| is_change(last, status));

@@ -16,6 +16,9 @@ use proto::mesos::v1::{TaskInfo, TaskStatus};
 
 use crate::convert::allocated_role;
 
+/// The most statuses that are kept of one task. A custom executor can change a task's state any number of times.
+const MAX_STATUSES: usize = 16;
+
 /// A task that has been launched.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Task {
@@ -141,6 +144,8 @@ impl Task {
         status.data = None;
         if self.statuses.last().is_some_and(|last| last.state == status.state) {
             self.statuses.pop();
+        } else if self.statuses.len() == MAX_STATUSES {
+            self.statuses.remove(1); // The first one tells when the task started.
         }
         self.statuses.push(Arc::new(status));
     }

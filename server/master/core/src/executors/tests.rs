@@ -106,6 +106,11 @@ impl TestMaster {
     /// Reports a task as finished and acknowledges that. Returns the effects of the report.
     fn finish(&mut self, id: &str) -> Vec<Effect> {
         let effects = self.update(AGENT, id, TaskState::Finished, 2);
+        self.acknowledge_end(id);
+        effects
+    }
+
+    fn acknowledge_end(&mut self, id: &str) {
         let acknowledge = Some(call::Acknowledge {
             agent_id: pb::AgentId { value: AGENT.into() },
             task_id: pb::TaskId { value: id.into() },
@@ -113,7 +118,6 @@ impl TestMaster {
         });
         let r#type = Some(call::Type::Acknowledge.into());
         self.call(Call { r#type, acknowledge, ..Call::default() });
-        effects
     }
 
     fn report(&mut self, body: agent_frame::Body) -> Vec<Effect> {
@@ -347,4 +351,46 @@ fn a_drain_shuts_down_idle_executors_at_once_and_again_after_a_failover() {
     assert_eq!(shutdowns(&cluster.operate(drain(AGENT, None, false))), 1);
     let mut cluster = cluster.fail_over();
     assert_eq!(shutdowns(&cluster.reregister_with(AGENT, TOTAL, &[], vec![held])), 1);
+}
+
+#[test]
+fn data_and_labels_reach_the_framework_and_only_the_labels_are_kept() {
+    let mut cluster = empty();
+    let input = Bytes::from(vec![1; 100]);
+    cluster.launch(&[TaskInfo { data: Some(input.clone()), ..job("t") }]);
+    assert!(input.is_unique());
+    // The bytes of a decoded message are slices of its frame.
+    let frame = Bytes::from([&uuid(2)[..], b"result"].concat());
+    let labels = vec![pb::Label { key: "wallTime".into(), value: Some("3".into()) }];
+    let status = pb::TaskStatus {
+        task_id: job("t").task_id,
+        state: TaskState::Finished.number(),
+        uuid: Some(frame.slice(..16)),
+        data: Some(frame.slice(16..)),
+        labels: Some(pb::Labels { labels }),
+        ..pb::TaskStatus::default()
+    };
+    let update = link::UpdateStatus {
+        framework_id: pb::FrameworkId { value: "m-0000".into() },
+        latest_state: status.state,
+        status: status.clone(),
+    };
+    assert_eq!(updates(&cluster.report(agent_frame::Body::UpdateStatus(update))), [&status]);
+    cluster.acknowledge_end("t");
+    let kept = Arc::clone(&cluster.get_framework().completed_tasks[0].statuses[0]);
+    assert_eq!((&kept.data, &kept.labels), (&None, &status.labels));
+    drop(status);
+    assert!(frame.is_unique(), "the frame is still in memory");
+}
+
+#[test]
+fn the_history_of_a_task_that_keeps_changing_its_state_is_limited() {
+    let (mut cluster, _) = busy();
+    for n in 2..50 {
+        let state = [TaskState::Starting, TaskState::Running][usize::from(n % 2)];
+        cluster.update(AGENT, "t", state, n);
+    }
+    let statuses = &cluster.get_task("t").statuses;
+    assert_eq!(statuses.len(), 16);
+    assert_eq!((&statuses[0].uuid, &statuses[15].uuid), (&Some(uuid(1)), &Some(uuid(49))));
 }

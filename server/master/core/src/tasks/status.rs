@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use allocator::Share;
+use bytes::Bytes;
 use model::v1::resources_from_v1;
 use model::{AgentId, FrameworkId, Resources, TaskId, TaskState};
 use proto::link::{AcknowledgeUpdate, UpdateStatus, master_frame};
@@ -26,14 +27,14 @@ impl Master {
             return;
         };
         let Some(agent) = self.agents.of_link(link).map(|agent| agent.id.clone()) else { return };
-        let Some(framework) = self.frameworks.get(&framework_id).cloned() else {
+        let Some(framework) = self.frameworks.get(&framework_id) else {
             self.counters.invalid_status_updates += 1;
             // The framework has been removed, so tell the agent to kill the framework's tasks and drop their updates.
             self.shut_down_framework(link, &framework_id);
             return;
         };
         if TaskState::from_number(update.status.state) == Some(TaskState::Staging) {
-            self.record_progress(link, &framework, update);
+            self.record_progress(link, &Arc::clone(framework), update);
             return;
         }
         self.attribute_to_drain(&agent, &mut update);
@@ -44,12 +45,13 @@ impl Master {
                 }
             }
         }
-        if let Some(stream) = framework.stream() {
-            self.send_event(stream, events::update(update.status.clone()));
-        }
-        let is_known = framework.tasks.get(&task_id).is_some_and(|task| task.agent == agent);
+        // Do not hold on to the framework: changing the task would then copy a path through the map of all its tasks.
+        let before = framework.tasks.get(&task_id).filter(|task| task.agent == agent).cloned();
+        // Decoded bytes keep their whole frame in memory, and the uuid is kept for longer than `data`.
+        update.status.uuid = update.status.uuid.as_deref().map(Bytes::copy_from_slice);
+        self.send_event_to(&framework_id, events::update(update.status.clone()));
         let state = TaskState::from_number(update.status.state);
-        let (Some(state), true) = (state, is_known) else {
+        let (Some(state), Some(before)) = (state, before) else {
             self.counters.invalid_status_updates += 1;
             return;
         };
@@ -69,7 +71,7 @@ impl Master {
             task.record_status(update.status);
         }
         self.set_state(&framework_id, &task_id, latest);
-        self.publish_task_status(framework.tasks.get(&task_id));
+        self.publish_task_status(&before);
     }
 
     /// Records the progress of a task's launch, such as the pull of its image.
