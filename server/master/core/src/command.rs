@@ -52,6 +52,8 @@ pub enum Command {
         /// The connection.
         link: LinkId,
     },
+    /// A message to an executor was dropped, because too much is waiting on its agent's link.
+    MessageDropped,
     /// A framework opened an event stream. [`crate::validation::call`] has already checked the call.
     Subscribe {
         /// Id of the stream, created for this call.

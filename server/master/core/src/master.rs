@@ -70,6 +70,7 @@ impl Core for Master {
         match command {
             Command::AgentFrame { link, frame } => self.agent_frame(link, *frame),
             Command::LinkClosed { link } => self.link_closed(link),
+            Command::MessageDropped => self.counters.dropped_messages += 1,
             Command::Subscribe { stream, subscribe } => self.subscribe(stream, *subscribe),
             Command::Call { request, stream, call, allowed_users, executor_support } => {
                 let rules = LaunchRules { allowed_users, executor_support };

@@ -46,11 +46,11 @@ impl EffectHandlers for EffectRunner {
                 }
             }
             Effect::CloseStream { stream } => leading.streams.close(&stream),
-            Effect::SendFrame { link, frame } => {
-                if leading.links.send(link, frame) == Sent::Overrun {
-                    leading.send_in_background(Command::LinkClosed { link });
-                }
-            }
+            Effect::SendFrame { link, frame } => match leading.links.send(link, frame) {
+                Sent::Overrun => leading.send_in_background(Command::LinkClosed { link }),
+                Sent::Dropped => leading.send_in_background(Command::MessageDropped),
+                Sent::Queued | Sent::NotOpen => {}
+            },
             Effect::CloseLink { link } => leading.links.close(link),
             // The pipeline has already handled these effects.
             Effect::Persist(_) | Effect::ArmTimer { .. } => {}

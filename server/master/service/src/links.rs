@@ -1,12 +1,13 @@
 //! Links to agents. Each link is an upgraded HTTP connection that carries frames in both directions.
 //!
 //! Reading pauses while the core's inbox is full, which slows down an agent that floods the master. The outgoing queue
-//! is bounded; an agent that stops reading is disconnected.
+//! is bounded; an agent that stops reading is disconnected. The bound counts bytes rather than frames, because one ACCEPT
+//! may launch tens of thousands of small tasks on an agent.
 //!
 //! After a failover all agents register at once. Registrations are throttled so that they do not starve other commands.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use coordination::Lease;
 use master_core::{Command, LinkId};
 use prost::Message as _;
 use proto::link::agent_frame::Body;
-use proto::link::{AgentFrame, JoinError, Joiner, MAX_FRAME, MasterFrame};
+use proto::link::{AgentFrame, JoinError, Joiner, MAX_FRAME, MasterFrame, master_frame};
 use proto::recordio;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
@@ -26,8 +27,12 @@ use web::auth::Notices;
 use super::leading::Leading;
 use super::streams::Sent;
 
-/// Maximum number of outgoing frames queued for a slow agent.
-const QUEUE: usize = 8_192;
+/// Maximum total size of the outgoing frames queued for a slow agent.
+const QUEUE_BYTES: usize = 256 << 20;
+/// Messages to executors are dropped beyond this size of the queue, so that a flood of them cannot close the link.
+const MESSAGE_BYTES: usize = QUEUE_BYTES / 4;
+/// Approximate memory overhead of a queued frame, in addition to its encoded size.
+const FRAME_OVERHEAD: usize = 1_024;
 /// How long an agent may take to send its first frame.
 const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of agent registrations that may be awaiting a reply from the core.
@@ -48,9 +53,17 @@ pub struct Links {
 
 #[derive(Debug)]
 struct Link {
-    frames: mpsc::Sender<Box<MasterFrame>>,
+    frames: mpsc::UnboundedSender<Box<MasterFrame>>,
+    /// The size of the frames that have not been written yet.
+    bytes: Arc<AtomicUsize>,
     /// The registration permit, held until the core answers the registration or the link is closed.
     permit: Option<OwnedSemaphorePermit>,
+}
+
+/// The reading side of a link's queue.
+struct Outgoing {
+    frames: mpsc::UnboundedReceiver<Box<MasterFrame>>,
+    bytes: Arc<AtomicUsize>,
 }
 
 impl Default for Links {
@@ -61,12 +74,13 @@ impl Default for Links {
 }
 
 impl Links {
-    fn open(&self) -> (LinkId, mpsc::Receiver<Box<MasterFrame>>) {
+    fn open(&self) -> (LinkId, Outgoing) {
         let id = LinkId(self.opened.fetch_add(1, Ordering::Relaxed) + 1);
-        let (frames, receiver) = mpsc::channel(QUEUE);
-        let link = Link { frames, permit: None };
+        let (frames, receiver) = mpsc::unbounded_channel();
+        let bytes = Arc::new(AtomicUsize::new(0));
+        let link = Link { frames, bytes: Arc::clone(&bytes), permit: None };
         self.open.lock().unwrap_or_else(PoisonError::into_inner).insert(id, link);
-        (id, receiver)
+        (id, Outgoing { frames: receiver, bytes })
     }
 
     /// Waits until the agent on this link may register.
@@ -82,7 +96,13 @@ impl Links {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(link) = open.get_mut(&id) else { return Sent::NotOpen };
         link.permit = None;
-        if link.frames.try_send(frame).is_ok() {
+        let size = frame.encoded_len() + FRAME_OVERHEAD;
+        let is_message = matches!(frame.body, Some(master_frame::Body::ExecutorMessage(_)));
+        if is_message && link.bytes.load(Ordering::Relaxed) > MESSAGE_BYTES {
+            return Sent::Dropped;
+        }
+        let has_capacity = link.bytes.fetch_add(size, Ordering::Relaxed) + size <= QUEUE_BYTES;
+        if has_capacity && link.frames.send(frame).is_ok() {
             return Sent::Queued;
         }
         open.remove(&id);
@@ -205,7 +225,7 @@ async fn read(
 async fn write(
     lease: &Lease,
     mut writer: impl AsyncWrite + Unpin,
-    mut frames: mpsc::Receiver<Box<MasterFrame>>,
+    Outgoing { mut frames, bytes }: Outgoing,
     mut notices: Notices,
 ) -> Result<(), LinkError> {
     let mut waiting = Vec::new();
@@ -222,14 +242,18 @@ async fn write(
                 }
             }
         }
+        let mut size = 0;
         for frame in waiting.drain(..) {
-            recordio::encode_into(&frame.encode_to_vec(), &mut buffer);
+            let encoded = frame.encode_to_vec();
+            size += encoded.len() + FRAME_OVERHEAD;
+            recordio::encode_into(&encoded, &mut buffer);
         }
         // Frames may be sent only while the leader holds its lease. This also applies to frames that are already
         // queued.
         lease.held().await;
         writer.write_all_buf(&mut buffer).await?;
         writer.flush().await?;
+        bytes.fetch_sub(size, Ordering::Relaxed);
     }
     writer.shutdown().await?;
     Ok(())
@@ -253,6 +277,26 @@ mod tests {
         assert_eq!(links.send(earlier[0].0, Box::default()), Sent::Queued);
         links.close(earlier[1].0);
         assert_eq!(std::iter::from_fn(register).count(), 2);
+    }
+
+    #[test]
+    fn a_link_that_is_not_read_drops_messages_and_closes_only_for_other_frames() {
+        let links = Links::default();
+        let (id, _frames) = links.open();
+        let data = vec![0; 1 << 20].into();
+        let body = master_frame::Body::ExecutorMessage(proto::link::ExecutorMessage {
+            data,
+            ..Default::default()
+        });
+        let message = Box::new(MasterFrame { body: Some(body), ..MasterFrame::default() });
+        let count = |frame: &MasterFrame, end| {
+            let mut outcomes = (0..).map(|n| (n, links.send(id, Box::new(frame.clone()))));
+            let (count, outcome) = outcomes.find(|(_, sent)| *sent != Sent::Queued).unwrap();
+            assert_eq!(outcome, end);
+            count
+        };
+        assert_eq!(count(&message, Sent::Dropped), 64);
+        assert!((100_000..200_000).contains(&count(&MasterFrame::default(), Sent::Overrun)));
     }
 
     #[tokio::test]

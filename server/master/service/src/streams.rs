@@ -88,6 +88,8 @@ pub enum Sent {
     Queued,
     /// The reader was too slow, so its stream or link has been closed.
     Overrun,
+    /// The reader is behind, so a message that may be lost was left out.
+    Dropped,
     /// The stream or link was not open.
     NotOpen,
 }

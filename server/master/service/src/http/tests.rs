@@ -29,6 +29,7 @@ use crate::{MasterConfig, election, links};
 mod cached;
 mod cost;
 mod endpoints;
+mod executors;
 mod full;
 mod many_tasks;
 mod operator;
@@ -233,6 +234,7 @@ impl TestService {
             },
             address: pb::Address { ip: Some("10.0.0.21".to_owned()), port: 5051, hostname: None },
             version: "1.11.0".to_owned(),
+            runs_executors: Some(true),
             ..link::AgentDescription::default()
         };
         let register = link::Register { agent: description, nonce: Bytes::from_static(b"n") };
