@@ -16,6 +16,7 @@ mod log;
 mod output;
 mod progress;
 mod pull;
+mod resize;
 mod rotation;
 mod stagger;
 mod start;
@@ -27,7 +28,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use agent_core::container::{ContainerSpec, Exit, FoundContainer, FoundState, Inspection};
+use agent_core::container::{ContainerSpec, Exit, FoundContainer, FoundState, Inspection, Limits};
 use bollard::ClientVersion;
 use bollard::models::{ContainerSummary, ContainerSummaryStateEnum};
 use bollard::query_parameters::{
@@ -353,6 +354,10 @@ impl Containerizer for Docker {
 
     fn inspect<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Inspection, Error>> {
         self.inspect_container(name).boxed()
+    }
+
+    fn resize<'a>(&'a self, name: &'a str, limits: Limits) -> BoxFuture<'a, Result<(), Error>> {
+        self.resize_container(name, limits).boxed()
     }
 
     fn stop<'a>(&'a self, name: &'a str, grace: Duration) -> BoxFuture<'a, Result<(), Error>> {

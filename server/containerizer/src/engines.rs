@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use agent_core::container::{ContainerSpec, Exit, FoundContainer, Inspection, Kind};
+use agent_core::container::{ContainerSpec, Exit, FoundContainer, Inspection, Kind, Limits};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, err, ok, ready};
 
@@ -56,6 +56,10 @@ impl Containerizer for Disabled {
 
     fn inspect<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Inspection, Error>> {
         err(Error::UnknownContainer { name: name.to_owned() }).boxed()
+    }
+
+    fn resize<'a>(&'a self, _: &'a str, _: Limits) -> BoxFuture<'a, Result<(), Error>> {
+        ok(()).boxed()
     }
 
     fn stop<'a>(&'a self, _: &'a str, _: Duration) -> BoxFuture<'a, Result<(), Error>> {

@@ -22,7 +22,7 @@ mod usage;
 use std::path::Path;
 use std::time::Duration;
 
-use agent_core::container::{ContainerSpec, Exit, FoundContainer, Inspection, ProcessSpec};
+use agent_core::container::{ContainerSpec, Exit, FoundContainer, Inspection, Limits, ProcessSpec};
 use futures_util::future::BoxFuture;
 use model::Timestamp;
 
@@ -111,6 +111,13 @@ pub trait Containerizer: std::fmt::Debug + Send + Sync + 'static {
 
     /// Returns the engine's description of a container.
     fn inspect<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Inspection, Error>>;
+
+    /// Changes the limits of a container. Succeeds if the container has ended or is unknown. The calls for one container
+    /// must not overlap.
+    ///
+    /// The hard memory limit is only ever raised, since lowering it could kill the container. The soft limit becomes the
+    /// reservation, or else the hard limit that is asked for.
+    fn resize<'a>(&'a self, name: &'a str, limits: Limits) -> BoxFuture<'a, Result<(), Error>>;
 
     /// Asks the container to stop, kills it after `grace`, and returns once it has ended. Succeeds if the container
     /// has already ended or is unknown.

@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use agent_core::container::{
-    ContainerSpec, Exit, FoundContainer, FoundState, Inspection, ProcessSpec,
+    ContainerSpec, Exit, FoundContainer, FoundState, Inspection, Limits, ProcessSpec,
 };
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -118,6 +118,10 @@ impl Containerizer for NoOp {
             }
         }
         .boxed()
+    }
+
+    fn resize<'a>(&'a self, _name: &'a str, _limits: Limits) -> BoxFuture<'a, Result<(), Error>> {
+        async { Ok(()) }.boxed()
     }
 
     fn stop<'a>(&'a self, name: &'a str, _grace: Duration) -> BoxFuture<'a, Result<(), Error>> {

@@ -17,8 +17,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use agent_core::container::{
-    ContainerSpec, Exit, FoundContainer, FoundState, Inspection, Kind, ProcessExit, ProcessSpec,
-    VolumeMount,
+    ContainerSpec, Exit, FoundContainer, FoundState, Inspection, Kind, Limits, ProcessExit,
+    ProcessSpec, VolumeMount,
 };
 use executor::{Identity, Limit, Spec, Volume};
 use futures_util::FutureExt;
@@ -419,6 +419,12 @@ impl Containerizer for Process {
             }
         }
         .boxed()
+    }
+
+    /// Changes only the cgroups, from which the executor also reads the limit that it reports.
+    fn resize<'a>(&'a self, name: &'a str, limits: Limits) -> BoxFuture<'a, Result<(), Error>> {
+        let name = name.to_owned();
+        self.blocking(move |inner| inner.cgroups.resize(&name, limits)).boxed()
     }
 
     fn stop<'a>(&'a self, name: &'a str, grace: Duration) -> BoxFuture<'a, Result<(), Error>> {

@@ -12,6 +12,7 @@ use model::Timestamp;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
+use super::resize::CurrentLimits;
 use super::{Docker, log};
 use crate::Error;
 use crate::usage::Location;
@@ -92,6 +93,8 @@ struct DescribedHost {
     log_config: DescribedLog,
     #[serde(default)]
     port_bindings: Option<BTreeMap<String, Option<Vec<IgnoredAny>>>>,
+    #[serde(flatten)]
+    limits: CurrentLimits,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -173,6 +176,17 @@ impl Docker {
             has_terminal: config.tty,
             log: log::kept(&driver, &options.unwrap_or_default()),
         })
+    }
+
+    /// The container's limits; `None` if the container has ended or is unknown.
+    pub(super) async fn limits(&self, name: &str) -> Result<Option<CurrentLimits>, Error> {
+        match self.describe(name).await {
+            Ok((_, Described { state, host_config, .. })) => {
+                Ok((!state.has_ended()).then_some(host_config.limits))
+            }
+            Err(Error::UnknownContainer { .. }) => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// How the container ended; `None` if it has not.

@@ -11,7 +11,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use agent_core::container::ProcessSpec;
+use agent_core::container::{Limits, ProcessSpec};
 use executor::MemoryCgroup;
 use tracing::warn;
 
@@ -123,24 +123,53 @@ impl Cgroups {
 
     fn try_to_make(&self, spec: &ProcessSpec) -> Result<TaskCgroups, Error> {
         let mut created = TaskCgroups::default();
+        let ProcessSpec { cpu_shares, cpu_quota, memory_bytes, memory_reservation_bytes, .. } =
+            *spec;
+        let limits = Limits { cpu_shares, cpu_quota, memory_bytes, memory_reservation_bytes };
         for hierarchy in &self.hierarchies {
             let folder = self.folder(hierarchy, &spec.name);
             self.make_parent(hierarchy)
                 .and_then(|()| make_folder(&folder))
                 .map_err(Error::io("create the cgroup", &folder))?;
             match hierarchy {
-                Hierarchy::One { controller: "cpu", .. } => limit_cpu_v1(&folder, spec)?,
+                Hierarchy::One { controller: "cpu", .. } => limit_cpu_v1(&folder, limits)?,
                 Hierarchy::One { controller: "memory", .. } => {
-                    limit_memory_v1(&folder, spec)?;
+                    limit_memory_v1(&folder, limits)?;
                     created.memory = Some(MemoryCgroup::V1(folder.clone()));
                 }
                 Hierarchy::One { .. } => created.pids = limit_processes(&folder, spec)?,
-                Hierarchy::Two { .. } => limit_v2(&folder, spec, &mut created)?,
+                Hierarchy::Two { .. } => {
+                    limit_v2(&folder, limits)?;
+                    confine_v2(&folder, spec, &mut created)?;
+                }
             }
             created.folders.push(folder);
             self.protect(hierarchy);
         }
         Ok(created)
+    }
+
+    /// Changes the limits of a command, but never lowers its hard memory limit. Skips cgroups that do not exist.
+    pub(crate) fn resize(&self, name: &str, limits: Limits) -> Result<(), Error> {
+        for hierarchy in &self.hierarchies {
+            let folder = self.folder(hierarchy, name);
+            let resized = match hierarchy {
+                Hierarchy::One { controller: "cpu", .. } => limit_cpu_v1(&folder, limits),
+                Hierarchy::One { controller: "memory", .. } => {
+                    keep_memory(&folder.join("memory.limit_in_bytes"), limits)
+                        .and_then(|limits| limit_memory_v1(&folder, limits))
+                }
+                Hierarchy::One { .. } => Ok(()),
+                Hierarchy::Two { .. } => keep_memory(&folder.join("memory.max"), limits)
+                    .and_then(|limits| limit_v2(&folder, limits)),
+            };
+            // Look only now, since the command may be removed at any moment.
+            if folder.exists() {
+                resized?;
+                self.protect(hierarchy);
+            }
+        }
+        Ok(())
     }
 
     /// The folders of a command's cgroups.
@@ -266,10 +295,31 @@ fn write(folder: &Path, name: &str, value: impl ToString) -> Result<(), Error> {
     fs::write(&file, value.to_string()).map_err(Error::io("write", &file))
 }
 
-fn limit_cpu_v1(folder: &Path, spec: &ProcessSpec) -> Result<(), Error> {
-    write(folder, "cpu.shares", spec.cpu_shares)?;
-    match spec.cpu_quota {
-        None => Ok(()),
+/// Adjusts `limits` so that the hard memory limit in `file` does not go down. The soft limit does instead.
+fn keep_memory(file: &Path, limits: Limits) -> Result<Limits, Error> {
+    let current: Option<u64> = match fs::read_to_string(file) {
+        // The text is `max` if there is no limit.
+        Ok(text) => text.trim().parse().ok(),
+        // The cgroup does not have the memory controller.
+        Err(error) if error.kind() == ErrorKind::NotFound => None,
+        Err(error) => return Err(Error::io("read", file)(error)),
+    };
+    Ok(Limits {
+        memory_bytes: current.zip(limits.memory_bytes).map(|(current, asked)| current.max(asked)),
+        memory_reservation_bytes: limits.memory_reservation_bytes.or(limits.memory_bytes),
+        ..limits
+    })
+}
+
+/// Removes a CPU quota. A kernel that was built without quotas does not have the file.
+fn lift_quota(folder: &Path, name: &str, unlimited: &str) -> Result<(), Error> {
+    if folder.join(name).exists() { write(folder, name, unlimited) } else { Ok(()) }
+}
+
+fn limit_cpu_v1(folder: &Path, limits: Limits) -> Result<(), Error> {
+    write(folder, "cpu.shares", limits.cpu_shares)?;
+    match limits.cpu_quota {
+        None => lift_quota(folder, "cpu.cfs_quota_us", "-1"),
         Some(quota) => {
             write(folder, "cpu.cfs_period_us", PERIOD)?;
             write(folder, "cpu.cfs_quota_us", quota)
@@ -277,10 +327,10 @@ fn limit_cpu_v1(folder: &Path, spec: &ProcessSpec) -> Result<(), Error> {
     }
 }
 
-fn limit_memory_v1(folder: &Path, spec: &ProcessSpec) -> Result<(), Error> {
-    let max = spec.memory_bytes.map_or("-1".to_owned(), |bytes| bytes.to_string());
+fn limit_memory_v1(folder: &Path, limits: Limits) -> Result<(), Error> {
+    let max = limits.memory_bytes.map_or("-1".to_owned(), |bytes| bytes.to_string());
     write(folder, "memory.limit_in_bytes", max)?;
-    match spec.memory_reservation_bytes {
+    match limits.memory_reservation_bytes {
         Some(bytes) => write(folder, "memory.soft_limit_in_bytes", bytes),
         None => Ok(()),
     }
@@ -293,25 +343,35 @@ fn limit_processes(folder: &Path, spec: &ProcessSpec) -> Result<Option<PathBuf>,
     Ok(Some(folder.to_owned()))
 }
 
-fn limit_v2(folder: &Path, spec: &ProcessSpec, created: &mut TaskCgroups) -> Result<(), Error> {
-    let controllers = controllers_of(folder);
-    let has = |wanted: &str| controllers.iter().any(|found| found == wanted);
-    if has("cpu") {
-        write(folder, "cpu.weight", weight(spec.cpu_shares))?;
-        if let Some(quota) = spec.cpu_quota {
-            write(folder, "cpu.max", format!("{quota} {PERIOD}"))?;
+fn has_controller(folder: &Path, wanted: &str) -> bool {
+    controllers_of(folder).iter().any(|found| found == wanted)
+}
+
+fn limit_v2(folder: &Path, limits: Limits) -> Result<(), Error> {
+    if has_controller(folder, "cpu") {
+        write(folder, "cpu.weight", weight(limits.cpu_shares))?;
+        match limits.cpu_quota {
+            Some(quota) => write(folder, "cpu.max", format!("{quota} {PERIOD}"))?,
+            None => lift_quota(folder, "cpu.max", "max")?,
         }
     }
-    if has("pids") {
+    if has_controller(folder, "memory") {
+        let max = limits.memory_bytes.map_or("max".to_owned(), |bytes| bytes.to_string());
+        write(folder, "memory.max", max)?;
+        if let Some(bytes) = limits.memory_reservation_bytes {
+            write(folder, "memory.low", bytes)?;
+        }
+    }
+    Ok(())
+}
+
+/// Sets what does not change while the command runs.
+fn confine_v2(folder: &Path, spec: &ProcessSpec, created: &mut TaskCgroups) -> Result<(), Error> {
+    if has_controller(folder, "pids") {
         created.pids = limit_processes(folder, spec)?;
     }
-    if !has("memory") {
+    if !has_controller(folder, "memory") {
         return Ok(());
-    }
-    let max = spec.memory_bytes.map_or("max".to_owned(), |bytes| bytes.to_string());
-    write(folder, "memory.max", max)?;
-    if let Some(bytes) = spec.memory_reservation_bytes {
-        write(folder, "memory.low", bytes)?;
     }
     // Ask the kernel to kill the whole cgroup when it runs out of memory. Kernels before 4.19 lack this file and kill
     // only one process, so a failed write is ignored.

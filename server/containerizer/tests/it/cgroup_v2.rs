@@ -22,7 +22,7 @@ mount -t tmpfs tmp /tmp
 mount -t cgroup2 none /sys/fs/cgroup
 ip link set lo up
 echo controllers: $(cat /sys/fs/cgroup/cgroup.controllers)
-/it --test-threads=1 commands:: extra_commands:: volumes:: 2>&1
+/it --test-threads=1 commands:: extra_commands:: resized_commands:: volumes:: 2>&1
 echo ended with $?
 poweroff -f
 ";
@@ -64,6 +64,7 @@ async fn the_command_tests_also_pass_under_cgroup_v2() {
     }
     assert!(console.contains("ended with 0"), "{console}");
     assert!(console.contains("exceeding_the_memory_limit_kills_the_whole_command"), "{console}");
+    assert!(console.contains("a_commands_limits_follow_each_resize"), "{console}");
 }
 
 /// Builds the initramfs of the emulated machine.

@@ -15,4 +15,6 @@ mod mock_engine;
 mod options;
 mod output;
 mod recovery;
+mod resized_commands;
+mod resized_containers;
 mod volumes;

@@ -98,4 +98,11 @@ fn without_a_writable_cgroup_there_are_no_limits() {
     let cgroups = Cgroups::from_mounts(mounts, "agent");
     assert_eq!(cgroups.hierarchies, []);
     assert!(cgroups.processes("x").is_empty());
+    let limits = Limits {
+        cpu_shares: 2,
+        cpu_quota: None,
+        memory_bytes: Some(1 << 30),
+        memory_reservation_bytes: None,
+    };
+    cgroups.resize("x", limits).unwrap();
 }
