@@ -15,6 +15,7 @@ pub use wire::accounts::Role;
 
 pub use self::acls::Acls;
 pub use self::action::Action;
+pub use self::tasks::Sandbox;
 
 /// Who has sent a request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -60,13 +60,24 @@ impl Caller {
         path: &str,
         user_of: impl Fn(Sandbox<'_>) -> Option<&'a str>,
     ) -> Result<(), Forbidden> {
+        self.check_sandboxes(path, |it| {
+            self.check_task(Action::AccessSandbox, it.task, user_of(it))
+        })
+    }
+
+    /// Like [`Self::check_file`], but `check` decides about each sandbox. The folder of a custom executor is not named
+    /// after a task, so the caller has to look one up.
+    pub fn check_sandboxes(
+        &self,
+        path: &str,
+        check: impl Fn(Sandbox<'_>) -> Result<(), Forbidden>,
+    ) -> Result<(), Forbidden> {
         let parts: Vec<&str> = Path::new(path).iter().filter_map(|part| part.to_str()).collect();
         let mut is_in_sandbox = false;
         for window in parts.windows(6) {
             if let ["frameworks", framework, "executors", task, "runs", run] = *window {
                 let container = (run != "latest").then_some(run);
-                let user = user_of(Sandbox { framework, task, container });
-                self.check_task(Action::AccessSandbox, task, user)?;
+                check(Sandbox { framework, task, container })?;
                 is_in_sandbox = true;
             }
         }
