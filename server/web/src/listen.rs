@@ -4,6 +4,8 @@
 //! the kernel's queue. Upgraded connections (used for the agent link) do not count towards that limit. When `stop` is
 //! cancelled, the server stops accepting connections, closes idle ones, and lets requests in progress finish.
 
+mod idle;
+
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -16,7 +18,7 @@ use futures_util::TryFutureExt as _;
 use futures_util::future::BoxFuture;
 use http::{HeaderValue, StatusCode};
 use hyper::body::Incoming;
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
 use net::tls::{Caller, Role, Stream};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -26,6 +28,8 @@ use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
 use tracing::{debug, warn};
 
+use self::idle::IdleTimer;
+pub use self::idle::KeepOpen;
 use super::Site;
 use super::bulk::{self, Mover};
 use super::guard::FORWARDED_PROTO;
@@ -151,18 +155,21 @@ async fn connection(
         },
     };
     let (hang_up, hang_ups) = watch::channel(None);
+    let timer = IdleTimer::default();
+    let idle = timer.clone();
     let service = tower::service_fn(move |request: Request<Incoming>| {
-        let hang_up = hang_up.clone();
+        let (hang_up, idle) = (hang_up.clone(), idle.clone());
         respond(site.clone(), mover.clone(), peer, caller, request.map(Body::new)).map_ok(
             move |mut response| {
                 hang_up.send_replace(response.extensions_mut().remove::<HangUp>());
+                idle.follow(response.extensions_mut().remove());
                 response
             },
         )
     });
     let mut builder = hyper::server::conn::http1::Builder::new();
     // Half-close is disabled so that an event stream ends when its client disconnects, not at the next heartbeat.
-    builder.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).half_close(false);
+    builder.timer(timer).header_read_timeout(IDLE_TIMEOUT).half_close(false);
     let connection = builder
         .serve_connection(TokioIo::new(stream), TowerToHyperService::new(service))
         .with_upgrades();
@@ -319,6 +326,37 @@ mod tests {
         tokio::time::timeout(Duration::from_secs(10), dropped).await.unwrap().unwrap();
         stop.cancel();
         server.await.unwrap();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_idle_connection_is_closed_unless_its_last_answer_keeps_it_open() {
+        let listener = bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let router = Router::new()
+            .route("/", get(async || ()))
+            .route("/keep", get(async || axum::Extension(KeepOpen)));
+        let (site, stop) = (Site::new(router, Access::default()), CancellationToken::new());
+        tokio::spawn(serve(listener, site, TaskTracker::new(), stop.clone()));
+        // The paused clock jumps whenever nothing is ready, so it must run while the request is under way.
+        for (path, is_closed) in [("/", true), ("/keep", false)] {
+            tokio::time::resume();
+            let mut stream = TcpStream::connect(address).await.unwrap();
+            stream
+                .write_all(format!("GET {path} HTTP/1.1\r\nHost: a\r\n\r\n").as_bytes())
+                .await
+                .unwrap();
+            let mut answer = Vec::new();
+            while !answer.ends_with(b"\r\n\r\n") {
+                answer.push(stream.read_u8().await.unwrap());
+            }
+            tokio::time::pause();
+            tokio::time::sleep(IDLE_TIMEOUT * 100).await;
+            tokio::time::resume();
+            let _closed = stream.write_all(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n").await;
+            assert_eq!(stream.read_u8().await.is_err(), is_closed, "{path}");
+            tokio::time::pause();
+        }
+        stop.cancel();
     }
 
     #[test]

@@ -35,8 +35,8 @@ const MESOS_STREAM: HeaderName = HeaderName::from_static("mesos-stream-id");
 
 /// Requests to these paths are handled on the main threads, as event streams are, so that they never wait for a busy
 /// worker thread. Some of the paths serve load balancers' health checks. Others serve the long-lived connections of
-/// agents and frameworks.
-const ALWAYS_PROMPT: [&str; 10] = [
+/// agents, frameworks and executors.
+const ALWAYS_PROMPT: [&str; 12] = [
     wire::members::LEADER_PATH,
     proto::link::PATH,
     "/ping",
@@ -47,6 +47,8 @@ const ALWAYS_PROMPT: [&str; 10] = [
     "/v2/leader",
     "/api/v1/scheduler",
     "/master/api/v1/scheduler",
+    "/api/v1/executor",
+    "/slave(1)/api/v1/executor",
 ];
 /// A request to one of the [`ALWAYS_PROMPT`] paths normally bypasses the worker threads. If its body exceeds this size,
 /// it goes to a worker thread anyway.

@@ -198,11 +198,13 @@ impl MasterCheck {
         let _ = self.0.has_accounts.subscribe().wait_for(|_| self.0.master.load().is_some()).await;
     }
 
-    pub(super) fn has_accounts(&self) -> bool {
+    /// Whether the cluster has accounts, as last heard from a master.
+    pub fn has_accounts(&self) -> bool {
         *self.0.has_accounts.borrow()
     }
 
-    pub(super) async fn wait_for_accounts(&self, exist: bool) {
+    /// Waits until the cluster has accounts, or until it has none.
+    pub async fn wait_for_accounts(&self, exist: bool) {
         let _ = self.0.has_accounts.subscribe().wait_for(|current| *current == exist).await;
     }
 

@@ -9,6 +9,9 @@ use wire::members::{self, BACKUP_PATH, LEADER_PATH};
 
 use super::{Acls, Credentials, agents, sessions, users};
 
+/// Where an agent serves its executors, which have tokens instead of accounts.
+const EXECUTOR_API: [&str; 2] = ["/api/v1/executor", "/slave(1)/api/v1/executor"];
+
 /// The kind of service that listens on a port.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Service {
@@ -77,8 +80,11 @@ impl Rules {
         let has_console = self.service != Service::Agent;
         if !method.is_safe() {
             // These handlers check credentials themselves.
-            return has_console
-                && [sessions::SIGN_IN, sessions::SIGN_OUT, agents::CHECK_PATH].contains(&path);
+            let paths: &[&str] = match has_console {
+                true => &[sessions::SIGN_IN, sessions::SIGN_OUT, agents::CHECK_PATH],
+                false => &EXECUTOR_API,
+            };
+            return paths.contains(&path);
         }
         let service_paths: &[&str] = match self.service {
             Service::Master => &[
