@@ -36,6 +36,13 @@ pub fn task_info(task: &TaskInfo) -> Option<TaskInfo> {
     Some(task)
 }
 
+/// What an agent keeps of `executor`.
+pub fn executor_info(executor: &ExecutorInfo) -> ExecutorInfo {
+    let mut executor = executor.clone();
+    shorten_executor(&mut executor);
+    executor
+}
+
 fn shorten_executor(executor: &mut ExecutorInfo) {
     executor.name.iter_mut().chain(&mut executor.source).for_each(shorten_text);
     executor.labels.iter_mut().for_each(|labels| shorten_list(&mut labels.labels));

@@ -54,6 +54,8 @@ flags! {
         authenticate_http_readonly: bool = "false";
         /// Requires credentials for changes and for the operator API, even if there are no accounts.
         authenticate_http_readwrite: bool = "false";
+        /// Requires custom executors to send the token that this agent gives them, even if there are no accounts.
+        authenticate_http_executors: bool = "false";
         /// Principals and their passwords, as JSON or as lines of `NAME PASSWORD`. Can also be the path of a file in
         /// either format.
         http_credentials: Option<Credentials> => guard(), secret(), free_text();
@@ -96,12 +98,19 @@ sandbox_group: Option<String>;
         // Compat: in Mesos, the `cgroups/pids` isolator sets no limit. The default here is far above what a typical
         // server process needs, yet low enough to keep the machine usable if a task runs a fork bomb.
         max_processes_per_task: u64 = "4096";
-        /// Environment variables for every command. Takes a JSON object such as `{"LANG": "C.UTF-8"}`, or the path of a
-        /// file that contains such an object.
+        /// Environment variables for every command and every custom executor. Takes a JSON object such as `{"LANG":
+        /// "C.UTF-8"}`, or the path of a file that contains such an object.
         executor_environment_variables: Option<WithText<EnvironmentVariables>> => secret();
-        /// How long the Docker Engine may take to create or start a container before the launch fails. Time spent
-        /// pulling images does not count.
+        /// How long the Docker Engine may take to create or start a container, and how long a custom executor may then
+        /// take to subscribe. Time spent fetching files and pulling images does not count.
         executor_registration_timeout: FlagDuration = "1mins";
+        /// How long a custom executor may take to subscribe again after a restart of the agent, or after its stream has
+        /// ended. Then it is killed.
+        // Compat: Mesos waits 2 s, and does nothing else meanwhile. pymesos pauses for up to 15 s between attempts.
+        executor_reregistration_timeout: FlagDuration = "30secs";
+        /// How long custom executors are told to wait for this agent while it is down. Commands and containers without
+        /// one keep running however long that takes.
+        recovery_timeout: FlagDuration = "15mins";
         /// Socket of the Docker Engine.
         docker_socket: PathBuf = "/var/run/docker.sock";
         /// Directory for files that tasks fetch with `cache`; inside the work directory by default. Each agent clears
@@ -145,9 +154,10 @@ sandbox_group: Option<String>;
 docker_log_max_size: FlagBytes = "0B";
         /// Number of rotated files to keep for each of `stdout` and `stderr`.
         container_logger_rotate: u32 = "9";
-        /// Time between stopping a container and killing it, unless its task sets its own grace period.
+        /// Time between stopping a container or shutting down an executor, and killing it, unless the task or the
+        /// executor sets its own grace period.
         executor_shutdown_grace_period: FlagDuration = "5secs";
-        /// Number of completed tasks to remember for each framework.
+        /// Number of completed executors to remember for each framework. A task without a custom executor counts as one.
         max_completed_executors_per_framework: usize = "150";
         /// Maximum time to keep the sandbox of a completed task. Sandboxes are removed sooner as the disk fills up.
         gc_delay: FlagDuration = "1weeks";

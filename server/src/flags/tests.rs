@@ -273,8 +273,8 @@ fn flags_that_are_unsafe_to_ignore_prevent_startup() {
     assert!(!problems.contains("hunter2"), "{problems}");
     let off = Start::default().variable("MESOS_AUTHENTICATE_HTTP_READWRITE", "0");
     assert!(off.warnings().is_empty());
-    let agent_start = Start::with(&["--master=127.0.0.1:5050", "--authenticate_http_executors"]);
-    assert!(problems_of(agent(&agent_start.sources()))[0].contains("no executor API"));
+    let agent_start = Start::with(&["--master=127.0.0.1:5050", "--jwt_secret_key=/a"]);
+    assert!(problems_of(agent(&agent_start.sources()))[0].contains("makes its own key"));
 }
 
 #[test]

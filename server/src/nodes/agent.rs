@@ -141,6 +141,12 @@ fn agent_config(
                 .map(|variables| variables.value.0.clone())
                 .unwrap_or_default(),
         },
+        executors: agent_service::Executors {
+            requires_tokens: flags.authenticate_http_executors,
+            registration_timeout: flags.executor_registration_timeout.0,
+            reregistration_timeout: flags.executor_reregistration_timeout.0,
+            recovery_timeout: flags.recovery_timeout.0,
+        },
         docker_socket: flags.docker_socket.clone(),
         engine_timeout: flags.executor_registration_timeout.0,
         fetching: agent_service::FetchConfig {

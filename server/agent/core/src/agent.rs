@@ -8,33 +8,36 @@
 //! * Except for the registration request, frames are sent only while the agent is registered on that link.
 
 mod accept;
+mod calls;
 mod checking;
 mod completed;
 mod containers;
 mod deadline;
 mod drain;
+mod endings;
 mod kill;
 mod launch;
 mod leftovers;
 mod link;
 mod recovery;
+mod supply;
 mod updates;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use model::{AgentId, Epoch, FrameworkId, Instant, TaskState, Timestamp};
+use model::{AgentId, Epoch, ExecutorId, FrameworkId, Instant, Timestamp};
 use proto::mesos::v1;
 use runtime::{Core, Now, Output};
 
 use crate::command::{Command, Timer};
 use crate::container::ContainerName;
 use crate::effect::Effect;
-use crate::executor::Executor;
+use crate::executor::{Custom, Executor};
 use crate::record::{Entry, Record};
 use crate::settings::Settings;
-use crate::snapshot::Snapshot;
+use crate::snapshot::{Counts, Snapshot};
 use crate::task::{Task, TaskKey};
 use crate::uuids::Uuids;
 
@@ -60,6 +63,10 @@ pub struct Agent {
     master: Option<Arc<v1::MasterInfo>>,
     frameworks: OrdMap<FrameworkId, Arc<v1::FrameworkInfo>>,
     executors: OrdMap<ContainerName, Arc<Executor>>,
+    /// The containers of the live custom executors.
+    custom_names: BTreeMap<(FrameworkId, ExecutorId), ContainerName>,
+    /// The ends of custom executors since the registration was sent, which still listed them.
+    unreported_ends: Vec<proto::link::ExecutorEnded>,
     /// The tasks of those executors.
     tasks: OrdMap<TaskKey, Arc<Task>>,
     /// Ended executors whose updates are all acknowledged, oldest first.
@@ -76,14 +83,7 @@ pub struct Agent {
     drain: proto::link::UpdateDrain,
     /// Whether the disk has too little free space for another task.
     is_disk_full: bool,
-    /// Number of tasks that ended in each state since the process started.
-    ended: BTreeMap<TaskState, u64>,
-    /// Number of executors that have ended since the process started.
-    ended_executors: u64,
-    /// Number of containers that could not be launched since the process started.
-    launch_failures: u64,
-    /// Number of status updates created since the process started.
-    status_updates: u64,
+    counts: Counts,
     /// Wall-clock time of the command being applied.
     wall: Timestamp,
 }
@@ -150,6 +150,9 @@ impl Agent {
             Command::ContainerDiscarded(name) => self.container_discarded(now, &name),
             Command::DiscardDelayed(name) => self.discard_delayed(now, &name),
             Command::StopFailed(name, message) => self.stop_failed(now, &name, &message),
+            Command::Resized(name, outcome) => self.resized(now, &name, outcome),
+            Command::ExecutorCalled(request, call) => self.executor_called(now, request, *call),
+            Command::StreamClosed(stream) => self.stream_closed(now, stream),
             Command::Probed { task, kind, number, outcome } => {
                 self.probed(now, &task, kind, number, &outcome)
             }
@@ -176,10 +179,7 @@ impl Agent {
             frameworks: self.frameworks.clone(),
             executors: self.executors.clone(),
             tasks: self.tasks.clone(),
-            ended: self.ended.clone(),
-            ended_executors: self.ended_executors,
-            launch_failures: self.launch_failures,
-            status_updates: self.status_updates,
+            counts: self.counts.clone(),
         }
     }
 
@@ -194,6 +194,10 @@ impl Agent {
             Timer::Check(name, kind) => self.check(now, &name, kind),
             Timer::Deadline(name) => self.deadline_passed(now, &name),
             Timer::AwaitRecovery(connection) => self.recovery_overdue(now, connection),
+            Timer::AwaitExecutor(name) => self.subscription_overdue(now, &name),
+            Timer::KillExecutor(name) => self.kill_executor(now, &name),
+            Timer::EnforceDrain(name, key) => self.enforce_drain(now, &name, &key),
+            Timer::Shrink(name) => self.shrink(now, &name),
             Timer::Rescan(kind) => vec![Effect::FindContainers(kind)],
             Timer::RemoveContainer(name) => {
                 self.removals.remove(&name);
@@ -213,6 +217,34 @@ impl Agent {
 
     fn live_mut(&mut self, name: &ContainerName) -> Option<&mut Executor> {
         self.executor_mut(name).filter(|executor| executor.is_live())
+    }
+
+    /// The custom executor in a container, unless the container has ended.
+    fn custom(&self, name: &ContainerName) -> Option<&Custom> {
+        self.live(name)?.custom.as_ref()
+    }
+
+    fn custom_mut(&mut self, name: &ContainerName) -> Option<&mut Custom> {
+        self.live_mut(name)?.custom.as_mut()
+    }
+
+    /// The container of the live custom executor that a message names.
+    fn custom_named(
+        &self,
+        framework: &v1::FrameworkId,
+        executor: &v1::ExecutorId,
+    ) -> Option<ContainerName> {
+        let key = (FrameworkId::named(&framework.value)?, ExecutorId::named(&executor.value)?);
+        self.custom_names.get(&key).cloned()
+    }
+
+    /// The tasks of an executor that have not ended, oldest first.
+    fn live_tasks(&self, name: &ContainerName) -> Vec<Arc<Task>> {
+        let keys = self.live(name).into_iter().flat_map(Executor::task_keys);
+        keys.filter_map(|key| self.tasks.get(&key))
+            .filter(|task| !task.state.is_terminal())
+            .cloned()
+            .collect()
     }
 
     /// The containers of the live executors that `wanted` selects.

@@ -1,11 +1,12 @@
 //! Commands: the inputs to the agent's state machine. They are events from the connection to the master, from the
-//! container engine, and from timers.
+//! container engine, from executors, and from timers.
 
-use model::Timestamp;
+use model::{RequestId, Timestamp};
 use proto::link::MasterFrame;
 
 use crate::check::{CheckKind, Outcome};
 use crate::container::{ContainerName, Exit, FoundContainer, Inspection, Kind};
+use crate::executor_api::ExecutorCall;
 use crate::launch::Step;
 use crate::task::TaskKey;
 
@@ -39,6 +40,12 @@ pub enum Command {
     DiscardDelayed(ContainerName),
     /// The engine failed to stop the container.
     StopFailed(ContainerName, String),
+    /// The engine has changed a container's limits, or has refused to.
+    Resized(ContainerName, Result<(), String>),
+    /// A custom executor has made a call. The id is new, and also stands for the stream that a subscription opens.
+    ExecutorCalled(RequestId, Box<ExecutorCall>),
+    /// An executor's event stream has ended.
+    StreamClosed(RequestId),
     /// The outcome of a probe.
     Probed {
         /// The task that was probed.
@@ -79,6 +86,9 @@ impl Command {
             Self::ContainerDiscarded(..) => "ContainerDiscarded",
             Self::DiscardDelayed(..) => "DiscardDelayed",
             Self::StopFailed(..) => "StopFailed",
+            Self::Resized(..) => "Resized",
+            Self::ExecutorCalled(..) => "ExecutorCalled",
+            Self::StreamClosed(_) => "StreamClosed",
             Self::Probed { .. } => "Probed",
             Self::ContainersFound(..) => "ContainersFound",
             Self::ExitTimeFound(..) => "ExitTimeFound",
@@ -122,6 +132,14 @@ pub enum Timer {
     Deadline(ContainerName),
     /// Try again to stop a container that the engine failed to stop.
     RetryStop(ContainerName),
+    /// Timeout for a custom executor to subscribe.
+    AwaitExecutor(ContainerName),
+    /// The grace period of a custom executor's shutdown is over.
+    KillExecutor(ContainerName),
+    /// The custom executor of a draining agent should have killed this task by now.
+    EnforceDrain(ContainerName, TaskKey),
+    /// Lower the limits of a custom executor's container to what its tasks need now.
+    Shrink(ContainerName),
     /// Remove an ended container.
     RemoveContainer(ContainerName),
 }

@@ -114,9 +114,6 @@ fn unsupported<T>(text: impl Into<String>) -> Result<T, Unrunnable> {
 }
 
 fn docker_container(task: &TaskInfo) -> Result<(&ContainerInfo, &DockerInfo), Unrunnable> {
-    if task.executor.is_some() {
-        return unsupported("custom executors are not supported yet");
-    }
     let Some(container) = &task.container else {
         return unsupported("the task has no DOCKER container");
     };

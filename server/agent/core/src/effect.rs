@@ -3,12 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::Instant;
+use model::{Instant, RequestId};
 use proto::link::AgentFrame;
+use proto::mesos::v1::executor::Event;
 
 use crate::check::Probe;
 use crate::command::{ConnectionId, Timer};
-use crate::container::{ContainerName, Kind};
+use crate::container::{ContainerName, Kind, Limits};
+use crate::executor_api::CallRefusal;
 use crate::launch::{Launch, Step};
 use crate::record::Record;
 
@@ -45,6 +47,14 @@ pub enum Effect {
         /// Path of the sandbox on the host.
         sandbox: String,
     },
+    /// Change the limits of a running container, retrying until the engine answers. The answer is `Resized`.
+    Resize(ContainerName, Limits),
+    /// Answer an executor's call.
+    Answer(RequestId, Result<(), CallRefusal>),
+    /// Send an event on an executor's stream, if that is still open.
+    Notify(RequestId, Box<Event>),
+    /// End an executor's stream.
+    CloseStream(RequestId),
     /// Probe a running task and report the outcome exactly once, even if the probe is queued for a long time. The
     /// check's next probe is not requested until the outcome has been reported.
     Probe(Box<Probe>),

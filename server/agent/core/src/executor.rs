@@ -1,7 +1,10 @@
 //! An executor on this agent. It owns a container, a sandbox and tasks.
 //!
 //! A task that brings no executor gets a built-in one with the task's id. Its container runs the task itself, and the
-//! agent writes the task's updates.
+//! agent writes the task's updates. The container of a [`Custom`] executor runs a program of the framework.
+
+mod custom;
+mod demand;
 
 use std::time::Duration;
 
@@ -11,6 +14,9 @@ use proto::mesos::v1;
 use proto::mesos::v1::task_status::Reason;
 use serde::{Deserialize, Serialize};
 
+pub use self::custom::{Custom, Ending, Session};
+pub(crate) use self::custom::{Sizing, program_of};
+pub(crate) use self::demand::Demand;
 use crate::container::{ContainerName, Kind};
 use crate::task::TaskKey;
 use crate::{docker_task, process_task, wait_status};
@@ -55,6 +61,8 @@ pub struct Executor {
     pub framework: FrameworkId,
     /// Its id, which a later run may have again.
     pub id: ExecutorId,
+    /// `None` for a built-in executor.
+    pub custom: Option<Custom>,
     /// Id of its container, which is different in each run.
     pub container: ContainerId,
     /// Name of the container in the engine.
@@ -107,6 +115,7 @@ impl Executor {
             ),
             framework,
             id,
+            custom: None,
             container,
             phase: Phase::Pulling,
             tasks: OrdMap::new(),
@@ -153,10 +162,18 @@ impl Executor {
         TaskKey { framework: self.framework.clone(), task: task.clone() }
     }
 
-    /// The task that the container itself runs.
+    /// The task that the container itself runs; `None` for a custom executor.
     #[must_use]
     pub fn own_task(&self) -> Option<TaskKey> {
-        self.task_keys().next()
+        self.task_keys().next().filter(|_| self.custom.is_none())
+    }
+
+    /// Its ids as messages have them.
+    pub(crate) fn ids(&self) -> (v1::FrameworkId, v1::ExecutorId) {
+        (
+            v1::FrameworkId { value: self.framework.to_string() },
+            v1::ExecutorId { value: self.id.to_string() },
+        )
     }
 
     pub(crate) fn enter(&mut self, phase: Phase) {

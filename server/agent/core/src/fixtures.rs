@@ -7,11 +7,13 @@ use proto::link::AgentDescription;
 use proto::mesos::v1::container_info::docker_info::{Network, PortMapping};
 use proto::mesos::v1::container_info::{DockerInfo, Type};
 use proto::mesos::v1::{
-    Address, AgentId, AgentInfo, CommandInfo, ContainerInfo, FrameworkId, FrameworkInfo, Resource,
-    TaskId, TaskInfo, framework_info, resource, value,
+    Address, AgentId, AgentInfo, CommandInfo, ContainerInfo, ExecutorId, ExecutorInfo, FrameworkId,
+    FrameworkInfo, Resource, TaskId, TaskInfo, TaskStatus, framework_info, resource, task_status,
+    value,
 };
 
 use crate::Settings;
+use crate::container::Kind;
 
 pub(crate) fn scalar_resource(name: &str, amount: f64) -> Resource {
     Resource {
@@ -80,6 +82,74 @@ pub(crate) fn shell_task(id: &str) -> TaskInfo {
     }
 }
 
+/// A task of one CPU and 100 MB for the custom executor `e`, which takes half a CPU and 64 MB.
+pub(crate) fn executor_task(id: &str, kind: Kind) -> TaskInfo {
+    let TaskInfo { command, mut container, .. } = match kind {
+        Kind::Docker => nginx_task(id, 31_000),
+        Kind::Process => shell_task(id),
+    };
+    container.iter_mut().flat_map(|it| &mut it.docker).for_each(|it| it.port_mappings.clear());
+    let executor = ExecutorInfo {
+        executor_id: ExecutorId { value: "e".to_owned() },
+        framework_id: marathon().id,
+        command,
+        container,
+        resources: vec![scalar_resource("cpus", 0.5), scalar_resource("mem", 64.0)],
+        ..ExecutorInfo::default()
+    };
+    TaskInfo {
+        resources: vec![scalar_resource("cpus", 1.0), scalar_resource("mem", 100.0)],
+        command: None,
+        executor: Some(executor.into()),
+        data: Some(Bytes::from_static(b"work")),
+        ..shell_task(id)
+    }
+}
+
+/// An update as an executor sends it. Its UUID follows from the task and `number`.
+pub(crate) fn reported(task: &str, state: model::TaskState, number: u8) -> TaskStatus {
+    let uuid = format!("{task:>12.12}{number:04}");
+    TaskStatus {
+        task_id: TaskId { value: task.to_owned() },
+        state: state.number(),
+        source: Some(task_status::Source::Executor.into()),
+        uuid: Some(uuid.into()),
+        ..TaskStatus::default()
+    }
+}
+
+/// The calls of the executor `e`.
+pub(crate) mod calls {
+    use proto::mesos::v1::executor::{Call, call};
+
+    use super::*;
+
+    pub(crate) fn bare(kind: call::Type) -> Call {
+        let (executor_id, framework_id) =
+            (ExecutorId { value: "e".to_owned() }, marathon().id.unwrap());
+        Call { executor_id, framework_id, r#type: Some(kind.into()), ..Call::default() }
+    }
+
+    pub(crate) fn subscribe(tasks: &[&str], updates: &[TaskStatus]) -> Call {
+        let subscribe = call::Subscribe {
+            unacknowledged_tasks: tasks.iter().map(|id| shell_task(id)).collect(),
+            unacknowledged_updates: updates
+                .iter()
+                .map(|it| call::Update { status: it.clone() })
+                .collect(),
+        };
+        Call { subscribe: Some(subscribe), ..bare(call::Type::Subscribe) }
+    }
+
+    pub(crate) fn update(status: TaskStatus) -> Call {
+        Call { update: Some(call::Update { status }), ..bare(call::Type::Update) }
+    }
+
+    pub(crate) fn message(data: Bytes) -> Call {
+        Call { message: Some(call::Message { data }), ..bare(call::Type::Message) }
+    }
+}
+
 /// The framework info of Marathon, which asks for TASK_KILLING updates.
 pub(crate) fn marathon() -> FrameworkInfo {
     let capability = framework_info::Capability {
@@ -115,6 +185,9 @@ pub(crate) fn settings() -> Settings {
         executor_environment: Vec::new(),
         sandbox_mount: "/mnt/mesos/sandbox".to_owned(),
         kill_grace: Duration::from_secs(5),
+        registration_timeout: Duration::from_secs(60),
+        reregistration_timeout: Duration::from_secs(30),
+        recovery_timeout: Duration::from_secs(900),
         docker_stop_timeout: Duration::ZERO,
         container_dns: Vec::new(),
         remove_delay: Duration::from_secs(60),

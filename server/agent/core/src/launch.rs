@@ -5,13 +5,24 @@ use std::fmt;
 use model::AgentId;
 use proto::mesos::v1::{FrameworkInfo, TaskInfo};
 
-use crate::container::{ContainerName, ContainerSpec, Kind, ProcessSpec};
+use crate::container::{ContainerName, ContainerSpec, Kind, Limits, ProcessSpec};
 use crate::docker_task::{self, Unrunnable};
 use crate::executor::Executor;
 use crate::fetch::FetchItem;
 use crate::secrets::{self, SecretFile};
 use crate::settings::Settings;
-use crate::{check, process_task};
+use crate::{check, environment, process_task};
+
+/// Docker parameters that would contradict limits that follow the tasks.
+const LIMIT_PARAMETERS: [&str; 7] = [
+    "cpu-period",
+    "cpu-quota",
+    "cpu-shares",
+    "cpus",
+    "memory",
+    "memory-reservation",
+    "memory-swap",
+];
 
 /// One step of a launch. Each can be repeated, so a restarted agent begins again with the first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,6 +49,8 @@ pub struct Launch {
     pub secret_files: Vec<SecretFile>,
     /// What to run.
     pub spec: Spec,
+    /// Whether it runs a custom executor, which gets a token to prove who it is.
+    pub needs_token: bool,
 }
 
 /// The specification of a container, for the containerizer that runs it.
@@ -47,6 +60,35 @@ pub enum Spec {
     Docker(Box<ContainerSpec>),
     /// A command without one.
     Process(Box<ProcessSpec>),
+}
+
+impl Spec {
+    /// Adds an environment variable, or replaces one of the same name.
+    pub fn set_variable(&mut self, name: &str, value: String) {
+        let all = match self {
+            Self::Docker(spec) => &mut spec.environment,
+            Self::Process(spec) => &mut spec.environment,
+        };
+        all.retain(|(known, _)| known != name);
+        all.push((name.to_owned(), value));
+    }
+
+    fn set_limits(&mut self, limits: Limits) {
+        let Limits { cpu_shares, cpu_quota, memory_bytes, memory_reservation_bytes } = limits;
+        let signed = |amount: u64| i64::try_from(amount).unwrap_or(i64::MAX);
+        match self {
+            Self::Docker(spec) => {
+                (spec.cpu_shares, spec.cpu_quota) = (signed(cpu_shares), cpu_quota.map(signed));
+                spec.memory_bytes = memory_bytes.map_or(0, signed);
+                spec.memory_reservation_bytes = memory_reservation_bytes.map(signed);
+            }
+            Self::Process(spec) => {
+                (spec.cpu_shares, spec.cpu_quota) = (cpu_shares, cpu_quota);
+                (spec.memory_bytes, spec.memory_reservation_bytes) =
+                    (memory_bytes, memory_reservation_bytes);
+            }
+        }
+    }
 }
 
 impl fmt::Debug for Launch {
@@ -79,7 +121,7 @@ impl Launch {
                  (--containerizers)"
             )))
         };
-        let spec = match name.kind() {
+        let mut spec = match name.kind() {
             Kind::Docker if !settings.runs_docker => {
                 return missing("has a DOCKER container", "docker");
             }
@@ -93,7 +135,10 @@ impl Launch {
         };
         let fetch = FetchItem::all_of(program.command.as_ref())
             .map_err(|invalid| Unrunnable::Unsupported(invalid.to_string()))?;
-        Ok(Self { name, fetch, secret_files, spec })
+        if let Some(custom) = &context.executor.custom {
+            spec.set_limits(custom.demand.limits(settings.limits_cpu));
+        }
+        Ok(Self { name, fetch, secret_files, spec, needs_token: context.executor.custom.is_some() })
     }
 
     /// Absolute path of the sandbox.
@@ -118,9 +163,12 @@ fn container_spec(program: &TaskInfo, context: Context<'_>) -> Result<ContainerS
         ("ekiden.agent-dir", settings.directory_id.as_str()),
         ("ekiden.agent", agent.as_str()),
         ("ekiden.framework", executor.framework.as_str()),
-        ("ekiden.task", executor.id.as_str()),
+        (
+            if executor.custom.is_some() { "ekiden.executor" } else { "ekiden.task" },
+            executor.id.as_str(),
+        ),
     ];
-    let context = docker_task::LaunchContext {
+    let surroundings = docker_task::LaunchContext {
         container_name: executor.name.as_str(),
         address: &settings.ip,
         sandbox: &executor.sandbox,
@@ -129,5 +177,17 @@ fn container_spec(program: &TaskInfo, context: Context<'_>) -> Result<ContainerS
         limits_cpu: settings.limits_cpu,
         dns: &settings.container_dns,
     };
-    docker_task::container_spec(program, context)
+    let mut spec = docker_task::container_spec(program, surroundings)?;
+    let Some(custom) = &executor.custom else { return Ok(spec) };
+    let docker = program.container.iter().flat_map(|container| &container.docker);
+    let mut parameters = docker.flat_map(|docker| &docker.parameters);
+    if let Some(fixed) = parameters.find(|it| LIMIT_PARAMETERS.contains(&it.key.as_str())) {
+        return Err(Unrunnable::Unsupported(format!(
+            "parameter `{}` of an executor is not allowed: its limits follow its own resources and those of its tasks",
+            fixed.key
+        )));
+    }
+    let grace = custom.requested_grace().unwrap_or(settings.kill_grace);
+    spec.environment.splice(..0, environment::of_executor(context, grace));
+    Ok(spec)
 }

@@ -21,8 +21,8 @@ use proto::mesos::v1::{
 use crate::container::{ProcessExit, ProcessLimit, ProcessSpec};
 use crate::docker_task::Unrunnable;
 use crate::launch::Context;
-use crate::secrets;
 use crate::task::{StatusChange, grace};
+use crate::{environment, secrets};
 
 /// The executor's allowance: resources that Mesos adds to a command task's request to cover its executor.
 ///
@@ -42,8 +42,7 @@ const MIN_CPU_QUOTA: u64 = 1_000;
 /// Source: apache/mesos: 3rdparty/stout/include/stout/os/posix/… (`host_default_path`).
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// Whether the task is a plain command: it has no custom executor, and its container, if any, is of type MESOS and has
-/// no image.
+/// Whether the task is a plain command: its container, if any, is of type MESOS and has no image.
 #[must_use]
 pub(crate) fn is_command(task: &TaskInfo) -> bool {
     let is_plain = |container: &ContainerInfo| {
@@ -51,7 +50,7 @@ pub(crate) fn is_command(task: &TaskInfo) -> bool {
         container.r#type == ContainerType::Mesos as i32
             && mesos.is_none_or(|mesos| mesos.image.is_none())
     };
-    task.executor.is_none() && task.container.as_ref().is_none_or(is_plain)
+    task.container.as_ref().is_none_or(is_plain)
 }
 
 /// Builds the specification of the command.
@@ -160,12 +159,10 @@ fn environment(
     context: Context<'_>,
 ) -> Result<Vec<(String, String)>, Unrunnable> {
     let settings = context.settings;
-    let address = &settings.description.address;
-    let endpoint = format!("{}:{}", address.ip.as_deref().unwrap_or(&settings.ip), address.port);
-    let is_checkpointed = context.framework.is_some_and(|it| it.checkpoint.unwrap_or(false));
-    let requested_grace = task.kill_policy.as_ref().and_then(grace);
-    let executor_grace =
-        requested_grace.map_or(settings.kill_grace, |own| own + Duration::from_secs(2));
+    let requested_grace = match &context.executor.custom {
+        Some(custom) => custom.requested_grace(),
+        None => task.kill_policy.as_ref().and_then(grace).map(|own| own + Duration::from_secs(2)),
+    };
     let mut all: Vec<(String, String)> = Vec::new();
     let mut set = |name: &str, value: &str| {
         all.retain(|(known, _)| known != name);
@@ -173,22 +170,10 @@ fn environment(
     };
     set("PATH", PATH);
     set("LIBPROCESS_IP", &settings.ip);
-    for (name, value) in &settings.executor_environment {
-        set(name, value);
-    }
-    set("LIBPROCESS_PORT", "0");
-    set("MESOS_FRAMEWORK_ID", context.executor.framework.as_str());
-    set("MESOS_EXECUTOR_ID", context.executor.id.as_str());
-    set("MESOS_DIRECTORY", &context.executor.sandbox);
-    set("MESOS_SLAVE_ID", context.agent.as_str());
-    set("MESOS_SLAVE_PID", &format!("slave(1)@{endpoint}"));
-    set("MESOS_AGENT_ENDPOINT", &endpoint);
-    set("MESOS_CHECKPOINT", if is_checkpointed { "1" } else { "0" });
-    set("MESOS_HTTP_COMMAND_EXECUTOR", "0");
-    set("MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD", &duration(executor_grace));
-    if is_checkpointed {
-        set("MESOS_RECOVERY_TIMEOUT", "15mins");
-        set("MESOS_SUBSCRIPTION_BACKOFF_MAX", "2secs");
+    for (name, value) in
+        environment::of_executor(context, requested_grace.unwrap_or(settings.kill_grace))
+    {
+        set(&name, &value);
     }
     let given = command.environment.iter().flat_map(|environment| &environment.variables);
     for variable in given {
@@ -208,26 +193,6 @@ fn allocation_role(task: &TaskInfo) -> &str {
     let mut roles =
         task.resources.iter().filter_map(|it| it.allocation_info.as_ref()?.role.as_deref());
     roles.next().unwrap_or("*")
-}
-
-/// Formats a duration as Mesos does, using the largest unit in which the duration is a whole number.
-fn duration(time: Duration) -> String {
-    let nanos = time.as_nanos();
-    let units = [
-        ("weeks", 604_800_000_000_000_u128),
-        ("days", 86_400_000_000_000),
-        ("hrs", 3_600_000_000_000),
-        ("mins", 60_000_000_000),
-        ("secs", 1_000_000_000),
-        ("ms", 1_000_000),
-        ("us", 1_000),
-    ];
-    let fits = |(_, length): &&(&str, u128)| nanos >= *length && nanos.is_multiple_of(*length);
-    match units.iter().find(fits) {
-        Some((name, length)) => format!("{}{name}", nanos / length),
-        None if nanos == 0 => "0ns".to_owned(),
-        None => format!("{nanos}ns"),
-    }
 }
 
 /// Translates a limit such as `RLMT_NOFILE`.

@@ -11,6 +11,8 @@ use prost::Message;
 use proto::mesos::v1;
 use serde::{Deserialize, Serialize};
 
+use crate::container::ContainerName;
+use crate::executor::{End, Ending};
 use crate::task::TaskKey;
 
 /// A journal record, tagged with its format version.
@@ -38,7 +40,7 @@ pub enum Entry {
         /// `mesos.v1.FrameworkInfo`.
         info: Proto,
     },
-    /// The agent has accepted a task. The record includes the id that the task's container will get, if one is created.
+    /// The agent has accepted a task with a built-in executor. The record includes the id that the task's container will get, if one is created.
     Taken {
         /// Framework of the task.
         framework: FrameworkId,
@@ -103,6 +105,54 @@ pub enum Entry {
         /// The cluster's generation.
         generation: u64,
     },
+    /// The agent has accepted a custom executor.
+    ExecutorTaken {
+        /// Framework of the executor.
+        framework: FrameworkId,
+        /// Id of the master's launch request that started it.
+        launch_id: String,
+        /// `mesos.v1.ExecutorInfo`.
+        info: Proto,
+        /// Id assigned to its container.
+        container: ContainerId,
+    },
+    /// The agent has accepted a task for a custom executor.
+    TaskQueued {
+        /// The executor's container.
+        name: ContainerName,
+        /// Id of the master's launch request for the task.
+        launch_id: String,
+        /// `mesos.v1.TaskInfo`, without its executor.
+        info: Proto,
+    },
+    /// The container of a custom executor has been seen running. No task is sent to it earlier.
+    ExecutorStarted {
+        /// The container.
+        name: ContainerName,
+    },
+    /// A custom executor has been told to kill a task.
+    KillForwarded {
+        /// Framework of the task.
+        framework: FrameworkId,
+        /// The task.
+        task: TaskId,
+        /// The grace period that overrides the task's own.
+        grace_ms: Option<u64>,
+    },
+    /// The agent is ending a custom executor.
+    ExecutorEnding {
+        /// Its container.
+        name: ContainerName,
+        /// Why.
+        ending: Ending,
+    },
+    /// A custom executor has ended. The last updates of its tasks come before this record.
+    ExecutorEnded {
+        /// Its container.
+        name: ContainerName,
+        /// When and how.
+        end: End,
+    },
 }
 
 /// An encoded protobuf message.
@@ -163,6 +213,11 @@ impl Entry {
     pub(crate) fn kill_ordered(key: &TaskKey, grace: Duration) -> Self {
         let TaskKey { framework, task } = key.clone();
         Entry::KillOrdered { framework, task, grace_ms: millis(grace) }
+    }
+
+    pub(crate) fn kill_forwarded(key: &TaskKey, grace: Option<Duration>) -> Self {
+        let TaskKey { framework, task } = key.clone();
+        Entry::KillForwarded { framework, task, grace_ms: grace.map(millis) }
     }
 
     pub(crate) fn updated(key: &TaskKey, status: &v1::TaskStatus) -> Self {
@@ -238,6 +293,44 @@ mod tests {
             assert_eq!(record.to_bytes(), [&[0], bytes].concat(), "{record:?}");
             assert_eq!(Record::from_bytes(&record.to_bytes()), Ok(record.clone()));
             assert_eq!(record.is_synced(), is_synced);
+        }
+    }
+
+    #[test]
+    fn the_records_of_custom_executors_stay_readable() {
+        let (framework, launch_id, info) = (FrameworkId::from("f"), "l".to_owned(), Proto(vec![7]));
+        let name = ContainerName::listed(crate::container::Kind::Process, "n");
+        let end = End {
+            at: model::Timestamp::from_millis(1),
+            failed_to_launch: false,
+            wait_status: Some(9),
+        };
+        let taken = Entry::ExecutorTaken {
+            framework: framework.clone(),
+            launch_id: launch_id.clone(),
+            info: info.clone(),
+            container: "c".into(),
+        };
+        let encodings: [(Entry, &[u8]); 6] = [
+            (taken, &[12, 1, b'f', 1, b'l', 1, 7, 1, b'c']),
+            (
+                Entry::TaskQueued { name: name.clone(), launch_id, info },
+                &[13, 1, 1, b'n', 1, b'l', 1, 7],
+            ),
+            (Entry::ExecutorStarted { name: name.clone() }, &[14, 1, 1, b'n']),
+            (
+                Entry::KillForwarded { framework, task: "t".into(), grace_ms: Some(5) },
+                &[15, 1, b'f', 1, b't', 1, 5],
+            ),
+            (
+                Entry::ExecutorEnding { name: name.clone(), ending: Ending::NotReregistered },
+                &[16, 1, 1, b'n', 2],
+            ),
+            (Entry::ExecutorEnded { name, end }, &[17, 1, 1, b'n', 2, 0, 1, 18]),
+        ];
+        for (entry, bytes) in encodings {
+            let (record, bytes) = (Record::V1(entry), [&[0], bytes].concat());
+            assert_eq!((record.to_bytes(), Record::from_bytes(&bytes)), (bytes, Ok(record)));
         }
     }
 

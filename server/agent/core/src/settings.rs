@@ -43,6 +43,12 @@ pub struct Settings {
     /// The executor shutdown grace period: the time between the stop signal and the forced kill, unless the kill
     /// request or the task specifies a different grace period.
     pub kill_grace: Duration,
+    /// How long a custom executor may take from its start to its subscription.
+    pub registration_timeout: Duration,
+    /// How long it may take to subscribe again, after a restart of the agent or the end of its stream.
+    pub reregistration_timeout: Duration,
+    /// How long executors are told to wait for an agent that is down.
+    pub recovery_timeout: Duration,
     /// Minimum grace period of Docker containers. Also used as the grace period of containers that belong to no task.
     pub docker_stop_timeout: Duration,
     /// How long an ended container is kept in the engine.

@@ -33,14 +33,27 @@ pub struct Snapshot {
     pub executors: OrdMap<ContainerName, Arc<Executor>>,
     /// The tasks of these executors.
     pub tasks: OrdMap<TaskKey, Arc<Task>>,
-    /// Number of tasks that have ended since the process started, by terminal state.
+    /// What has happened since the process started.
+    pub counts: Counts,
+}
+
+/// How often things have happened since the process started.
+#[derive(Debug, Clone, Default)]
+pub struct Counts {
+    /// Tasks that have ended, by terminal state.
     pub ended: BTreeMap<TaskState, u64>,
-    /// Number of executors that have ended since the process started.
+    /// Executors that have ended.
     pub ended_executors: u64,
-    /// Number of containers that could not be launched since the process started.
+    /// Containers that could not be launched.
     pub launch_failures: u64,
-    /// Number of status updates created since the process started.
+    /// Status updates that the agent has created or taken.
     pub status_updates: u64,
+    /// Status updates that the agent has refused to take from an executor.
+    pub invalid_status_updates: u64,
+    /// Messages passed on between schedulers and executors.
+    pub messages: u64,
+    /// Messages that could not be passed on.
+    pub lost_messages: u64,
 }
 
 impl Snapshot {

@@ -8,6 +8,7 @@ use model::{AgentId, FrameworkId, TaskId, TaskState};
 use proto::mesos::v1;
 
 use crate::container::ContainerName;
+use crate::executor::Executor;
 use crate::update_stream::UpdateStream;
 
 /// Identifies a task in the cluster; task ids are unique only within a framework.
@@ -51,10 +52,12 @@ pub struct Task {
     pub number: u64,
     /// The latest state.
     pub state: TaskState,
-    /// The task's status history, without `data`. If consecutive updates have the same state, only the latest is kept.
+    /// The task's status history, without `data`. Only the latest update of each state is kept.
     pub statuses: Vec<v1::TaskStatus>,
     /// The updates that are not acknowledged yet.
     pub updates: UpdateStream,
+    /// What its custom executor has been told to kill it with. A built-in executor is stopped instead.
+    pub kill: Option<v1::KillPolicy>,
 }
 
 impl Task {
@@ -67,22 +70,21 @@ impl Task {
     /// Records an update as the latest one.
     pub(crate) fn record(&mut self, status: &v1::TaskStatus) {
         self.state = TaskState::from_number(status.state).unwrap_or(TaskState::Unknown);
-        let kept = v1::TaskStatus { data: None, ..status.clone() };
-        match self.statuses.last_mut() {
-            Some(last) if last.state == kept.state => *last = kept,
-            Some(_) | None => self.statuses.push(kept),
-        }
+        self.statuses.retain(|earlier| earlier.state != status.state);
+        self.statuses.push(v1::TaskStatus { data: None, ..status.clone() });
     }
 
     /// The task as `mesos.v1.Task`, for the master.
     #[must_use]
-    pub fn to_v1(&self, agent: &AgentId) -> v1::Task {
+    pub fn to_v1(&self, agent: &AgentId, executor: &Executor) -> v1::Task {
+        let custom = executor.custom.as_ref().map(|custom| &custom.info);
+        let command = custom.map_or(&self.info.command, |info| &info.command);
         let head = self.updates.head();
         v1::Task {
             name: self.info.name.clone(),
             task_id: self.info.task_id.clone(),
             framework_id: v1::FrameworkId { value: self.key.framework.to_string() },
-            executor_id: None,
+            executor_id: custom.map(|info| info.executor_id.clone()),
             agent_id: v1::AgentId { value: agent.to_string() },
             state: self.state.number(),
             resources: self.info.resources.clone(),
@@ -94,7 +96,7 @@ impl Task {
             container: self.info.container.clone(),
             health_check: self.info.health_check.as_deref().cloned(),
             kill_policy: self.info.kill_policy,
-            user: self.info.command.as_ref().and_then(|command| command.user.clone()),
+            user: command.as_ref().and_then(|command| command.user.clone()),
             limits: self.info.limits.clone(),
         }
     }
@@ -129,6 +131,12 @@ impl Task {
 pub(crate) fn grace(policy: &v1::KillPolicy) -> Option<Duration> {
     let nanoseconds = policy.grace_period.as_ref()?.nanoseconds;
     u64::try_from(nanoseconds).ok().map(Duration::from_nanos)
+}
+
+/// The kill policy with this grace period.
+pub(crate) fn policy(grace: Option<Duration>) -> v1::KillPolicy {
+    let nanoseconds = grace.map(|grace| i64::try_from(grace.as_nanos()).unwrap_or(i64::MAX));
+    v1::KillPolicy { grace_period: nanoseconds.map(|nanoseconds| v1::DurationInfo { nanoseconds }) }
 }
 
 /// The content of a status update, before it gets its UUID, timestamp and agent id.

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
+use prost::Message as _;
 use proto::mesos::v1::TaskStatus;
 
 /// Delay before an unacknowledged update is resent for the first time.
@@ -19,6 +20,8 @@ const MAX_RESEND_DELAY: Duration = Duration::from_secs(600);
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct UpdateStream {
     pending: VecDeque<TaskStatus>,
+    /// The encoded size of the pending updates.
+    bytes: usize,
     /// How many times the oldest update has been sent on the current connection to the master.
     attempts: u32,
 }
@@ -26,6 +29,7 @@ pub struct UpdateStream {
 impl UpdateStream {
     /// Appends an update and returns whether it is now the head.
     pub(crate) fn push(&mut self, status: TaskStatus) -> bool {
+        self.bytes += status.encoded_len();
         self.pending.push_back(status);
         self.pending.len() == 1
     }
@@ -39,6 +43,10 @@ impl UpdateStream {
     /// All updates, oldest first.
     pub fn iter(&self) -> impl Iterator<Item = &TaskStatus> {
         self.pending.iter()
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
     }
 
     /// Whether all updates have been acknowledged.
@@ -55,7 +63,7 @@ impl UpdateStream {
             .and_then(|head| head.uuid.as_ref())
             .is_some_and(|head: &Bytes| head == uuid);
         if is_head {
-            self.pending.pop_front();
+            self.bytes -= self.pending.pop_front().map_or(0, |status| status.encoded_len());
             self.attempts = 0;
         }
         is_head
@@ -72,6 +80,7 @@ impl UpdateStream {
     /// Drops all updates, because nobody waits for them any more.
     pub(crate) fn clear(&mut self) {
         self.pending.clear();
+        self.bytes = 0;
     }
 
     /// Resets the resend back-off after reconnecting to a master.

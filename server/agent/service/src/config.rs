@@ -50,6 +50,8 @@ pub struct AgentConfig {
     pub engine: Engine,
     /// How commands without a container are run.
     pub commands: Commands,
+    /// What is asked of custom executors.
+    pub executors: Executors,
     /// Socket of the Docker engine.
     pub docker_socket: PathBuf,
     /// Time limit for the engine to create or start a container.
@@ -114,6 +116,19 @@ pub struct Commands {
     pub max_processes: Option<u64>,
     /// Environment variables set for every command.
     pub environment: Vec<(String, String)>,
+}
+
+/// What is asked of custom executors.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Executors {
+    /// Whether they must send their tokens even while the cluster has no accounts.
+    pub requires_tokens: bool,
+    /// How long they may take to subscribe after their start.
+    pub registration_timeout: Duration,
+    /// How long they may take to subscribe again.
+    pub reregistration_timeout: Duration,
+    /// How long they are told to wait for an agent that is down.
+    pub recovery_timeout: Duration,
 }
 
 /// How long sandboxes of ended tasks are kept.

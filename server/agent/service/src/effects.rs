@@ -10,32 +10,23 @@ use tracing::warn;
 
 use super::ShutDownByMaster;
 use super::engine::Containers;
+use super::executor_calls::ExecutorCalls;
 use super::link::Link;
 use super::prober::Prober;
 
 /// Holds the components that carry out the core's effects.
 pub(super) struct EffectRunner {
-    link: Link,
-    containers: Containers,
-    prober: Prober,
+    pub(super) link: Link,
+    pub(super) containers: Containers,
+    pub(super) prober: Prober,
+    pub(super) executors: ExecutorCalls,
     /// Name and value of the label that identifies this work directory's containers in the engine.
-    label: (&'static str, String),
-    shutdown_reason: Arc<OnceLock<ShutDownByMaster>>,
-    stop: CancellationToken,
+    pub(super) label: (&'static str, String),
+    pub(super) shutdown_reason: Arc<OnceLock<ShutDownByMaster>>,
+    pub(super) stop: CancellationToken,
 }
 
 impl EffectRunner {
-    pub(super) fn new(
-        link: Link,
-        containers: Containers,
-        prober: Prober,
-        label: (&'static str, String),
-        shutdown_reason: Arc<OnceLock<ShutDownByMaster>>,
-        stop: CancellationToken,
-    ) -> Self {
-        Self { link, containers, prober, label, shutdown_reason, stop }
-    }
-
     /// Carries out an effect, or hands it to the component responsible.
     pub(super) fn release(&mut self, effect: Effect) {
         match effect {
@@ -50,6 +41,10 @@ impl EffectRunner {
             Effect::CancelLaunch(name) => self.containers.cancel(&name),
             Effect::Describe(name) => self.containers.describe(name),
             Effect::Watch { name, sandbox } => self.containers.watch(name, sandbox),
+            Effect::Resize(name, limits) => self.containers.resize(name, limits),
+            Effect::Answer(request, answer) => self.executors.answer(request, answer),
+            Effect::Notify(stream, event) => self.executors.notify(stream, event),
+            Effect::CloseStream(stream) => self.executors.close(stream),
             Effect::Probe(probe) => self.prober.submit(*probe),
             Effect::Stop { name, grace } => self.containers.stop(name, grace),
             Effect::Remove(name) => self.containers.remove(name),

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use agent_core::Command;
-use agent_core::container::{ContainerName, Exit, Kind};
+use agent_core::container::{ContainerName, Exit, Kind, Limits};
 use containerizer::{Containerizer, Engines, Error, Fetcher};
 use futures_util::future::BoxFuture;
 use tokio::sync::{Semaphore, mpsc};
@@ -23,6 +23,7 @@ pub(super) use self::secret_files::SecretFolder;
 use super::activity::Activity;
 use super::images::Images;
 use super::sandbox_access::SandboxAccess;
+use super::tokens::Tokens;
 use super::work_dir;
 
 /// Maximum number of concurrent exit-time queries, for containers whose exit the agent did not observe.
@@ -46,6 +47,7 @@ pub(super) struct Containers {
     activity: Activity,
     secrets: SecretFolder,
     access: SandboxAccess,
+    tokens: Tokens,
     inbox: mpsc::Sender<Command>,
     ends: Arc<Semaphore>,
     preparations: Arc<Mutex<steps::Preparations>>,
@@ -65,6 +67,8 @@ pub(super) struct LaunchServices {
     pub(super) secrets: SecretFolder,
     /// Keeps other users out of the sandboxes.
     pub(super) access: SandboxAccess,
+    /// Issues the tokens of custom executors.
+    pub(super) tokens: Tokens,
 }
 
 impl Containers {
@@ -82,6 +86,7 @@ impl Containers {
             images: services.images,
             secrets: services.secrets,
             access: services.access,
+            tokens: services.tokens,
             inbox,
             ends: Arc::new(Semaphore::new(MAX_CONCURRENT_END_QUERIES)),
             preparations: Arc::default(),
@@ -124,6 +129,15 @@ impl Containers {
                 debug!("could not set the modification time of `{sandbox}`: {error}");
             }
             this.report(Command::ContainerEnded(name, exit)).await;
+        });
+    }
+
+    /// Changes a container's limits, retrying until the engine answers.
+    pub(super) fn resize(&self, name: ContainerName, limits: Limits) {
+        let this = self.clone();
+        self.spawn(async move {
+            let resized = until_answered(|| this.engine(&name).resize(name.as_str(), limits)).await;
+            this.report(Command::Resized(name, resized.map_err(|error| error.to_string()))).await;
         });
     }
 

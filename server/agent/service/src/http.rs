@@ -7,6 +7,7 @@
 mod access;
 mod calls;
 mod endpoint;
+mod executor_api;
 mod executors;
 mod metrics;
 mod served;
@@ -37,6 +38,7 @@ use web::{files, json};
 use wire::mesos::v0;
 
 use self::endpoint::Endpoint;
+pub(super) use self::executor_api::ExecutorApi;
 use self::usage::Sampler;
 use super::activity::Activity;
 use super::config::{AgentConfig, Retention};
@@ -44,8 +46,9 @@ use super::config::{AgentConfig, Retention};
 /// Maximum number of clients that may wait for a container or follow its output; further clients are refused.
 const MAX_FOLLOWING: usize = 256;
 
-/// Sources of the metrics that the core's snapshot does not contain.
+/// What the handlers need besides the core's snapshot.
 pub(super) struct Instruments {
+    pub(super) executors: ExecutorApi,
     pub(super) meter: Meter,
     pub(super) fetcher: Arc<Fetcher>,
     pub(super) activity: Activity,
@@ -59,6 +62,7 @@ pub(super) struct Api {
 }
 
 struct Shared {
+    executors: ExecutorApi,
     pid: String,
     hostname: String,
     work_dir: PathBuf,
@@ -88,6 +92,7 @@ impl Api {
         instruments: Instruments,
     ) -> Self {
         let shared = Shared {
+            executors: instruments.executors,
             pid: format!("slave(1)@{}:{}", config.advertised_ip, config.port),
             hostname: config.hostname.clone(),
             work_dir,
@@ -120,7 +125,9 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
     let endpoint = Endpoint::at(&path);
     let is_method_allowed = matches!(
         (endpoint, request.method().as_str()),
-        (Endpoint::Calls, _) | (Endpoint::Logging, "POST") | (_, "GET" | "HEAD")
+        (Endpoint::Calls | Endpoint::Executors, _)
+            | (Endpoint::Logging, "POST")
+            | (_, "GET" | "HEAD")
     );
     if !is_method_allowed {
         let text = format!(
@@ -139,6 +146,7 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
     };
     match endpoint {
         Endpoint::Calls => Box::pin(calls::answer(&api, snapshot, request)).await.into_response(),
+        Endpoint::Executors => Box::pin(api.shared.executors.answer(request)).await,
         Endpoint::State => json(&query, &state::state(&api, &caller, &snapshot)),
         Endpoint::Flags => json(&query, &v0::Flags { flags: api.shared.flags.clone() }),
         Endpoint::Version => json(&query, &Build::this().classic()),

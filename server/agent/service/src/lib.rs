@@ -11,6 +11,7 @@ mod config;
 mod driver;
 mod effects;
 mod engine;
+mod executor_calls;
 mod full_disk;
 mod http;
 mod images;
@@ -21,6 +22,7 @@ mod prober;
 mod reconfiguration;
 mod sandbox_access;
 mod sandboxes;
+mod tokens;
 mod work_dir;
 
 use std::path::Path;
@@ -38,7 +40,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{error, info, warn};
 
-pub use self::config::{AgentConfig, Commands, Engine, FetchConfig, ImageGc, Retention};
+pub use self::config::{AgentConfig, Commands, Engine, Executors, FetchConfig, ImageGc, Retention};
 pub use self::reconfiguration::{Policy, UnknownPolicy};
 pub use self::work_dir::admitted_ip;
 
@@ -48,11 +50,13 @@ use self::activity::Activity;
 use self::driver::Driver;
 use self::effects::EffectRunner;
 use self::engine::{Containers, LaunchServices};
-use self::http::{Api, Instruments};
+use self::executor_calls::ExecutorCalls;
+use self::http::{Api, ExecutorApi, Instruments};
 use self::images::Images;
 use self::link::Link;
 use self::prober::Prober;
 use self::reconfiguration::Offered;
+use self::tokens::Tokens;
 use self::work_dir::WorkDir;
 
 /// Capacity of the driver's command queue; senders wait while it is full.
@@ -156,7 +160,14 @@ async fn recover_and_start(
     let secrets = engine::SecretFolder::open(work_dir.path(), &core.snapshot());
     let access = sandbox_access::SandboxAccess { readers: config.sandbox_group };
     access.protect_all(work_dir.path(), &core.snapshot());
+    let executors = ExecutorApi {
+        calls: ExecutorCalls::new(inbox.clone(), tracker.clone()),
+        tokens: Tokens::open(work_dir.path()),
+        requires_tokens: config.executors.requires_tokens,
+        callers: config.callers.clone(),
+    };
     let services = LaunchServices {
+        tokens: executors.tokens.clone(),
         fetcher: Arc::clone(&fetcher),
         images,
         activity: activity.clone(),
@@ -166,14 +177,15 @@ async fn recover_and_start(
     let containers = Containers::new(engines, services, inbox, tracker.clone(), stop.clone());
     let label = ("ekiden.agent-dir", work_dir.identity().to_owned());
     let shutdown_reason = Arc::default();
-    let runner = EffectRunner::new(
+    let runner = EffectRunner {
         link,
         containers,
         prober,
+        executors: executors.calls.clone(),
         label,
-        Arc::clone(&shutdown_reason),
-        stop.clone(),
-    );
+        shutdown_reason: Arc::clone(&shutdown_reason),
+        stop: stop.clone(),
+    };
     tracker.spawn(until_stopped(
         sandboxes::collect(
             work_dir.path().to_owned(),
@@ -185,7 +197,7 @@ async fn recover_and_start(
         stop.clone(),
     ));
     tracker.spawn(activity.clone().time_recovery(recovery_start, snapshot.clone()));
-    let instruments = Instruments { meter, fetcher, activity };
+    let instruments = Instruments { executors, meter, fetcher, activity };
     let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot, instruments);
     let mut driver = Driver {
         pipeline: runtime::Pipeline::new(core),
@@ -226,6 +238,9 @@ fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resourc
         executor_environment: config.commands.environment.clone(),
         sandbox_mount: config.sandbox_mount.clone(),
         kill_grace: config.kill_grace,
+        registration_timeout: config.executors.registration_timeout,
+        reregistration_timeout: config.executors.reregistration_timeout,
+        recovery_timeout: config.executors.recovery_timeout,
         docker_stop_timeout: config.docker_stop_timeout,
         container_dns: config.container_dns.clone(),
         remove_delay: config.remove_delay,

@@ -95,7 +95,7 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
             port: config.port.into(),
         },
         version: MESOS_VERSION.to_owned(),
-        runs_executors: None,
+        runs_executors: Some(true),
         capabilities: vec![
             capability(agent_info::capability::Type::MultiRole),
             capability(agent_info::capability::Type::HierarchicalRole),

@@ -4,6 +4,7 @@ mod calls;
 mod checks;
 mod commands;
 mod docker;
+mod executors;
 mod files;
 mod full_disk;
 mod many_tasks;
@@ -33,7 +34,7 @@ use tower::ServiceExt;
 
 use self::master::Master;
 use super::reconfiguration::Policy;
-use super::{AgentConfig, Commands, Engine, FetchConfig, Retention};
+use super::{AgentConfig, Commands, Engine, Executors, FetchConfig, Retention};
 
 /// An agent that runs in this process.
 struct Running {
@@ -90,6 +91,12 @@ fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
         reconfiguration: Policy::Any,
         engine,
         commands: Commands { is_enabled: true, switch_user: true, ..Commands::default() },
+        executors: Executors {
+            requires_tokens: false,
+            registration_timeout: Duration::from_secs(60),
+            reregistration_timeout: Duration::from_secs(60),
+            recovery_timeout: Duration::from_secs(900),
+        },
         docker_socket: Path::new("/var/run/docker.sock").to_owned(),
         engine_timeout: Duration::from_secs(60),
         fetching: FetchConfig {

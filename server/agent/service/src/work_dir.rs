@@ -5,6 +5,7 @@
 //! Deployment guides commonly recommend this as a fix.
 //!
 //! ```text
+//! meta/executor-key        signs the tokens of custom executors
 //! meta/identity            random identity of the folder, set as a label on every container
 //! meta/nonce               nonce of the registration, new for each new agent
 //! meta/journal             state that must survive a restart

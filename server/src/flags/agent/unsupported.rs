@@ -32,9 +32,6 @@ const NO_SECCOMP: &[&str] = &[
 const NO_NAMESPACE: &[&str] = &[
     "commands share this namespace with the host, which this flag forbids; run them in Docker, or remove this flag",
 ];
-const RECOVERS_BY_ITSELF: &[&str] = &[
-    "commands and containers keep running while the agent is down, however long that takes, and are recovered afterwards",
-];
 
 pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("agent_features", &["the agent always reports all its capabilities"]),
@@ -42,7 +39,6 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::refused("allowed_devices", &["commands can use every device that their user can; run them in Docker with `device`, and remove this flag"]),
     Flag::ignored("appc_simple_discovery_uri_prefix", NO_IMAGES),
     Flag::ignored("appc_store_dir", NO_IMAGES),
-    Flag::refused("authenticate_http_executors", &["the agent has no executor API that this could protect; remove this flag"]).switch("false"),
     Flag::refused("authenticatee", NO_MODULES).default("crammd5"),
     Flag::ignored("authentication_backoff_factor", NO_V0_AUTHENTICATION),
     Flag::ignored("authentication_timeout_max", NO_V0_AUTHENTICATION),
@@ -90,8 +86,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::refused("enforce_container_ports", &["commands can listen on ports that were not given to them; run them in Docker with a bridge network, and remove this flag"]).switch("false"),
     Flag::ignored("ephemeral_ports_per_container", NO_PORT_MAPPING),
     Flag::ignored("eth0_name", NO_PORT_MAPPING),
-    Flag::ignored("executor_reregistration_retry_interval", RECOVERS_BY_ITSELF),
-    Flag::ignored("executor_reregistration_timeout", RECOVERS_BY_ITSELF),
+    Flag::ignored("executor_reregistration_retry_interval", &["executors connect to the agent, and try again by themselves"]),
     Flag::ignored("external_log_file", STDERR_ONLY),
     Flag::refused("firewall_rules", &["individual endpoints cannot be blocked yet; block them in a reverse proxy and remove this flag"]),
     Flag::ignored("gc_non_executor_container_sandboxes", &["every container uses the sandbox of its task"]).switch("false"),
@@ -112,7 +107,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("initialize_driver_logging", NO_DRIVER).switch("true"),
     Flag::ignored("ip6", &["the Docker Engine assigns the addresses of containers"]),
     Flag::ignored("ip6_discovery_command", &["the Docker Engine assigns the addresses of containers"]),
-    Flag::refused("jwt_secret_key", &["the agent issues no tokens to executors; remove this flag"]).secret().aliases(&["executor_secret_key"]),
+    Flag::refused("jwt_secret_key", &["the agent makes its own key for the tokens of its executors; remove this flag"]).secret().aliases(&["executor_secret_key"]),
     Flag::ignored("launcher", &["the agent runs commands with its own executor"]).default("linux"),
     Flag::ignored("launcher_dir", &["the executor is part of the program"]),
     Flag::ignored("lo_name", NO_PORT_MAPPING),
@@ -146,7 +141,6 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("qos_correction_interval_min", NO_OVERSUBSCRIPTION),
     Flag::refused("recover", &["the agent would keep its old tasks instead of ending them; end them first, then empty the work directory"])
         .default("reconnect"),
-    Flag::ignored("recovery_timeout", RECOVERS_BY_ITSELF),
     Flag::ignored("registration_backoff_factor", &["the agent retries at once, and then after pauses of 0.1 to 2 s"]),
     Flag::ignored("resource_estimator", NO_OVERSUBSCRIPTION),
     Flag::ignored("resource_provider_config_dir", &["the agent offers only the resources of this machine; see `--resources`"]),

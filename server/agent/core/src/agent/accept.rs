@@ -4,38 +4,115 @@ use std::sync::Arc;
 
 use model::{AgentId, ContainerId, ExecutorId, FrameworkId, Instant, TaskId, TaskState};
 use proto::link::RunTask;
+use proto::mesos::v1::framework_info::capability::Type as Capability;
 use proto::mesos::v1::task_status::Reason;
-use proto::mesos::v1::{FrameworkInfo, TaskInfo};
+use proto::mesos::v1::{ExecutorInfo, FrameworkInfo, TaskInfo};
 
 use crate::Agent;
 use crate::container::ContainerName;
 use crate::effect::Effect;
-use crate::executor::Executor;
+use crate::executor::{Custom, Demand, Executor, program_of};
 use crate::record::{Entry, Proto};
 use crate::task::{StatusChange, Task, TaskKey};
 use crate::update_stream::UpdateStream;
+
+/// The executor that a task goes to.
+enum Host {
+    BuiltIn,
+    New(ExecutorId, Box<ExecutorInfo>),
+    Running(ContainerName),
+}
 
 impl Agent {
     pub(super) fn run_task(&mut self, now: Instant, request: RunTask) -> Vec<Effect> {
         let Some(agent) = self.id.clone() else {
             return Vec::new(); // Only a registered agent receives launch requests.
         };
-        let key = match self.check_request(now, &agent, &request) {
-            Ok(key) => key,
-            Err(answer) => return answer,
+        let checked = self.check_request(now, &agent, &request).and_then(|key| {
+            let host = self.host_of(&key, &request);
+            host.map_err(|refusal| self.update_unknown_task(&key, *refusal)).map(|host| (key, host))
+        });
+        let (key, host) = match checked {
+            Ok(checked) => checked,
+            Err(answer) => {
+                return answer.into_iter().chain(self.report_unstarted(request)).collect();
+            }
         };
         let RunTask { framework, task, launch_id, .. } = request;
         let mut effects = Vec::from_iter(self.take_framework(&key.framework, framework));
-        let (container, info) = (self.new_container_id(), task.without_secret_values());
-        effects.push(Self::journal(Entry::Taken {
-            framework: key.framework.clone(),
-            launch_id: launch_id.clone(),
-            info: Proto::of(&info),
-            container: container.clone(),
-        }));
-        let name = self.add_built_in(&agent, key, launch_id, info, container);
-        effects.extend(self.begin_launch(now, &name, task));
+        let framework = key.framework.clone();
+        match host {
+            Host::BuiltIn => {
+                let (container, info) = (self.new_container_id(), task.without_secret_values());
+                effects.push(Self::journal(Entry::Taken {
+                    framework,
+                    launch_id: launch_id.clone(),
+                    info: Proto::of(&info),
+                    container: container.clone(),
+                }));
+                let name = self.add_built_in(&agent, key, launch_id, info, container);
+                effects.extend(self.begin_launch(now, &name, task));
+            }
+            Host::New(id, executor) => {
+                let (container, info) = (self.new_container_id(), executor.without_secret_values());
+                effects.push(Self::journal(Entry::ExecutorTaken {
+                    framework: framework.clone(),
+                    launch_id: launch_id.clone(),
+                    info: Proto::of(&info),
+                    container: container.clone(),
+                }));
+                let custom = Custom::new(info, launch_id.clone());
+                let name = self.add_custom(&agent, (framework, id), custom, container);
+                effects.push(self.queue_task(&name, key, launch_id, task));
+                effects.extend(self.begin_launch(now, &name, program_of(&executor)));
+            }
+            Host::Running(name) => {
+                effects.push(self.queue_task(&name, key, launch_id, task));
+                effects.extend(self.supply(now, &name));
+            }
+        }
         effects
+    }
+
+    /// Finds the executor of a task, or else the update that refuses the task.
+    fn host_of(&self, key: &TaskKey, request: &RunTask) -> Result<Host, Box<StatusChange>> {
+        let Some(info) = &request.task.executor else { return Ok(Host::BuiltIn) };
+        let invalid =
+            |text: String| StatusChange::from_agent(TaskState::Error, Reason::TaskInvalid, text);
+        let id = ExecutorId::parse(&info.executor_id.value)
+            .map_err(|it| invalid(format!("Invalid ExecutorID: {it}")))?;
+        let mut own = TaskInfo { executor: None, ..request.task.clone() };
+        if !own.secrets_mut().is_empty() {
+            let text = "A task with a custom executor cannot have secrets of its own, because the agent may have to send it \
+                        again and does not store secrets; put them into the executor's command or container";
+            return Err(invalid(text.to_owned()).into());
+        }
+        let name = self.custom_names.get(&(key.framework.clone(), id.clone()));
+        let wanted = request.executor_launch_id.as_ref().unwrap_or(&request.launch_id);
+        match name.and_then(|name| Some((name, self.custom(name)?))) {
+            None if *wanted == request.launch_id => {
+                Ok(Host::New(id, ExecutorInfo::clone(info).into()))
+            }
+            Some((name, custom)) if custom.launch_id == *wanted && custom.ending.is_none() => {
+                Ok(Host::Running(name.clone()))
+            }
+            Some(_) | None => {
+                let is_partition_aware =
+                    self.has_capability(&key.framework, Capability::PartitionAware);
+                let state = if is_partition_aware { TaskState::Dropped } else { TaskState::Lost };
+                let text = format!("Executor '{id}' is terminating or has terminated");
+                Err(StatusChange::from_agent(state, Reason::ExecutorTerminated, text).into())
+            }
+        }
+    }
+
+    /// Reports the end of the executor that a refused request was to start, since the master has booked it.
+    fn report_unstarted(&mut self, request: RunTask) -> Option<Effect> {
+        let ids = (request.framework.id?, request.task.executor?.executor_id);
+        let running = self.custom_named(&ids.0, &ids.1).and_then(|name| self.custom(&name));
+        let is_unstarted = request.executor_launch_id.as_ref() == Some(&request.launch_id)
+            && running.is_none_or(|custom| custom.launch_id != request.launch_id);
+        is_unstarted.then(|| self.report_end(ids, request.launch_id, None))?
     }
 
     /// Returns the key of a task that the agent can take, or else the answer to the request.
@@ -114,6 +191,42 @@ impl Agent {
         name
     }
 
+    /// Adds a custom executor, and returns the name of its container.
+    pub(super) fn add_custom(
+        &mut self,
+        agent: &AgentId,
+        (framework, id): (FrameworkId, ExecutorId),
+        custom: Custom,
+        container: ContainerId,
+    ) -> ContainerName {
+        let (work_dir, program) = (&self.settings.work_dir, program_of(&custom.info));
+        let executor =
+            Executor::new(work_dir, agent, framework.clone(), id.clone(), container, &program);
+        let name = executor.name.clone();
+        self.custom_names.insert((framework, id), name.clone());
+        self.executors
+            .insert(name.clone(), Arc::new(Executor { custom: Some(custom), ..executor }));
+        name
+    }
+
+    /// Adds a task to a custom executor, and returns the record of that.
+    fn queue_task(
+        &mut self,
+        name: &ContainerName,
+        key: TaskKey,
+        launch_id: String,
+        info: TaskInfo,
+    ) -> Effect {
+        let info = TaskInfo { executor: None, ..info };
+        let record = Entry::TaskQueued {
+            name: name.clone(),
+            launch_id: launch_id.clone(),
+            info: Proto::of(&info),
+        };
+        self.add_task(name, key, launch_id, info);
+        Self::journal(record)
+    }
+
     pub(super) fn add_task(
         &mut self,
         name: &ContainerName,
@@ -126,6 +239,10 @@ impl Agent {
         let number = executor.tasks_taken;
         executor.tasks_taken += 1;
         executor.tasks.insert(number, key.task.clone());
+        if let Some(custom) = &mut executor.custom {
+            custom.queued.insert(number);
+            custom.demand.add(Demand::of(&info.resources, &info.limits));
+        }
         let task = Task {
             key: key.clone(),
             launch_id,
@@ -135,6 +252,7 @@ impl Agent {
             state: TaskState::Staging,
             statuses: Vec::new(),
             updates: UpdateStream::default(),
+            kill: None,
         };
         self.tasks.insert(key, Arc::new(task));
     }
@@ -153,7 +271,8 @@ impl Agent {
         }
         let change =
             StatusChange::from_executor(state).with_message("The agent already has this task");
-        if is_complete {
+        // Only a custom executor adds to the updates of its live tasks.
+        if is_complete || self.custom(&task.executor).is_some() {
             self.update_unknown_task(key, change)
         } else {
             self.update_status(now, key, change)

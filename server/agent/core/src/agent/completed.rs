@@ -14,6 +14,11 @@ use crate::task::TaskKey;
 /// Source: apache/mesos: src/slave/constants.hpp (`MAX_COMPLETED_FRAMEWORKS`).
 const MAX_COMPLETED_FRAMEWORKS: usize = 50;
 
+/// How many completed tasks of one executor are remembered.
+///
+/// Source: apache/mesos: src/slave/constants.hpp (`MAX_COMPLETED_TASKS_PER_EXECUTOR`).
+const MAX_COMPLETED_TASKS: usize = 200;
+
 impl Agent {
     /// Moves a task to its executor's completed tasks, if it has ended and all its updates are acknowledged.
     pub(super) fn complete_task(&mut self, key: &TaskKey) {
@@ -25,6 +30,11 @@ impl Agent {
         let Some(executor) = self.executor_mut(&name) else { return };
         let Some(task) = executor.tasks.remove(&number) else { return };
         executor.completed_tasks.push_back(task);
+        if executor.completed_tasks.len() > MAX_COMPLETED_TASKS
+            && let Some(oldest) = executor.completed_tasks.pop_front()
+        {
+            self.tasks.remove(&TaskKey { framework: key.framework.clone(), task: oldest });
+        }
         self.complete_executor(&name);
     }
 

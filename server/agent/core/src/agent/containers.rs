@@ -1,6 +1,7 @@
 //! Handles the start and the end of an executor's container.
 
 use bytes::Bytes;
+use model::v1::{resources_from_v1, resources_to_v1};
 use model::{Instant, TaskState};
 use proto::mesos::v1;
 use proto::mesos::v1::task_status::Reason;
@@ -8,6 +9,7 @@ use proto::mesos::v1::task_status::Reason;
 use crate::container::{ContainerName, Exit, Inspection};
 use crate::effect::Effect;
 use crate::executor::Phase;
+use crate::record::Entry;
 use crate::task::StatusChange;
 use crate::{Agent, process_task, secrets};
 
@@ -22,7 +24,9 @@ impl Agent {
         let Some(executor) = self.live_mut(name) else { return Vec::new() };
         executor.enter(Phase::Running);
         let is_stopped = executor.stop.is_some();
-        let mut effects = Vec::new();
+        let started =
+            executor.custom.as_ref().map(|_| Entry::ExecutorStarted { name: name.clone() });
+        let mut effects = Vec::from_iter(started.map(Self::journal));
         if let Some(task) = self.own_task(name).filter(|_| !is_stopped) {
             let json = secrets::redact_inspection(&task.info, inspection.json);
             let change = StatusChange {
@@ -44,6 +48,10 @@ impl Agent {
             vec![Effect::Watch { name: name.clone(), sandbox: executor.sandbox.clone() }];
         if executor.stop.is_some() {
             effects.extend(self.stop_running(now, name));
+        } else if executor.custom.is_some() {
+            effects.extend(self.pursue_ending(now, name));
+            effects.extend(self.await_subscription(now, name));
+            effects.extend(self.supply(now, name));
         } else {
             effects.extend(self.begin_checks(now, name));
             effects.extend(self.arm_deadline(now, name));
@@ -57,11 +65,12 @@ impl Agent {
         name: &ContainerName,
         exit: &Exit,
     ) -> Vec<Effect> {
-        let (Some(executor), Some(task)) = (self.live(name), self.own_task(name)) else {
-            return Vec::new();
-        };
+        let Some(executor) = self.live(name) else { return Vec::new() };
+        let own = executor.custom.iter().flat_map(|custom| custom.info.resources.clone());
+        let tasks = self.live_tasks(name);
+        let resources = own.chain(tasks.iter().flat_map(|task| task.info.resources.clone()));
         let (has_secrets, is_auto_removed) = (executor.has_secrets, executor.is_auto_removed);
-        let change = terminal_change(exit, executor.stop.is_some(), &task.info);
+        let change = terminal_change(exit, executor.stop.is_some(), resources);
         let change = if executor.is_timed_out { change.timed_out() } else { change };
         let change = StatusChange { healthy: self.end_checks(name), ..change };
         let mut effects = self.end_executor(now, name, change);
@@ -78,7 +87,7 @@ impl Agent {
         effects
     }
 
-    /// Ends an executor whose container has ended or will never start. `change` ends its task.
+    /// Ends an executor whose container has ended or will never start. `change` is for a task that ran directly in it.
     pub(super) fn end_executor(
         &mut self,
         now: Instant,
@@ -86,14 +95,22 @@ impl Agent {
         change: StatusChange,
     ) -> Vec<Effect> {
         self.launches.finish(name);
-        self.ended_executors += 1;
-        self.launch_failures += u64::from(change.reason == Some(Reason::ContainerLaunchFailed));
-        self.update_own_task(now, name, change)
+        self.counts.ended_executors += 1;
+        self.counts.launch_failures +=
+            u64::from(change.reason == Some(Reason::ContainerLaunchFailed));
+        match self.custom(name) {
+            Some(_) => self.custom_ended(now, name, change),
+            None => self.update_own_task(now, name, change),
+        }
     }
 }
 
 /// Builds the terminal status update for a task whose container has ended.
-fn terminal_change(exit: &Exit, is_killed: bool, info: &v1::TaskInfo) -> StatusChange {
+fn terminal_change(
+    exit: &Exit,
+    is_killed: bool,
+    resources: impl Iterator<Item = v1::Resource>,
+) -> StatusChange {
     match exit {
         // Compat: when a Docker task runs out of memory, Mesos reports only an ordinary exit with status 137. Ekiden
         // also gives the memory limit as the reason.
@@ -101,8 +118,11 @@ fn terminal_change(exit: &Exit, is_killed: bool, info: &v1::TaskInfo) -> StatusC
             let message = format!(
                 "Container exited with status {status}: it needed more memory than its limit"
             );
-            let memory = info.resources.iter().filter(|resource| resource.name == "mem");
-            let limitation = v1::TaskResourceLimitation { resources: memory.cloned().collect() };
+            let memory =
+                resources_from_v1(&Vec::from_iter(resources.filter(|it| it.name == "mem")));
+            let limitation = v1::TaskResourceLimitation {
+                resources: resources_to_v1(&memory.unwrap_or_default(), None),
+            };
             let reason = Reason::ContainerLimitationMemory;
             StatusChange {
                 limitation: Some(limitation),

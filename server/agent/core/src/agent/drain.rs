@@ -16,14 +16,28 @@ impl Agent {
     /// applies to tasks that are already being killed.
     pub(super) fn update_drain(&mut self, now: Instant, update: UpdateDrain) -> Vec<Effect> {
         self.drain = update;
-        let stops: Vec<_> =
-            self.executors.values().filter_map(|it| Some((it.name.clone(), it.stop?))).collect();
-        stops.into_iter().flat_map(|(name, grace)| self.stop_own_task(now, &name, grace)).collect()
+        let mut effects = Vec::new();
+        for name in self.live_names(|_| true) {
+            if let Some(grace) = self.live(&name).and_then(|executor| executor.stop) {
+                effects.extend(self.stop_own_task(now, &name, grace));
+            }
+            effects.extend(self.pursue_ending(now, &name));
+            for task in self.live_tasks(&name) {
+                if let Some(policy) = task.kill.as_ref().filter(|_| self.drain_grace().is_some()) {
+                    effects.extend(self.forward_kill(now, &task.key, crate::task::grace(policy)));
+                }
+            }
+        }
+        effects
+    }
+
+    /// The longest grace period that the drain allows.
+    pub(super) fn drain_grace(&self) -> Option<Duration> {
+        let limit = self.drain.config.as_ref()?.max_grace_period?;
+        u64::try_from(limit.nanoseconds).ok().map(Duration::from_nanos)
     }
 
     pub(super) fn limit_grace(&self, grace: Duration) -> Duration {
-        let limit = self.drain.config.as_ref().and_then(|config| config.max_grace_period);
-        let limit = limit.and_then(|limit| u64::try_from(limit.nanoseconds).ok());
-        limit.map_or(grace, |limit| grace.min(Duration::from_nanos(limit)))
+        self.drain_grace().map_or(grace, |limit| grace.min(limit))
     }
 }

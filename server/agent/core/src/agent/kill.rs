@@ -14,7 +14,7 @@ use crate::Agent;
 use crate::command::Timer;
 use crate::container::ContainerName;
 use crate::effect::Effect;
-use crate::executor::{Executor, Phase};
+use crate::executor::{Ending, Executor, Phase};
 use crate::record::Entry;
 use crate::task::{StatusChange, TaskKey, grace};
 
@@ -52,6 +52,9 @@ impl Agent {
     ) -> Vec<Effect> {
         let Some(task) = self.tasks.get(key) else { return Vec::new() };
         let name = task.executor.clone();
+        if self.custom(&name).is_some() {
+            return self.forward_kill(now, key, grace);
+        }
         let grace = grace.or_else(|| task.requested_grace());
         self.stop_own_task(
             now,
@@ -74,7 +77,10 @@ impl Agent {
     fn shut_down(&mut self, now: Instant, wanted: impl Fn(&Executor) -> bool) -> Vec<Effect> {
         let mut effects = Vec::new();
         for name in self.live_names(wanted) {
-            effects.extend(self.stop_own_task(now, &name, self.shutdown_grace(&name)));
+            effects.extend(match self.custom(&name) {
+                Some(_) => self.end_custom(now, &name, Ending::Shutdown),
+                None => self.stop_own_task(now, &name, self.shutdown_grace(&name)),
+            });
         }
         effects
     }
@@ -204,6 +210,7 @@ impl Agent {
         );
         let mut effects = vec![Self::journal(Entry::Left)];
         for name in self.live_names(|_| true) {
+            effects.extend(self.custom(&name).and_then(|it| it.stream()).map(Effect::CloseStream));
             effects.push(Effect::CancelLaunch(name.clone()));
             effects.push(Effect::Stop { grace: self.shutdown_grace(&name), name });
         }

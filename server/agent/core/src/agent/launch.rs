@@ -15,7 +15,7 @@ use crate::command::LaunchFailure;
 use crate::container::{ContainerName, Inspection, Kind};
 use crate::docker_task::Unrunnable;
 use crate::effect::Effect;
-use crate::executor::Phase;
+use crate::executor::{Phase, Sizing};
 use crate::launch::{Context, Launch, Step};
 use crate::task::StatusChange;
 
@@ -88,8 +88,17 @@ impl Agent {
         &mut self,
         now: Instant,
         name: &ContainerName,
-        program: TaskInfo,
+        mut program: TaskInfo,
     ) -> Vec<Effect> {
+        let limits_cpu = self.settings.limits_cpu;
+        if let Some(custom) = self.custom_mut(name) {
+            custom.sizing =
+                Sizing::Set { limits: custom.demand.limits(limits_cpu), is_shrink_planned: false };
+            // The container may publish the ports of the tasks that it starts with.
+            program
+                .resources
+                .extend(self.live_tasks(name).iter().flat_map(|task| task.info.resources.clone()));
+        }
         let (Some(executor), Some(agent)) = (self.live(name), &self.id) else { return Vec::new() };
         let framework = self.frameworks.get(&executor.framework).map(Arc::as_ref);
         match Launch::of(program, Context { executor, agent, settings: &self.settings, framework })

@@ -11,7 +11,7 @@ use crate::Agent;
 use crate::command::{LaunchFailure, Timer};
 use crate::container::{ContainerName, Exit, FoundContainer, FoundState, Kind};
 use crate::effect::Effect;
-use crate::executor::Phase;
+use crate::executor::{Phase, program_of};
 
 /// Interval at which the engine's containers are compared with the agent's executors.
 const RELIST_INTERVAL: Duration = Duration::from_secs(60);
@@ -68,7 +68,11 @@ impl Agent {
             (Some(FoundState::Created) | None, true) => {
                 return self.container_ended(now, name, &Exit::Vanished);
             }
-            _ if executor.stop.is_some() => LaunchFailure::Cancelled,
+            _ if executor.stop.is_some()
+                || executor.custom.as_ref().is_some_and(|it| it.ending.is_some()) =>
+            {
+                LaunchFailure::Cancelled
+            }
             _ if executor.is_from_earlier_boot => {
                 failed("The machine was rebooted before the container started")
             }
@@ -77,7 +81,9 @@ impl Agent {
             }
             (Some(FoundState::Created) | None, false) => {
                 executor.is_recovering = false;
-                let program = self.own_task(name).map(|task| v1::TaskInfo::clone(&task.info));
+                let program = executor.custom.as_ref().map(|custom| program_of(&custom.info));
+                let program =
+                    program.or_else(|| Some(v1::TaskInfo::clone(&self.own_task(name)?.info)));
                 return program.map_or_else(Vec::new, |it| self.begin_launch(now, name, it));
             }
         };

@@ -6,14 +6,15 @@ use std::time::Duration;
 
 use model::{AgentId, Epoch, FrameworkId, Instant};
 use proto::link::{
-    AgentDescription, AgentFrame, HeldTask, MasterFrame, Pong, Refused, Register, Reregister,
-    Terms, agent_frame, master_frame, refused,
+    AgentDescription, AgentFrame, HeldExecutor, HeldTask, MasterFrame, Pong, Refused, Register,
+    Reregister, Terms, agent_frame, master_frame, refused,
 };
 use proto::mesos::v1;
 
 use crate::Agent;
 use crate::command::{ConnectionId, Timer};
 use crate::effect::Effect;
+use crate::executor::{Ending, Executor};
 use crate::record::Entry;
 use crate::task::Task;
 
@@ -124,6 +125,7 @@ impl Agent {
 
     fn register(&mut self, now: Instant, connection: ConnectionId) -> Vec<Effect> {
         self.link = Link::Opened(connection);
+        self.unreported_ends.clear();
         let description = self.description();
         let body = match &self.id {
             None => agent_frame::Body::Register(Register {
@@ -137,10 +139,10 @@ impl Agent {
                     .tasks
                     .values()
                     .filter(|task| !task.is_complete())
-                    .map(|task| held(task, id))
+                    .filter_map(|task| Some(held(task, id, self.executors.get(&task.executor)?)))
                     .collect(),
                 frameworks: self.frameworks_of_held_tasks(),
-                executors: Vec::new(),
+                executors: self.held_executors(),
             }),
         };
         let tasks = u32::try_from(self.tasks.len()).unwrap_or(u32::MAX);
@@ -240,10 +242,19 @@ impl Agent {
         vec![Effect::CloseLink { connection, reason, retry_after }]
     }
 
-    fn description(&self) -> AgentDescription {
+    pub(super) fn description(&self) -> AgentDescription {
         let mut description = self.settings.description.clone();
         description.info.id = self.id.as_ref().map(|id| v1::AgentId { value: id.to_string() });
         description
+    }
+
+    fn held_executors(&self) -> Vec<HeldExecutor> {
+        let live = self.custom_names.values().filter_map(|name| self.custom(name));
+        live.map(|it| HeldExecutor {
+            info: v1::ExecutorInfo::clone(&it.info),
+            launch_id: it.launch_id.clone(),
+        })
+        .collect()
     }
 
     fn frameworks_of_held_tasks(&self) -> Vec<v1::FrameworkInfo> {
@@ -336,6 +347,8 @@ impl Agent {
         }
         effects.push(Effect::ArmTimer { at: now + timeout, timer: Timer::AwaitPing(connection) });
         effects.extend(self.send_all_heads(now));
+        let ends = std::mem::take(&mut self.unreported_ends).into_iter();
+        effects.extend(ends.filter_map(|end| self.send(agent_frame::Body::ExecutorEnded(end))));
         effects
     }
 
@@ -376,6 +389,11 @@ impl Agent {
                 let framework = FrameworkId::named(&request.framework_id.value);
                 framework.map(|id| self.shut_down_framework(now, &id)).unwrap_or_default()
             }
+            Some(master_frame::Body::ShutdownExecutor(request)) => {
+                let name = self.custom_named(&request.framework_id, &request.executor_id);
+                name.map(|name| self.end_custom(now, &name, Ending::Shutdown)).unwrap_or_default()
+            }
+            Some(master_frame::Body::ExecutorMessage(message)) => self.message_to_executor(message),
             Some(master_frame::Body::UpdateDrain(update)) => self.update_drain(now, update),
             Some(master_frame::Body::Shutdown(request)) => {
                 self.leave(now, request.message.as_deref().unwrap_or("shut down by the master"))
@@ -383,22 +401,20 @@ impl Agent {
             Some(
                 master_frame::Body::Registered(_)
                 | master_frame::Body::Reregistered(_)
-                | master_frame::Body::Refused(_)
-                | master_frame::Body::ShutdownExecutor(_)
-                | master_frame::Body::ExecutorMessage(_),
+                | master_frame::Body::Refused(_),
             )
             | None => Vec::new(),
         }
     }
 }
 
-fn held(task: &Task, agent: &AgentId) -> HeldTask {
+fn held(task: &Task, agent: &AgentId, executor: &Executor) -> HeldTask {
     // Omit each status's `data` field, which holds kilobytes of `docker inspect` output. The master still receives
     // `data` later, when the agent sends the pending updates in full. The agent starts sending them right after
     // registration, beginning with each task's oldest pending update.
     let slim = |status: &v1::TaskStatus| v1::TaskStatus { data: None, ..status.clone() };
     HeldTask {
-        task: task.to_v1(agent),
+        task: task.to_v1(agent, executor),
         unacknowledged: task.updates.iter().map(slim).collect(),
         launch_id: Some(task.launch_id.clone()),
     }

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use imbl::OrdMap;
-use model::{AgentId, ContainerId, Epoch, FrameworkId, Instant, TaskId, Timestamp};
+use model::{AgentId, ContainerId, Epoch, ExecutorId, FrameworkId, Instant, TaskId, Timestamp};
 use proto::mesos::v1;
 
 use super::{Agent, Link};
-use crate::container::Kind;
+use crate::container::{ContainerName, Kind};
 use crate::effect::Effect;
-use crate::executor::Executor;
+use crate::executor::{Custom, Executor, Phase, Session};
 use crate::record::{Entry, Proto, Record, UnreadableRecord};
 use crate::settings::Settings;
-use crate::task::{Task, TaskKey};
+use crate::task::{Task, TaskKey, grace, policy};
 use crate::uuids::Uuids;
 
 /// A restarted agent's progress in recovering the state of its containers.
@@ -51,6 +51,8 @@ impl Agent {
             master: None,
             frameworks: OrdMap::new(),
             executors: OrdMap::new(),
+            custom_names: BTreeMap::new(),
+            unreported_ends: Vec::new(),
             tasks: OrdMap::new(),
             completed: BTreeMap::new(),
             ended_frameworks: Vec::new(),
@@ -60,10 +62,7 @@ impl Agent {
             shutdown_reason: None,
             drain: proto::link::UpdateDrain::default(),
             is_disk_full: false,
-            ended: BTreeMap::new(),
-            ended_executors: 0,
-            launch_failures: 0,
-            status_updates: 0,
+            counts: Default::default(),
             wall: Timestamp::default(),
         };
         for Record::V1(entry) in records {
@@ -73,11 +72,30 @@ impl Agent {
             agent.replay_booted(boot);
         }
         for name in agent.live_names(|_| true) {
-            if let Some(executor) = agent.executor_mut(&name) {
-                (executor.is_recovering, executor.container_may_exist) = (true, true);
-            }
+            agent.doubt(&name);
         }
         Ok(agent)
+    }
+
+    /// Marks what the journal cannot know about a live executor.
+    fn doubt(&mut self, name: &ContainerName) {
+        let Some(executor) = self.executor_mut(name) else { return };
+        (executor.is_recovering, executor.container_may_exist) = (true, true);
+        let Some(custom) = &mut executor.custom else { return };
+        let key = (executor.framework.clone(), executor.id.clone());
+        if executor.phase != Phase::Running && executor.tasks_taken == 0 {
+            // The journal breaks off between the executor and its first task, so the launch never began.
+            self.executors.remove(name);
+            self.custom_names.remove(&key);
+            return;
+        }
+        if executor.phase == Phase::Running {
+            // It may have been sent any of its tasks, and says which when it subscribes.
+            (custom.session, custom.has_had_task) = (Session::Broken, true);
+            custom.queued.clear();
+        }
+        // A compacted journal may have ended runs after the live one.
+        self.custom_names.insert(key, name.clone());
     }
 
     /// The effects to carry out once after [`Agent::recover`].
@@ -135,6 +153,9 @@ impl Agent {
 
     /// The journal entries that rebuild one executor with its tasks.
     fn checkpoint_of(&self, executor: &Executor) -> Vec<Entry> {
+        if let Some(custom) = &executor.custom {
+            return self.checkpoint_of_custom(executor, custom);
+        }
         let mut entries = Vec::new();
         for task in executor.task_keys().filter_map(|key| self.tasks.get(&key)) {
             let TaskKey { framework, task: id } = task.key.clone();
@@ -152,10 +173,35 @@ impl Agent {
         entries
     }
 
+    fn checkpoint_of_custom(&self, executor: &Executor, custom: &Custom) -> Vec<Entry> {
+        let name = || executor.name.clone();
+        let mut entries = vec![Entry::ExecutorTaken {
+            framework: executor.framework.clone(),
+            launch_id: custom.launch_id.clone(),
+            info: Proto::of(&*custom.info),
+            container: executor.container.clone(),
+        }];
+        entries.extend(
+            (executor.phase == Phase::Running).then(|| Entry::ExecutorStarted { name: name() }),
+        );
+        for task in executor.task_keys().filter_map(|key| self.tasks.get(&key)) {
+            let (launch_id, info) = (task.launch_id.clone(), Proto::of(&*task.info));
+            entries.push(Entry::TaskQueued { name: name(), launch_id, info });
+            entries.extend(updates_of(task));
+            entries.extend(
+                task.kill.as_ref().map(|policy| Entry::kill_forwarded(&task.key, grace(policy))),
+            );
+        }
+        entries.extend(custom.ending.map(|ending| Entry::ExecutorEnding { name: name(), ending }));
+        entries.extend(executor.end().map(|end| Entry::ExecutorEnded { name: name(), end }));
+        entries
+    }
+
     pub(super) fn reset_state(&mut self) {
         self.id = None;
         self.frameworks.clear();
         self.executors.clear();
+        self.custom_names.clear();
         self.tasks.clear();
         self.launches = Default::default();
         self.checks.end_all();
@@ -170,16 +216,7 @@ impl Agent {
                 (self.generation, self.epoch) = (generation, Epoch::default())
             }
             Entry::Follows { epoch } => self.epoch = self.epoch.max(epoch),
-            Entry::Framework { info } => {
-                let info: v1::FrameworkInfo = info.read()?;
-                let id = info.id.as_ref().and_then(|id| FrameworkId::named(&id.value));
-                if let Some(id) = id {
-                    // In the journal, a framework record that follows that framework's shutdown record means that the
-                    // framework is active again.
-                    self.ended_frameworks.retain(|ended| *ended != id);
-                    self.frameworks.insert(id, Arc::new(info));
-                }
-            }
+            Entry::Framework { info } => self.replay_framework(info.read()?),
             Entry::Taken { framework, launch_id, info, container } => {
                 self.replay_taken(framework, launch_id, &info, container)?;
             }
@@ -203,7 +240,65 @@ impl Agent {
             Entry::FrameworkEnded { framework } => self.forget_updates(&framework),
             Entry::Left => self.reset_state(),
             Entry::Booted { boot } => self.replay_booted(boot),
+            Entry::ExecutorTaken { framework, launch_id, info, container } => {
+                self.replay_executor(framework, Custom::new(info.read()?, launch_id), container)?;
+            }
+            Entry::TaskQueued { name, launch_id, info } => {
+                self.replay_queued(&name, launch_id, info.read()?)?
+            }
+            Entry::ExecutorStarted { name } => {
+                self.live_mut(&name).into_iter().for_each(|it| it.enter(Phase::Running))
+            }
+            Entry::KillForwarded { framework, task, grace_ms } => {
+                if let Some(task) = self.task_mut(&TaskKey { framework, task }) {
+                    task.kill = Some(policy(grace_ms.map(Duration::from_millis)));
+                }
+            }
+            Entry::ExecutorEnding { name, ending } => {
+                self.custom_mut(&name).into_iter().for_each(|it| it.ending = Some(ending))
+            }
+            Entry::ExecutorEnded { name, end } => self.record_end(&name, end),
         }
+        Ok(())
+    }
+
+    fn replay_framework(&mut self, info: v1::FrameworkInfo) {
+        if let Some(id) = info.id.as_ref().and_then(|id| FrameworkId::named(&id.value)) {
+            // In the journal, a framework record that follows that framework's shutdown record means that the framework
+            // is active again.
+            self.ended_frameworks.retain(|ended| *ended != id);
+            self.frameworks.insert(id, Arc::new(info));
+        }
+    }
+
+    fn replay_executor(
+        &mut self,
+        framework: FrameworkId,
+        custom: Custom,
+        container: ContainerId,
+    ) -> Result<(), UnreadableRecord> {
+        let ids = self.id.clone().zip(ExecutorId::named(&custom.info.executor_id.value));
+        let (agent, id) = ids.ok_or_else(|| {
+            UnreadableRecord("an executor lacks a valid id or its agent".to_owned())
+        })?;
+        self.add_custom(&agent, (framework, id), custom, container);
+        Ok(())
+    }
+
+    fn replay_queued(
+        &mut self,
+        name: &ContainerName,
+        launch_id: String,
+        info: v1::TaskInfo,
+    ) -> Result<(), UnreadableRecord> {
+        let key = self
+            .live(name)
+            .zip(TaskId::named(&info.task_id.value))
+            .map(|(executor, id)| executor.key_of(&id));
+        let key = key.ok_or_else(|| {
+            UnreadableRecord("a task lacks a valid id or its executor".to_owned())
+        })?;
+        self.add_task(name, key, launch_id, info);
         Ok(())
     }
 

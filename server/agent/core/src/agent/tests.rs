@@ -5,6 +5,7 @@ mod checking;
 mod commands;
 mod cost;
 mod crashing;
+mod custom;
 mod harness;
 mod time_limits;
 

@@ -12,7 +12,7 @@ use crate::Agent;
 use crate::command::Timer;
 use crate::container::ContainerName;
 use crate::effect::Effect;
-use crate::executor::{End, Phase};
+use crate::executor::{Demand, End, Executor, Phase};
 use crate::record::Entry;
 use crate::task::{StatusChange, TaskKey};
 
@@ -38,14 +38,14 @@ impl Agent {
         let Some(task) = self.tasks.get(key) else {
             return Vec::new();
         };
-        let container = self.executors.get(&task.executor).map(|it| it.container.to_string());
+        let executor = self.executors.get(&task.executor).cloned();
         // Compat: Mesos reports the container's IP address only in the TASK_RUNNING update; all later updates carry the
         // agent's address. Ekiden repeats the container's address, because clients still need it while the task is
         // being killed.
         let addresses =
             if change.addresses.is_empty() { task.addresses() } else { change.addresses };
         let change = self.repeat_checks(key, StatusChange { addresses, ..change });
-        let status = self.status(key.task.as_str(), container, change);
+        let status = self.status(key.task.as_str(), executor.as_deref(), change);
         self.publish(now, key, status)
     }
 
@@ -59,7 +59,7 @@ impl Agent {
         let state = TaskState::from_number(status.state).unwrap_or(TaskState::Unknown);
         tracing::info!(task.id = %key.task, "task `{}` is {state}", key.task);
         if state.is_terminal() {
-            *self.ended.entry(state).or_default() += 1;
+            *self.counts.ended.entry(state).or_default() += 1;
         }
         let mut effects = vec![Self::journal(Entry::updated(key, &status))];
         if self.record_update(key, status) {
@@ -73,10 +73,17 @@ impl Agent {
     pub(super) fn record_update(&mut self, key: &TaskKey, status: v1::TaskStatus) -> bool {
         let is_shut_down = self.ended_frameworks.contains(&key.framework);
         let Some(task) = self.task_mut(key) else { return false };
+        let was_live = !task.state.is_terminal();
         task.record(&status);
-        let (name, phase) = (task.executor.clone(), phase_after(task.state, &status));
+        let ended = (was_live && task.state.is_terminal())
+            .then(|| Demand::of(&task.info.resources, &task.info.limits));
+        let (name, number, phase) =
+            (task.executor.clone(), task.number, phase_after(task.state, &status));
         let is_head = !is_shut_down && task.updates.push(status);
-        if let (Some(executor), Some(phase)) = (self.live_mut(&name), phase)
+        if let Some(custom) = self.custom_mut(&name) {
+            custom.queued.remove(&number);
+            custom.demand.remove(ended.unwrap_or_default());
+        } else if let (Some(executor), Some(phase)) = (self.live_mut(&name), phase)
             && (executor.phase, phase) != (Phase::Running, Phase::Starting)
         {
             executor.enter(phase);
@@ -114,10 +121,10 @@ impl Agent {
     fn status(
         &mut self,
         task: &str,
-        container: Option<String>,
+        executor: Option<&Executor>,
         change: StatusChange,
     ) -> v1::TaskStatus {
-        self.status_updates += 1;
+        self.counts.status_updates += 1;
         let addresses = if change.addresses.is_empty() {
             vec![self.settings.ip.clone()]
         } else {
@@ -131,11 +138,13 @@ impl Agent {
             reason: change.reason.map(|reason| reason as i32),
             data: change.data,
             agent_id: self.id.as_ref().map(|id| v1::AgentId { value: id.to_string() }),
-            // Compat: as in Mesos, the executor of a task has the task's id.
-            executor_id: Some(v1::ExecutorId { value: task.to_owned() }),
+            executor_id: Some(v1::ExecutorId {
+                value: executor.map_or(task, |it| it.id.as_str()).to_owned(),
+            }),
             timestamp: Some(self.wall.as_secs_f64()),
             uuid: Some(Bytes::copy_from_slice(&self.uuids.next())),
-            container_status: container.map(|value| container_status(value, addresses)),
+            container_status: executor
+                .map(|it| container_status(it.container.to_string(), addresses)),
             limitation: change.limitation,
             healthy: change.healthy,
             check_status: change.check_status,
@@ -256,7 +265,7 @@ fn framework_id(key: &TaskKey) -> v1::FrameworkId {
     v1::FrameworkId { value: key.framework.to_string() }
 }
 
-fn container_status(container: String, addresses: Vec<String>) -> v1::ContainerStatus {
+pub(super) fn container_status(container: String, addresses: Vec<String>) -> v1::ContainerStatus {
     let ip_addresses = addresses
         .into_iter()
         .map(|address| {

@@ -1,5 +1,6 @@
 //! Carries out the steps of launches. The core decides which step comes next.
 
+use std::borrow::Cow;
 use std::convert::Infallible;
 use std::fmt::Display;
 use std::path::Path;
@@ -15,7 +16,7 @@ use tracing::{debug, warn};
 
 use super::{Containers, secret_files};
 use crate::images::Held;
-use crate::work_dir;
+use crate::{tokens, work_dir};
 
 /// Interval between two progress reports of a pull.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
@@ -77,9 +78,9 @@ impl Containers {
             }
             (Step::Pull, Spec::Docker(spec)) => self.pull(&launch.name, spec).await,
             (Step::Pull, Spec::Process(_)) => Ok(()),
-            (Step::Create, spec) => {
+            (Step::Create, _) => {
                 secret_files::write(&launch.secret_files).await?;
-                match spec {
+                match self.spec_with_token(launch).await.map_err(LaunchFailure::Failed)?.as_ref() {
                     Spec::Docker(spec) => engine.create(spec).await,
                     Spec::Process(spec) => engine.create_process(spec).await,
                 }
@@ -97,6 +98,19 @@ impl Containers {
                 LaunchFailure::NoResponse(message)
             }
         })
+    }
+
+    async fn spec_with_token<'a>(&self, launch: &'a Launch) -> Result<Cow<'a, Spec>, String> {
+        let mut spec = Cow::Borrowed(&launch.spec);
+        if launch.needs_token {
+            let (tokens, name) = (self.tokens.clone(), launch.name.clone());
+            let token =
+                tokio::task::spawn_blocking(move || tokens.issue(&name)).await.map_err(text)?;
+            let token =
+                token.map_err(|error| format!("the executor cannot get a token: {error}"))?;
+            spec.to_mut().set_variable(tokens::VARIABLE, token);
+        }
+        Ok(spec)
     }
 
     /// Creates the sandbox and fetches the files into it. A fetch delays only its own launch.

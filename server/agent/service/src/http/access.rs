@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use agent_core::{Executor, Snapshot};
 use axum::extract::Request;
+use model::identity::task_of_executor;
 use model::users::user_of;
 use proto::mesos::v1::ContainerId;
 use proto::mesos::v1::agent::Call;
@@ -32,8 +33,8 @@ pub(super) fn check_endpoint(
         caller.check_endpoint(path).map(|()| visible(caller, &[action], &all))
     };
     match endpoint {
-        // Calls are authorised separately, in `check_call`.
-        Endpoint::Calls => {}
+        // Calls are authorised separately, in `check_call`. Executors have tokens instead of accounts.
+        Endpoint::Calls | Endpoint::Executors => {}
         Endpoint::Version
         | Endpoint::Health
         | Endpoint::System
@@ -148,26 +149,36 @@ fn check_executor(
     executor: &Executor,
     all: &Snapshot,
 ) -> Result<(), Forbidden> {
-    caller.check_task(action, executor.id.as_str(), user(action, executor, all))
+    let task = if executor.custom.is_some() {
+        task_of_executor(&executor.id)
+    } else {
+        executor.id.as_str()
+    };
+    caller.check_task(action, task, user(action, executor, all))
 }
 
 fn check_file(caller: &Caller, path: &str, all: &Snapshot) -> Result<(), Forbidden> {
-    caller.check_file(path, |sandbox| {
+    caller.check_sandboxes(path, |sandbox| {
         // The sandbox may belong to a forgotten run of the executor, which may have run as a different user. In that
         // case, the user is unknown.
         let runs = all.executors.values().filter(|it| {
             (it.framework.as_str(), it.id.as_str()) == (sandbox.framework, sandbox.task)
                 && sandbox.container.is_none_or(|id| id == it.container.as_str())
         });
-        let latest = runs.max_by_key(|it| (it.is_live(), it.end().map(|end| end.at)))?;
-        user(Action::AccessSandbox, latest, all)
+        match runs.max_by_key(|it| (it.is_live(), it.end().map(|end| end.at))) {
+            Some(latest) => check_executor(caller, Action::AccessSandbox, latest, all),
+            None => caller.check_task(Action::AccessSandbox, sandbox.task, None),
+        }
     })
 }
 
 /// The OS user that the ACL rules for `action` are matched against.
 fn user<'a>(action: Action, executor: &'a Executor, all: &'a Snapshot) -> Option<&'a str> {
     let framework = all.frameworks.get(&executor.framework)?;
-    let command = all.tasks_of(executor).next().and_then(|task| task.info.command.as_ref());
+    let command = match &executor.custom {
+        Some(custom) => custom.info.command.as_ref(),
+        None => all.tasks_of(executor).next().and_then(|task| task.info.command.as_ref()),
+    };
     let task_user = command.and_then(|command| command.user.as_deref());
     Some(user_of(task_user.filter(|_| action != Action::ViewFramework), framework))
 }

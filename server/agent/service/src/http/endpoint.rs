@@ -4,6 +4,7 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Endpoint {
     Calls,
+    Executors,
     State,
     Flags,
     Version,
@@ -29,7 +30,8 @@ impl Endpoint {
     pub(super) fn at(path: &str) -> Self {
         match path {
             "/api/v1" => Self::Calls,
-            "/api/v1/executor" | "/api/v1/resource_provider" => Self::Unknown,
+            "/api/v1/executor" => Self::Executors,
+            "/api/v1/resource_provider" => Self::Unknown,
             "/state" => Self::State,
             "/flags" => Self::Flags,
             "/version" => Self::Version,
@@ -65,7 +67,8 @@ mod tests {
         for path in ["/api/v1", "/api/v1/operator", "/api/v1/state"] {
             assert_eq!(Endpoint::at(path), Endpoint::Calls, "{path}");
         }
-        for path in ["/api/v1/executor", "/api/v1/resource_provider", "/api/v10"] {
+        assert_eq!(Endpoint::at("/api/v1/executor"), Endpoint::Executors);
+        for path in ["/api/v1/resource_provider", "/api/v10"] {
             assert_eq!(Endpoint::at(path), Endpoint::Unknown, "{path}");
         }
     }

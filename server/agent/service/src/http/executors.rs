@@ -13,6 +13,9 @@ const MAX_COMMAND_LENGTH: usize = 15;
 
 /// The executor's description. That of a built-in executor is made up from its task, as in Mesos.
 pub(super) fn info(snapshot: &Snapshot, executor: &Executor) -> v1::ExecutorInfo {
+    if let Some(custom) = &executor.custom {
+        return v1::ExecutorInfo::clone(&custom.info);
+    }
     let task = snapshot.tasks_of(executor).next().map(|task| &*task.info);
     let allowance =
         ALLOWANCE_THOUSANDTHS.into_iter().fold(Resources::new(), |all, (name, amount)| {
@@ -38,7 +41,9 @@ pub(super) fn info(snapshot: &Snapshot, executor: &Executor) -> v1::ExecutorInfo
 /// What the master has booked for an executor and its live tasks.
 pub(super) fn allocated(snapshot: &Snapshot, executor: &Executor) -> Resources {
     let live = snapshot.tasks_of(executor).filter(|task| !task.state.is_terminal());
-    sum(live.map(|task| resources_from_v1(&task.info.resources).unwrap_or_default()))
+    let own = executor.custom.as_ref().map(|custom| &custom.info.resources);
+    let all = own.into_iter().chain(live.map(|task| &task.info.resources));
+    sum(all.map(|resources| resources_from_v1(resources).unwrap_or_default()))
 }
 
 /// What the master has booked on this agent.
@@ -47,8 +52,11 @@ pub(super) fn all_allocated(snapshot: &Snapshot) -> Resources {
 }
 
 /// Whether a task still waits for its executor.
-pub(super) fn is_queued(executor: &Executor, _task: &Task) -> bool {
-    executor.phase == Phase::Pulling
+pub(super) fn is_queued(executor: &Executor, task: &Task) -> bool {
+    match &executor.custom {
+        Some(custom) => custom.queued.contains(&task.number),
+        None => executor.phase == Phase::Pulling,
+    }
 }
 
 /// The sum of all resources; a port that two tasks hold is counted once.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use agent_core::{Phase, Snapshot};
+use agent_core::{Phase, Session, Snapshot};
 use model::{Resources, TaskState};
 use proto::mesos::v1::ResourceStatistics;
 use web::operator::prometheus::Kind::{self, Counter, Gauge};
@@ -15,17 +15,9 @@ use super::{Api, Shared};
 use crate::sandboxes;
 
 /// Mesos counters that are always zero here:
-/// - Framework messages: no executor exchanges messages with its framework.
-/// - Invalid status updates: the agent writes all status updates itself.
 /// - Preempted executors: nothing is preempted.
 /// - Recovery errors: an agent that cannot recover does not start.
-const ALWAYS_ZERO: [&str; 5] = [
-    "slave/valid_framework_messages",
-    "slave/invalid_framework_messages",
-    "slave/invalid_status_updates",
-    "slave/executors_preempted",
-    "slave/recovery_errors",
-];
+const ALWAYS_ZERO: [&str; 2] = ["slave/executors_preempted", "slave/recovery_errors"];
 
 /// All metrics by name. They are agent-wide and reveal nothing about individual tasks.
 pub(super) fn snapshot(api: &Api) -> BTreeMap<String, f64> {
@@ -61,16 +53,21 @@ fn tasks(snapshot: &Snapshot, all: &mut BTreeMap<String, f64>) {
         all.insert(name(state), count as f64);
     }
     for state in [Finished, Failed, Killed, Lost, Gone] {
-        all.insert(name(state), snapshot.ended.get(&state).copied().unwrap_or(0) as f64);
+        all.insert(name(state), snapshot.counts.ended.get(&state).copied().unwrap_or(0) as f64);
     }
     let (mut registering, mut running, mut terminating) = (0, 0, 0);
     let mut frameworks = BTreeSet::new();
     for executor in snapshot.live_executors() {
         frameworks.insert(&executor.framework);
-        match (executor.stop, executor.phase) {
-            (Some(_), _) => terminating += 1,
-            (None, Phase::Running) => running += 1,
-            (None, _) => registering += 1,
+        let custom = executor.custom.as_ref();
+        if executor.stop.is_some() || custom.is_some_and(|it| it.ending.is_some()) {
+            terminating += 1;
+        } else if executor.phase == Phase::Running
+            && custom.is_none_or(|it| it.session != Session::New)
+        {
+            running += 1;
+        } else {
+            registering += 1;
         }
     }
     let counts = [
@@ -79,9 +76,12 @@ fn tasks(snapshot: &Snapshot, all: &mut BTreeMap<String, f64>) {
         ("executors_registering", registering),
         ("executors_running", running),
         ("executors_terminating", terminating),
-        ("executors_terminated", snapshot.ended_executors),
-        ("container_launch_errors", snapshot.launch_failures),
-        ("valid_status_updates", snapshot.status_updates),
+        ("executors_terminated", snapshot.counts.ended_executors),
+        ("container_launch_errors", snapshot.counts.launch_failures),
+        ("valid_status_updates", snapshot.counts.status_updates),
+        ("invalid_status_updates", snapshot.counts.invalid_status_updates),
+        ("valid_framework_messages", snapshot.counts.messages),
+        ("invalid_framework_messages", snapshot.counts.lost_messages),
     ];
     all.extend(counts.map(|(name, count)| (format!("slave/{name}"), count as f64)));
 }
@@ -125,11 +125,15 @@ pub(super) fn exposition(
     let mut text = prometheus::exposition(metrics);
     for executor in usage::running(snapshot) {
         let Some(statistics) = sample.statistics(snapshot, executor) else { continue };
-        let task = executor.own_task().and_then(|key| snapshot.tasks.get(&key));
+        // The tasks of a custom executor share its container, so they are measured together, under its name.
+        let name = match executor.own_task().and_then(|key| snapshot.tasks.get(&key)) {
+            Some(task) => task.info.name.as_str(),
+            None => executor.custom.as_ref().map_or("", |custom| custom.info.name()),
+        };
         let labels = [
             ("framework_id", executor.framework.as_str()),
             ("task_id", executor.id.as_str()),
-            ("task_name", task.map_or("", |task| task.info.name.as_str())),
+            ("task_name", name),
         ];
         for (kind, name, value) in series(&statistics) {
             let Some(value) = value else { continue };

@@ -136,8 +136,10 @@ fn role_of(info: &v1::FrameworkInfo) -> &str {
 
 fn executor(snapshot: &Snapshot, executor: &Executor) -> AgentExecutor {
     let info = executors::info(snapshot, executor);
-    let own = resources_from_v1(&info.resources).unwrap_or_default();
-    let held = sum([own, executors::allocated(snapshot, executor)].into_iter());
+    let mut held = executors::allocated(snapshot, executor);
+    if executor.custom.is_none() {
+        held = sum([held, resources_from_v1(&info.resources).unwrap_or_default()].into_iter());
+    }
     let mut view = AgentExecutor {
         id: executor.id.to_string(),
         name: info.name.unwrap_or_default(),
@@ -168,7 +170,7 @@ fn task_view(snapshot: &Snapshot, task: &Task) -> v0::Task {
         id: task.key.task.to_string(),
         name: info.name.clone(),
         framework_id: task.key.framework.to_string(),
-        executor_id: String::new(),
+        executor_id: custom_id(snapshot, task),
         slave_id: snapshot.id.as_ref().map(ToString::to_string).unwrap_or_default(),
         state: task.state.name().to_owned(),
         resources: summary(&info.resources),
@@ -187,6 +189,13 @@ fn task_view(snapshot: &Snapshot, task: &Task) -> v0::Task {
     }
 }
 
+/// The id of the task's executor; as in Mesos, it is empty for a built-in one.
+fn custom_id(snapshot: &Snapshot, task: &Task) -> String {
+    let custom =
+        snapshot.executors.get(&task.executor).filter(|executor| executor.custom.is_some());
+    custom.map(|executor| executor.id.to_string()).unwrap_or_default()
+}
+
 fn queued(snapshot: &Snapshot, task: &Task) -> QueuedTask {
     QueuedTask {
         id: task.key.task.to_string(),
@@ -195,7 +204,7 @@ fn queued(snapshot: &Snapshot, task: &Task) -> QueuedTask {
         resources: summary(&task.info.resources),
         role: role(&task.info),
         command: task.info.command.as_ref().and_then(|command| serde_json::to_value(command).ok()),
-        executor_id: Some(String::new()),
+        executor_id: Some(custom_id(snapshot, task)),
         discovery: task
             .info
             .discovery

@@ -22,6 +22,8 @@ pub(super) struct Harness {
     pub(super) journal: Vec<Record>,
     pub(super) now: Instant,
     pub(super) timers: Vec<(Instant, Timer)>,
+    /// How many calls executors have made.
+    pub(super) requests: u64,
     settings: Settings,
     connection: u64,
     seed: u64,
@@ -35,6 +37,7 @@ impl Harness {
             journal: Vec::new(),
             now: Instant::from_secs(100),
             timers: Vec::new(),
+            requests: 0,
             settings: settings(),
             connection: 0,
             seed: 2,

@@ -114,7 +114,7 @@ fn a_failed_launch_stays_counted_when_its_task_is_forgotten() {
         harness.acknowledge_head(task);
     }
     let snapshot = harness.agent.snapshot();
-    assert_eq!((snapshot.tasks.len(), snapshot.launch_failures), (1, 3));
+    assert_eq!((snapshot.tasks.len(), snapshot.counts.launch_failures), (1, 3));
 }
 
 #[test]

@@ -61,13 +61,14 @@ pub(super) fn tasks(snapshot: &Snapshot) -> GetTasks {
     // An agent takes tasks only once it has an id.
     let Some(agent) = &snapshot.id else { return all };
     for task in snapshot.tasks.values() {
-        let list = match snapshot.executors.get(&task.executor) {
-            _ if task.is_complete() => &mut all.completed_tasks,
-            _ if task.state.is_terminal() => &mut all.terminated_tasks,
-            Some(executor) if is_queued(executor, task) => &mut all.queued_tasks,
-            Some(_) | None => &mut all.launched_tasks,
+        let Some(executor) = snapshot.executors.get(&task.executor) else { continue };
+        let list = match task.state.is_terminal() {
+            true if task.is_complete() => &mut all.completed_tasks,
+            true => &mut all.terminated_tasks,
+            false if is_queued(executor, task) => &mut all.queued_tasks,
+            false => &mut all.launched_tasks,
         };
-        list.push(task.to_v1(agent));
+        list.push(task.to_v1(agent, executor));
     }
     all
 }

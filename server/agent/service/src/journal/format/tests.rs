@@ -166,7 +166,6 @@ fn a_stored_legacy_journal_is_decoded() {
 fn kind(entry: &Entry) -> String {
     match entry {
         Entry::Admitted { agent } => format!("admitted {agent}"),
-        Entry::Generation { generation } => format!("generation {generation}"),
         Entry::Follows { epoch } => format!("follows {}", epoch.0),
         Entry::Framework { .. } => "framework".to_owned(),
         Entry::Taken { launch_id, .. } => {
@@ -175,10 +174,7 @@ fn kind(entry: &Entry) -> String {
         Entry::Updated { task, .. } => format!("updated {task}"),
         Entry::Acknowledged { task, .. } => format!("acknowledged {task}"),
         Entry::KillOrdered { task, grace_ms, .. } => format!("kill {task} {grace_ms}"),
-        Entry::FrameworkEnded { framework } => format!("over {framework}"),
-        Entry::Left => "left".to_owned(),
-        Entry::Booted { boot } => format!("booted {boot}"),
-        Entry::OutOfTime { task, .. } => format!("out of time {task}"),
+        other => format!("{other:?}"),
     }
 }
 
