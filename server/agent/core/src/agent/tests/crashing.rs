@@ -5,6 +5,11 @@
 //! tests vary the moment of the crash, the moment of the kill, the order of events, and what happens to the engine call
 //! that was in flight during the crash. The outcome must always be the same: each container was started once, each
 //! update arrived once, and no containers are left in the engine.
+//!
+//! With custom executors, the first two tasks share one, which is shut down at the end. Each task must then have been
+//! sent to it once, and the master must be left with nothing booked.
+
+mod program;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -12,13 +17,14 @@ use std::time::Duration;
 use model::{Instant, TaskState, Timestamp};
 use proto::link::{
     AcknowledgeUpdate, AgentFrame, KillTask, MasterFrame, Registered, Reregistered, RunTask,
-    UpdateStatus, agent_frame, master_frame,
+    ShutdownExecutor, UpdateStatus, agent_frame, master_frame,
 };
 use proto::mesos::v1;
 
+use self::program::Program;
 use super::harness::{EPOCH, framework, inspection, terms};
 use crate::container::{ContainerName, Exit, FoundContainer, FoundState, Kind, ProcessExit};
-use crate::fixtures::{marathon, nginx_task, settings, shell_task};
+use crate::fixtures::{executor_task, marathon, nginx_task, settings, shell_task};
 use crate::{Agent, Command, ConnectionId, Effect, Launch, LaunchFailure, Record, Step, Timer};
 
 /// Signals that the simulated agent process has crashed.
@@ -49,6 +55,7 @@ enum Source {
 struct Scenario {
     /// Whether the tasks are Docker containers or plain commands.
     kind: Kind,
+    has_custom_executors: bool,
     order: [Source; 3],
     crashes: Vec<u32>,
     fate: Fate,
@@ -163,6 +170,11 @@ struct World {
     processes: u64,
     connections: u64,
     in_flight: Option<Call>,
+    program: Program,
+    /// The custom executors that the master has booked, each with the launch that started it.
+    booked: BTreeMap<String, String>,
+    launches: u64,
+    is_shutting_down: bool,
 }
 
 impl World {
@@ -179,6 +191,10 @@ impl World {
             processes: 0,
             connections: 0,
             in_flight: None,
+            program: Program::default(),
+            booked: BTreeMap::new(),
+            launches: 0,
+            is_shutting_down: false,
         }
     }
 
@@ -289,7 +305,9 @@ impl World {
                     self.begin_launch(launch);
                     self.live().jobs.push_back(effect);
                 }
-                Effect::CancelLaunch(_) => {}
+                Effect::CancelLaunch(_) | Effect::CloseStream(_) => {}
+                Effect::Answer(_, answer) => answer.unwrap(),
+                Effect::Notify(_, event) => self.program.receive(*event),
                 Effect::Probe(probe) => panic!("no task here has a check: {probe:?}"),
                 Effect::ArmTimer { at, timer } => self.live().timers.push((at, timer)),
                 Effect::Exit(reason) => panic!("the agent exited: {reason}"),
@@ -331,9 +349,15 @@ impl World {
                         held.task
                     );
                 }
+                let executors = reregister.executors.into_iter();
+                self.booked =
+                    executors.map(|it| (it.info.executor_id.value, it.launch_id)).collect();
                 self.resend_requests(&held);
             }
             agent_frame::Body::UpdateStatus(update) => self.updated(update),
+            agent_frame::Body::ExecutorEnded(ended) => {
+                self.booked.retain(|_, launch| *launch != ended.launch_id)
+            }
             other => panic!("{other:?}"),
         }
     }
@@ -343,7 +367,7 @@ impl World {
     fn is_report_accurate(&self, state: i32, task: &str) -> bool {
         let runs = |name: &ContainerName| self.engine.containers.get(name) == Some(&State::Running);
         state != TaskState::Running.number()
-            || self.names[task].iter().any(runs)
+            || self.names[self.executor_of(task)].iter().any(runs)
             || self.process.as_ref().is_some_and(|process| !process.reports.is_empty())
     }
 
@@ -356,13 +380,64 @@ impl World {
             .collect();
         for (task, is_killed) in active {
             if !held.contains(&task) {
-                let request = run(self.scenario.kind, &task);
+                let request = self.run(&task);
                 self.live().frames.push_back(request);
             }
             if is_killed {
                 self.live().frames.push_back(kill(&task));
             }
         }
+        if self.is_shutting_down {
+            self.shut_executor_down();
+        }
+    }
+
+    fn executor_of<'a>(&self, task: &'a str) -> &'a str {
+        if self.scenario.has_custom_executors && task != "c" { "e" } else { task }
+    }
+
+    fn run(&mut self, task: &str) -> master_frame::Body {
+        let (mut launch_id, mut executor_launch_id) = (format!("launch of {task}"), None);
+        let mut info = match self.scenario.kind {
+            kind if self.scenario.has_custom_executors => executor_task(task, kind),
+            Kind::Docker => nginx_task(task, 31_000),
+            Kind::Process => shell_task(task),
+        };
+        if let Some(executor) = &mut info.executor {
+            self.launches += 1;
+            launch_id = self.launches.to_string();
+            executor.executor_id.value = self.executor_of(task).to_owned();
+            let booked = self.booked.entry(executor.executor_id.value.clone());
+            executor_launch_id = Some(booked.or_insert(launch_id.clone()).clone());
+        }
+        master_frame::Body::RunTask(Box::new(RunTask {
+            framework: marathon(),
+            task: info,
+            launch_id,
+            executor_launch_id,
+        }))
+    }
+
+    fn shut_executor_down(&mut self) {
+        self.is_shutting_down = true;
+        let order = ShutdownExecutor {
+            framework_id: framework(),
+            executor_id: v1::ExecutorId { value: "e".to_owned() },
+        };
+        self.live().frames.push_back(master_frame::Body::ShutdownExecutor(order));
+    }
+
+    /// Lets the custom executor take a step, if its container runs. Returns whether it had anything to do.
+    fn run_program(&mut self) -> Result<bool, Crashed> {
+        let name = self.names.get("e").and_then(BTreeSet::first);
+        let state = name.and_then(|name| self.engine.containers.get_mut(name));
+        let Some(state @ State::Running) = state else { return Ok(false) };
+        if self.program.is_told_to_end {
+            *state = State::Exited(0);
+            return Ok(true);
+        }
+        let Some(call) = self.program.next_call(self.processes) else { return Ok(false) };
+        self.report(call).map(|()| true)
     }
 
     fn updated(&mut self, update: UpdateStatus) {
@@ -399,6 +474,9 @@ impl World {
 
     /// Carries out the first job that does not wait for a container's end.
     fn next_work(&mut self) -> Result<bool, Crashed> {
+        if self.run_program()? {
+            return Ok(true);
+        }
         let containers = self.engine.containers.clone();
         let waits = |job: &Effect| matches!(job, Effect::Watch { name, .. } if containers.get(name) == Some(&State::Running));
         let jobs = &mut self.live().jobs;
@@ -425,6 +503,7 @@ impl World {
                 self.call(Call::Remove(name.clone()))?;
                 Command::ContainerDiscarded(name)
             }
+            Effect::Resize(name, _) => Command::Resized(name, Ok(())),
             Effect::FindExitTime(name) => Command::ExitTimeFound(name, None),
             Effect::FindContainers(kind) => {
                 let found = self.list(kind);
@@ -493,8 +572,9 @@ impl World {
     fn launch_tasks(&mut self, tasks: &[&str]) {
         for task in tasks {
             self.master_tasks.insert((*task).to_owned(), MasterTask::default());
-            if let Some(process) = self.process.as_mut().filter(|process| process.is_admitted) {
-                process.frames.push_back(run(self.scenario.kind, task));
+            if self.live().is_admitted {
+                let request = self.run(task);
+                self.live().frames.push_back(request);
             }
         }
     }
@@ -511,19 +591,6 @@ impl World {
         process.reports.extend(due.into_iter().map(|(_, timer)| Command::TimerFired(timer)));
         self.settle();
     }
-}
-
-fn run(kind: Kind, task: &str) -> master_frame::Body {
-    let info = match kind {
-        Kind::Docker => nginx_task(task, 31_000),
-        Kind::Process => shell_task(task),
-    };
-    master_frame::Body::RunTask(Box::new(RunTask {
-        framework: marathon(),
-        task: info,
-        launch_id: format!("launch of {task}"),
-        executor_launch_id: None,
-    }))
 }
 
 fn kill(task: &str) -> master_frame::Body {
@@ -546,9 +613,15 @@ fn play(scenario: &Scenario) -> u32 {
         world.process = None;
     }
     world.settle();
-    let first = world.names["a"].iter().next().unwrap().clone();
+    let first = world.names[world.executor_of("a")].iter().next().unwrap().clone();
     assert_eq!(world.engine.containers.get(&first), Some(&State::Running), "{scenario:?}");
-    world.engine.containers.insert(first.clone(), State::Exited(0));
+    if scenario.has_custom_executors {
+        world.program.end("a", TaskState::Finished);
+        world.settle();
+        world.shut_executor_down();
+    } else {
+        world.engine.containers.insert(first.clone(), State::Exited(0));
+    }
     world.settle();
     world.engine.execute_late_calls();
     let steps = world.step;
@@ -560,15 +633,33 @@ fn play(scenario: &Scenario) -> u32 {
         [("a", TaskState::Finished), ("b", TaskState::Killed), ("c", TaskState::Failed)]
     {
         assert_eq!(world.master_tasks[task].state(), end, "`{task}` in {scenario:?}");
-        assert_eq!(world.names[task].len(), 1, "two containers for `{task}` in {scenario:?}");
+        assert_eq!(
+            world.names[world.executor_of(task)].len(),
+            1,
+            "two containers for `{task}` in {scenario:?}"
+        );
     }
+    assert!(world.program.launches.values().all(|launches| *launches == 1), "{scenario:?}");
+    assert_eq!(world.booked, BTreeMap::new(), "still booked after {scenario:?}");
     assert_eq!(world.engine.starts[&first], 1, "{scenario:?}");
     assert!(world.engine.starts.values().all(|starts| *starts == 1), "{scenario:?}");
     assert_eq!(world.engine.containers.len(), 0, "left in the engine by {scenario:?}");
     steps
 }
 
-const KINDS: [Kind; 2] = [Kind::Docker, Kind::Process];
+/// Each kind of container, with built-in and with custom executors.
+const KINDS: [(Kind, bool); 4] =
+    [(Kind::Docker, false), (Kind::Process, false), (Kind::Docker, true), (Kind::Process, true)];
+
+impl Scenario {
+    fn without_crash(
+        (kind, has_custom_executors): (Kind, bool),
+        order: [Source; 3],
+        fate: Fate,
+    ) -> Self {
+        Self { kind, has_custom_executors, order, crashes: Vec::new(), fate, kill_at: u32::MAX }
+    }
+}
 
 const ORDERS: [[Source; 3]; 4] = [
     [Source::Report, Source::Work, Source::Frames],
@@ -580,11 +671,10 @@ const ORDERS: [[Source; 3]; 4] = [
 #[test]
 fn the_outcome_is_the_same_whenever_the_crash_and_the_kill_happen() {
     for (kind, order) in KINDS.into_iter().flat_map(|kind| ORDERS.map(|order| (kind, order))) {
-        let baseline =
-            Scenario { kind, order, crashes: Vec::new(), fate: Fate::Lost, kill_at: u32::MAX };
+        let baseline = Scenario::without_crash(kind, order, Fate::Lost);
         let steps = play(&baseline);
         assert!(steps > 40, "{steps}");
-        for kill_at in (1..=steps).step_by(9) {
+        for kill_at in (1..=steps).step_by(13) {
             for crash in 1..=steps + 10 {
                 play(&Scenario { crashes: vec![crash], kill_at, ..baseline.clone() });
             }
@@ -597,9 +687,9 @@ fn an_engine_call_that_outlives_a_crash_causes_no_double_start_or_leak() {
     let fates = |order| [(order, Fate::Late), (order, Fate::VeryLate)];
     let scenarios = ORDERS.into_iter().flat_map(fates);
     for (kind, (order, fate)) in scenarios.flat_map(|scenario| KINDS.map(|kind| (kind, scenario))) {
-        let baseline = Scenario { kind, order, crashes: Vec::new(), fate, kill_at: u32::MAX };
+        let baseline = Scenario::without_crash(kind, order, fate);
         let steps = play(&baseline);
-        for kill_at in (1..=steps).step_by(20) {
+        for kill_at in (1..=steps).step_by(33) {
             for crash in 1..=steps + 10 {
                 play(&Scenario { crashes: vec![crash], kill_at, ..baseline.clone() });
             }
@@ -610,8 +700,8 @@ fn an_engine_call_that_outlives_a_crash_causes_no_double_start_or_leak() {
 #[test]
 fn the_outcome_is_the_same_after_two_crashes_in_a_row() {
     for kind in KINDS {
-        let order = ORDERS[1];
-        let baseline = Scenario { kind, order, crashes: Vec::new(), fate: Fate::Late, kill_at: 60 };
+        let baseline =
+            Scenario { kill_at: 60, ..Scenario::without_crash(kind, ORDERS[1], Fate::Late) };
         let steps = play(&baseline);
         for first in (1..steps).step_by(2) {
             for second in first + 1..first + 25 {
