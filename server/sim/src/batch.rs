@@ -1,4 +1,5 @@
-//! A second framework: a small scheduler that keeps a few short tasks running alongside Marathon's apps.
+//! A second framework: a small scheduler that keeps a few short tasks running alongside Marathon's apps. Two in
+//! three go to its custom executor, of which each agent runs at most one.
 //!
 //! It runs outside the simulated nodes and never crashes, but its event stream can break and the master can fail. It
 //! resubscribes with the same id, reconciles tasks that have had no update for a while, and treats a task as ended once
@@ -31,7 +32,7 @@ use crate::world::World;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The scheduler reconciles a task after this long without a status update.
 const RECONCILE_AFTER: Duration = Duration::from_secs(10);
-/// The resources that each task needs. In the simulation, agents reserve some of their resources for this framework's
+/// The resources that each task needs, and the executor too. In the simulation, agents reserve some of their resources for this framework's
 /// role.
 const RESOURCES: &str = "cpus:0.1;mem:32";
 
@@ -190,8 +191,8 @@ impl World {
 
     fn batch_offered(&mut self, message: &v1::Offer) {
         let Some(offer) = offer_from_v1(message) else { return };
-        let resources = Resources::parse(RESOURCES).unwrap_or_default();
-        let resources = offer.resources.pick(&resources);
+        let needed = Resources::parse(RESOURCES).unwrap_or_default();
+        let resources = offer.resources.pick(&needed);
         let Some(resources) = resources.filter(|_| self.batch.tasks.len() < self.batch.desired)
         else {
             let refuse = Duration::from_secs(2);
@@ -199,7 +200,19 @@ impl World {
         };
         self.batch.launched += 1;
         let task = TaskId::generate(format_args!("batch-task-{}", self.batch.launched));
-        let info = task_info(&task, &offer.agent, &resources, &offer.role);
+        let mut info = task_info(&task, &offer.agent, &resources, &offer.role);
+        let has_room =
+            offer.resources.checked_sub(&resources).is_some_and(|left| left.contains(&needed));
+        if has_room && !self.batch.launched.is_multiple_of(3) {
+            let executor = v1::ExecutorInfo {
+                executor_id: v1::ExecutorId { value: "worker".to_owned() },
+                command: info.command.take(),
+                container: info.container.take(),
+                resources: resources_to_v1(&needed, Some(&offer.role)),
+                ..v1::ExecutorInfo::default()
+            };
+            info.executor = Some(executor.into());
+        }
         let (state, last_update_at) = (TaskState::Staging, self.now);
         let known = BatchTask { agent: offer.agent, state, last_update_at, is_killed: false };
         self.batch.tasks.insert(task, known);

@@ -35,6 +35,8 @@ pub enum Bug {
     KillDropped,
     /// Frames on one link overtake one another.
     LinkReorders,
+    /// An executor's subscription reaches the agent's core without the tasks and updates that it lists.
+    HeldTasksNotListed,
     /// A voter extends the raft leader's lease, restarts, and then votes for another candidate before that lease has
     /// expired.
     VoterForgetsLease,
@@ -56,7 +58,7 @@ pub enum Bug {
 
 impl Bug {
     /// All bugs.
-    pub const ALL: [Self; 21] = [
+    pub const ALL: [Self; 22] = [
         Self::ReleaseBeforeDurable,
         Self::JournalAfterEngine,
         Self::AcknowledgementDropped,
@@ -70,6 +72,7 @@ impl Bug {
         Self::LoadsTooEarly,
         Self::KillDropped,
         Self::LinkReorders,
+        Self::HeldTasksNotListed,
         Self::VoterForgetsLease,
         Self::WriteRepeated,
         Self::SyncSkipped,

@@ -154,6 +154,8 @@ pub(crate) enum EngineEvent {
     Call { incarnation: u64, job: JobId, call: EngineCall },
     /// The caller times out, because the engine is hanging and has not answered the call.
     TimedOut { number: u64 },
+    /// The custom executor in this container takes a step.
+    ExecutorTurn(String),
     /// A container's main process exits, either by itself or because it was stopped.
     Exit { name: String, run: u64, status: i64, is_spontaneous: bool },
 }

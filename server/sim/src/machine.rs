@@ -4,6 +4,7 @@
 //! loses power, everything on it stops, and the disk loses unsynced data.
 
 pub(crate) mod engine;
+mod executors;
 mod hanging;
 mod health;
 pub(crate) mod jobs;
@@ -70,6 +71,7 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
             },
             address,
             version: "1.11.0".to_owned(),
+            runs_executors: Some(true),
             boot_id: Some(format!("boot-{machine}-{boot}")),
             incarnation: Some(format!("process-{machine}-{incarnation}")),
             ..AgentDescription::default()
@@ -87,6 +89,9 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
         executor_environment: Vec::new(),
         sandbox_mount: "/mnt/mesos/sandbox".to_owned(),
         kill_grace: Duration::from_secs(5),
+        registration_timeout: Duration::from_secs(60),
+        reregistration_timeout: Duration::from_secs(30),
+        recovery_timeout: Duration::from_secs(900),
         docker_stop_timeout: Duration::ZERO,
         container_dns: Vec::new(),
         remove_delay: Duration::from_secs(6 * 3_600),
@@ -257,6 +262,10 @@ impl World {
             Effect::CancelLaunch(name) => self.cancel_launch(machine, name),
             Effect::Describe(name) => self.begin_job(machine, Job::Describe(name)),
             Effect::Watch { name, .. } => self.begin_job(machine, Job::Watch(name)),
+            Effect::Resize(name, limits) => self.begin_job(machine, Job::Resize(name, limits)),
+            Effect::Notify(stream, event) => self.executor_receives(machine, stream, *event),
+            // An executor repeats what is not acknowledged, and the agent ends a stream only with its executor.
+            Effect::Answer(..) | Effect::CloseStream(_) => {}
             Effect::Probe(probe) => {
                 let outcome = self.answer_agent(machine, &probe);
                 let (task, kind, number) = (probe.task, probe.kind, probe.number);

@@ -16,7 +16,8 @@ impl World {
     pub(crate) fn check_accounting(&mut self, snapshot: &Snapshot) {
         for agent in snapshot.agents.values() {
             let tasks = snapshot.tasks().filter(|t| t.agent == agent.id && !t.state.is_terminal());
-            let used = sum(tasks.map(|task| &task.resources));
+            let executors = snapshot.executors_on(agent).map(|executor| &executor.resources);
+            let used = sum(tasks.map(|task| &task.resources).chain(executors));
             let offers = snapshot.offers.values().filter(|offer| offer.agent == agent.id);
             let offered = sum(offers.map(|offer| &offer.resources));
             let is_balanced = used.as_ref() == Some(&agent.used)
@@ -26,7 +27,7 @@ impl World {
                 });
             if !is_balanced {
                 let found = format!(
-                    "agent {}: total {}, used {}, offered {}; but its tasks use {used:?}, its offers hold {offered:?}",
+                    "agent {}: total {}, used {}, offered {}; but its tasks and executors use {used:?}, its offers hold {offered:?}",
                     agent.id, agent.total, agent.used, agent.offered
                 );
                 return self.fail("accounting", found);

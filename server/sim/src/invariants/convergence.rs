@@ -49,7 +49,26 @@ impl World {
         let others = self.batch.tasks.iter();
         owned.extend(others.map(|(id, task)| (id.clone(), task.agent.to_string())));
         self.check_containers_settled(&owned)?;
+        self.check_executors_booked()?;
         self.check_agents_settled()
+    }
+
+    /// Checks that the leading master has booked exactly the custom executors that run.
+    fn check_executors_booked(&self) -> Result<(), String> {
+        let master = self.leading_master().and_then(|node| self.nodes[node].master.as_ref());
+        let booked = master.into_iter().flat_map(|master| master.published.executors());
+        let mut booked: Vec<_> = booked.map(|executor| executor.agent.as_str()).collect();
+        let containers =
+            self.machines.iter().flat_map(|machine| machine.engine.containers.values());
+        let running = containers.filter(|it| it.is_running() && it.program.is_some());
+        let mut running: Vec<_> =
+            running.map(|it| it.spec.labels["ekiden.agent"].as_str()).collect();
+        booked.sort_unstable();
+        running.sort_unstable();
+        if booked != running {
+            return Err(format!("executors are booked on {booked:?}, but run on {running:?}"));
+        }
+        Ok(())
     }
 
     /// Checks that every app has the desired number of instances, and that all of them are running, healthy and up to
@@ -109,15 +128,16 @@ impl World {
         let mut running = 0;
         for (number, machine) in self.machines.iter().enumerate() {
             let containers = &machine.engine.containers;
-            for (name, container) in containers.iter().filter(|(_, c)| c.is_running()) {
+            for (name, container) in containers {
                 let agent = container.spec.labels.get("ekiden.agent");
-                if owned.get(&container.task()) != agent {
-                    return Err(format!(
-                        "container {name} of task {} runs on machine {number}, but has no owner",
-                        container.task()
-                    ));
+                for task in container.running_tasks() {
+                    if owned.get(&task) != agent {
+                        return Err(format!(
+                            "container {name} runs task {task} on machine {number}, but it has no owner"
+                        ));
+                    }
+                    running += 1;
                 }
-                running += 1;
             }
         }
         if running == owned.len() {

@@ -17,8 +17,10 @@ impl World {
             if !container.is_running() {
                 continue;
             }
-            shares += container.spec.cpu_shares;
-            memory += container.spec.memory_bytes;
+            // The limits of a custom executor shrink with a delay, so what counts is what its tasks have been given.
+            let program = container.program.as_ref();
+            shares += program.map_or(container.spec.cpu_shares, |it| it.cpu_shares());
+            memory += program.map_or(container.spec.memory_bytes, |it| it.memory_bytes());
             for port in &container.spec.ports {
                 if !ports.insert(port.host_port) {
                     duplicate_port = Some(port.host_port);

@@ -50,8 +50,7 @@ impl World {
                 continue;
             }
             let mut containers = machine.engine.containers.values();
-            if containers.any(|container| container.is_running() && container.task() == update.task)
-            {
+            if containers.any(|container| container.running_tasks().contains(&update.task)) {
                 let (task, state) = (&update.task, update.state);
                 let message = update.message.as_deref().unwrap_or_default();
                 let found = format!(

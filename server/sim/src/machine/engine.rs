@@ -9,6 +9,7 @@ use std::time::Duration;
 use agent_core::container::{ContainerSpec, Exit, FoundContainer, FoundState, Inspection};
 use model::TaskId;
 
+use super::executors::Program;
 use super::hanging::{Hang, NO_CALLER};
 use super::jobs::{EngineCall, EngineReply, JobId};
 use crate::bug::Bug;
@@ -23,16 +24,28 @@ pub(crate) struct Container {
     status: i64,
     /// Whether the container has stopped answering health checks.
     pub(crate) is_unhealthy: bool,
+    /// What runs in it, if it is the container of a custom executor.
+    pub(crate) program: Option<Program>,
     /// Number of the current run. Exits scheduled for an earlier run are ignored.
     run: u64,
 }
 
 impl Container {
+    /// The task that it runs itself. A custom executor goes by its container's name, since its id is used again.
     pub(crate) fn task(&self) -> TaskId {
         TaskId::generate(format_args!(
             "{}",
-            self.spec.labels.get("ekiden.task").map_or("", String::as_str)
+            self.spec.labels.get("ekiden.task").unwrap_or(&self.spec.name)
         ))
+    }
+
+    /// The tasks of frameworks that are running in it.
+    pub(crate) fn running_tasks(&self) -> Vec<TaskId> {
+        match &self.program {
+            _ if !self.is_running() => Vec::new(),
+            Some(program) => program.tasks.iter().cloned().collect(),
+            None => vec![self.task()],
+        }
     }
 
     pub(crate) fn is_running(&self) -> bool {
@@ -101,6 +114,7 @@ impl World {
                     self.answer_job(machine, incarnation, job, answer);
                 }
             }
+            EngineEvent::ExecutorTurn(name) => self.executor_turn(machine, &name),
             EngineEvent::TimedOut { number } => self.time_out_call(machine, number),
             EngineEvent::Exit { name, run, status, is_spontaneous } => {
                 if !(is_spontaneous && self.faults.is_over) {
@@ -141,6 +155,12 @@ impl World {
                 }),
                 None => EngineReply::Unknown,
             },
+            EngineCall::Resize(name, limits) => {
+                if let Some(container) = engine.containers.get_mut(&name) {
+                    container.spec.cpu_shares = limits.cpu_shares.cast_signed();
+                }
+                EngineReply::Done
+            }
             EngineCall::Stop { name, grace } => {
                 return self.stop_container(machine, incarnation, job, name, grace);
             }
@@ -174,13 +194,19 @@ impl World {
         if containers.contains_key(&spec.name) {
             return; // An existing container counts as created.
         }
-        let task = spec.labels.get("ekiden.task").cloned().unwrap_or_default();
-        self.trace.note(self.now, || format!("engine {machine}: creates {} for {task}", spec.name));
-        let violation =
-            self.check.started.created(&TaskId::generate(format_args!("{task}")), &spec.name);
-        let container =
-            Container { state: FoundState::Created, status: 0, is_unhealthy: false, run: 0, spec };
-        containers.insert(container.spec.name.clone(), container);
+        let program = spec.labels.contains_key("ekiden.executor").then(Program::default);
+        let container = Container {
+            state: FoundState::Created,
+            status: 0,
+            is_unhealthy: false,
+            program,
+            run: 0,
+            spec,
+        };
+        let (task, name) = (container.task(), container.spec.name.clone());
+        self.trace.note(self.now, || format!("engine {machine}: creates {name} for {task}"));
+        let violation = self.check.started.created(&task, &name);
+        containers.insert(name, container);
         self.fail_if(violation);
     }
 
@@ -200,6 +226,9 @@ impl World {
         container.state = FoundState::Running;
         container.run += 1;
         let (task, run) = (container.task(), container.run);
+        if container.program.is_some() {
+            self.plan_executor_turn(machine, name);
+        }
         self.trace.note(self.now, || format!("engine {machine}: starts {name} of {task}"));
         let started_twice = self.check.started.started(&task);
         self.fail_if(started_twice);

@@ -5,7 +5,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use agent_core::container::{ContainerName, ContainerSpec, Exit, FoundContainer, Inspection, Kind};
+use agent_core::container::{
+    ContainerName, ContainerSpec, Exit, FoundContainer, Inspection, Kind, Limits,
+};
 use agent_core::{Command, Launch, LaunchFailure, Spec, Step};
 
 use crate::bug::Bug;
@@ -25,6 +27,7 @@ pub(crate) enum EngineCall {
     Create(Box<ContainerSpec>),
     Start(String),
     Inspect(String),
+    Resize(String, Limits),
     Stop { name: String, grace: Duration },
     Wait(String),
     Remove(String),
@@ -38,7 +41,12 @@ impl EngineCall {
         let name = match self {
             Self::Create(spec) => &mut spec.name,
             Self::Start(name) | Self::Inspect(name) => name,
-            Self::Pull | Self::Stop { .. } | Self::Wait(_) | Self::Remove(_) | Self::List => return,
+            Self::Pull
+            | Self::Resize(..)
+            | Self::Stop { .. }
+            | Self::Wait(_)
+            | Self::Remove(_)
+            | Self::List => return,
         };
         name.push_str(&format!(".{incarnation}"));
     }
@@ -63,6 +71,7 @@ pub(crate) enum Job {
     Launch(Step, Arc<Launch>),
     Describe(ContainerName),
     Watch(ContainerName),
+    Resize(ContainerName, Limits),
     Stop { name: ContainerName, grace: Duration },
     Remove(ContainerName),
     Discard(ContainerName),
@@ -79,6 +88,7 @@ impl Job {
             },
             Self::Launch(Step::Start, launch) => EngineCall::Start(launch.name.to_string()),
             Self::Describe(name) => EngineCall::Inspect(name.to_string()),
+            Self::Resize(name, limits) => EngineCall::Resize(name.to_string(), *limits),
             Self::Watch(name) => EngineCall::Wait(name.to_string()),
             Self::Stop { name, grace } => {
                 EngineCall::Stop { name: name.to_string(), grace: *grace }
@@ -158,6 +168,7 @@ impl World {
             (Job::Stop { name, .. }, _, Some(failure)) => {
                 Command::StopFailed(name, format!("{failure:?}"))
             }
+            (Job::Resize(name, _), _, None) => Command::Resized(name, Ok(())),
             (Job::Discard(name), _, None) => Command::ContainerDiscarded(name),
             (Job::Discard(name), _, Some(_)) => {
                 self.try_again(machine, id, Job::Discard(name.clone()));

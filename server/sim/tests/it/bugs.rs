@@ -21,12 +21,12 @@ fn assert_detected(bug: Bug, invariant: &str, likely: u64) {
 
 #[test]
 fn releasing_effects_before_their_write_is_durable_is_detected() {
-    assert_detected(Bug::ReleaseBeforeDurable, "definitions", 4);
+    assert_detected(Bug::ReleaseBeforeDurable, "definitions", 7);
 }
 
 #[test]
 fn writing_the_journal_after_calling_the_engine_is_detected() {
-    assert_detected(Bug::JournalAfterEngine, "updates", 196);
+    assert_detected(Bug::JournalAfterEngine, "updates", 3);
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn dropped_acknowledgements_are_detected() {
 
 #[test]
 fn skipped_epoch_checks_are_detected() {
-    assert_detected(Bug::EpochNotChecked, "epochs", 55);
+    assert_detected(Bug::EpochNotChecked, "epochs", 7);
 }
 
 #[test]
@@ -81,5 +81,10 @@ fn skipped_lease_checks_are_detected() {
 
 #[test]
 fn reordered_frames_are_detected() {
-    assert_detected(Bug::LinkReorders, "terminal", 0);
+    assert_detected(Bug::LinkReorders, "terminal", 1);
+}
+
+#[test]
+fn a_task_that_is_sent_to_its_executor_twice_is_detected() {
+    assert_detected(Bug::HeldTasksNotListed, "started", 2);
 }
