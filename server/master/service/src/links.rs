@@ -1,8 +1,8 @@
 //! Links to agents. Each link is an upgraded HTTP connection that carries frames in both directions.
 //!
 //! Reading pauses while the core's inbox is full, which slows down an agent that floods the master. The outgoing queue
-//! is bounded; an agent that stops reading is disconnected. The bound counts bytes rather than frames, because one ACCEPT
-//! may launch tens of thousands of small tasks on an agent.
+//! is bounded; an agent that stops reading is disconnected. The bound counts bytes rather than frames, because one
+//! ACCEPT may launch tens of thousands of small tasks on an agent.
 //!
 //! After a failover all agents register at once. Registrations are throttled so that they do not starve other commands.
 

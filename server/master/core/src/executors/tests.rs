@@ -144,8 +144,9 @@ fn failures(effects: &[Effect]) -> Vec<(&str, Option<&str>, Option<i32>)> {
 }
 
 fn shutdowns(effects: &[Effect]) -> usize {
-    let is_shutdown = |frame: &&master_frame::Body| matches!(frame, master_frame::Body::ShutdownExecutor(it) if it.executor_id.value == "e");
-    frames(effects).into_iter().filter(is_shutdown).count()
+    use master_frame::Body::ShutdownExecutor;
+    let all = frames(effects).into_iter();
+    all.filter(|frame| matches!(frame, ShutdownExecutor(it) if it.executor_id.value == "e")).count()
 }
 
 fn shuts_down_framework(effects: &[Effect]) -> bool {

@@ -15,8 +15,10 @@ struct Mirror {
     /// Frameworks, and whether each is connected.
     frameworks: BTreeMap<String, (pb::FrameworkInfo, bool)>,
     /// The agent, custom executor and state of each task that has not ended, by framework and task id.
-    tasks: BTreeMap<(String, String), ((String, Option<pb::ExecutorId>), i32)>,
+    tasks: BTreeMap<(String, String), (Place, i32)>,
 }
+
+type Place = (String, Option<pb::ExecutorId>);
 
 fn has_ended(state: i32) -> bool {
     TaskState::from_number(state).unwrap().is_terminal()

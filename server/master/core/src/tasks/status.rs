@@ -142,7 +142,7 @@ impl Master {
         self.allocator.release(self.now, share, agent, resources, None);
     }
 
-    /// Books resources that an agent reports as used. Returns false, and changes nothing, if one of the ports is in use.
+    /// Books resources that an agent reports as used. Returns false, and changes nothing, if a port is in use.
     pub(crate) fn hold(&mut self, share: &Share, agent: &AgentId, resources: &Resources) -> bool {
         let Some(holder) = self.agents.get_mut(agent) else { return false };
         let Some(used) = holder.used.checked_add(resources) else { return false };

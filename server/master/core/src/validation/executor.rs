@@ -31,7 +31,8 @@ pub(crate) enum InvalidExecutor {
     #[error("Executor's `ContainerInfo` is invalid: {0}")]
     Container(&'static str),
     #[error(
-        "A task with an executor runs in the executor's container; move its DOCKER container to 'ExecutorInfo.container'"
+        "A task with an executor runs in the executor's container; move its DOCKER container to \
+         'ExecutorInfo.container'"
     )]
     DockerTask,
     #[error("Executor uses invalid resources: {0}")]

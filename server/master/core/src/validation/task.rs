@@ -10,7 +10,7 @@ use proto::mesos::v1::{TaskInfo, health_check};
 use crate::frameworks::Framework;
 use crate::validation::{InvalidExecutor, MAX_BYTES, RunBy, executor};
 
-/// The most bytes of a task, or of a message to an executor. The rest of a frame is for the `FrameworkInfo` and for ids.
+/// The most bytes of a task, or of a message to an executor. The rest of a frame is for the `FrameworkInfo` and ids.
 /// A larger frame would break the agent's link.
 pub(crate) const MAX_PAYLOAD: usize = MAX_FRAME - (2 << 20);
 const _: () = assert!(MAX_PAYLOAD + 2 * MAX_BYTES < MAX_FRAME);
