@@ -215,6 +215,7 @@ impl Bench {
             Call::Kill { .. }
             | Call::Decline { .. }
             | Call::AcceptInverseOffer { .. }
+            | Call::Shutdown { .. }
             | Call::Acknowledge { .. }
             | Call::Reconcile(_) => {}
         }
@@ -249,5 +250,6 @@ fn update(task: &TaskId, agent: &AgentId, state: TaskState) -> StatusUpdate {
         check: None,
         addresses: Vec::new(),
         unreachable_since: None,
+        has_custom_executor: false,
     }
 }

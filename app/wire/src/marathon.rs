@@ -23,8 +23,8 @@ mod stats;
 mod task;
 
 pub use app::{
-    App, AppResponse, Apps, DeploymentRef, PortDefinition, TaskFailure, UnreachableStrategy,
-    UnreachableWindow, UpgradeStrategy, VersionInfo, Versions,
+    App, AppResponse, Apps, DeploymentRef, ExecutorResources, PortDefinition, TaskFailure,
+    UnreachableStrategy, UnreachableWindow, UpgradeStrategy, VersionInfo, Versions,
 };
 pub use check::{
     Check, CheckResult, CommandCheckResult, ExecCheck, ExecCommand, HttpCheck, HttpCheckResult,

@@ -53,6 +53,9 @@ pub struct App {
     pub env: BTreeMap<String, Value>,
     /// Executor; `""` is the default one.
     pub executor: String,
+    /// Resources of a custom executor, in addition to those of its task.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub executor_resources: Option<ExecutorResources>,
     /// Files to fetch into the sandbox.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fetch: Vec<Fetch>,
@@ -131,6 +134,17 @@ pub struct App {
     /// The last failure of a task, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_task_failure: Option<TaskFailure>,
+}
+
+/// Resources of an app's custom executor.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct ExecutorResources {
+    /// Number of CPUs.
+    pub cpus: f64,
+    /// Memory in MiB.
+    pub mem: f64,
+    /// Disk in MiB.
+    pub disk: f64,
 }
 
 /// Response of `GET /v2/apps`.

@@ -42,7 +42,7 @@ pub struct PostedApp {
     /// Desired number of instances, 1 by default.
     #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub instances: Option<i64>,
-    /// Path of an executor. Only `""` and `//cmd` have an effect.
+    /// Path of a custom executor. `""` and `//cmd` stand for the built-in one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub executor: Option<String>,
     /// Resources of a custom executor.

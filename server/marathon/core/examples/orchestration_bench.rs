@@ -255,6 +255,7 @@ impl Bench {
             }
             Call::Decline { .. }
             | Call::AcceptInverseOffer { .. }
+            | Call::Shutdown { .. }
             | Call::Acknowledge { .. }
             | Call::Reconcile(_) => {}
         }
@@ -351,5 +352,6 @@ fn update(task: &TaskId, agent: &AgentId, state: TaskState) -> StatusUpdate {
         check: None,
         addresses: Vec::new(),
         unreachable_since: None,
+        has_custom_executor: false,
     }
 }

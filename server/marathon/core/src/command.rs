@@ -309,6 +309,8 @@ pub struct StatusUpdate {
     pub addresses: Vec<IpAddr>,
     /// When its agent became unreachable.
     pub unreachable_since: Option<Timestamp>,
+    /// Whether the update names a custom executor that Marathon has started for the task.
+    pub has_custom_executor: bool,
 }
 
 impl StatusUpdate {

@@ -70,6 +70,13 @@ pub enum Call {
         /// Its agent.
         agent: Option<AgentId>,
     },
+    /// End the custom executor of a task.
+    Shutdown {
+        /// The task.
+        task: TaskId,
+        /// Its agent.
+        agent: AgentId,
+    },
     /// Acknowledge a status update.
     Acknowledge {
         /// The agent that sent it.
@@ -90,7 +97,7 @@ pub struct Launch {
     pub instance: Arc<Instance>,
     /// The definition that it runs.
     pub definition: Arc<VersionedRunSpec>,
-    /// The resources that it takes from the offer.
+    /// The resources that it and its executor take from the offer.
     pub resources: Resources,
     /// Prefix for the names of the `HOST` and port environment variables.
     pub env_vars_prefix: Arc<str>,

@@ -3,7 +3,7 @@
 mod constraints;
 pub(crate) mod ports;
 
-use model::{Resources, Role};
+use model::{Resources, Role, Scalar};
 
 pub(crate) use constraints::field_value;
 
@@ -11,7 +11,7 @@ use crate::entropy::Entropy;
 use crate::instance::Instance;
 use crate::offer::Offer;
 use crate::queue::RejectReason;
-use crate::run_spec::VersionedRunSpec;
+use crate::run_spec::{ExecutorResources, RunSpec, VersionedRunSpec};
 
 /// The ports and resources that one instance uses from an offer.
 #[derive(Debug, Clone, PartialEq)]
@@ -47,10 +47,11 @@ pub(crate) fn place<'a>(
     if !constraints::are_met(definition, offer, placed) {
         reasons.push(RejectReason::UnfulfilledConstraint);
     }
+    let [cpus, mem, disk] = amounts(spec);
     let scalars = [
-        (spec.cpus(), usable.cpus(), RejectReason::InsufficientCpus),
-        (spec.mem(), usable.mem(), RejectReason::InsufficientMemory),
-        (spec.disk(), usable.disk(), RejectReason::InsufficientDisk),
+        (cpus, usable.cpus(), RejectReason::InsufficientCpus),
+        (mem, usable.mem(), RejectReason::InsufficientMemory),
+        (disk, usable.disk(), RejectReason::InsufficientDisk),
     ];
     reasons.extend(scalars.iter().filter(|(want, have, _)| want > have).map(|scalar| scalar.2));
     if !reasons.is_empty() {
@@ -63,14 +64,30 @@ pub(crate) fn place<'a>(
     Ok(Placement { ports, used, left })
 }
 
-/// The resources that a task needs, given its definition and host ports. Reservations are ignored.
+/// The resources that a task and its executor need, given the definition and host ports. Reservations are ignored.
 pub(crate) fn wanted(definition: &VersionedRunSpec, ports: &[u16]) -> Resources {
-    let spec = &definition.spec;
-    Resources::new()
-        .with_scalar("cpus", spec.cpus())
-        .with_scalar("mem", spec.mem())
-        .with_scalar("disk", spec.disk())
-        .with_ports(ports::as_ranges(ports))
+    scalars(amounts(&definition.spec)).with_ports(ports::as_ranges(ports))
+}
+
+/// The part of [`wanted`] that is for the custom executor.
+pub(crate) fn wanted_by_executor(spec: &RunSpec) -> Resources {
+    let own = executor_resources(spec);
+    scalars([own.cpus, own.mem, own.disk])
+}
+
+/// CPUs, memory and disk of a task and its executor together.
+fn amounts(spec: &RunSpec) -> [Scalar; 3] {
+    let own = executor_resources(spec);
+    [(spec.cpus(), own.cpus), (spec.mem(), own.mem), (spec.disk(), own.disk)]
+        .map(|(task, own)| task.checked_add(own).expect("a definition's amounts are limited"))
+}
+
+fn executor_resources(spec: &RunSpec) -> ExecutorResources {
+    spec.executor().and_then(|executor| executor.resources).unwrap_or_default()
+}
+
+fn scalars([cpus, mem, disk]: [Scalar; 3]) -> Resources {
+    Resources::new().with_scalar("cpus", cpus).with_scalar("mem", mem).with_scalar("disk", disk)
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ mod check;
 mod constraint;
 mod container;
 mod default_network;
+mod executor;
 mod fetch;
 mod group;
 mod health_check;
@@ -39,6 +40,7 @@ pub use container::{
     Protocol, Volume,
 };
 pub use default_network::name_networks;
+pub use executor::{Executor, ExecutorResources};
 pub use fetch::Fetch;
 pub(crate) use group::MAX_DEPTH;
 pub use group::parse_group;
@@ -61,6 +63,7 @@ pub use version::{VersionInfo, VersionedRunSpec};
 pub struct RunSpec {
     id: AppId,
     command: Command,
+    executor: Option<Executor>,
     user: Option<String>,
     cpus: Scalar,
     mem: Scalar,
@@ -107,6 +110,11 @@ impl RunSpec {
     /// What the container executes.
     pub fn command(&self) -> &Command {
         &self.command
+    }
+
+    /// The custom executor; `None` if the agent runs the command itself.
+    pub fn executor(&self) -> Option<&Executor> {
+        self.executor.as_ref()
     }
 
     /// OS user that runs the tasks and owns their sandboxes; `None` leaves the choice to the agent.

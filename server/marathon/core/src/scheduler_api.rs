@@ -10,6 +10,7 @@ use proto::mesos::v1::scheduler::call::{self, Type};
 use crate::command::StatusUpdate;
 use crate::effect::{Call, Launch};
 use crate::health::CheckResult;
+use crate::identity::custom_executor_of;
 use crate::offer::{InverseOffer, Offer, Unavailability};
 use crate::task_info::task_info;
 
@@ -48,6 +49,11 @@ pub fn call_to_v1(call: &Call, framework: &FrameworkId) -> v1::scheduler::Call {
             let agent_id = agent.as_ref().map(agent_id);
             message.kill = Some(call::Kill { task_id: task_id(task), agent_id, kill_policy: None });
             Type::Kill
+        }
+        Call::Shutdown { task, agent } => {
+            let executor_id = v1::ExecutorId { value: custom_executor_of(task) };
+            message.shutdown = Some(call::Shutdown { executor_id, agent_id: agent_id(agent) });
+            Type::Shutdown
         }
         Call::Acknowledge { agent, task, uuid } => {
             message.acknowledge = Some(call::Acknowledge {
@@ -142,8 +148,11 @@ pub fn status_from_v1(status: &v1::TaskStatus) -> Option<StatusUpdate> {
     let addresses = networks.flat_map(|network| &network.ip_addresses);
     let addresses = addresses.filter_map(|address| address.ip_address.as_ref()?.parse().ok());
     let unreachable = status.unreachable_time.as_ref().map(|time| time.nanoseconds / 1_000_000);
+    let task = TaskId::named(&status.task_id.value)?;
+    let executor = status.executor_id.as_ref();
     Some(StatusUpdate {
-        task: TaskId::named(&status.task_id.value)?,
+        has_custom_executor: executor.is_some_and(|it| it.value == custom_executor_of(&task)),
+        task,
         agent: status.agent_id.as_ref().and_then(|agent| AgentId::named(&agent.value)),
         state: TaskState::from_number(status.state)?,
         reason: reason.map(|reason| reason.as_str_name().to_owned()),
@@ -234,6 +243,22 @@ mod tests {
         assert_eq!(status.reason.as_deref(), Some("REASON_RECONCILIATION"));
         assert_eq!(status.addresses, ["172.17.0.2".parse::<std::net::IpAddr>().unwrap()]);
         assert_eq!(status.uuid.unwrap().len(), 16);
+    }
+
+    #[test]
+    fn a_status_tells_whether_its_executor_is_a_custom_one() {
+        for (task, executor, expected) in
+            [("t", "marathon-t", true), ("t", "t", false), ("marathon-t", "marathon-t", false)]
+        {
+            let status = json!({"task_id": {"value": task}, "state": "TASK_FAILED", "executor_id": {"value": executor}});
+            let status = status_from_v1(&serde_json::from_value(status).unwrap()).unwrap();
+            assert_eq!(status.has_custom_executor, expected, "{task} in {executor}");
+        }
+        let call = Call::Shutdown { task: TaskId::from("t"), agent: AgentId::from("S") };
+        let call = serde_json::to_value(call_to_v1(&call, &FrameworkId::from("F"))).unwrap();
+        assert_eq!(call["type"], "SHUTDOWN");
+        let expected = json!({"executor_id": {"value": "marathon-t"}, "agent_id": {"value": "S"}});
+        assert_eq!(call["shutdown"], expected);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use crate::change::Change;
 use crate::deployment::{Deployment, DeploymentPlan, Intent};
 use crate::document::{Document, DocumentKey};
 use crate::effect::Refusal;
-use crate::identity::DeploymentId;
+use crate::identity::{DeploymentId, custom_executor_of};
 use crate::instance::{Counts, Goal, Instance};
 use crate::queue::QueueEntry;
 use crate::run_spec::VersionedRunSpec;
@@ -132,6 +132,16 @@ impl Snapshot {
     /// The definition that `instance` was launched with, if it is still stored.
     pub fn definition_of(&self, instance: &Instance) -> Option<&Arc<VersionedRunSpec>> {
         self.version_of(&instance.app, instance.version)
+    }
+
+    /// The id of the executor of a task that was launched with this version of its app.
+    pub fn executor_of(&self, task: &TaskId, version: Timestamp) -> String {
+        let app = instance_of(task).and_then(|(instance, _)| model::identity::app_of(&instance));
+        let definition = app.and_then(|app| self.version_of(&app, version).or(self.tree.get(&app)));
+        match definition.and_then(|it| it.spec.executor()) {
+            Some(_) => custom_executor_of(task),
+            None => task.to_string(),
+        }
     }
 
     /// The strategy of `app`, which may be the default.

@@ -1,6 +1,7 @@
 //! Builds the `TaskInfo` that describes a task to Mesos.
 
 mod check;
+mod executor;
 mod health_check;
 
 use std::collections::BTreeMap;
@@ -26,7 +27,7 @@ pub fn task_info(launch: &Launch) -> Option<v1::TaskInfo> {
             nanoseconds: i64::try_from(grace.as_nanos()).unwrap_or(i64::MAX),
         }),
     });
-    Some(v1::TaskInfo {
+    let info = v1::TaskInfo {
         name: spec.id().hostname(),
         task_id: v1::TaskId { value: task.id.to_string() },
         agent_id: v1::AgentId { value: task.agent.to_string() },
@@ -45,7 +46,11 @@ pub fn task_info(launch: &Launch) -> Option<v1::TaskInfo> {
             ..v1::DiscoveryInfo::default()
         }),
         ..v1::TaskInfo::default()
-    })
+    };
+    match spec.executor() {
+        Some(executor) => executor::hand_over(info, executor, launch, task),
+        None => Some(info),
+    }
 }
 
 fn limits(spec: &RunSpec) -> BTreeMap<String, v1::value::Scalar> {

@@ -10,6 +10,7 @@ use wire::marathon::Event;
 use super::{Scope, app_of_task, secret_of};
 use crate::change::Change;
 use crate::deployment::{Deployment, DeploymentPlan};
+use crate::identity::task_of_custom_executor;
 use crate::snapshot::Snapshot;
 use crate::tree::{ancestors, within};
 
@@ -89,6 +90,10 @@ impl Scope {
             Event::AppTerminated(it) => &it.app_id,
             Event::GroupChangeSuccess(it) => &it.group_id,
             Event::GroupChangeFailed(it) => &it.group_id,
+            Event::FrameworkMessage(it) => {
+                let task = task_of_custom_executor(&it.executor_id);
+                return task.is_some_and(|task| self.shows_task(&task));
+            }
             _ => return false,
         };
         self.shows(id)

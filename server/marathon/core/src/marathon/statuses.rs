@@ -31,6 +31,11 @@ impl Marathon {
         }
         if let (Some(uuid), Some(agent)) = (&update.uuid, &update.agent) {
             let (uuid, agent, task) = (Arc::clone(uuid), agent.clone(), update.task.clone());
+            // The executor never gets another task, and would keep its resources if it did not exit by itself. The
+            // update is repeated until it is acknowledged, so this call cannot be lost if it comes first.
+            if update.has_custom_executor && update.state.is_terminal() {
+                self.call(Call::Shutdown { task: task.clone(), agent: agent.clone() });
+            }
             self.call(Call::Acknowledge { agent, task, uuid });
         }
     }

@@ -199,5 +199,6 @@ fn ended_with_framework(task: &Task) -> StatusUpdate {
         check: None,
         addresses: Vec::new(),
         unreachable_since: None,
+        has_custom_executor: false,
     }
 }

@@ -9,6 +9,7 @@ mod creating;
 mod documents;
 mod draining;
 mod event_payloads;
+mod executors;
 mod failing;
 mod failover;
 mod forcing;

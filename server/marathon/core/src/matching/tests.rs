@@ -83,7 +83,7 @@ fn a_placement_takes_its_resources_and_a_port_from_the_offer() {
     assert_eq!(placed.ports.len(), 1);
     assert_eq!(
         (placed.left.cpus(), placed.left.mem()),
-        (model::Scalar::from_units(1), model::Scalar::from_units(32))
+        (Scalar::from_units(1), Scalar::from_units(32))
     );
     assert_eq!(placed.left.ports().len(), 1);
 }

@@ -11,7 +11,8 @@ use wire::marathon::{
 
 use super::health::readiness_check;
 use crate::run_spec::{
-    Command, Constraint, Networking, RunSpec, UnreachableStrategy, VersionedRunSpec,
+    Command, Constraint, ExecutorResources, Networking, RunSpec, UnreachableStrategy,
+    VersionedRunSpec,
 };
 
 /// A definition in canonical form, without the version fields or the runtime fields.
@@ -38,7 +39,8 @@ pub fn definition(spec: &RunSpec) -> App {
         disk: spec.disk().to_f64(),
         env: env(spec),
         secrets: secrets(spec),
-        executor: String::new(),
+        executor: spec.executor().map(|it| it.path.clone()).unwrap_or_default(),
+        executor_resources: spec.executor().and_then(|it| it.resources).map(executor_resources),
         fetch: spec.fetch().iter().map(fetch).collect(),
         health_checks: spec.health_checks().iter().map(super::health_check).collect(),
         instances: spec.instances(),
@@ -63,6 +65,15 @@ pub fn definition(spec: &RunSpec) -> App {
         unreachable_strategy: unreachable_strategy(spec.unreachable_strategy()),
         role: spec.role().to_string(),
         ..App::default()
+    }
+}
+
+fn executor_resources(resources: ExecutorResources) -> wire::marathon::ExecutorResources {
+    let ExecutorResources { cpus, mem, disk } = resources;
+    wire::marathon::ExecutorResources {
+        cpus: cpus.to_f64(),
+        mem: mem.to_f64(),
+        disk: disk.to_f64(),
     }
 }
 

@@ -4,6 +4,7 @@
 //! are exempt, because an older Ekiden release may have accepted them.
 
 use super::{Command, HealthCheck, Probe, RunSpec, Violations};
+use crate::identity::EXECUTOR_PREFIX;
 
 /// Longest file name in bytes (`NAME_MAX`). This also limits task ids, because a task's sandbox is a folder named after
 /// the task.
@@ -19,9 +20,26 @@ pub(super) const MAX_ARGUMENT: usize = (128 << 10) - 1;
 
 /// Reports an error if the app's id is too long. File names are derived from the id, so its length must be limited.
 pub(super) fn check_id(spec: &RunSpec, errors: &mut Violations) {
-    let length = spec.id().as_str().trim_start_matches('/').len();
+    let length = id_length(spec);
     let error = format!("must have at most {MAX_ID} characters, got {length}");
     errors.forbid(length > MAX_ID, "/id", error);
+}
+
+/// Reports an error if the id or the command of the app's custom executor would be too long.
+pub(super) fn check_executor(spec: &RunSpec, errors: &mut Violations) {
+    let Some(executor) = spec.executor() else { return };
+    let (length, max) = (id_length(spec), MAX_ID - EXECUTOR_PREFIX.len());
+    let error = format!("needs an app id of at most {max} characters, got {length}");
+    errors.forbid(length > max, "/executor", error);
+    let length = executor.shell_command(spec.command()).len();
+    let error = format!(
+        "the command that starts it with `cmd` or `args` must have at most {MAX_ARGUMENT} bytes, got {length}"
+    );
+    errors.forbid(length > MAX_ARGUMENT, "/executor", error);
+}
+
+fn id_length(spec: &RunSpec) -> usize {
+    spec.id().as_str().trim_start_matches('/').len()
 }
 
 /// Reports arguments and variables that are too long to pass to a program.

@@ -3,7 +3,7 @@
 use wire::marathon::PostedApp;
 
 use super::migrate::{migrate, mode_of};
-use super::{InvalidDefinition, RunSpec, Violations, limits, schema};
+use super::{Executor, InvalidDefinition, RunSpec, Violations, limits, schema};
 use crate::render;
 
 impl RunSpec {
@@ -29,6 +29,9 @@ impl RunSpec {
                 container.port_mappings = None;
             }
         }
+        if update.executor.as_deref().is_some_and(Executor::is_built_in) {
+            old.executor_resources = None;
+        }
         let spec = Self::parse_without_limits(overlay(old, update))?;
         // The app may already contain values that exceed the length limits, because an earlier release accepted them.
         // Tolerate those values if the update leaves them unchanged. That way the app can still be scaled to 0, and the
@@ -52,6 +55,7 @@ fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
         gpus: update.gpus.or(old.gpus),
         instances: update.instances.or(old.instances),
         executor: update.executor.or(old.executor),
+        executor_resources: update.executor_resources.or(old.executor_resources),
         constraints: update.constraints.or(old.constraints),
         container: update.container.or(old.container),
         networks: update.networks.or(old.networks),
@@ -86,5 +90,6 @@ fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
 fn too_long(spec: &RunSpec) -> Violations {
     let mut errors = Violations::default();
     limits::check_arguments(spec, &mut errors);
+    limits::check_executor(spec, &mut errors);
     errors
 }

@@ -5,6 +5,7 @@ mod check;
 mod constraints;
 mod container;
 mod docker;
+mod executor;
 mod fetch;
 mod health;
 mod networking;
@@ -47,6 +48,7 @@ impl RunSpec {
         let mut errors = Violations::default();
         limits::check_id(&spec, &mut errors);
         limits::check_arguments(&spec, &mut errors);
+        limits::check_executor(&spec, &mut errors);
         errors.or_invalid()?;
         Ok(spec)
     }
@@ -89,6 +91,7 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
     let spec = RunSpec {
         id: id.unwrap_or_else(PathId::root),
         command,
+        executor: executor::parse(posted, errors),
         user: posted.user.clone().filter(|user| !user.is_empty()),
         cpus: quantity(posted.cpus, 1.0),
         mem: quantity(posted.mem, 128.0),

@@ -14,7 +14,7 @@ use wire::marathon::{
     PostedVolume,
 };
 
-use super::{InvalidDefinition, KillSelection, Message, Protocol, Violations};
+use super::{Executor, InvalidDefinition, KillSelection, Message, Protocol, Violations};
 
 /// The rules for single fields, published to clients as a JSON Schema. Tests keep the schema in sync with the parser.
 pub const APP_SCHEMA: &str = include_str!("schema/app.json");
@@ -26,7 +26,7 @@ const MAX_INT: i64 = i32::MAX as i64;
 /// Maximum instance count. No cluster runs more tasks than this, so a larger number must be a typo.
 pub(crate) const MAX_INSTANCES: u32 = 200_000;
 /// Larger quantities cannot be represented exactly to three decimal places.
-const MAX_QUANTITY: f64 = 9.0e12;
+pub(super) const MAX_QUANTITY: f64 = 9.0e12;
 /// The rule for ids, as shown in messages.
 const ID_RULE: &str = "lower-case letters, digits, inner `-` and `.`, with `/` between groups";
 /// The rule for names of ports and networks, as shown in messages.
@@ -39,6 +39,9 @@ pub(super) fn check(posted: &PostedApp) -> Result<(), InvalidDefinition> {
         check_id(&mut errors, id);
     }
     not_empty(&mut errors, "/cmd", posted.cmd.as_deref());
+    if let Some(path) = &posted.executor {
+        check_executor(&mut errors, path);
+    }
     not_empty(&mut errors, "/role", posted.role.as_deref());
     within(&mut errors, "/cpus", posted.cpus, MIN_CPUS, MAX_QUANTITY);
     within(&mut errors, "/mem", posted.mem, 0.0, MAX_QUANTITY);
@@ -84,7 +87,7 @@ pub(super) fn check(posted: &PostedApp) -> Result<(), InvalidDefinition> {
     errors.or_schema()
 }
 
-fn within<T: PartialOrd + Display>(
+pub(super) fn within<T: PartialOrd + Display>(
     errors: &mut Violations,
     path: impl Into<String>,
     value: Option<T>,
@@ -125,6 +128,15 @@ fn check_id(errors: &mut Violations, id: &str) {
         .all(|segment| segment.is_empty() || segment == ".." || segment.split('.').all(is_label));
     if !fits {
         errors.add("/id", Message::no_match(ID_RULE, id));
+    }
+}
+
+fn check_executor(errors: &mut Violations, path: &str) {
+    let mut names = path.strip_prefix('/').unwrap_or(path).split('/');
+    let is_path = names.all(|name| !name.is_empty() && !name.contains('\0'));
+    if !is_path && !Executor::is_built_in(path) {
+        let rule = "`//cmd`, or a path without `//` that does not end with `/`";
+        errors.add("/executor", Message::no_match(rule, path));
     }
 }
 

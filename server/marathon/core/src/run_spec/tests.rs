@@ -4,6 +4,7 @@
 mod catalogue;
 mod check;
 mod docker;
+mod executor;
 mod explanations;
 mod exported;
 mod fetch;

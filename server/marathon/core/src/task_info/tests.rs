@@ -478,3 +478,41 @@ fn bridge_network_labels_appear_in_the_task_info() {
     assert_eq!((found.len(), &found[0].name), (1, &None));
     assert_eq!(found[0].labels.as_ref().unwrap().labels[0].key, "a");
 }
+
+#[test]
+fn a_custom_executor_gets_the_command_the_container_and_its_own_resources() {
+    let mut app = nginx();
+    app["cmd"] = json!("--port $PORT0");
+    app["healthChecks"] = json!([{"protocol": "MESOS_HTTP"}]);
+    app["secrets"] = json!({"db": {"source": "/web/db"}});
+    app["env"]["DB"] = json!({"secret": "db"});
+    let plain = task_info(&launch(app.clone(), &[31030, 31031])).unwrap();
+    app["executor"] = json!("/opt/run");
+    app["executorResources"] = json!({"cpus": 0.3});
+    let info = task_info(&launch(app, &[31030, 31031])).unwrap();
+
+    let executor = info.executor.clone().unwrap();
+    assert_eq!(executor.executor_id.value, format!("marathon-{}", info.task_id.value));
+    let own = model::v1::resources_from_v1(&executor.resources).unwrap();
+    assert_eq!(own, model::Resources::parse("cpus:0.3;mem:32;disk:10").unwrap());
+    let line = "[ -x '/opt/run' ] || chmod ug+rx '/opt/run' && exec '/opt/run' --port $PORT0";
+    let command =
+        v1::CommandInfo { value: Some(line.to_owned()), ..plain.command.clone().unwrap() };
+    assert_eq!((executor.command, executor.container), (Some(command), plain.container.clone()));
+    let data: Value = serde_json::from_slice(info.data.as_ref().unwrap()).unwrap();
+    assert_eq!((&data["id"], &data["env"]["DB"]), (&json!("/web/nginx"), &json!({"secret": "db"})));
+    assert_eq!(
+        v1::TaskInfo { executor: None, data: None, ..info },
+        v1::TaskInfo { command: None, container: None, ..plain }
+    );
+}
+
+#[test]
+fn the_path_and_the_arguments_of_an_executor_stay_single_words() {
+    let app = json!({"id": "/web/nginx", "executor": "it's", "args": ["a b", "$c"]});
+    let executor = task_info(&launch(app, &[31030])).unwrap().executor.unwrap();
+    assert_eq!(executor.resources, []);
+    let command = executor.command.unwrap();
+    assert!(command.value().ends_with(r"&& exec './it'\''s' 'a b' '$c'"), "{command:?}");
+    assert_eq!((command.shell, command.arguments), (Some(true), Vec::new()));
+}

@@ -96,11 +96,15 @@ impl Api {
 
     /// Refuses a definition that some master could not load.
     fn check_format(&self, app: &RunSpec) -> Result<(), ApiError> {
-        if !app.mixes_agent_checks() {
+        let format = if app.executor().is_some() {
+            formats::EXECUTORS
+        } else if app.mixes_agent_checks() {
+            let feature = "a COMMAND health check beside another check by the agent";
+            Format { feature, ..formats::OPERATION }
+        } else {
             return Ok(());
-        }
-        let feature = "a COMMAND health check beside another check by the agent";
-        (self.require)(Format { feature, ..formats::OPERATION })
+        };
+        (self.require)(format)
             .map_err(|error| ApiError::unprocessable(format!("app '{}': {error}", app.id())))
     }
 

@@ -19,6 +19,7 @@ fn accepts(world: &World) -> Vec<(usize, Duration)> {
         | Call::Revive
         | Call::Suppress
         | Call::Kill { .. }
+        | Call::Shutdown { .. }
         | Call::Acknowledge { .. }
         | Call::Reconcile(_) => None,
     };
@@ -82,6 +83,7 @@ fn offers_not_tried_with_every_app_are_declined_only_briefly() {
             | Call::Revive
             | Call::Suppress
             | Call::Kill { .. }
+            | Call::Shutdown { .. }
             | Call::Acknowledge { .. }
             | Call::Reconcile(_) => None,
         })

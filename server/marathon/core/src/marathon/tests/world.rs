@@ -253,7 +253,7 @@ impl World {
                 self.is_suppressed = false;
                 self.agents.values_mut().for_each(|agent| agent.filtered = None);
             }
-            Call::AcceptInverseOffer { .. } => {}
+            Call::AcceptInverseOffer { .. } | Call::Shutdown { .. } => {}
             Call::Suppress => self.is_suppressed = true,
             Call::Decline { offers, .. } => {
                 for offer in offers {
@@ -633,6 +633,7 @@ pub(super) fn update(task: &TaskId, agent: &AgentId, state: TaskState) -> Status
         check: None,
         addresses: Vec::new(),
         unreachable_since: None,
+        has_custom_executor: false,
     }
 }
 

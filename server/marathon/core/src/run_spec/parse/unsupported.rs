@@ -18,14 +18,7 @@ pub(super) fn text(what: &str) -> String {
 
 /// Reports every field that asks for something unsupported.
 pub(super) fn check(posted: &PostedApp, errors: &mut Violations) {
-    for (name, value) in
-        [("executorResources", &posted.executor_resources), ("residency", &posted.residency)]
-    {
-        refuse(errors, &format!("/{name}"), name, value.as_ref());
-    }
-    let executor = posted.executor.as_deref().unwrap_or_default();
-    let is_other = !matches!(executor, "" | "//cmd");
-    errors.forbid(is_other, "/executor", text("an executor other than //cmd"));
+    refuse(errors, "/residency", "residency", posted.residency.as_ref());
     errors.forbid(posted.tty == Some(true), "/tty", text("tty"));
     check_gpus(posted, errors);
     check_container(posted, errors);

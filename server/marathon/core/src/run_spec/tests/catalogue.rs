@@ -298,8 +298,6 @@ fn unsupported_fields_are_refused_by_name() {
     let docker = |more: Value| json!({"container": {"docker": with(json!({"image": "a", "network": "BRIDGE"}), more)}});
     for (change, path) in [
         (json!({"residency": {"taskLostBehavior": "WAIT_FOREVER"}}), "/residency"),
-        (json!({"executorResources": {"cpus": 1}}), "/executorResources"),
-        (json!({"executor": "/bin/run"}), "/executor"),
         (json!({"tty": true}), "/tty"),
         (json!({"gpus": 1}), "/"),
         (docker(json!({"pullConfig": {"secret": "a"}})), "/container/docker/pullConfig"),

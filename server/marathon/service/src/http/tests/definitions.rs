@@ -98,3 +98,23 @@ async fn a_command_check_beside_another_by_the_agent_waits_for_feature_level_4()
         }
     }
 }
+
+#[tokio::test]
+async fn an_executor_waits_for_feature_level_5() {
+    let custom = |id| json!({"id": id, "cmd": "true", "executor": "/opt/run"});
+    for level in [4, 5] {
+        let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
+        api.require = Arc::new(move |format| format.require(level));
+        let api = router(api, Router::new());
+        accepted(&api, "POST", "/v2/apps", Some(app("old", &[]))).await;
+        for (method, path, body) in [
+            ("POST", "/v2/apps", custom("a")),
+            ("POST", "/v2/groups", json!({"id": "g", "apps": [custom("b")]})),
+            ("PUT", "/v2/apps/old?force=true", json!({"executor": "/opt/run"})),
+        ] {
+            let answer = send(&api, method, path, Some(body)).await;
+            assert_eq!(answer.status.is_success(), level == 5, "{answer:?}");
+            assert_eq!(answer.text.contains("needs feature level 5"), level == 4, "{answer:?}");
+        }
+    }
+}

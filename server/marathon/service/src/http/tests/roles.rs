@@ -167,3 +167,27 @@ async fn a_trusted_deployer_runs_commands_but_only_in_its_groups() {
     expect(&dana, "PUT /v2/apps/shop/web", json!({"cmd": "x"}), 201).await;
     expect(&dana, "PUT /v2/apps/bank/web", json!({"cmd": "x"}), 403).await;
 }
+
+#[tokio::test]
+async fn a_deployers_executor_must_run_in_docker() {
+    let api = with_role(&TestMarathon::leading().1, deployer("/shop"));
+    let outside = json!({"id": "/shop/a", "cmd": "x", "executor": "/opt/run"});
+    assert!(expect(&api, "POST /v2/apps", outside, 403).await.contains("outside Docker"));
+    let mut inside = app("/shop/a");
+    inside["executor"] = json!("/opt/run");
+    expect(&api, "POST /v2/apps", inside, 201).await;
+}
+
+#[test]
+fn a_deployer_gets_the_messages_of_its_own_executors_only() {
+    let message = wire::marathon::Event::FrameworkMessage(wire::marathon::FrameworkMessage {
+        slave_id: "S".to_owned(),
+        executor_id: "marathon-shop_a.instance-1._app.1".to_owned(),
+        message: Vec::new(),
+        timestamp: String::new(),
+    });
+    for (group, is_shown) in [("/shop", true), ("/marathon-shop", false)] {
+        let scope = marathon_core::access::Scope::from_iter(model::PathId::parse(group));
+        assert_eq!(scope.shows_event(&message), is_shown, "{group}");
+    }
+}

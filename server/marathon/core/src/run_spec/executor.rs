@@ -1,0 +1,58 @@
+//! An app's custom executor: a program that the agent starts in place of the app's command, and that is given the task.
+
+use model::Scalar;
+
+use super::Command;
+
+/// The app's `executor` and `executorResources`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Executor {
+    /// The program. A relative path starts at the working directory.
+    pub path: String,
+    /// What the executor needs in addition to its task.
+    pub resources: Option<ExecutorResources>,
+}
+
+/// Resources of an executor.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ExecutorResources {
+    /// CPU shares.
+    pub cpus: Scalar,
+    /// Memory in MiB.
+    pub mem: Scalar,
+    /// Disk in MiB.
+    pub disk: Scalar,
+}
+
+impl Executor {
+    /// Whether this value of `executor` stands for the built-in executor.
+    pub(super) fn is_built_in(path: &str) -> bool {
+        matches!(path, "" | "//cmd")
+    }
+
+    /// The shell command that starts the executor with `command` as its arguments.
+    ///
+    /// Compat: the original Marathon quotes nothing but the path, and always runs `chmod`, which fails for a program
+    /// that is read-only or belongs to another user. Source: d2iq-archive/marathon: TaskBuilder.build.
+    pub(crate) fn shell_command(&self, command: &Command) -> String {
+        // Without a slash, `exec` would search `PATH` instead of running the file that `chmod` has changed.
+        let start = if self.path.starts_with('/') { "" } else { "./" };
+        let path = quoted(&format!("{start}{}", self.path));
+        let mut line = format!("[ -x {path} ] || chmod ug+rx {path} && exec {path}");
+        let words = match command {
+            Command::Shell(shell) => vec![shell.clone()],
+            Command::Arguments(arguments) => arguments.iter().map(|it| quoted(it)).collect(),
+            Command::ImageDefault => Vec::new(),
+        };
+        for word in words {
+            line.push(' ');
+            line.push_str(&word);
+        }
+        line
+    }
+}
+
+/// `text` as one word of a shell command.
+fn quoted(text: &str) -> String {
+    format!("'{}'", text.replace('\'', r"'\''"))
+}

@@ -1,0 +1,41 @@
+//! The `TaskInfo` of an app with a custom executor.
+
+use model::v1::resources_to_v1;
+use proto::mesos::v1;
+
+use crate::effect::Launch;
+use crate::identity::custom_executor_of;
+use crate::instance::Task;
+use crate::run_spec::Executor;
+use crate::{matching, render};
+
+/// Moves the command, the container and the executor's resources from `info` to an executor of its own. Checks and the
+/// kill policy stay with the task, for the executor to carry out.
+pub(super) fn hand_over(
+    mut info: v1::TaskInfo,
+    executor: &Executor,
+    launch: &Launch,
+    task: &Task,
+) -> Option<v1::TaskInfo> {
+    let spec = &launch.definition.spec;
+    let own = launch.resources.pick(&matching::wanted_by_executor(spec))?;
+    info.resources = resources_to_v1(&launch.resources.checked_sub(&own)?, Some(&task.role));
+    let command = v1::CommandInfo {
+        shell: Some(true),
+        value: Some(executor.shell_command(spec.command())),
+        arguments: Vec::new(),
+        ..info.command.take()?
+    };
+    let executor = v1::ExecutorInfo {
+        executor_id: v1::ExecutorId { value: custom_executor_of(&task.id) },
+        command: Some(command),
+        container: info.container.take(),
+        resources: resources_to_v1(&own, Some(&task.role)),
+        ..v1::ExecutorInfo::default()
+    };
+    info.executor = Some(executor.into());
+    // Compat: the original Marathon sent the app until 2016, and executors of that time read it. A definition has only
+    // the paths of its secrets.
+    info.data = Some(serde_json::to_vec(&render::app(&launch.definition)).ok()?.into());
+    Some(info)
+}
