@@ -303,25 +303,25 @@ impl AppsBackend for AppsConsole {
 
 impl Download for AppsConsole {
     fn download(&self, request: DownloadRequest) -> BackendFuture<'_, Response> {
-        self.files_if(self.may_read(&request.path), |files| files.download(request))
+        self.files_if(self.may_read(request.path.clone()), |files| files.download(request))
     }
 }
 
 impl FilesBackend for AppsConsole {
     fn browse(&self, agent: String, path: String) -> BackendFuture<'_, Vec<FileEntry>> {
-        self.files_if(self.may_read(&path), |files| files.browse(agent, path))
+        self.files_if(self.may_read(path.clone()), |files| files.browse(agent, path))
     }
 
     fn folder(&self, agent: String, path: String, query: ListQuery) -> BackendFuture<'_, Folder> {
-        self.files_if(self.may_read(&path), |files| files.folder(agent, path, query))
+        self.files_if(self.may_read(path.clone()), |files| files.folder(agent, path, query))
     }
 
     fn read(&self, query: PartQuery) -> BackendFuture<'_, FilePart> {
-        self.files_if(self.may_read(&query.path), |files| files.read(query))
+        self.files_if(self.may_read(query.path.clone()), |files| files.read(query))
     }
 
     fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
-        self.files_if(self.may_read(&query.path), |files| files.search(query))
+        self.files_if(self.may_read(query.path.clone()), |files| files.search(query))
     }
 
     fn sandbox(
@@ -330,7 +330,7 @@ impl FilesBackend for AppsConsole {
         framework: String,
         executor: String,
     ) -> BackendFuture<'_, SandboxPath> {
-        self.files_if(self.may_open(&framework, &executor), |files| {
+        self.files_if(self.may_open(framework.clone(), executor.clone()), |files| {
             files.sandbox(agent, framework, executor)
         })
     }

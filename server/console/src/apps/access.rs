@@ -6,9 +6,13 @@
 use std::sync::Arc;
 
 use kit::backend::{BackendFuture, ConsoleError};
+use marathon_core::Snapshot;
+use marathon_core::identity::task_of_custom_executor;
 use marathon_service::http::scope_of;
 use model::TaskId;
+use model::identity::{app_of, instance_of};
 use web::auth::Caller;
+use web::auth::policy::Action;
 
 use super::{AppsConsole, MasterFiles};
 use crate::ForCaller;
@@ -20,47 +24,60 @@ impl ForCaller for AppsConsole {
 }
 
 impl AppsConsole {
-    pub(super) fn may_open(&self, framework: &str, executor: &str) -> bool {
-        self.scope.as_ref().is_none_or(|scope| {
-            let ours = self.marathon.snapshot().and_then(|state| state.framework.clone());
-            ours.is_some_and(|ours| ours.as_str() == framework)
-                && TaskId::named(executor).is_some_and(|task| scope.shows_task(&task))
-        })
+    pub(super) async fn may_open(&self, framework: String, executor: String) -> bool {
+        let Some(scope) = &self.scope else { return true };
+        let Some(state) = self.marathon.snapshot() else { return false };
+        if state.framework.as_ref().is_none_or(|ours| ours.as_str() != framework) {
+            return false;
+        }
+        let named = TaskId::named(&executor).filter(|task| scope.shows_task(task));
+        let Some(custom) = task_of_custom_executor(&executor) else { return named.is_some() };
+        // This is either a custom executor of `/shop/web` or a built-in one of `/marathon-shop/web`. Task ids contain a
+        // uuid, so only one of the two tasks exists.
+        for task in [named, Some(custom)].into_iter().flatten().filter(|it| scope.shows_task(it)) {
+            if remembers(&state, &task) || self.ended_task_record(&state, &task).await.is_some() {
+                return true;
+            }
+        }
+        false
     }
 
     /// Whether the caller may read `path`. A sandbox path contains the pattern `frameworks/ID/executors/ID/runs/ID`,
     /// and that pattern may occur more than once in `path`. Only the agent can tell which occurrence is the real
     /// sandbox, because only the agent knows its work directory. The caller must therefore have access to every sandbox
     /// that `path` could refer to.
-    pub(super) fn may_read(&self, path: &str) -> bool {
-        if self.caller.check_file(path, |_| None).is_err() {
-            return false;
-        }
+    pub(super) async fn may_read(&self, path: String) -> bool {
         if self.scope.is_none() {
-            return true;
+            return self.caller.check_file(&path, |_| None).is_ok();
         }
         let segments: Vec<&str> =
             path.split('/').filter(|segment| !matches!(*segment, "" | ".")).collect();
-        let sandboxes = segments.windows(6).filter_map(|segments| match *segments {
-            ["frameworks", framework, "executors", executor, "runs", _] => {
-                Some(self.may_open(framework, executor))
+        if segments.contains(&"..") || !self.caller.may_on_all(Action::AccessSandbox) {
+            return false;
+        }
+        let mut is_in_sandbox = false;
+        for window in segments.windows(6) {
+            if let ["frameworks", framework, "executors", executor, "runs", _] = *window {
+                if !self.may_open(framework.to_owned(), executor.to_owned()).await {
+                    return false;
+                }
+                is_in_sandbox = true;
             }
-            _ => None,
-        });
-        !segments.contains(&"..") && sandboxes.reduce(|a, b| a && b).unwrap_or(false)
+        }
+        is_in_sandbox
     }
 
     /// If `is_allowed` is true, runs `request`, which accesses sandbox files through the leading master. Otherwise
     /// returns an error.
     pub(super) fn files_if<'a, T: 'a>(
         &'a self,
-        is_allowed: bool,
-        request: impl FnOnce(&'a MasterFiles) -> BackendFuture<'a, T>,
+        is_allowed: impl Future<Output = bool> + Send + 'a,
+        request: impl FnOnce(&'a MasterFiles) -> BackendFuture<'a, T> + Send + 'a,
     ) -> BackendFuture<'a, T> {
-        if is_allowed {
-            return request(&self.files);
-        }
         Box::pin(async move {
+            if is_allowed.await {
+                return request(&self.files).await;
+            }
             // Without a leader we cannot tell who owns a sandbox, so the caller may in fact be allowed. In that case,
             // return a retryable error rather than 403.
             self.state()?;
@@ -68,4 +85,11 @@ impl AppsConsole {
             Err(ConsoleError::Forbidden { message })
         })
     }
+}
+
+/// Whether `task` belongs to an instance that exists, or is the last failure of its app.
+fn remembers(state: &Snapshot, task: &TaskId) -> bool {
+    let app = instance_of(task).and_then(|(instance, _)| state.apps.get(&app_of(&instance)?));
+    state.instance_named_by(task).is_some()
+        || app.and_then(|app| app.last_failure.as_ref()).is_some_and(|it| it.task == *task)
 }

@@ -22,8 +22,7 @@ pub(super) fn place(snapshot: &Snapshot, task: &TaskId) -> Option<LogLocation> {
     Some(LogLocation {
         agent: instance.agent()?.to_string(),
         framework: snapshot.framework.as_ref()?.to_string(),
-        // A task without a custom executor runs in an executor named after the task.
-        executor: task.to_string(),
+        executor: snapshot.executor_of(task, instance.version),
     })
 }
 
@@ -35,7 +34,7 @@ pub(super) fn location_of_failure(
     Some(LogLocation {
         agent: failure.agent.as_ref()?.to_string(),
         framework: snapshot.framework.as_ref()?.to_string(),
-        executor: failure.task.to_string(),
+        executor: snapshot.executor_of(&failure.task, failure.version),
     })
 }
 

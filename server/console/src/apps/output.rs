@@ -43,7 +43,7 @@ pub(super) struct LastLines {
 
 impl LastLines {
     /// Returns the last lines of output of each task in `tasks`, in the same order as `tasks`. The cache is keyed by
-    /// executor id, which equals the task id.
+    /// executor id, since each task has an executor of its own.
     pub(super) async fn of(
         &self,
         files: &MasterFiles,

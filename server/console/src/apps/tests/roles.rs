@@ -1,6 +1,7 @@
 //! What a deployer sees in the console.
 
 use axum::Extension;
+use kit::backend::AppsBackend as _;
 use web::auth::{self, Caller, Identity};
 
 use super::*;
@@ -36,5 +37,31 @@ async fn a_deployer_sees_only_its_own_apps_and_sandboxes() {
             let url = format!("/ui/api/v1/agents/S1/files/{call}?path={path}");
             assert_has(&get(router.clone(), &url, &[]).await, &[expected]);
         }
+    }
+}
+
+#[tokio::test]
+async fn a_custom_executors_sandbox_belongs_to_the_group_of_its_app() {
+    let core = Core::new();
+    let app = br#"{"id": "/shop/custom", "cmd": "x", "executor": "/opt/run"}"#.to_vec();
+    let [custom, built_in] = [app, command("/marathon-shop/plain")].map(|app| {
+        core.create(&app, 1);
+        core.run_on("S1").remove(0)
+    });
+    let place = core.console().log_location(custom.to_string()).await.unwrap();
+    assert_eq!(place.executor, format!("marathon-{custom}"));
+    for (group, executor, is_allowed) in [
+        ("/shop", place.executor.as_str(), true),
+        ("/marathon-shop", place.executor.as_str(), false),
+        ("/shop", built_in.as_str(), false),
+        ("/marathon-shop", built_in.as_str(), true),
+    ] {
+        let role = auth::Role::Deployer { groups: vec![group.to_owned()] };
+        let identity = Identity::User { name: "dana".to_owned(), role };
+        let router = core.router().layer(Extension(Caller { identity, acls: None }));
+        let path = format!("/frameworks/F-0000/executors/{executor}/runs/latest");
+        let url = format!("/ui/api/v1/agents/S1/files/browse?path={path}");
+        let expected = if is_allowed { "no leading Mesos master" } else { "do not allow you" };
+        assert_has(&get(router, &url, &[]).await, &[expected]);
     }
 }
