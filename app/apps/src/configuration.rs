@@ -47,6 +47,12 @@ fn volumes(app: &App) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
+/// The custom executor, such as "/opt/run (0.1 CPU, 32 MiB)".
+fn executor(app: &App) -> String {
+    let Some(own) = app.executor_resources else { return app.executor.clone() };
+    format!("{} ({} CPU, {} MiB)", app.executor, format::number(own.cpus), format::number(own.mem))
+}
+
 /// A health check, such as "HTTP $PORT0 /health".
 fn health_check(check: &HealthCheck) -> String {
     let port = check
@@ -92,6 +98,7 @@ fn facts(lang: Lang, app: &App) -> Vec<(&'static str, String)> {
         (words.image, image.unwrap_or_default()),
         (words.cpus, format::number(app.cpus)),
         (words.environment, env.collect::<Vec<_>>().join("\n")),
+        (form.executor, executor(app)),
         (words.instances, app.instances.to_string()),
         (words.memory, format!("{} MiB", format::number(app.mem))),
         (

@@ -31,7 +31,7 @@ pub enum Kind {
     Words,
     /// Constraints in the form `field:OPERATOR:value`, separated by commas.
     Constraints,
-    /// The name of an executor. Marathon rejects everything but `//cmd`, because no other executor is supported yet.
+    /// The path of a custom executor, or `//cmd`.
     Executor,
 }
 

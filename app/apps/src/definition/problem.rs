@@ -21,7 +21,7 @@ pub enum Problem {
     },
     /// Not a valid constraint.
     Constraint,
-    /// Not a supported executor.
+    /// Neither a path nor the default executor.
     Executor,
     /// Another row has the same key.
     Duplicate,
@@ -44,9 +44,13 @@ pub(super) fn problem(kind: Kind, text: &str) -> Option<Problem> {
             (!number.is_ok_and(fits)).then_some(Problem::Number { min, max, is_whole })
         }
         Kind::Constraints => constraints::read(text).is_none().then_some(Problem::Constraint),
-        Kind::Executor => (text != EXECUTOR).then_some(Problem::Executor),
+        Kind::Executor => (text != EXECUTOR && !is_path(text)).then_some(Problem::Executor),
         Kind::Text | Kind::Flag | Kind::Choice(_) | Kind::Words => None,
     }
+}
+
+fn is_path(text: &str) -> bool {
+    !text.strip_prefix('/').unwrap_or(text).split('/').any(str::is_empty)
 }
 
 /// Whether `text` is a valid app id: slash-separated segments of lowercase letters, digits, hyphens and dots.
@@ -82,9 +86,10 @@ mod tests {
     }
 
     #[test]
-    fn only_the_default_executor_is_accepted() {
+    fn an_executor_is_a_path_or_the_default() {
         assert!(is_valid(Field::Executor, "") && is_valid(Field::Executor, "//cmd"));
-        assert!(!is_valid(Field::Executor, "/opt/run") && !is_valid(Field::Executor, "//cmd "));
+        assert!(is_valid(Field::Executor, "/opt/run") && is_valid(Field::Executor, "run.py"));
+        assert!(!is_valid(Field::Executor, "/opt/") && !is_valid(Field::Executor, "//cmd "));
     }
 
     #[test]

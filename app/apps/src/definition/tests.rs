@@ -259,6 +259,8 @@ fn the_executor_is_read_and_written() {
     assert_eq!(form(&text).problems(), []);
     let mut form = form(&text);
     form.put(place, "/opt/run".to_owned());
+    assert_eq!(form.problems(), []);
+    form.put(place, "/opt//run".to_owned());
     assert_eq!(form.problems(), [(place, Problem::Executor)]);
     assert_eq!(form.place_of("/executor"), Some(place));
 }

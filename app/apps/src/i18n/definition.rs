@@ -71,7 +71,7 @@ words! {
         roles_help: "Separate values with commas", "多个角色用逗号分隔";
         user: "User", "用户";
         executor: "Executor", "执行器";
-        executor_help: "Only //cmd is supported, which is the default", "仅支持默认的 //cmd";
+        executor_help: "Path of a custom executor, which gets the command as its arguments", "自定义执行器的路径，命令将作为它的参数";
         minimum_health: "Minimum Health Capacity", "最低健康比例";
         minimum_health_help: "Share of instances kept healthy during an upgrade, 0 to 1", "升级期间保持健康的实例比例，0 到 1";
         maximum_over: "Maximum Over Capacity", "最大超出比例";

@@ -43,8 +43,8 @@ pub fn problem(lang: Lang, problem: Problem) -> String {
         ),
         Problem::Executor => translate(
             lang,
-            "Only //cmd is supported. Leave this blank to use it.",
-            "仅支持 //cmd，留空即可。",
+            "Enter the path of a program, without // or a final slash. Leave this blank to use the built-in executor.",
+            "请输入程序的路径，不能含有 //，也不能以斜杠结尾。留空则使用内置执行器。",
         ),
         Problem::Duplicate => {
             translate(lang, "Another row has the same key.", "另一行已使用相同的键。")
@@ -86,14 +86,12 @@ pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str)
     if error.starts_with("AppDefinition must either contain") {
         return translate(lang, "Enter a command or a container image.", "请填写命令或容器镜像。");
     }
-    if place.map(Place::kind) == Some(Kind::Executor) {
-        return problem(lang, Problem::Executor);
-    }
     let Some(key) = error.strip_prefix("error.") else { return explanation.to_owned() };
     match (place.map(Place::kind), key) {
         (_, "minLength") => problem(lang, Problem::Missing),
         (Some(Kind::Number { min, max, is_whole }), _) => range(lang, min, max, is_whole),
         (Some(Kind::Id), _) => problem(lang, Problem::Id),
+        (Some(Kind::Executor), _) => problem(lang, Problem::Executor),
         (_, "min") => translate(lang, "The number is too small.", "数字过小。"),
         (_, "max") => translate(lang, "The number is too large.", "数字过大。"),
         (_, "pattern") => translate(
@@ -241,8 +239,7 @@ mod tests {
         let id = Some(Place::Field(Field::Id));
         assert!(refused(Lang::En, id, "error.pattern", "").starts_with("Use lowercase"));
         let executor = Some(Place::Field(Field::Executor));
-        let message = "an executor other than //cmd is not supported yet";
-        assert!(refused(Lang::ZhCn, executor, message, message).starts_with("仅支持"));
+        assert!(refused(Lang::ZhCn, executor, "error.pattern", "").starts_with("请输入程序的路径"));
         let mut form = Form::read("{}").unwrap();
         let port = Place::Cell(List::Mappings, form.add(List::Mappings), 1);
         assert_eq!(
