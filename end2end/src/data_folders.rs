@@ -62,6 +62,9 @@ pub const COMMAND_APP: &str = "shop/plain";
 const SUSPENDED_APP: &str = "shop/asleep";
 const DESTROYED_APP: &str = "ended";
 
+/// An app with a custom executor and no instances. Folders before `0.3.0` lack it.
+const EXECUTOR_APP: &str = "custom";
+
 /// The output that the destroyed app's task wrote to its sandbox.
 pub const FINAL_OUTPUT: &str = "last words\n";
 
@@ -121,7 +124,10 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         apps.push(json!({"definition": definition, "versions": definitions}));
     }
     let tasks = get(&cluster.master("/ekiden/v1/history/tasks")).await?.expect(200)?;
+    let with_executor = get(&cluster.marathon(&format!("/v2/apps/{EXECUTOR_APP}"))).await?;
+    let with_executor = with_executor.expect(200).ok().map(|mut it| definition(it["app"].take()));
     Ok(json!({
+        "with_executor": with_executor,
         "framework": info["frameworkId"],
         "agent": slaves["slaves"][0]["id"],
         "apps": apps,
@@ -246,6 +252,11 @@ async fn populate(cluster: &Cluster) -> Result<()> {
     for id in [DOCKER_APP, COMMAND_APP] {
         cluster.settled(id, 1).await?;
     }
+    let executor_app = json!({
+        "id": format!("/{EXECUTOR_APP}"), "instances": 0, "cmd": "--verbose",
+        "executor": "/opt/executor", "executorResources": {"mem": 64},
+    });
+    send("POST", &cluster.marathon("/v2/apps"), &executor_app).await?.expect(201)?;
     // The update kills the task of the first version.
     let url = cluster.marathon(&format!("/v2/apps/{DOCKER_APP}"));
     send("PUT", &url, &json!({"env": {"COLOUR": "blue"}})).await?.expect(200)?;

@@ -23,7 +23,7 @@ async fn ended(cluster: &Cluster) -> Result<Vec<Value>> {
 /// ended when `recorded` was collected.
 async fn is_unchanged(cluster: &Cluster, recorded: &Value) -> Result<()> {
     let now = data_folders::collect_state(cluster).await?;
-    for part in ["framework", "agent", "apps", "znodes"] {
+    for part in ["framework", "agent", "apps", "with_executor", "znodes"] {
         ensure!(now[part] == recorded[part], "{part}: {}\nrecorded: {}", now[part], recorded[part]);
     }
     // Older fixtures have no recorded groups or settings to compare. For those fixtures, Marathon derives the groups
@@ -135,4 +135,12 @@ fn every_format_has_a_data_folder() -> Result<()> {
     model::formats::ALL
         .iter()
         .try_for_each(|it| data_folders::recorded_state(it.data_folder).map(drop))
+}
+
+#[test]
+fn the_folder_of_the_format_for_executors_has_an_app_with_one() -> Result<()> {
+    let recorded = data_folders::recorded_state(model::formats::EXECUTORS.data_folder)?;
+    let app = &recorded["with_executor"];
+    ensure!(app["executor"] == "/opt/executor" && app["executorResources"]["mem"] == 64.0, "{app}");
+    Ok(())
 }
