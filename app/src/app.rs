@@ -51,7 +51,10 @@ fn ClusterRoutes() -> impl IntoView {
             <Route path=path!("/ui/agents") view=cluster_pages::AgentsPage/>
             <Route path=path!("/ui/agents/:id") view=cluster_pages::AgentPage/>
             <Route path=path!("/ui/agents/:id/browse") view=SandboxPage/>
+            <Route path=path!("/ui/agents/:id/frameworks/:framework") view=cluster_pages::FrameworkPage/>
+            <Route path=path!("/ui/agents/:id/frameworks/:framework/executors/:executor") view=cluster_pages::ExecutorPage/>
             <Route path=path!("/ui/frameworks") view=cluster_pages::FrameworksPage/>
+            <Route path=path!("/ui/frameworks/:framework") view=cluster_pages::FrameworkPage/>
             <Route path=path!("/ui/roles") view=cluster_pages::RolesPage/>
             <Route path=path!("/ui/maintenance") view=cluster_pages::MaintenancePage/>
             <Route path=path!("/ui/do/:action") view=RefusedPage/>

@@ -1,6 +1,6 @@
 //! The page of an agent, `/ui/agents/:id`.
 
-use console_data::{AgentDetail, Amount, FrameworkRow, TaskScope, Topic};
+use console_data::{AgentDetail, FrameworkRow, TaskScope, Topic};
 use kit::components::{CopyButton, Crumb, Crumbs, PageTitle, Status, TimeAgo};
 use kit::format;
 use kit::live::{Live, live_page};
@@ -9,6 +9,8 @@ use leptos_router::hooks::use_params_map;
 
 use super::agent_actions;
 use super::agents::state_of;
+use super::amounts::AmountTable;
+use super::executors::ExecutorTable;
 use super::frameworks::FrameworkTable;
 use super::home::TaskNumbers;
 use super::tasks::PlainTaskTable;
@@ -51,6 +53,7 @@ fn agent(live: Live<AgentDetail>) -> impl IntoView {
                 </div>
                 {agent_actions::notes(row, "banner warn")}
                 <PlainTaskTable scope=TaskScope::Active rows=live.pick(|detail| detail.tasks.clone())/>
+                <ExecutorTable rows=live.pick(|detail| detail.executors.clone())/>
                 <FrameworkTable
                     title=words.frameworks
                     slug="table-frameworks"
@@ -79,6 +82,10 @@ fn AgentFacts(live: Live<AgentDetail>) -> impl IntoView {
             .collect_view()
             .into_any()
     };
+    let columns = live.pick(|detail| {
+        let (allocated, total) = (detail.agent.allocated, detail.agent.total);
+        vec![allocated, total.minus(allocated), total]
+    });
     let or_dash = |value: &Option<String>| value.clone().unwrap_or_else(|| "-".to_owned());
     view! {
         <aside class="side" aria-label=words.agent>
@@ -96,43 +103,7 @@ fn AgentFacts(live: Live<AgentDetail>) -> impl IntoView {
             </section>
             <section class="side-card"><h2>{words.attributes}</h2>{labels}</section>
             <TaskNumbers counts=live.pick(|detail| detail.counts).into()/>
-            <AgentResources live=live/>
+            <AmountTable heads=vec![words.allocated, words.available, words.total] columns=columns/>
         </aside>
-    }
-}
-
-#[component]
-fn AgentResources(live: Live<AgentDetail>) -> impl IntoView {
-    let words = ClusterWords::here();
-    let line = move |label: &'static str, pick: fn(Amount) -> f64, text: fn(f64) -> String| {
-        view! {
-            <tr>
-                <th scope="row">{label}</th>
-                <td>{live.pick(move |detail| text(pick(detail.agent.allocated)))}</td>
-                <td>{live.pick(move |detail| text(pick(detail.agent.total.minus(detail.agent.allocated))))}</td>
-                <td>{live.pick(move |detail| text(pick(detail.agent.total)))}</td>
-            </tr>
-        }
-    };
-    view! {
-        <section class="side-card" data-testid="sidebar-resources">
-            <h2>{words.resources}</h2>
-            <table class="mini">
-                <thead>
-                    <tr>
-                        <td></td>
-                        <th scope="col">{words.allocated}</th>
-                        <th scope="col">{words.available}</th>
-                        <th scope="col">{words.total}</th>
-                    </tr>
-                </thead>
-                <tbody>
-                    {line(words.cpus, |amount| amount.cpus, format::precise)}
-                    {line(words.gpus, |amount| amount.gpus, format::precise)}
-                    {line(words.memory, |amount| amount.mem, format::mebibytes)}
-                    {line(words.disk, |amount| amount.disk, format::mebibytes)}
-                </tbody>
-            </table>
-        </section>
     }
 }

@@ -3,8 +3,9 @@
 pub mod audit;
 
 use console_data::{
-    AgentDetail, AgentRow, Frameworks, Home, ListQuery, MaintenancePlan, Overview, Page, RoleList,
-    ZnodeLookup, ZnodeQuery,
+    AgentDetail, AgentRow, ExecutorDetail, ExecutorQuery, FrameworkDetail, FrameworkQuery,
+    Frameworks, Home, ListQuery, MaintenancePlan, Overview, Page, RoleList, ZnodeLookup,
+    ZnodeQuery,
 };
 use kit::api::Pending;
 #[cfg(not(feature = "hydrate"))]
@@ -52,8 +53,9 @@ mod side {
     use kit::api::ask;
 
     use super::{
-        AgentDetail, AgentRow, ClusterBackend, Frameworks, Home, HomeQuery, ListQuery,
-        MaintenancePlan, Overview, Page, Pending, RoleList, SubmitEvent, ZnodeLookup, ZnodeQuery,
+        AgentDetail, AgentRow, ClusterBackend, ExecutorDetail, ExecutorQuery, FrameworkDetail,
+        FrameworkQuery, Frameworks, Home, HomeQuery, ListQuery, MaintenancePlan, Overview, Page,
+        Pending, RoleList, SubmitEvent, ZnodeLookup, ZnodeQuery,
     };
 
     pub(super) fn overview() -> Pending<Overview> {
@@ -72,6 +74,12 @@ mod side {
     }
     pub(super) fn frameworks(query: ListQuery) -> Pending<Frameworks> {
         ask::<dyn ClusterBackend, _, _>(move |backend| backend.frameworks(query))
+    }
+    pub(super) fn framework(query: FrameworkQuery) -> Pending<FrameworkDetail> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.framework(query))
+    }
+    pub(super) fn executor(query: ExecutorQuery) -> Pending<ExecutorDetail> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.executor(query))
     }
     pub(super) fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
         ask::<dyn ClusterBackend, _, _>(move |backend| backend.znode(query))
@@ -94,8 +102,9 @@ mod side {
     use kit::api::fetch;
 
     use super::{
-        AgentDetail, AgentRow, Frameworks, Home, HomeQuery, ListQuery, MaintenancePlan, Overview,
-        Page, Pending, RoleList, SubmitEvent, ZnodeLookup, ZnodeQuery,
+        AgentDetail, AgentRow, ExecutorDetail, ExecutorQuery, FrameworkDetail, FrameworkQuery,
+        Frameworks, Home, HomeQuery, ListQuery, MaintenancePlan, Overview, Page, Pending, RoleList,
+        SubmitEvent, ZnodeLookup, ZnodeQuery,
     };
 
     pub(super) fn overview() -> Pending<Overview> {
@@ -112,6 +121,14 @@ mod side {
     }
     pub(super) fn frameworks(query: ListQuery) -> Pending<Frameworks> {
         fetch::json(format!("/ui/api/v1/frameworks?{}", query.to_query("")))
+    }
+    pub(super) fn framework(query: FrameworkQuery) -> Pending<FrameworkDetail> {
+        let path = console_data::framework_path(query.agent.as_deref(), &query.framework);
+        fetch::json(format!("/ui/api/v1{path}?{}", query.lists))
+    }
+    pub(super) fn executor(query: ExecutorQuery) -> Pending<ExecutorDetail> {
+        let path = console_data::executor_path(&query.agent, &query.framework, &query.executor);
+        fetch::json(format!("/ui/api/v1{path}?{}", query.lists))
     }
     pub(super) fn znode(query: ZnodeQuery) -> Pending<ZnodeLookup> {
         fetch::json(format!("/ui/api/v1/zookeeper?{}", query.to_query()))
@@ -158,6 +175,16 @@ pub fn agent(id: String) -> Pending<AgentDetail> {
 /// Lists frameworks.
 pub fn frameworks(query: ListQuery) -> Pending<Frameworks> {
     side::frameworks(query)
+}
+
+/// Loads one framework.
+pub fn framework(query: FrameworkQuery) -> Pending<FrameworkDetail> {
+    side::framework(query)
+}
+
+/// Loads one executor.
+pub fn executor(query: ExecutorQuery) -> Pending<ExecutorDetail> {
+    side::executor(query)
 }
 
 /// Looks up a node of the ZooKeeper tree.

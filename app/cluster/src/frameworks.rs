@@ -8,6 +8,7 @@ use leptos::prelude::*;
 
 use crate::api;
 use crate::i18n::ClusterWords;
+use crate::links;
 
 /// The lists of frameworks.
 #[component]
@@ -107,7 +108,7 @@ pub(super) fn FrameworkTable(
 }
 
 /// The framework's own web page, if its URL is safe to link to.
-fn web_ui_url(row: &FrameworkRow) -> Option<String> {
+pub(super) fn web_ui_url(row: &FrameworkRow) -> Option<String> {
     let is_web = |url: &&String| url.starts_with("http://") || url.starts_with("https://");
     row.webui_url.as_ref().filter(is_web).cloned()
 }
@@ -133,7 +134,10 @@ fn FrameworkCells(row: Memo<FrameworkRow>) -> impl IntoView {
     };
     view! {
         <td class="head" data-testid="cell-id">
-            <span class="kid" title=id>{move || id.with(|id| format::short_id(id))}<CopyButton text=id/></span>
+            <span class="kid" title=id>
+                <a href=move || id.with(|id| links::framework(None, id))>{move || id.with(|id| format::short_id(id))}</a>
+                <CopyButton text=id/>
+            </span>
         </td>
         <td data-l=words.host class="nowrap" data-testid="cell-host">{linked(|row| row.host.clone(), "cut")}</td>
         <td data-l=words.user data-testid="cell-user">{truncated(|row| row.user.clone())}</td>

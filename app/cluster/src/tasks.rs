@@ -1,4 +1,4 @@
-//! Tables of tasks for the home page and for an agent's page.
+//! Tables of tasks for the home page and for the pages of agents, frameworks and executors.
 
 use console_data::{Page, PageNumbers, StateCount, TaskRow, TaskScope};
 use kit::components::{Find, Health, ListLinks, Pager, SortHead, StateChips, TaskStatus, TimeAgo};
@@ -9,7 +9,21 @@ use leptos::prelude::*;
 use super::links;
 use crate::i18n::ClusterWords;
 
-/// Settings that differ between the three task tables.
+/// The kind of tasks in a table.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum TaskList {
+    Of(TaskScope),
+    /// Tasks that their executor has not started yet.
+    Queued,
+}
+
+impl From<TaskScope> for TaskList {
+    fn from(scope: TaskScope) -> Self {
+        Self::Of(scope)
+    }
+}
+
+/// Settings that differ between the task tables.
 struct TableConfig {
     title: &'static str,
     slug: &'static str,
@@ -21,10 +35,10 @@ struct TableConfig {
     order: &'static str,
 }
 
-fn table_config(scope: TaskScope) -> TableConfig {
+fn table_config(scope: TaskList) -> TableConfig {
     let words = ClusterWords::here();
     match scope {
-        TaskScope::Active => TableConfig {
+        TaskList::Of(TaskScope::Active) => TableConfig {
             title: words.active_tasks,
             slug: "table-active-tasks",
             empty: words.no_active_tasks,
@@ -33,7 +47,7 @@ fn table_config(scope: TaskScope) -> TableConfig {
             has_stopped: false,
             order: "started",
         },
-        TaskScope::Unreachable => TableConfig {
+        TaskList::Of(TaskScope::Unreachable) => TableConfig {
             title: words.unreachable_tasks,
             slug: "table-unreachable-tasks",
             empty: words.no_unreachable_tasks,
@@ -42,7 +56,7 @@ fn table_config(scope: TaskScope) -> TableConfig {
             has_stopped: false,
             order: "started",
         },
-        TaskScope::Completed => TableConfig {
+        TaskList::Of(TaskScope::Completed) => TableConfig {
             title: words.completed_tasks,
             slug: "table-completed-tasks",
             empty: words.no_completed_tasks,
@@ -50,6 +64,13 @@ fn table_config(scope: TaskScope) -> TableConfig {
             has_health: false,
             has_stopped: true,
             order: "stopped",
+        },
+        TaskList::Queued => TableConfig {
+            title: words.queued_tasks,
+            slug: "table-queued-tasks",
+            empty: words.no_queued_tasks,
+            has_health: false,
+            ..table_config(TaskScope::Active.into())
         },
     }
 }
@@ -63,7 +84,8 @@ fn state_label(state: &str) -> String {
 #[component]
 pub(super) fn TaskTable(
     /// The kind of tasks in the table.
-    scope: TaskScope,
+    #[prop(into)]
+    scope: TaskList,
     /// Prefix of the table's URL parameters.
     prefix: &'static str,
     /// The current page of tasks.
@@ -115,7 +137,7 @@ pub(super) fn TaskTable(
 }
 
 #[component]
-fn TaskRows(scope: TaskScope, links: ListLinks, rows: Memo<Vec<TaskRow>>) -> impl IntoView {
+fn TaskRows(scope: TaskList, links: ListLinks, rows: Memo<Vec<TaskRow>>) -> impl IntoView {
     let words = ClusterWords::here();
     let TableConfig { title, slug, has_state, has_health, has_stopped, order, .. } =
         table_config(scope);
@@ -142,7 +164,7 @@ fn TaskRows(scope: TaskScope, links: ListLinks, rows: Memo<Vec<TaskRow>>) -> imp
 }
 
 #[component]
-fn TaskCells(scope: TaskScope, row: Memo<TaskRow>) -> impl IntoView {
+fn TaskCells(scope: TaskList, row: Memo<TaskRow>) -> impl IntoView {
     let words = ClusterWords::here();
     let TableConfig { has_state, has_health, has_stopped, .. } = table_config(scope);
     let framework = Memo::new(move |_| row.with(|row| row.framework_id.clone()));
@@ -167,6 +189,7 @@ fn TaskCells(scope: TaskScope, row: Memo<TaskRow>) -> impl IntoView {
             row.host.clone().map(|host| (host, links::agent(&row.agent_id), links::sandbox(row)))
         })
     });
+    let executor = move || row.with(links::executor_of);
     let offline = move || view! { <span class="muted">{words.agent_offline}</span> }.into_any();
     let host = move || match place.get() {
         Some((host, agent, _)) => {
@@ -184,10 +207,14 @@ fn TaskCells(scope: TaskScope, row: Memo<TaskRow>) -> impl IntoView {
     };
     view! {
         <td data-l=words.framework_id class="nowrap" title=framework data-testid="cell-framework-id">
-            <span class="mono">{move || framework.with(|id| format::short_id(id))}</span>
+            <a class="mono" href=move || framework.with(|id| links::framework(None, id))>
+                {move || framework.with(|id| format::short_id(id))}
+            </a>
         </td>
         <td class="head" data-testid="cell-task-id">
-            <span class="name mono nowrap" title=id>{move || id.with(|id| format::short_task(id))}</span>
+            <a class="name mono nowrap" title=id href=executor rel=move || row.with(|row| links::rel(&row.executor_id))>
+                {move || id.with(|id| format::short_task(id))}
+            </a>
         </td>
         <td data-l=words.task_name data-testid="cell-task-name"><span class="cut" title=name>{name}</span></td>
         <td data-l=words.role data-testid="cell-role"><span class="cut" title=role>{role}</span></td>
@@ -208,7 +235,8 @@ fn TaskCells(scope: TaskScope, row: Memo<TaskRow>) -> impl IntoView {
 #[component]
 pub(super) fn PlainTaskTable(
     /// The kind of tasks in the table.
-    scope: TaskScope,
+    #[prop(into)]
+    scope: TaskList,
     rows: Memo<Vec<TaskRow>>,
 ) -> impl IntoView {
     let TableConfig { title, slug, empty, has_state, has_health, has_stopped, .. } =

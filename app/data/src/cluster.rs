@@ -1,9 +1,11 @@
 //! Data of the cluster console (port 5050): `/ui/api/v1/{cluster,tasks,agents,frameworks}`.
 
+mod executors;
 mod switches;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::executors::*;
 pub use self::switches::*;
 use super::list::Page;
 
@@ -306,8 +308,11 @@ pub struct AgentDetail {
     pub completed: Vec<TaskRow>,
     /// Number of tasks in each state.
     pub counts: TaskCounts,
-    /// Frameworks with tasks on this agent.
+    /// Frameworks with tasks or executors on this agent.
     pub frameworks: Vec<FrameworkRow>,
+    /// Custom executors that run on this agent.
+    #[serde(default)]
+    pub executors: Vec<ExecutorRow>,
     /// Ids of the frameworks that relocate their tasks themselves when the agent is drained.
     #[serde(default)]
     pub moving_frameworks: Vec<String>,
@@ -337,7 +342,7 @@ pub struct FrameworkRow {
     pub active: bool,
     /// Number of tasks that are not terminal.
     pub tasks: u64,
-    /// Resources used by its tasks.
+    /// Resources used by its tasks and executors.
     pub used: Amount,
     /// Resources in its current offers.
     pub offered: Amount,

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use console_data::{
     AgentDetail, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery,
-    DeploymentList, DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, Frameworks,
-    Home, ListQuery, MaintenancePlan, MaintenanceQuery, Overview, Page, PartQuery, Review,
-    RoleList, SandboxPath, SearchQuery, TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
+    DeploymentList, DeploymentsQuery, ExecutorDetail, ExecutorQuery, FileEntry, FilePart,
+    FindResults, Folder, Found, FrameworkDetail, FrameworkQuery, Frameworks, Home, ListQuery,
+    MaintenancePlan, MaintenanceQuery, Overview, Page, PartQuery, Review, RoleList, SandboxPath,
+    SearchQuery, TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
 };
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -106,6 +107,10 @@ pub trait ClusterBackend: FilesBackend {
     fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail>;
     /// Lists frameworks.
     fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks>;
+    /// Returns one framework.
+    fn framework(&self, query: FrameworkQuery) -> BackendFuture<'_, FrameworkDetail>;
+    /// Returns one executor.
+    fn executor(&self, query: ExecutorQuery) -> BackendFuture<'_, ExecutorDetail>;
     /// Lists machines with their maintenance windows.
     fn maintenance(&self, query: MaintenanceQuery) -> BackendFuture<'_, MaintenancePlan>;
     /// Lists roles.

@@ -1,5 +1,6 @@
 //! `/ui/api/v1`: the data of the pages as JSON, for the code that runs in the browser and for scripts.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::body::Bytes;
@@ -10,8 +11,8 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use console_data::{
-    AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ListQuery, MaintenanceQuery, PartQuery,
-    SearchQuery, TaskScope, ZnodeQuery, query_pairs_with,
+    AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ExecutorQuery, FrameworkQuery, ListQuery,
+    MaintenanceQuery, PartQuery, SearchQuery, TaskScope, ZnodeQuery, query_pairs_with,
 };
 use kit::backend::{AppsBackend, ClusterBackend, ConsoleError, FilesBackend};
 use serde::Serialize;
@@ -117,7 +118,29 @@ pub(super) fn cluster_routes() -> Router {
                 reply(backend.frameworks(list(query.as_deref(), "")).await)
             }),
         )
+        .merge(framework_routes())
         .layer(middleware::from_fn(etag::tag))
+}
+
+/// One framework, and its executors.
+fn framework_routes() -> Router {
+    type Shared = Extension<Arc<dyn ClusterBackend>>;
+    type Ids = Path<BTreeMap<String, String>>;
+    let framework = |backend: Shared, Path(mut ids): Ids, RawQuery(lists): RawQuery| async move {
+        let (agent, framework) = (ids.remove("id"), ids.remove("framework").unwrap_or_default());
+        let lists = lists.unwrap_or_default();
+        reply(backend.framework(FrameworkQuery { agent, framework, lists }).await)
+    };
+    let executor = |backend: Shared,
+                    Path(ids): Path<(String, String, String)>,
+                    RawQuery(lists): RawQuery| async move {
+        let ((agent, framework, executor), lists) = (ids, lists.unwrap_or_default());
+        reply(backend.executor(ExecutorQuery { agent, framework, executor, lists }).await)
+    };
+    Router::new()
+        .route("/frameworks/{framework}", get(framework))
+        .route("/agents/{id}/frameworks/{framework}", get(framework))
+        .route("/agents/{id}/frameworks/{framework}/executors/{executor}", get(executor))
 }
 
 /// Endpoints that the application console reads.

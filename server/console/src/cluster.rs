@@ -4,6 +4,7 @@
 //! nothing to show.
 
 mod access;
+mod executors;
 mod find;
 mod rows;
 mod switches;
@@ -13,9 +14,10 @@ pub(crate) mod tests;
 use std::sync::Arc;
 
 use console_data::{
-    AgentDetail, AgentRow, FileEntry, FilePart, FindResults, Folder, Found, Frameworks, Home,
-    ListQuery, MaintenancePlan, MaintenanceQuery, Overview, Page, PartQuery, RoleList, SandboxPath,
-    SearchQuery, TaskRow, TaskScope, Topic, ZnodeLookup, ZnodeQuery,
+    AgentDetail, AgentRow, ExecutorDetail, ExecutorQuery, FileEntry, FilePart, FindResults, Folder,
+    Found, FrameworkDetail, FrameworkQuery, Frameworks, Home, ListQuery, MaintenancePlan,
+    MaintenanceQuery, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery, TaskRow,
+    TaskScope, Topic, ZnodeLookup, ZnodeQuery,
 };
 use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
 use master_core::Snapshot;
@@ -135,7 +137,9 @@ impl ClusterConsole {
     /// Base URL of an agent's file API, if the caller may read `path` there.
     fn files_of(&self, agent: &str, path: &str) -> Result<String, ConsoleError> {
         let snapshot = self.published.borrow().clone().ok_or_else(no_leader)?;
-        access::check_file(&self.caller, &snapshot, agent, path).map_err(access::refusal)?;
+        let earlier = self.history_view.as_ref().map(|it| Arc::clone(&it.earlier.borrow()));
+        access::check_file(&self.caller, &snapshot, &earlier.unwrap_or_default(), agent, path)
+            .map_err(access::refusal)?;
         let known = snapshot.agents.get(agent).ok_or_else(|| no_agent(agent))?;
         Ok(format!(
             "{}://{}/files",
@@ -252,6 +256,14 @@ impl ClusterBackend for ClusterConsole {
 
     fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail> {
         self.read(|snapshot| rows::agent(snapshot, &self.facts, &id).ok_or_else(|| no_agent(&id)))
+    }
+
+    fn framework(&self, query: FrameworkQuery) -> BackendFuture<'_, FrameworkDetail> {
+        self.read(|snapshot| executors::framework(snapshot, self.completed(snapshot), &query))
+    }
+
+    fn executor(&self, query: ExecutorQuery) -> BackendFuture<'_, ExecutorDetail> {
+        self.read(|snapshot| executors::executor(snapshot, self.completed(snapshot), &query))
     }
 
     fn maintenance(&self, query: MaintenanceQuery) -> BackendFuture<'_, MaintenancePlan> {

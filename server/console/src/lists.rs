@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use console_data::{
-    AgentRow, Amount, Direction, FrameworkRow, ListQuery, Page, StateCount, TaskRow,
+    AgentRow, Amount, Direction, ExecutorRow, FrameworkRow, ListQuery, Page, StateCount, TaskRow,
 };
 
 /// A list row that can be filtered and sorted.
@@ -190,6 +190,34 @@ impl Listed for FrameworkRow {
             "name" => self.name.cmp(&other.name),
             "tasks" => self.tasks.cmp(&other.tasks),
             _ => by_amount(self.used, other.used, column),
+        }
+    }
+
+    fn key(&self) -> &str {
+        &self.id
+    }
+}
+
+impl Listed for ExecutorRow {
+    const DEFAULT_COLUMN: &'static str = "state";
+    const STATES: &'static [&'static str] = &["running", "ended"];
+
+    fn texts(&self) -> Vec<&str> {
+        let mut texts = vec![self.id.as_str(), &self.agent_id];
+        texts.extend([&self.name, &self.host].into_iter().filter_map(Option::as_deref));
+        texts
+    }
+
+    fn state(&self) -> &str {
+        if self.is_running { "running" } else { "ended" }
+    }
+
+    fn compare(&self, other: &Self, column: &str) -> Ordering {
+        match column {
+            "state" => self.is_running.cmp(&other.is_running),
+            "id" => natural(&self.id, &other.id),
+            "tasks" => self.tasks.cmp(&other.tasks),
+            _ => by_amount(self.allocated, other.allocated, column),
         }
     }
 

@@ -105,7 +105,7 @@ pub(super) async fn executor_sandbox(
     to_sandbox(&backend, agent, framework, executor).await
 }
 
-/// `…/executors/{executor}/tasks/{task}/browse`: redirects to the executor's sandbox, because a command task uses the
+/// `…/executors/{executor}/tasks/{task}/browse`: redirects to the executor's sandbox, because a task uses the
 /// same sandbox as its executor.
 pub(super) async fn task_sandbox(
     Extension(backend): Extension<Backend>,

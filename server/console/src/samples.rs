@@ -5,9 +5,10 @@ use std::sync::Arc;
 use axum::response::IntoResponse;
 use console_data::{
     AgentCounts, AgentDetail, AgentMatch, AgentRow, AgentState, Amount, ClusterResources,
-    FileEntry, FilePart, FindResults, Folder, Found, FrameworkRow, Frameworks, Home, ListQuery,
-    MaintenancePlan, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery, TaskCounts,
-    TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
+    ExecutorDetail, ExecutorQuery, FileEntry, FilePart, FindResults, Folder, Found,
+    FrameworkDetail, FrameworkQuery, FrameworkRow, Frameworks, Home, ListQuery, MaintenancePlan,
+    Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery, TaskCounts, TaskRow, TaskScope,
+    ZnodeLookup, ZnodeQuery,
 };
 use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
 
@@ -295,6 +296,14 @@ impl ClusterBackend for SampleCluster {
                 ..AgentDetail::default()
             },
         ))
+    }
+
+    fn framework(&self, query: FrameworkQuery) -> BackendFuture<'_, FrameworkDetail> {
+        ready(Err(ConsoleError::NotFound { what: query.framework }))
+    }
+
+    fn executor(&self, query: ExecutorQuery) -> BackendFuture<'_, ExecutorDetail> {
+        ready(Err(ConsoleError::NotFound { what: query.executor }))
     }
 
     fn maintenance(&self, _: console_data::MaintenanceQuery) -> BackendFuture<'_, MaintenancePlan> {

@@ -3,12 +3,15 @@
 
 use std::sync::Arc;
 
+use console_data::TaskRow;
 use kit::backend::ConsoleError;
-use master_core::{Snapshot, Task};
-use model::TaskId;
+use marathon_core::identity::task_of_custom_executor;
+use master_core::{Framework, Snapshot, Task};
 use model::users::user_of;
 use web::auth::Caller;
-use web::auth::policy::{Action, Forbidden};
+use web::auth::policy::{Action, Forbidden, Sandbox};
+
+use super::executors;
 
 /// Filters the snapshot down to the parts that the caller may see.
 pub(super) fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot> {
@@ -21,25 +24,53 @@ pub(super) fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot
     shown
 }
 
-/// Checks access to a path on an agent.
+/// Checks access to a path on an agent. A sandbox is open to those who may read the files of its executor's tasks.
+/// `earlier` has the tasks that ended under previous leaders.
 pub(super) fn check_file(
     caller: &Caller,
     snapshot: &Snapshot,
+    earlier: &[TaskRow],
     agent: &str,
     path: &str,
 ) -> Result<(), Forbidden> {
-    caller.check_file(path, |sandbox| {
-        let mut frameworks = snapshot.frameworks.values().chain(&snapshot.completed_frameworks);
-        let framework = frameworks.find(|framework| framework.id.as_str() == sandbox.framework)?;
-        let id = TaskId::named(sandbox.task)?;
-        let ended = framework.completed_tasks.iter().rev();
-        let task = framework.tasks.get(&id).into_iter().chain(ended).find(|task| {
-            task.id == id
-                && task.agent.as_str() == agent
-                && sandbox.container.is_none_or(|container| has_run_in(task, container))
-        })?;
-        Some(user_of(task.description.user.as_deref(), &framework.info))
+    let check = |task: &str, user| caller.check_task(Action::AccessSandbox, task, user);
+    caller.check_sandboxes(path, |sandbox| {
+        let executor = sandbox.task;
+        if caller.may_on_all_tasks(Action::AccessSandbox) {
+            return Ok(());
+        }
+        if let Some((framework, task)) = task_in(snapshot, agent, sandbox) {
+            let user = user_of(task.description.user.as_deref(), &framework.info);
+            return check(task.id.as_str(), Some(user));
+        }
+        let is_here =
+            |it: &&TaskRow| it.executor_id == executor && it.framework_id == sandbox.framework;
+        if let Some(task) = earlier.iter().find(is_here) {
+            return check(&task.id, None);
+        }
+        // Without its task there is no telling whether the executor was a custom one of Marathon or a built-in one.
+        check(executor, None)?;
+        task_of_custom_executor(executor).map_or(Ok(()), |task| check(task.as_str(), None))
     })
+}
+
+/// A task that has run in the sandbox, and its framework.
+fn task_in<'a>(
+    snapshot: &'a Snapshot,
+    agent: &str,
+    sandbox: Sandbox<'_>,
+) -> Option<(&'a Framework, &'a Task)> {
+    let framework = executors::framework_named(snapshot, sandbox.framework)?;
+    // Most executors have the id of their task, which saves the search.
+    let named = framework.tasks.get(sandbox.task).into_iter();
+    let mut tasks =
+        named.chain(framework.tasks.values()).chain(framework.completed_tasks.iter().rev());
+    let task = tasks.find(|task| {
+        executors::id_of(task) == sandbox.task
+            && task.agent.as_str() == agent
+            && sandbox.container.is_none_or(|container| has_run_in(task, container))
+    })?;
+    Some((framework, task))
 }
 
 fn has_run_in(task: &Task, container: &str) -> bool {

@@ -11,7 +11,7 @@ use master_core::{Agent, Framework, Snapshot, Task, UnreachableAgent};
 use model::{AgentId, Resources, Scalar, TaskState, Timestamp};
 use proto::mesos::v1::{AgentInfo, Attribute};
 
-use super::{ProcessFacts, switches};
+use super::{ProcessFacts, executors, switches};
 
 /// Number of ended tasks shown on an agent's page.
 const COMPLETED_SHOWN: usize = 50;
@@ -25,7 +25,7 @@ pub(crate) fn amount_of(text: &str) -> Amount {
     Resources::parse(text).map(|resources| amount(&resources)).unwrap_or_default()
 }
 
-fn amount(resources: &Resources) -> Amount {
+pub(super) fn amount(resources: &Resources) -> Amount {
     Amount {
         cpus: resources.cpus().to_f64(),
         gpus: resources.gpus().to_f64(),
@@ -181,7 +181,6 @@ pub(crate) fn task_row(snapshot: &Snapshot, task: &Task) -> TaskRow {
     let last = task.statuses.last();
     let is_live =
         |state: i32| TaskState::from_number(state).is_some_and(|state| !state.is_terminal());
-    let executor = task.description.executor_id.as_ref().map(|executor| executor.value.clone());
     let container = last.and_then(|status| status.container_status.as_ref()?.container_id.as_ref());
     TaskRow {
         framework_id: task.framework.to_string(),
@@ -198,7 +197,7 @@ pub(crate) fn task_row(snapshot: &Snapshot, task: &Task) -> TaskRow {
             .and_then(|status| at(status.timestamp)),
         agent_id: task.agent.to_string(),
         host: snapshot.agents.get(&task.agent).map(|agent| agent.hostname().to_owned()),
-        executor_id: executor.filter(|id| !id.is_empty()).unwrap_or_else(|| task.id.to_string()),
+        executor_id: executors::id_of(task).to_owned(),
         resources: amount(&task.resources),
         container: container.map(|container| format!("mesos-{}", container.value)),
         news: staging_progress(task),
@@ -319,8 +318,12 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
         live.iter().fold(TaskCounts::default(), |counts, task| with_live(counts, task.state));
     let counts = ended.iter().fold(counts, |counts, task| with_ended(counts, task.state));
     let total = sum(snapshot.agents.values().map(|agent| &agent.total));
-    let hosts_tasks =
-        |framework: &&Arc<Framework>| live.iter().any(|task| task.framework == framework.id);
+    let executors =
+        executors::running(snapshot, snapshot.executors_on(agent), live.iter().copied());
+    let hosts_tasks = |framework: &&Arc<Framework>| {
+        live.iter().any(|task| task.framework == framework.id)
+            || executors.iter().any(|it| it.framework_id == framework.id.as_str())
+    };
     let moving = snapshot.frameworks.values().filter(|framework| framework.moves_tasks());
     Some(AgentDetail {
         agent: agent_row(snapshot, agent),
@@ -332,7 +335,7 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
             .frameworks
             .values()
             .filter(hosts_tasks)
-            .map(|framework| framework_row(framework, total, |task| task.agent == id))
+            .map(|framework| framework_row(framework, total, |agent| *agent == id))
             .collect(),
         tasks: live.into_iter().map(|task| task_row(snapshot, task)).collect(),
         completed: ended
@@ -342,6 +345,7 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
             .map(|task| task_row(snapshot, task))
             .collect(),
         counts,
+        executors,
         moving_frameworks: moving.map(|framework| framework.id.to_string()).collect(),
         drain_timeout_ms: switches::duration_ms(snapshot.config.drain_timeout),
     })
@@ -374,12 +378,20 @@ fn ports(resources: &Resources) -> String {
 /// Frameworks that have not ended.
 pub(super) fn frameworks(snapshot: &Snapshot) -> Vec<FrameworkRow> {
     let total = sum(snapshot.agents.values().map(|agent| &agent.total));
-    let row = |framework: &Arc<Framework>| {
-        let offers = snapshot.offers.values().filter(|offer| offer.framework == framework.id);
-        let offered = sum(offers.map(|offer| &offer.resources));
-        FrameworkRow { offered, ..framework_row(framework, total, |_| true) }
-    };
-    snapshot.frameworks.values().map(row).collect()
+    snapshot.frameworks.values().map(|it| row_with_offers(snapshot, it, total, |_| true)).collect()
+}
+
+/// Like [`framework_row`], with the resources that are offered to the framework.
+pub(super) fn row_with_offers(
+    snapshot: &Snapshot,
+    framework: &Framework,
+    total: Amount,
+    is_counted: impl Fn(&AgentId) -> bool,
+) -> FrameworkRow {
+    let offers = snapshot.offers.values().filter(|offer| offer.framework == framework.id);
+    let offered =
+        sum(offers.filter(|offer| is_counted(&offer.agent)).map(|offer| &offer.resources));
+    FrameworkRow { offered, ..framework_row(framework, total, is_counted) }
 }
 
 /// Frameworks that have ended.
@@ -388,15 +400,17 @@ pub(super) fn completed_frameworks(snapshot: &Snapshot) -> Vec<FrameworkRow> {
     ended.map(|framework| framework_row(framework, Amount::default(), |_| true)).collect()
 }
 
-/// Builds a framework's row, counting only the tasks selected by `is_counted`.
+/// Builds a framework's row, counting only the agents selected by `is_counted`.
 fn framework_row(
     framework: &Framework,
     total: Amount,
-    is_counted: impl Fn(&Task) -> bool,
+    is_counted: impl Fn(&AgentId) -> bool,
 ) -> FrameworkRow {
-    let tasks =
-        || framework.tasks.values().filter(|task| !task.state.is_terminal() && is_counted(task));
-    let used = sum(tasks().map(|task| &task.resources));
+    let tasks = || {
+        framework.tasks.values().filter(|task| !task.state.is_terminal() && is_counted(&task.agent))
+    };
+    let executors = framework.executors.values().filter(|it| is_counted(&it.agent));
+    let used = sum(tasks().map(|task| &task.resources).chain(executors.map(|it| &it.resources)));
     let info = &framework.info;
     let non_empty = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
     FrameworkRow {
