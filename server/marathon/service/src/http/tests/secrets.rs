@@ -92,3 +92,19 @@ async fn a_refused_request_keeps_the_value_and_a_restart_is_a_deployment() {
     let running = get(&router, "/v2/deployments").await.json();
     assert_eq!(running[0]["id"], restarted.header("marathon-deployment-id"));
 }
+
+#[tokio::test]
+async fn a_custom_executor_gets_the_value_and_its_task_has_no_command() {
+    let (cluster, router) = TestMarathon::leading();
+    set(&router, DB, "value").await;
+    let file = json!({"mode": "RO", "container_path": "db",
+        "source": {"type": "SECRET", "secret": Secret::of_reference("/team/db".to_owned())}});
+    let task = json!({"name": "t", "task_id": {"value": "t"}, "agent_id": {"value": "a"},
+        "executor": {"executor_id": {"value": "e"}, "container": {"type": "MESOS", "volumes": [file]}}});
+    let call = json!({"accept": {"operations": [{"launch": {"task_infos": [task]}}]}});
+    let mut call: v1::scheduler::Call = serde_json::from_value(call).unwrap();
+    fill_in(&mut call, Some(&seal(1)), &cluster.snapshot().unwrap());
+    let mut task = call.accept.unwrap().operations.remove(0).launch.unwrap().task_infos.remove(0);
+    assert_eq!(task.secrets_mut(), [&mut Secret::of_value("value".into())]);
+    assert_eq!(task.command, None);
+}
