@@ -337,7 +337,7 @@ impl Cluster {
     }
 
     /// The last lines of all logs, for error messages.
-    fn logs(&self) -> String {
+    pub fn logs(&self) -> String {
         let mut files = vec![self.log()];
         let folder = fs::read_dir(self.data.path().join("logs")).into_iter().flatten();
         files.extend(folder.flatten().map(|entry| entry.path()));

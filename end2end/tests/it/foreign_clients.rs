@@ -115,14 +115,14 @@ async fn pymesos_and_imitations_of_other_operator_tools_get_the_responses_they_e
 }
 
 /// A script that uses a third-party library, with its own Python environment.
-struct Client {
-    python: PathBuf,
-    script: PathBuf,
+pub(crate) struct Client {
+    pub(crate) python: PathBuf,
+    pub(crate) script: PathBuf,
 }
 
 impl Client {
     /// Creates the Python environment by running `<library>_install.py`, unless the environment already exists.
-    async fn install(library: &str, script: &str) -> Result<Self> {
+    pub(crate) async fn install(library: &str, script: &str) -> Result<Self> {
         let workspace = Workspace::locate()?;
         let clients = workspace.root().join("end2end/clients");
         let home = workspace.target().join("clients").join(library);

@@ -13,6 +13,7 @@ mod dns;
 mod docker_ports;
 mod docker_tasks;
 mod editing;
+mod executors;
 mod external_zookeeper;
 mod folders;
 mod foreign_clients;
