@@ -9,6 +9,7 @@ mod client;
 mod commands;
 mod disk_latency;
 mod engine;
+mod executors;
 mod failover;
 mod fleet;
 mod generated_data;
@@ -45,6 +46,7 @@ enum Journey {
     /// The comparison with Docker Swarm. If a container limit is given, only one round is run.
     Swarm(Option<usize>),
     Commands,
+    Executors,
     Master,
     State,
     Reregister,
@@ -58,7 +60,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 14] = [
+    const ALL: [Self; 15] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -66,6 +68,7 @@ impl Journey {
         Self::Losses,
         Self::Swarm(None),
         Self::Commands,
+        Self::Executors,
         Self::Master,
         Self::State,
         Self::Reregister,
@@ -84,6 +87,7 @@ impl Journey {
             Self::Losses => "losses",
             Self::Swarm(_) => "swarm",
             Self::Commands => "commands",
+            Self::Executors => "executors",
             Self::Master => "master",
             Self::State => "state",
             Self::Reregister => "reregister",
@@ -104,6 +108,7 @@ impl Journey {
             Self::Losses => lost_containers::replacements().await,
             Self::Swarm(max_containers) => swarm::comparison(max_containers).await,
             Self::Commands => commands::launches().await,
+            Self::Executors => executors::rows().await,
             Self::Master => restarts::master().await,
             Self::State => state::rows().await,
             Self::Reregister => reregister::rows().await,
@@ -140,6 +145,9 @@ fn chosen(names: impl Iterator<Item = String>) -> Result<Vec<Journey>> {
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
+    if std::env::args().nth(1).as_deref() == Some(executors::executor::ARGUMENT) {
+        return executors::executor::run();
+    }
     let journeys = chosen(std::env::args().skip(1))?;
     let before = machine::load()?;
     let mut rows = Vec::new();

@@ -9,7 +9,7 @@ const COMMITS: &str = "commits";
 const ZOOKEEPER: &str = "zookeeper";
 /// The benchmark that needs Debian's nginx.
 const STATE: &str = "state";
-const WITHOUT_DOCKER: [&str; 3] = [ZOOKEEPER, STATE, "reregister"];
+const WITHOUT_DOCKER: [&str; 4] = [ZOOKEEPER, STATE, "reregister", "executors"];
 
 /// Runs the benchmarks named in `journeys`, or all benchmarks if `journeys` is empty. Prints the results as tables for
 /// `end2end/bench/README.md`.

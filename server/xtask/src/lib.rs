@@ -51,7 +51,7 @@ usage: cargo xtask <command>
   check                                    format, tidy, and every test that needs neither Docker nor a browser
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,
                                            log-tail, losses, swarm, commands, master, groups, failover, bundle, zookeeper, commits,
-                                           state, reregister; all by default
+                                           state, reregister, executors; all by default
   upgrade-test REV|PROGRAM                 upgrade three masters and an agent under load, from that commit or program to this checkout
   pictures                                 take the README's screenshots again, from a running cluster
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it
