@@ -32,7 +32,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 
-use self::master::Master;
+pub(super) use self::master::Master;
 use super::reconfiguration::Policy;
 use super::{AgentConfig, Commands, Engine, Executors, FetchConfig, Retention};
 
@@ -75,7 +75,7 @@ impl Running {
     }
 }
 
-fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
+pub(super) fn config(folder: &TempDir, master: &Master, engine: Engine) -> AgentConfig {
     AgentConfig {
         ip: IpAddr::from([127, 0, 0, 91]),
         advertised_ip: IpAddr::from([127, 0, 0, 91]),

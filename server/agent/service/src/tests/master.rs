@@ -16,7 +16,7 @@ use tokio::net::{TcpListener, TcpStream};
 /// How long a test waits for the agent before it fails.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(super) struct Master {
+pub(crate) struct Master {
     listener: TcpListener,
 }
 
@@ -29,7 +29,7 @@ pub(super) struct Connection {
 }
 
 impl Master {
-    pub(super) async fn listen() -> Self {
+    pub(crate) async fn listen() -> Self {
         Self { listener: TcpListener::bind("127.0.0.1:0").await.unwrap() }
     }
 

@@ -1,7 +1,8 @@
 //! Truncates or corrupts journal files at every offset. Reading a damaged file must either recover its records or fail
 //! with an error. No record may be lost silently.
 
-use agent_core::Entry;
+use agent_core::container::{FoundContainer, FoundState, Kind};
+use agent_core::{Command, Effect, Entry};
 use proptest::prelude::*;
 
 use super::*;
@@ -161,6 +162,38 @@ fn a_stored_legacy_journal_is_decoded() {
     );
     // Writing the records again does not change them.
     assert_eq!(decode(&encode_file(&content.records)).unwrap().records, content.records);
+}
+
+#[tokio::test]
+async fn the_running_task_of_a_stored_legacy_journal_keeps_its_container_and_sandbox() {
+    let (folder, master) =
+        (tempfile::TempDir::new().unwrap(), crate::tests::Master::listen().await);
+    let config = crate::tests::config(&folder, &master, crate::Engine::Docker);
+    let work_dir = crate::WorkDir::open(&config).unwrap();
+    let settings = crate::settings(&config, &work_dir, &config.resources);
+    let settings = agent_core::Settings { description: Default::default(), ..settings };
+    let mut agent =
+        agent_core::Agent::recover(settings, [1, 2], decode(LEGACY_JOURNAL).unwrap().records)
+            .unwrap();
+    let container = "910a2dec-8902-4cc1-9758-35de1c9756ce";
+    let found = FoundContainer {
+        name: format!("mesos-S5.{container}"),
+        labels: [].into(),
+        state: FoundState::Running,
+    };
+    let listing = Command::ContainersFound(Kind::Docker, vec![found.clone()]);
+    let mut effects = agent.apply(Default::default(), Default::default(), listing);
+    // The other task was being killed before it had started.
+    effects
+        .retain(|effect| !matches!(effect, Effect::Discard(name) if name.as_str() != found.name));
+    let [Effect::Watch { name, sandbox }, Effect::ArmTimer { .. }] = &effects[..] else {
+        panic!("{effects:?}")
+    };
+    assert_eq!(name.as_str(), found.name);
+    assert!(
+        sandbox.ends_with(&format!("/slaves/S5/frameworks/F/executors/web.1/runs/{container}")),
+        "{sandbox}"
+    );
 }
 
 fn kind(entry: &Entry) -> String {
