@@ -88,10 +88,10 @@ fn check_payload(call: &Call) -> Result<(), InvalidCall> {
     if is_present { Ok(()) } else { Err(InvalidCall::Missing(field)) }
 }
 
-/// Accepts 16 bytes whose UUID version is between 1 and 5.
+/// Compat: Mesos also demands a UUID version from 1 to 5. Executors choose these bytes, and an update that cannot be
+/// acknowledged would hold up all later ones of its task.
 fn check_uuid(uuid: &[u8]) -> Result<(), InvalidCall> {
-    let is_valid = uuid.len() == 16 && (1..=5).contains(&(uuid[6] >> 4));
-    if is_valid { Ok(()) } else { Err(InvalidCall::Uuid) }
+    if uuid.len() == 16 { Ok(()) } else { Err(InvalidCall::Uuid) }
 }
 
 #[cfg(test)]
@@ -167,7 +167,7 @@ mod tests {
         let mut acknowledge = call_of(call::Type::Acknowledge);
         let mut uuid = [7; 16];
         uuid[6] = 0x40;
-        for (bytes, is_valid) in [(&uuid[..], true), (&uuid[..15], false), (&[0xf0; 16], false)] {
+        for (bytes, is_valid) in [(&uuid[..], true), (&uuid[..15], false), (&[0xf0; 16], true)] {
             acknowledge.acknowledge = Some(call::Acknowledge {
                 uuid: bytes.to_vec().into(),
                 ..call::Acknowledge::default()
