@@ -31,14 +31,14 @@ struct Entry<'a> {
 impl<'a> Entry<'a> {
     fn of(snapshot: &Snapshot, now: Instant, app: &'a App) -> Self {
         let spec = &app.definition.spec;
-        let instances = f64::from(spec.instances());
+        let [cpus, mem, _] = spec.footprint().map(|it| it.to_f64() * f64::from(spec.instances()));
         Self {
             app,
             id: spec.id().as_str(),
             status: status(snapshot, now, app),
             tally: tally(app),
-            cpus: spec.cpus().to_f64() * instances,
-            mem: spec.mem().to_f64() * instances,
+            cpus,
+            mem,
         }
     }
 

@@ -71,6 +71,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     let endpoints = tasks().flat_map(|task| {
         task.ports.iter().map(|port| Endpoint { host: task.host.to_string(), port: *port })
     });
+    let [cpus, mem, _] = spec.footprint().map(|amount| amount.to_f64() * instance_count);
     AppRow {
         id: spec.id().to_string(),
         image: spec.docker().map(|it| it.image.clone()).filter(|image| !image.is_empty()),
@@ -80,8 +81,8 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
             .iter()
             .map(|(key, value)| label(&shortened(key), &shortened(value)))
             .collect(),
-        cpus: spec.cpus().to_f64() * instance_count,
-        mem: spec.mem().to_f64() * instance_count,
+        cpus,
+        mem,
         delay_seconds: (status == AppStatus::Delayed)
             .then(|| snapshot.queue.get(spec.id()).map(|entry| entry.seconds_left(now)))
             .flatten(),

@@ -223,6 +223,14 @@ async fn the_list_shows_the_status_of_every_application() {
 }
 
 #[tokio::test]
+async fn the_list_counts_the_resources_of_executors() {
+    let core = Core::new();
+    core.create(br#"{"id": "a", "cmd": "x", "cpus": 1, "mem": 16, "executor": "/e", "executorResources": {"cpus": 2}}"#, 2);
+    let list = get(core.router(), "/ui/api/v1/apps", &[]).await;
+    assert!(list.body.contains(r#""cpus":6.0,"mem":96.0"#), "{}", list.body);
+}
+
+#[tokio::test]
 async fn filters_and_sort_order_come_from_the_url() {
     let core = waiting_and_running();
     let app_ids = async |query: &str| {

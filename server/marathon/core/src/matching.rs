@@ -11,7 +11,7 @@ use crate::entropy::Entropy;
 use crate::instance::Instance;
 use crate::offer::Offer;
 use crate::queue::RejectReason;
-use crate::run_spec::{ExecutorResources, RunSpec, VersionedRunSpec};
+use crate::run_spec::{RunSpec, VersionedRunSpec};
 
 /// The ports and resources that one instance uses from an offer.
 #[derive(Debug, Clone, PartialEq)]
@@ -47,7 +47,7 @@ pub(crate) fn place<'a>(
     if !constraints::are_met(definition, offer, placed) {
         reasons.push(RejectReason::UnfulfilledConstraint);
     }
-    let [cpus, mem, disk] = amounts(spec);
+    let [cpus, mem, disk] = spec.footprint();
     let scalars = [
         (cpus, usable.cpus(), RejectReason::InsufficientCpus),
         (mem, usable.mem(), RejectReason::InsufficientMemory),
@@ -66,24 +66,13 @@ pub(crate) fn place<'a>(
 
 /// The resources that a task and its executor need, given the definition and host ports. Reservations are ignored.
 pub(crate) fn wanted(definition: &VersionedRunSpec, ports: &[u16]) -> Resources {
-    scalars(amounts(&definition.spec)).with_ports(ports::as_ranges(ports))
+    scalars(definition.spec.footprint()).with_ports(ports::as_ranges(ports))
 }
 
 /// The part of [`wanted`] that is for the custom executor.
 pub(crate) fn wanted_by_executor(spec: &RunSpec) -> Resources {
-    let own = executor_resources(spec);
+    let own = spec.executor_resources();
     scalars([own.cpus, own.mem, own.disk])
-}
-
-/// CPUs, memory and disk of a task and its executor together.
-fn amounts(spec: &RunSpec) -> [Scalar; 3] {
-    let own = executor_resources(spec);
-    [(spec.cpus(), own.cpus), (spec.mem(), own.mem), (spec.disk(), own.disk)]
-        .map(|(task, own)| task.checked_add(own).expect("a definition's amounts are limited"))
-}
-
-fn executor_resources(spec: &RunSpec) -> ExecutorResources {
-    spec.executor().and_then(|executor| executor.resources).unwrap_or_default()
 }
 
 fn scalars([cpus, mem, disk]: [Scalar; 3]) -> Resources {

@@ -2,7 +2,7 @@
 
 use model::Scalar;
 
-use super::Command;
+use super::{Command, RunSpec};
 
 /// The app's `executor` and `executorResources`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,6 +22,19 @@ pub struct ExecutorResources {
     pub mem: Scalar,
     /// Disk in MiB.
     pub disk: Scalar,
+}
+
+impl RunSpec {
+    /// The CPUs, memory and disk that one instance takes, together with its executor.
+    pub fn footprint(&self) -> [Scalar; 3] {
+        let own = self.executor_resources();
+        [(self.cpus(), own.cpus), (self.mem(), own.mem), (self.disk(), own.disk)]
+            .map(|(task, own)| task.checked_add(own).expect("a definition's amounts are limited"))
+    }
+
+    pub(crate) fn executor_resources(&self) -> ExecutorResources {
+        self.executor().and_then(|executor| executor.resources).unwrap_or_default()
+    }
 }
 
 impl Executor {
