@@ -52,8 +52,8 @@ fn agent(live: Live<AgentDetail>) -> impl IntoView {
                     <div class="row">{agent_actions::action_links(row, "btn")}</div>
                 </div>
                 {agent_actions::notes(row, "banner warn")}
-                <PlainTaskTable scope=TaskScope::Active rows=live.pick(|detail| detail.tasks.clone())/>
                 <ExecutorTable rows=live.pick(|detail| detail.executors.clone())/>
+                <PlainTaskTable scope=TaskScope::Active rows=live.pick(|detail| detail.tasks.clone())/>
                 <FrameworkTable
                     title=words.frameworks
                     slug="table-frameworks"

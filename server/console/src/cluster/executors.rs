@@ -105,9 +105,7 @@ pub(super) fn executor(
             Some(ExecutorRow { is_running: true, tasks, allocated, ..ended(rows.first()?) })
         })
         .or_else(|| completed.first().map(ended))
-        .ok_or_else(|| ConsoleError::NotFound {
-            what: format!("executor `{id}` of framework `{framework_id}` on agent `{agent}`"),
-        })?;
+        .ok_or_else(|| ConsoleError::NotFound { what: format!("`{id}`") })?;
     let (queued, active) = rows.into_iter().partition(|it| it.state == TaskState::Staging.name());
     Ok(ExecutorDetail {
         executor,
@@ -126,7 +124,7 @@ pub(super) fn framework(
 ) -> Result<FrameworkDetail, ConsoleError> {
     let FrameworkQuery { agent, framework: id, lists } = query;
     let framework = framework_named(snapshot, id)
-        .ok_or_else(|| ConsoleError::NotFound { what: format!("framework `{id}`") })?;
+        .ok_or_else(|| ConsoleError::NotFound { what: format!("`{id}`") })?;
     let is_shown = |id: &str| agent.as_ref().is_none_or(|agent| agent == id);
     completed.retain(|task| task.framework_id == *id && is_shown(&task.agent_id));
     let live = || live_tasks(framework).filter(|task| is_shown(task.agent.as_str()));
@@ -135,7 +133,14 @@ pub(super) fn framework(
     let all = completed.iter().map(ended).filter(|it| it.is_custom);
     let all = all.chain(running(snapshot, custom, live()));
     let executors: BTreeMap<_, _> = all.map(|row| (row.key(), row)).collect();
-    let unreachable = framework.unreachable_tasks.values().filter(|it| is_shown(it.agent.as_str()));
+    let unreachable =
+        || framework.unreachable_tasks.values().filter(|it| is_shown(it.agent.as_str()));
+    if let Some(agent) = agent.as_ref().filter(|id| !snapshot.agents.contains_key(id.as_str()))
+        && completed.is_empty()
+        && unreachable().next().is_none()
+    {
+        return Err(ConsoleError::NotFound { what: format!("`{agent}`") });
+    }
     let total = sum(snapshot.agents.values().map(|agent| &agent.total));
     let list = |prefix| ListQuery::from_query(lists, prefix);
     Ok(FrameworkDetail {
@@ -145,7 +150,7 @@ pub(super) fn framework(
         agent_id: agent.clone(),
         executors: page_of(executors.into_values().collect(), &list("e-")),
         active: page_of(live().map(|it| task_row(snapshot, it)).collect(), &list("")),
-        unreachable: page_of(unreachable.map(|it| task_row(snapshot, it)).collect(), &list("u-")),
+        unreachable: page_of(unreachable().map(|it| task_row(snapshot, it)).collect(), &list("u-")),
         completed: completed_page(completed, lists),
     })
 }

@@ -123,7 +123,11 @@ async fn built_in_idle_and_ended_executors_have_pages_too() {
         assert_eq!(found, expected, "{path}");
         assert_has(&get(site(), &format!("/ui{path}"), &[]).await, &["executor-head"]);
     }
-    for unknown in [path("nginx.1"), "/frameworks/m-0009".to_owned()] {
+    for unknown in [
+        path("nginx.1"),
+        "/frameworks/m-0009".to_owned(),
+        "/agents/zz/frameworks/m-0000".to_owned(),
+    ] {
         let answer = get(site(), &format!("/ui/api/v1{unknown}"), &[]).await;
         assert_eq!(answer.status, StatusCode::NOT_FOUND, "{unknown}");
     }
