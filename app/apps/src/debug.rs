@@ -126,7 +126,10 @@ fn Funnel(item: Memo<QueueItem>) -> impl IntoView {
 fn Agents(item: Memo<QueueItem>) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
-    let needs = Memo::new(move |_| item.with(|item| (item.app.cpus, item.app.mem)));
+    let needs = Memo::new(move |_| {
+        let [cpus, mem, _] = item.with(crate::waiting::needs);
+        (cpus, mem)
+    });
     let enough = |is_enough: bool, text: String| {
         let tone = if is_enough { Tone::OK } else { Tone::DANGER };
         view! { <span class=format!("status {}", tone.class)><Icon name=tone.icon/><span class:tx=is_enough>{text}</span></span> }

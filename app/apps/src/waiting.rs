@@ -73,6 +73,14 @@ pub(super) fn offered(offer: &UnusedOfferDetails, resource: &str) -> f64 {
     named.filter_map(|entry| entry["scalar"].as_f64()).sum()
 }
 
+/// The CPUs, memory and disk that one instance needs, together with its executor.
+pub(super) fn needs(item: &QueueItem) -> [f64; 3] {
+    let app = &item.app;
+    let [cpus, mem, disk] =
+        app.executor_resources.map_or([0.0; 3], |it| [it.cpus, it.mem, it.disk]);
+    [app.cpus + cpus, app.mem + mem, app.disk + disk].map(|sum| (sum * 1e3).round() / 1e3)
+}
+
 /// Suggests ways to get the waiting instances launched, smallest change first.
 pub(super) fn suggestions(item: &QueueItem, running: u32) -> Vec<Suggestion> {
     let reason = match cause(item) {
@@ -90,10 +98,11 @@ pub(super) fn suggestions(item: &QueueItem, running: u32) -> Vec<Suggestion> {
             largest_offer,
         })
     };
+    let [cpus, mem, disk] = needs(item);
     let specific = match reason.as_str() {
-        "InsufficientCpus" => ask_for_less("cpus", item.app.cpus),
-        "InsufficientMemory" => ask_for_less("mem", item.app.mem),
-        "InsufficientDisk" => ask_for_less("disk", item.app.disk),
+        "InsufficientCpus" => ask_for_less("cpus", cpus),
+        "InsufficientMemory" => ask_for_less("mem", mem),
+        "InsufficientDisk" => ask_for_less("disk", disk),
         "InsufficientPorts" => Some(Suggestion::AnyPort),
         "UnfulfilledConstraint" => Some(Suggestion::Constraint(constraints(item))),
         _ => None,
@@ -151,7 +160,9 @@ mod tests {
     #[test]
     fn suggestions_for_an_oversized_instance_include_the_largest_offer() {
         let mut waiting = item(vec![step("InsufficientCpus", 2, 2)]);
-        waiting.app.cpus = 64.0;
+        waiting.app.cpus = 1.0;
+        waiting.app.executor_resources =
+            serde_json::from_value(json!({"cpus": 63, "mem": 32, "disk": 10})).unwrap();
         let offer = |cpus: f64| UnusedOffer {
             offer: UnusedOfferDetails {
                 resources: vec![
