@@ -2,3 +2,6 @@
 
 mod task_secrets;
 pub mod v1;
+
+/// An executor with this label set to `true` is shut down if it does not end a task within the grace period of its kill.
+pub const ENFORCE_KILLS_LABEL: &str = "ekiden.enforce-kills";

@@ -196,7 +196,7 @@ impl Agent {
             Timer::AwaitRecovery(connection) => self.recovery_overdue(now, connection),
             Timer::AwaitExecutor(name) => self.subscription_overdue(now, &name),
             Timer::KillExecutor(name) => self.kill_executor(now, &name),
-            Timer::EnforceDrain(name, key) => self.enforce_drain(now, &name, &key),
+            Timer::EnforceKill(name, key) => self.enforce_kill(now, &name, &key),
             Timer::Shrink(name) => self.shrink(now, &name),
             Timer::Rescan(kind) => vec![Effect::FindContainers(kind)],
             Timer::RemoveContainer(name) => {

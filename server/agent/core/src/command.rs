@@ -136,8 +136,8 @@ pub enum Timer {
     AwaitExecutor(ContainerName),
     /// The grace period of a custom executor's shutdown is over.
     KillExecutor(ContainerName),
-    /// The custom executor of a draining agent should have killed this task by now.
-    EnforceDrain(ContainerName, TaskKey),
+    /// The custom executor in this container should have killed this task by now.
+    EnforceKill(ContainerName, TaskKey),
     /// Lower the limits of a custom executor's container to what its tasks need now.
     Shrink(ContainerName),
     /// Remove an ended container.

@@ -133,12 +133,16 @@ impl Agent {
             return [self.end_queued_task(now, key, change), self.supply(now, &task.executor)]
                 .concat();
         }
-        let (mut grace, mut effects) = (grace, Vec::new());
-        if let Some(limit) = self.drain_grace() {
-            grace =
-                Some(grace.or_else(|| task.requested_grace()).map_or(limit, |it| it.min(limit)));
-            let timer = Timer::EnforceDrain(task.executor.clone(), task.key.clone());
-            effects.push(Effect::ArmTimer { at: now + limit + self.settings.kill_grace, timer });
+        let requested = grace.or_else(|| task.requested_grace());
+        let grace =
+            self.drain_grace().map(|limit| requested.map_or(limit, |it| it.min(limit))).or(grace);
+        let mut effects = Vec::new();
+        if self.enforces_kills(&task.executor) {
+            let at = now + grace.or(requested).unwrap_or_default() + self.settings.kill_grace;
+            effects.push(Effect::ArmTimer {
+                at,
+                timer: Timer::EnforceKill(task.executor.clone(), key.clone()),
+            });
         }
         if let Some(task) = self.task_mut(key).filter(|task| task.kill != Some(policy(grace))) {
             task.kill = Some(policy(grace));
@@ -150,10 +154,13 @@ impl Agent {
         effects
     }
 
-    /// Shuts down an executor that has not killed a task within the longest time that a drain allows.
-    ///
-    /// Compat: in Mesos, such an executor holds up the drain for ever.
-    pub(super) fn enforce_drain(
+    /// Compat: in Mesos, an executor that ignores a kill holds up a drain or a deployment for ever.
+    fn enforces_kills(&self, name: &ContainerName) -> bool {
+        self.drain_grace().is_some() || self.custom(name).is_some_and(|it| it.has_enforced_kills())
+    }
+
+    /// Shuts down an executor that has not killed a task in time.
+    pub(super) fn enforce_kill(
         &mut self,
         now: Instant,
         name: &ContainerName,
@@ -161,7 +168,7 @@ impl Agent {
     ) -> Vec<Effect> {
         let survivor =
             self.tasks.get(key).filter(|it| it.executor == *name && !it.state.is_terminal());
-        if survivor.is_none_or(|task| task.kill.is_none()) || self.drain_grace().is_none() {
+        if survivor.is_none_or(|task| task.kill.is_none()) || !self.enforces_kills(name) {
             return Vec::new();
         }
         self.end_custom(now, name, Ending::Shutdown)

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use imbl::OrdSet;
 use model::{Instant, RequestId};
-use proto::mesos::v1;
+use proto::mesos::{ENFORCE_KILLS_LABEL, v1};
 use serde::{Deserialize, Serialize};
 
 use super::demand::Demand;
@@ -87,6 +87,12 @@ impl Custom {
             Session::Open(stream) => Some(stream),
             Session::New | Session::Broken => None,
         }
+    }
+
+    /// Whether its framework wants it shut down if it does not carry out a kill.
+    pub(crate) fn has_enforced_kills(&self) -> bool {
+        let mut labels = self.info.labels.iter().flat_map(|labels| &labels.labels);
+        labels.any(|label| label.key == ENFORCE_KILLS_LABEL && label.value() == "true")
     }
 
     /// The time between SHUTDOWN and the kill, if it asks for one.

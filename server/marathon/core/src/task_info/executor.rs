@@ -1,7 +1,7 @@
 //! The `TaskInfo` of an app with a custom executor.
 
 use model::v1::resources_to_v1;
-use proto::mesos::v1;
+use proto::mesos::{ENFORCE_KILLS_LABEL, v1};
 
 use crate::effect::Launch;
 use crate::identity::custom_executor_of;
@@ -26,7 +26,10 @@ pub(super) fn hand_over(
         arguments: Vec::new(),
         ..info.command.take()?
     };
+    // Its only task must end when it is killed, or a deployment would wait for ever.
+    let enforce = v1::Label { key: ENFORCE_KILLS_LABEL.to_owned(), value: Some("true".to_owned()) };
     let executor = v1::ExecutorInfo {
+        labels: Some(v1::Labels { labels: vec![enforce] }),
         executor_id: v1::ExecutorId { value: custom_executor_of(&task.id) },
         command: Some(command),
         container: info.container.take(),

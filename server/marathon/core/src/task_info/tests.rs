@@ -493,6 +493,10 @@ fn a_custom_executor_gets_the_command_the_container_and_its_own_resources() {
 
     let executor = info.executor.clone().unwrap();
     assert_eq!(executor.executor_id.value, format!("marathon-{}", info.task_id.value));
+    assert_eq!(
+        json!(executor.labels),
+        json!({"labels": [{"key": "ekiden.enforce-kills", "value": "true"}]})
+    );
     let own = model::v1::resources_from_v1(&executor.resources).unwrap();
     assert_eq!(own, model::Resources::parse("cpus:0.3;mem:32;disk:10").unwrap());
     let line = "[ -x '/opt/run' ] || chmod ug+rx '/opt/run' && exec '/opt/run' --port $PORT0";

@@ -114,6 +114,23 @@ fn a_kill_is_repeated_at_each_subscription_and_enforced_in_a_drain() {
 }
 
 #[test]
+fn an_executor_that_ignores_a_kill_is_shut_down_only_if_its_label_says_so() {
+    for (value, expected) in [("true", vec!["SHUTDOWN"]), ("false", vec![])] {
+        let mut task = executor_task("a", Kind::Process);
+        let label =
+            v1::Label { key: "ekiden.enforce-kills".to_owned(), value: Some(value.to_owned()) };
+        task.executor.as_mut().unwrap().labels = Some(v1::Labels { labels: vec![label] });
+        task.kill_policy = Some(crate::task::policy(Some(std::time::Duration::from_secs(20))));
+        let mut harness = Harness::admitted();
+        let name = begun(&harness.give_info("a", task)).name;
+        harness.apply(launched(name));
+        harness.call(subscribe(&[], &[]));
+        assert_eq!(told(&[harness.kill("a", None), harness.wait(24)].concat()), ["KILL a"]);
+        assert_eq!(told(&harness.wait(1)), expected);
+    }
+}
+
+#[test]
 fn an_executor_whose_first_tasks_are_all_killed_before_delivery_is_shut_down() {
     let (mut harness, name) = Harness::with_started_executor();
     harness.give("b");
