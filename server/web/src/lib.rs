@@ -24,6 +24,7 @@ pub mod operator;
 mod origin;
 pub mod query;
 pub mod relay;
+mod shared_route;
 mod site;
 pub mod streams;
 #[cfg(test)]

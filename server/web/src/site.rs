@@ -23,6 +23,7 @@ use tower_http::compression::predicate::Predicate;
 
 use super::body::{self, Timeouts};
 use super::guard::{self, Access};
+use super::shared_route::shared;
 use super::{answers, origin, workers};
 use crate::audit::{self, Trail};
 
@@ -69,7 +70,8 @@ impl Site {
 
     /// Records write requests in the audit `trail`, including those that the protective layers reject.
     pub fn audited(self, trail: Arc<Trail>) -> Self {
-        Self { router: self.router.layer(from_fn_with_state(trail, audit::record)), tls: self.tls }
+        let router = self.router.layer(shared(from_fn_with_state(trail, audit::record)));
+        Self { router, tls: self.tls }
     }
 
     pub(super) fn with_timeouts(router: Router, access: Access, timeouts: Timeouts) -> Self {
@@ -80,13 +82,13 @@ impl Site {
             .compress_when(IsWorthCompressing);
         let router = router
             .layer(compression)
-            .layer(from_fn(on_a_worker))
+            .layer(shared(from_fn(on_a_worker)))
             // Authenticate inside the CORS layer, because preflight requests carry no credentials.
-            .layer(from_fn_with_state(access.gate.clone(), crate::auth::identify))
+            .layer(shared(from_fn_with_state(access.gate.clone(), crate::auth::identify)))
             .layer(option_layer(cors))
-            .layer(from_fn_with_state(Arc::new(access), guard::admit))
+            .layer(shared(from_fn_with_state(Arc::new(access), guard::admit)))
             // This layer is outermost, so that the body limits also apply to rejected requests.
-            .layer(from_fn_with_state(timeouts, deliver));
+            .layer(shared(from_fn_with_state(timeouts, deliver)));
         Self { router, tls }
     }
 }
