@@ -444,6 +444,13 @@ impl Browser {
                 return Ok(element);
             }
         }
+        // A network change also aborts the navigation that a click has started. The error page does not name its cause,
+        // but a lasting fault still fails the step.
+        let tree = self.driver.cdp().send_raw("Page.getFrameTree", json!({})).await?;
+        if let Some(address) = tree["frameTree"]["frame"]["unreachableUrl"].as_str() {
+            self.driver.refresh().await?;
+            anyhow::bail!("the browser could not load {address}");
+        }
         anyhow::bail!("the page shows no such element")
     }
 }

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod agents;
+mod browser;
 mod certificates;
 mod console_frame;
 mod console_tour;
