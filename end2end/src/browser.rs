@@ -417,11 +417,8 @@ impl Browser {
     /// Errors in the browser's console, excluding those about requests that a network change aborted.
     pub async fn console_errors(&self) -> Result<Vec<String>> {
         let entries = self.driver.browser_log().await?;
-        Ok(entries
-            .into_iter()
-            .filter(|entry| entry.level == "SEVERE" && !entry.message.contains(NETWORK_CHANGED))
-            .map(|entry| entry.message)
-            .collect())
+        let errors = entries.into_iter().filter(|entry| entry.level == "SEVERE");
+        Ok(without_network_changes(errors.map(|entry| entry.message).collect()))
     }
 
     /// Saves a screenshot in the target folder, outside the checkout, and returns its path.
@@ -465,6 +462,21 @@ pub fn row(key: &str) -> String {
     format!("[data-testid=\"row\"][data-key=\"{key}\"]")
 }
 
+/// Drops the errors that network changes have caused. An aborted download of the WebAssembly file also makes the script
+/// that loads it throw, with a message that does not name the cause.
+fn without_network_changes(mut errors: Vec<String>) -> Vec<String> {
+    let has_lost_wasm =
+        errors.iter().any(|error| error.contains(NETWORK_CHANGED) && error.contains(".wasm"));
+    let is_from_loader = |error: &str| {
+        error.contains("Uncaught TypeError: Failed to fetch")
+            || error.contains("WebAssembly compilation aborted")
+    };
+    errors.retain(|error| {
+        !(error.contains(NETWORK_CHANGED) || has_lost_wasm && is_from_loader(error))
+    });
+    errors
+}
+
 fn capabilities(profile: BrowserProfile) -> Result<thirtyfour::ChromeCapabilities> {
     let mut chrome = DesiredCapabilities::chrome();
     chrome.accept_insecure_certs(profile.accepts_any_certificate)?;
@@ -500,4 +512,20 @@ fn capabilities(profile: BrowserProfile) -> Result<thirtyfour::ChromeCapabilitie
     }
     chrome.set_browser_log_level(thirtyfour::LoggingPrefsLogLevel::Severe)?;
     Ok(chrome)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_fetch_is_excused_only_if_a_network_change_has_aborted_the_webassembly() {
+        let thrown = "/frontend.js 1627:25 Uncaught TypeError: Failed to fetch";
+        let left = |file: &str| {
+            let aborted = format!("{file} - Failed to load resource: net::{NETWORK_CHANGED}");
+            without_network_changes(vec![aborted, thrown.to_owned(), "panicked".to_owned()])
+        };
+        assert_eq!(left("/frontend.wasm"), ["panicked"]);
+        assert_eq!(left("/main.css"), [thrown, "panicked"]);
+    }
 }
