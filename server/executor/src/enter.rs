@@ -1,8 +1,8 @@
-//! The helper processes that `exec` the task's program, or a check command that runs alongside the task.
+//! The helper processes that `exec` the task's program, or an extra command that runs alongside the task.
 //!
 //! If a helper fails, it writes the error to a pipe; if the `exec` succeeds, the pipe closes automatically. The task's
-//! helper receives this pipe as its standard input. A check command's helper receives it as its standard output,
-//! because its standard input carries the command to run (a [`CheckCommand`]).
+//! helper receives this pipe as its standard input. An extra command's helper receives it as its standard output,
+//! because its standard input carries the command to run (a [`ExtraCommand`]).
 
 use std::convert::Infallible;
 use std::fs::{self, File, OpenOptions};
@@ -12,7 +12,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, ExitCode};
 
-use executor::{CheckCommand, Identity, Limit, Spec, file};
+use executor::{ExtraCommand, Identity, Limit, Spec, file};
 use rustix::fs::{AtFlags, CWD, chownat};
 use rustix::process::{
     Gid, Pid, Resource, Rlimit, Signal, Uid, WaitOptions, geteuid, setrlimit, setsid, waitpid,
@@ -29,9 +29,9 @@ pub(crate) fn run() -> ExitCode {
     report(stdin(), exec_task)
 }
 
-/// Replaces this process with a check command, which runs alongside the task. Returns only on failure.
+/// Replaces this process with an extra command, which runs alongside the task. Returns only on failure.
 pub(crate) fn run_alongside() -> ExitCode {
-    report(stdout(), exec_check_command)
+    report(stdout(), exec_extra_command)
 }
 
 /// Calls `exec` to run a program in place of this process. If that fails, writes the error message to `pipe`.
@@ -90,9 +90,9 @@ fn exec_task() -> Result<Infallible, String> {
 }
 
 /// Execs the command, with empty input and discarded output.
-fn exec_check_command() -> Result<Infallible, String> {
-    let check_command = CheckCommand::read(&mut std::io::stdin().lock())
-        .map_err(|error| format!("could not read the check command: {error}"))?;
+fn exec_extra_command() -> Result<Infallible, String> {
+    let extra_command = ExtraCommand::read(&mut std::io::stdin().lock())
+        .map_err(|error| format!("could not read the extra command: {error}"))?;
     let spec = read_spec()?;
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
     let account = enter_limits(&spec)?;
@@ -102,10 +102,10 @@ fn exec_check_command() -> Result<Infallible, String> {
     let dev_null = dev_null.map_err(|error| format!("could not open /dev/null: {error}"))?;
     attach(&dev_null, &dev_null)?;
     let program =
-        check_command.line.first().ok_or_else(|| "the check command is empty".to_owned())?;
+        extra_command.line.first().ok_or_else(|| "the extra command is empty".to_owned())?;
     // The command's variables come last, so they override the task's.
-    let environment: Vec<_> = spec.environment.iter().chain(&check_command.environment).collect();
-    execute(program, &check_command.line, &environment)
+    let environment: Vec<_> = spec.environment.iter().chain(&extra_command.environment).collect();
+    execute(program, &extra_command.line, &environment)
 }
 
 fn read_spec() -> Result<Spec, String> {

@@ -7,7 +7,7 @@
 //! first process, and is written before the task's program runs. The file `exit` says how the task ended. Writing a
 //! line to the fifo `control` asks the executor to end the task.
 //!
-//! `ekiden-executor ask FOLDER` runs a check command alongside the task. The command (a [`CheckCommand`]) arrives on
+//! `ekiden-executor ask FOLDER` runs an extra command alongside the task. The command (a [`ExtraCommand`]) arrives on
 //! standard input, which the agent keeps open for as long as it waits for the result. The result (an [`ExitReport`]) is
 //! written to standard output.
 //!
@@ -19,15 +19,15 @@
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 
-mod check_command;
 mod exit_report;
+mod extra_command;
 mod identity;
 mod pairs;
 pub mod sandbox;
 mod spec;
 
-pub use crate::check_command::CheckCommand;
 pub use crate::exit_report::{ExitReport, OutOfMemory, OutOfProcesses, TaskExit};
+pub use crate::extra_command::ExtraCommand;
 pub use crate::identity::{Identity, Status, boot_id};
 pub use crate::pairs::Malformed;
 pub use crate::spec::{Limit, MemoryCgroup, Spec, Volume};

@@ -2,12 +2,12 @@
 //!
 //! For each task, the agent starts `ekiden-executor run FOLDER`. The executor then starts a second copy of itself with
 //! the arguments `enter FOLDER`. That copy sets up its own process and execs the task's program. Starting a second
-//! program instead of forking avoids unsafe code and gives the task a clean process. For a check command that runs
+//! program instead of forking avoids unsafe code and gives the task a clean process. For an extra command that runs
 //! alongside the task, `ask FOLDER` and `enter-beside FOLDER` divide the work in the same way.
 #![forbid(unsafe_code)]
 
 mod account;
-mod check;
+mod alongside;
 mod enter;
 mod memory;
 mod processes;
@@ -26,7 +26,7 @@ fn main() -> ExitCode {
     match arguments.as_slice() {
         [subcommand, folder] if subcommand == "run" => supervise::run(Path::new(folder)),
         [subcommand, _folder] if subcommand == "enter" => enter::run(),
-        [subcommand, folder] if subcommand == "ask" => check::run(Path::new(folder)),
+        [subcommand, folder] if subcommand == "ask" => alongside::run(Path::new(folder)),
         [subcommand, _folder] if subcommand == "enter-beside" => enter::run_alongside(),
         _ => {
             // Unknown arguments mean that somebody started the executor by hand, so print the usage. Errors while

@@ -53,7 +53,7 @@ pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String
     Ok(())
 }
 
-/// Joins the task's mount namespace, so that a check command sees the same volumes as the task.
+/// Joins the task's mount namespace, so that an extra command sees the same volumes as the task.
 pub(crate) fn join(spec: &Spec) -> Result<(), String> {
     if spec.volumes.is_empty() {
         return Ok(());

@@ -8,7 +8,7 @@
 
 use std::process::Stdio;
 
-use executor::{CheckCommand, ExitReport, TaskExit};
+use executor::{ExitReport, ExtraCommand, TaskExit};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -26,14 +26,14 @@ impl TaskAccess for Process {
         line: &'a [String],
         environment: &'a [(String, String)],
     ) -> BoxFuture<'a, Result<i64, Error>> {
-        let check_command = CheckCommand { line: line.to_vec(), environment: environment.to_vec() };
-        self.run_alongside(name, check_command).boxed()
+        let extra_command = ExtraCommand { line: line.to_vec(), environment: environment.to_vec() };
+        self.run_alongside(name, extra_command).boxed()
     }
 }
 
 impl Process {
     /// Runs an extra command alongside the command `name` and returns its exit code. The caller must set a time limit.
-    async fn run_alongside(&self, name: &str, check_command: CheckCommand) -> Result<i64, Error> {
+    async fn run_alongside(&self, name: &str, extra_command: ExtraCommand) -> Result<i64, Error> {
         if !matches!(self.state(name).await?, State::Running(_)) {
             return Err(Error::UnknownContainer { name: name.to_owned() });
         }
@@ -57,7 +57,7 @@ impl Process {
         };
         let mut bytes = Vec::new();
         let exchange = async {
-            request_pipe.write_all(&check_command.to_bytes()).await?;
+            request_pipe.write_all(&extra_command.to_bytes()).await?;
             result_pipe.read_to_end(&mut bytes).await
         };
         exchange.await.map_err(Error::io("communicate with", &self.0.program))?;

@@ -1,4 +1,4 @@
-//! Runs a check command alongside a task. The command and all its descendants are killed when the task ends, or when
+//! Runs an extra command alongside a task. The command and all its descendants are killed when the task ends, or when
 //! the agent stops waiting for the result.
 //!
 //! This process runs outside the task's cgroups. It adopts the command's orphaned processes, just as the task's own
@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
 use std::{fs, fs::File};
 
-use executor::{CheckCommand, ExitReport, Identity, TaskExit, file};
+use executor::{ExitReport, ExtraCommand, Identity, TaskExit, file};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, Signal, getpid, pidfd_open, set_child_subreaper, setsid};
 use rustix::stdio::stdin;
@@ -22,9 +22,9 @@ use crate::{enter, tree};
 /// task's executor is alive.
 const PAUSE: Timespec = Timespec { tv_sec: 0, tv_nsec: 20_000_000 };
 
-/// Runs the check command once, and writes how it ended to standard output.
+/// Runs the extra command once, and writes how it ended to standard output.
 pub(crate) fn run(folder: &Path) -> ExitCode {
-    let exit = run_check(folder).unwrap_or_else(TaskExit::Failed);
+    let exit = run_command(folder).unwrap_or_else(TaskExit::Failed);
     let exit_report = ExitReport::from(exit);
     // The write fails if the agent has stopped waiting and closed the pipe.
     match io::stdout().write_all(&exit_report.to_bytes()) {
@@ -33,15 +33,15 @@ pub(crate) fn run(folder: &Path) -> ExitCode {
     }
 }
 
-fn run_check(folder: &Path) -> Result<TaskExit, String> {
+fn run_command(folder: &Path) -> Result<TaskExit, String> {
     let failed = |what: &'static str| move |error: io::Error| format!("could not {what}: {error}");
     std::env::set_current_dir(folder).map_err(failed("enter the folder of the task"))?;
     // Read from a duplicate of the descriptor rather than through `stdin()`, which is buffered. The buffer would read
     // ahead, and anything that reads the descriptor later would miss the buffered data.
     let request_pipe = rustix::io::fcntl_dupfd_cloexec(stdin(), 3).map_err(io::Error::from);
     let mut request_pipe = File::from(request_pipe.map_err(failed("duplicate standard input"))?);
-    let check_command =
-        CheckCommand::read(&mut request_pipe).map_err(failed("read the check command"))?;
+    let extra_command =
+        ExtraCommand::read(&mut request_pipe).map_err(failed("read the extra command"))?;
     let claim =
         fs::read(file::CLAIM).map_err(failed("read the identity of the task's executor"))?;
     let executor = Identity::from_bytes(&claim).map_err(|error| error.to_string())?;
@@ -60,7 +60,7 @@ fn run_check(folder: &Path) -> Result<TaskExit, String> {
         .map_err(failed("start a process"))?;
     if let Some(mut pipe) = command.stdin.take() {
         // Ignore write errors: if the process has already exited, it has written the reason to the `report` pipe.
-        let _ = pipe.write_all(&check_command.to_bytes());
+        let _ = pipe.write_all(&extra_command.to_bytes());
     }
     let first = enter::wait_for_program(&command, report)?;
     let reaper = Reaper::start(first).map_err(failed("start a thread"))?;
