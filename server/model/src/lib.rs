@@ -7,6 +7,7 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 mod attributes;
+pub mod confinement;
 pub mod ended;
 pub mod formats;
 mod id;

@@ -1,0 +1,105 @@
+//! Finds settings that would give a task access to its agent's host, and thereby to other tasks' secrets.
+//!
+//! One rule decides both which apps a deployer may define and in which tasks a deployer may open a session.
+
+use proto::mesos::v1::{CommandInfo, ContainerInfo, Volume, container_info, volume};
+
+/// Docker parameters that affect only the container, whatever their value. Only operators may use any other parameter.
+const CONFINED: &[&str] = &[
+    "add-host",
+    "cap-drop",
+    "dns",
+    "dns-opt",
+    "dns-option",
+    "dns-search",
+    "domainname",
+    "entrypoint",
+    "env",
+    "expose",
+    "group-add",
+    "health-cmd",
+    "health-interval",
+    "health-retries",
+    "health-start-interval",
+    "health-start-period",
+    "health-timeout",
+    "hostname",
+    "init",
+    "interactive",
+    "label",
+    "no-healthcheck",
+    "pids-limit",
+    "platform",
+    "pull",
+    "read-only",
+    "shm-size",
+    "stop-signal",
+    "stop-timeout",
+    "tmpfs",
+    "tty",
+    "ulimit",
+    "user",
+    "workdir",
+];
+
+/// The settings of a Docker container that can reach beyond it.
+#[derive(Debug, Clone, Default)]
+pub struct DockerSettings<'a> {
+    /// Whether the container is privileged.
+    pub is_privileged: bool,
+    /// The sources of its volumes, except for secret files.
+    pub volumes: Vec<&'a str>,
+    /// What is fetched into its sandbox.
+    pub uris: Vec<&'a str>,
+    /// The names of its networks.
+    pub networks: Vec<&'a str>,
+    /// The names of its Docker parameters.
+    pub parameters: Vec<&'a str>,
+}
+
+impl<'a> DockerSettings<'a> {
+    /// The settings of a task or an executor; `None` if it runs outside Docker.
+    pub fn of(
+        command: Option<&'a CommandInfo>,
+        container: Option<&'a ContainerInfo>,
+    ) -> Option<Self> {
+        let container = container.filter(|it| it.r#type() == container_info::Type::Docker)?;
+        let docker = container.docker.as_ref()?;
+        let is_secret = |it: &Volume| {
+            let kind = it.source.as_ref().map(|source| source.r#type());
+            it.host_path.is_none() && kind == Some(volume::source::Type::Secret)
+        };
+        let volumes = container.volumes.iter().filter(|it| !is_secret(it));
+        Some(Self {
+            is_privileged: docker.privileged(),
+            volumes: volumes
+                .map(|it| it.host_path.as_deref().unwrap_or(&it.container_path))
+                .collect(),
+            uris: command.into_iter().flat_map(|it| &it.uris).map(|it| it.value.as_str()).collect(),
+            networks: container.network_infos.iter().map(|it| it.name()).collect(),
+            parameters: docker.parameters.iter().map(|it| it.key.as_str()).collect(),
+        })
+    }
+}
+
+/// Describes the first setting that gives access to the host. `docker` is `None` for a command outside Docker.
+pub fn host_access(docker: Option<&DockerSettings<'_>>) -> Option<String> {
+    let Some(docker) = docker else { return Some("a command outside Docker".to_owned()) };
+    if docker.is_privileged {
+        return Some("a privileged container".to_owned());
+    }
+    // Even a volume with a relative path counts as host access. Such a path could name a volume that other apps use, or
+    // a symlink that was unpacked from a fetched archive.
+    if let Some(volume) = docker.volumes.first() {
+        return Some(format!("the host volume `{volume}`"));
+    }
+    let is_download = |uri: &&str| matches!(uri.split_once("://"), Some(("http" | "https", _)));
+    if !docker.uris.iter().all(is_download) {
+        return Some("a `fetch` that is not an http or https URL".to_owned());
+    }
+    if docker.networks.iter().any(|name| name.starts_with("container:")) {
+        return Some("the network of another container".to_owned());
+    }
+    let parameter = docker.parameters.iter().find(|name| !CONFINED.contains(name))?;
+    Some(format!("the Docker parameter `{parameter}`"))
+}
