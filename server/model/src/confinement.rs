@@ -103,3 +103,46 @@ pub fn host_access(docker: Option<&DockerSettings<'_>>) -> Option<String> {
     let parameter = docker.parameters.iter().find(|name| !CONFINED.contains(name))?;
     Some(format!("the Docker parameter `{parameter}`"))
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+
+    fn access_of(uri: &str, container: Value) -> Option<String> {
+        let command = from_value(json!({"uris": [{"value": uri}]})).unwrap();
+        let container: Option<ContainerInfo> = from_value(container).unwrap();
+        host_access(DockerSettings::of(Some(&command), container.as_ref()).as_ref())
+    }
+
+    #[test]
+    fn a_task_is_confined_only_in_docker_and_with_harmless_settings() {
+        let secret = json!({"mode": "RO", "container_path": "key", "source": {"type": "SECRET"}});
+        let label = json!({"key": "label", "value": "a=b"});
+        let confined = json!({
+            "type": "DOCKER", "docker": {"image": "a", "parameters": [label]},
+            "volumes": [secret], "network_infos": [{"name": "overlay"}],
+        });
+        assert_eq!(access_of("https://files/a", confined.clone()), None);
+        assert!(access_of("/etc/shadow", confined.clone()).unwrap().contains("`fetch`"));
+        assert!(access_of("https://files/a", Value::Null).unwrap().contains("outside Docker"));
+        for (pointer, value, expected) in [
+            ("/type", json!("MESOS"), "outside Docker"),
+            ("/docker", json!({"image": "a", "privileged": true}), "privileged"),
+            ("/docker/parameters/0/key", json!("pid"), "parameter `pid`"),
+            (
+                "/volumes/0",
+                json!({"mode": "RO", "container_path": "/a", "host_path": "/b"}),
+                "volume `/b`",
+            ),
+            ("/volumes/0/source/type", json!("DOCKER_VOLUME"), "volume `key`"),
+            ("/network_infos/0/name", json!("container:b"), "another container"),
+        ] {
+            let mut container = confined.clone();
+            *container.pointer_mut(pointer).unwrap() = value;
+            let access = access_of("https://files/a", container).expect(pointer);
+            assert!(access.contains(expected), "{access}");
+        }
+    }
+}
