@@ -62,6 +62,41 @@ pub struct Call {
         with = "crate::json::Optional::<crate::json::Object<_>>"
     )]
     pub wait_container: ::core::option::Option<call::WaitContainer>,
+    #[prost(message, optional, tag = "7")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub wait_nested_container: ::core::option::Option<call::WaitContainer>,
+    #[prost(message, optional, tag = "15")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub kill_container: ::core::option::Option<call::KillContainer>,
+    #[prost(message, optional, tag = "8")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub kill_nested_container: ::core::option::Option<call::KillContainer>,
+    #[prost(message, optional, tag = "9")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub launch_nested_container_session: ::core::option::Option<call::LaunchNestedContainerSession>,
+    #[prost(message, optional, tag = "10")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub attach_container_input: ::core::option::Option<call::AttachContainerInput>,
 }
 /// Nested message and enum types in `Call`.
 pub mod call {
@@ -151,6 +186,101 @@ pub mod call {
         #[prost(message, required, tag = "1")]
         #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
         pub container_id: super::super::ContainerId,
+    }
+    /// Sends a signal to a container; SIGKILL unless `signal` says otherwise.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct KillContainer {
+        #[prost(message, required, tag = "1")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub container_id: super::super::ContainerId,
+        #[prost(int32, optional, tag = "2")]
+        #[serde(
+            default,
+            skip_serializing_if = "Option::is_none",
+            with = "crate::json::Optional::<crate::json::Number<i32>>"
+        )]
+        pub signal: ::core::option::Option<i32>,
+    }
+    /// Runs a program inside another container for as long as the connection stays open.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct LaunchNestedContainerSession {
+        #[prost(message, required, tag = "1")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub container_id: super::super::ContainerId,
+        #[prost(message, optional, tag = "2")]
+        #[serde(
+            default,
+            skip_serializing_if = "Option::is_none",
+            with = "crate::json::Optional::<crate::json::Object<_>>"
+        )]
+        pub command: ::core::option::Option<super::super::CommandInfo>,
+        #[prost(message, optional, tag = "3")]
+        #[serde(
+            default,
+            skip_serializing_if = "Option::is_none",
+            with = "crate::json::Optional::<crate::json::Object<_>>"
+        )]
+        pub container: ::core::option::Option<super::super::ContainerInfo>,
+    }
+    /// One record in the stream of a container's input. The first names the container.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct AttachContainerInput {
+        #[prost(enumeration = "attach_container_input::Type", optional, tag = "1")]
+        #[serde(
+            default,
+            skip_serializing_if = "crate::json::nameless::<crate::mesos::v1::agent::call::attach_container_input::Type>",
+            with = "crate::json::Optional::<crate::json::Name<crate::mesos::v1::agent::call::attach_container_input::Type>>"
+        )]
+        pub r#type: ::core::option::Option<i32>,
+        #[prost(message, optional, tag = "2")]
+        #[serde(
+            default,
+            skip_serializing_if = "Option::is_none",
+            with = "crate::json::Optional::<crate::json::Object<_>>"
+        )]
+        pub container_id: ::core::option::Option<super::super::ContainerId>,
+        #[prost(message, optional, tag = "3")]
+        #[serde(
+            default,
+            skip_serializing_if = "Option::is_none",
+            with = "crate::json::Optional::<crate::json::Object<_>>"
+        )]
+        pub process_io: ::core::option::Option<super::ProcessIo>,
+    }
+    /// Nested message and enum types in `AttachContainerInput`.
+    pub mod attach_container_input {
+        /// The kinds of record.
+        #[derive(
+            Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration,
+        )]
+        #[repr(i32)]
+        pub enum Type {
+            Unknown = 0,
+            ContainerId = 1,
+            ProcessIo = 2,
+        }
+        impl Type {
+            /// String value of the enum field names used in the ProtoBuf definition.
+            ///
+            /// The values are not transformed in any way and thus are considered stable
+            /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+            pub fn as_str_name(&self) -> &'static str {
+                match self {
+                    Self::Unknown => "UNKNOWN",
+                    Self::ContainerId => "CONTAINER_ID",
+                    Self::ProcessIo => "PROCESS_IO",
+                }
+            }
+            /// Creates an enum from field names used in the ProtoBuf definition.
+            pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+                match value {
+                    "UNKNOWN" => Some(Self::Unknown),
+                    "CONTAINER_ID" => Some(Self::ContainerId),
+                    "PROCESS_IO" => Some(Self::ProcessIo),
+                    _ => None,
+                }
+            }
+        }
     }
     /// The kinds of call.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
@@ -395,6 +525,13 @@ pub struct Response {
         with = "crate::json::Optional::<crate::json::Object<_>>"
     )]
     pub wait_container: ::core::option::Option<response::WaitContainer>,
+    #[prost(message, optional, tag = "14")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub wait_nested_container: ::core::option::Option<response::WaitContainer>,
 }
 /// Nested message and enum types in `Response`.
 pub mod response {
@@ -1018,6 +1155,7 @@ pub mod process_io {
 
 crate::json::named!(
     call::Type,
+    call::attach_container_input::Type,
     response::Type,
     process_io::Type,
     process_io::data::Type,
