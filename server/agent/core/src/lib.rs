@@ -29,6 +29,7 @@ mod network_dns;
 mod process_task;
 mod record;
 pub mod secrets;
+pub mod session;
 mod settings;
 mod snapshot;
 mod task;

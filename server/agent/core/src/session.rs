@@ -1,0 +1,294 @@
+//! What a client asks for when it opens a session: a program that runs in an executor's container for as long as the
+//! client stays.
+//!
+//! Sessions are not part of the agent's state. They hold no resources of their own and end with the agent's process, so
+//! nothing about them is journalled.
+
+use std::fmt;
+
+use model::ContainerId;
+use proto::mesos::v1::{self, environment};
+
+/// The terminal that Mesos and Docker announce to programs.
+const TERM: &str = "xterm";
+
+/// The id of a session: a container that is nested directly in an executor's.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SessionId {
+    /// The executor's container.
+    pub parent: ContainerId,
+    /// The name that the client has chosen.
+    pub own: ContainerId,
+}
+
+/// The size of a terminal in characters; 0 means unknown.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct WindowSize {
+    /// The height.
+    pub rows: u16,
+    /// The width.
+    pub columns: u16,
+}
+
+/// The program of a session.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub struct SessionSpec {
+    /// The program, which is looked up in the task's `PATH` if it contains no slash.
+    pub program: String,
+    /// Its arguments, beginning with its name.
+    pub arguments: Vec<String>,
+    /// Variables in addition to the task's own. If a name is repeated, the last value wins.
+    pub environment: Vec<(String, String)>,
+    /// The user to run as, in place of the task's.
+    pub user: Option<String>,
+    /// The first size of its terminal; `None` if it has pipes instead.
+    pub terminal: Option<WindowSize>,
+}
+
+/// Why a session cannot be what the client asks for.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidSession {
+    /// The id is not nested.
+    #[error("'container_id.parent' must name the container of a running task")]
+    NoParent,
+    /// The id is nested more than once.
+    #[error("'container_id.parent' must name the container of a task, which has no parent itself")]
+    TooDeep,
+    /// A part of the id is malformed.
+    #[error("'container_id' is invalid: {0}")]
+    Id(#[source] model::InvalidId),
+    /// There is nothing to run.
+    #[error("'command.value' must name a program, or hold a line for the shell")]
+    NoProgram,
+    /// The shell takes only one line.
+    #[error("'command.arguments' needs 'command.shell' to be false")]
+    ArgumentsForShell,
+    /// No program can be given such a text.
+    #[error("'command' must not contain NUL characters")]
+    Nul,
+    /// The name of a variable is empty or has an equals sign.
+    #[error("`{0}` is not a valid name for an environment variable")]
+    VariableName(String),
+    /// The variable has no plain value.
+    #[error(
+        "the environment variable `{0}` must have a 'value'; a session has only its task's secrets"
+    )]
+    VariableValue(String),
+    /// The field asks for a container of its own.
+    #[error("a session cannot have '{0}', because it shares its task's container and sandbox")]
+    Field(&'static str),
+    /// No terminal is that large.
+    #[error("a terminal can have at most 65535 rows and columns, not {0} and {1}")]
+    Size(u32, u32),
+}
+
+impl SessionId {
+    /// Reads a nested container id.
+    ///
+    /// # Errors
+    /// If it is malformed, or not nested exactly once.
+    pub fn parse(id: &v1::ContainerId) -> Result<Self, InvalidSession> {
+        let parent = id.parent.as_ref().ok_or(InvalidSession::NoParent)?;
+        if parent.parent.is_some() {
+            return Err(InvalidSession::TooDeep);
+        }
+        let parse = |text: &str| ContainerId::parse(text).map_err(InvalidSession::Id);
+        Ok(Self { parent: parse(&parent.value)?, own: parse(&id.value)? })
+    }
+
+    /// The id as messages have it.
+    #[must_use]
+    pub fn to_v1(&self) -> v1::ContainerId {
+        let parent = v1::ContainerId { value: self.parent.to_string(), parent: None };
+        v1::ContainerId { value: self.own.to_string(), parent: Some(Box::new(parent)) }
+    }
+}
+
+impl fmt::Display for SessionId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.parent, self.own)
+    }
+}
+
+impl WindowSize {
+    /// Reads the size of a terminal, which may be missing.
+    ///
+    /// # Errors
+    /// If it is too large.
+    pub fn parse(terminal: &v1::TtyInfo) -> Result<Self, InvalidSession> {
+        let v1::tty_info::WindowSize { rows, columns } = terminal.window_size.unwrap_or_default();
+        let size = rows.try_into().ok().zip(columns.try_into().ok());
+        size.map(|(rows, columns)| Self { rows, columns })
+            .ok_or(InvalidSession::Size(rows, columns))
+    }
+}
+
+impl SessionSpec {
+    /// Reads the arguments of LAUNCH_NESTED_CONTAINER_SESSION.
+    ///
+    /// # Errors
+    /// If they name no program, or ask for something that a session cannot have.
+    pub fn parse(
+        command: &v1::CommandInfo,
+        container: Option<&v1::ContainerInfo>,
+    ) -> Result<Self, InvalidSession> {
+        if !command.uris.is_empty() {
+            return Err(InvalidSession::Field("command.uris"));
+        }
+        let terminal = container.map(terminal_of).transpose()?.flatten();
+        let (program, arguments) = line_of(command)?;
+        let term = terminal.map(|_| Ok(("TERM".to_owned(), TERM.to_owned())));
+        let given = command.environment.iter().flat_map(|it| &it.variables).map(variable);
+        let environment: Vec<_> = term.into_iter().chain(given).collect::<Result<_, _>>()?;
+        let user = command.user.clone().filter(|user| !user.is_empty());
+        let variables = environment.iter().flat_map(|(name, value)| [name, value]);
+        if arguments
+            .iter()
+            .chain([&program])
+            .chain(&user)
+            .chain(variables)
+            .any(|it| it.contains('\0'))
+        {
+            return Err(InvalidSession::Nul);
+        }
+        Ok(Self { program, arguments, environment, user, terminal })
+    }
+}
+
+impl fmt::Debug for SessionSpec {
+    /// Leaves out the arguments and variables, which may hold passwords.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SessionSpec").field("program", &self.program).finish_non_exhaustive()
+    }
+}
+
+fn line_of(command: &v1::CommandInfo) -> Result<(String, Vec<String>), InvalidSession> {
+    let value = command.value.clone().filter(|value| !value.trim().is_empty());
+    let value = value.ok_or(InvalidSession::NoProgram)?;
+    match (command.shell(), command.arguments.is_empty()) {
+        (true, true) => Ok(("/bin/sh".to_owned(), vec!["sh".to_owned(), "-c".to_owned(), value])),
+        (true, false) => Err(InvalidSession::ArgumentsForShell),
+        (false, true) => Ok((value.clone(), vec![value])),
+        (false, false) => Ok((value, command.arguments.clone())),
+    }
+}
+
+fn variable(given: &environment::Variable) -> Result<(String, String), InvalidSession> {
+    let name = given.name.clone();
+    if name.is_empty() || name.contains('=') {
+        return Err(InvalidSession::VariableName(name));
+    }
+    match (&given.value, &given.secret) {
+        (Some(value), None) => Ok((name, value.clone())),
+        _ => Err(InvalidSession::VariableValue(name)),
+    }
+}
+
+fn terminal_of(container: &v1::ContainerInfo) -> Result<Option<WindowSize>, InvalidSession> {
+    let v1::ContainerInfo {
+        r#type: _,
+        volumes,
+        hostname,
+        docker,
+        mesos,
+        network_infos,
+        linux_info,
+        rlimit_info,
+        tty_info,
+    } = container;
+    let fields = [
+        ("container.volumes", !volumes.is_empty()),
+        ("container.hostname", hostname.is_some()),
+        ("container.docker", docker.is_some()),
+        ("container.mesos.image", mesos.as_ref().is_some_and(|it| it.image.is_some())),
+        ("container.network_infos", !network_infos.is_empty()),
+        ("container.linux_info", linux_info.is_some()),
+        ("container.rlimit_info", rlimit_info.is_some()),
+    ];
+    match fields.into_iter().find(|(_, is_set)| *is_set) {
+        Some((field, _)) => Err(InvalidSession::Field(field)),
+        None => tty_info.as_ref().map(WindowSize::parse).transpose(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+
+    use super::*;
+
+    fn parse(command: Value, container: Value) -> Result<SessionSpec, InvalidSession> {
+        let container: Option<v1::ContainerInfo> = from_value(container).unwrap();
+        SessionSpec::parse(&from_value(command).unwrap(), container.as_ref())
+    }
+
+    #[test]
+    fn a_command_is_a_line_for_the_shell_or_a_program_with_arguments() {
+        for (command, program, arguments) in [
+            (json!({"value": "ls -l"}), "/bin/sh", &["sh", "-c", "ls -l"][..]),
+            (json!({"value": "top", "shell": false}), "top", &["top"]),
+            (
+                json!({"value": "/bin/ls", "shell": false, "arguments": ["ls", ""]}),
+                "/bin/ls",
+                &["ls", ""],
+            ),
+        ] {
+            let spec = parse(command, Value::Null).unwrap();
+            assert_eq!((spec.program.as_str(), spec.terminal), (program, None));
+            assert_eq!(spec.arguments, arguments);
+        }
+    }
+
+    #[test]
+    fn a_terminal_has_a_size_and_a_type_that_the_client_can_replace() {
+        let variables = json!([{"name": "TERM", "value": "vt100"}]);
+        let spec = parse(
+            json!({"value": "top", "environment": {"variables": variables}}),
+            json!({"type": "MESOS", "tty_info": {"window_size": {"rows": 24, "columns": 80}}}),
+        );
+        let SessionSpec { terminal, environment, .. } = spec.unwrap();
+        assert_eq!(terminal, Some(WindowSize { rows: 24, columns: 80 }));
+        assert_eq!(Vec::from_iter(environment.iter().map(|it| &it.1)), ["xterm", "vt100"]);
+    }
+
+    #[test]
+    fn what_a_session_cannot_have_is_refused() {
+        use InvalidSession::*;
+        let with = |variable| json!({"value": "env", "environment": {"variables": [variable]}});
+        for (command, expected) in [
+            (json!({}), NoProgram),
+            (json!({"value": " ", "shell": false}), NoProgram),
+            (json!({"value": "ls", "arguments": ["ls"]}), ArgumentsForShell),
+            (json!({"value": "ls", "uris": [{"value": "/etc/shadow"}]}), Field("command.uris")),
+            (json!({"value": "l\0s"}), Nul),
+            (json!({"value": "ls", "user": "ro\0ot"}), Nul),
+            (with(json!({"name": "A", "value": "\0"})), Nul),
+            (with(json!({"name": "A=B", "value": ""})), VariableName("A=B".to_owned())),
+            (
+                with(json!({"name": "A", "type": "SECRET", "secret": {}})),
+                VariableValue("A".to_owned()),
+            ),
+        ] {
+            assert_eq!(parse(command, Value::Null), Err(expected));
+        }
+        let huge = json!({"window_size": {"rows": 65_536, "columns": 1}});
+        for (container, expected) in [
+            (json!({"type": "DOCKER", "docker": {"image": "a"}}), Field("container.docker")),
+            (json!({"type": "MESOS", "linux_info": {}}), Field("container.linux_info")),
+            (json!({"type": "MESOS", "tty_info": huge}), Size(65_536, 1)),
+        ] {
+            assert_eq!(parse(json!({"value": "ls"}), container), Err(expected));
+        }
+    }
+
+    #[test]
+    fn the_id_of_a_session_is_nested_exactly_once() {
+        let parse = |id| SessionId::parse(&from_value(id).unwrap()).map(|it| json!(it.to_v1()));
+        let nested = json!({"value": "s", "parent": {"value": "c"}});
+        assert_eq!(parse(nested.clone()), Ok(nested.clone()));
+        assert_eq!(parse(json!({"value": "s"})), Err(InvalidSession::NoParent));
+        assert_eq!(parse(json!({"value": "t", "parent": nested})), Err(InvalidSession::TooDeep));
+        let empty = json!({"value": "", "parent": {"value": "c"}});
+        assert_eq!(parse(empty), Err(InvalidSession::Id(model::InvalidId::Empty)));
+    }
+}
