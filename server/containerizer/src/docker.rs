@@ -18,6 +18,7 @@ mod progress;
 mod pull;
 mod resize;
 mod rotation;
+mod session;
 mod stagger;
 mod start;
 mod task_access;
@@ -71,6 +72,8 @@ pub struct DockerConfig {
     pub stderr_limit: Option<OutputLimit>,
     /// How many bytes the engine's own log of a container may have; unlimited if absent.
     pub log_limit: Option<u64>,
+    /// A folder in which to note the running sessions, for [`Docker::end_abandoned_sessions`].
+    pub session_notes: Option<PathBuf>,
 }
 
 impl Default for DockerConfig {
@@ -85,6 +88,7 @@ impl Default for DockerConfig {
             stdout_limit: None,
             stderr_limit: None,
             log_limit: None,
+            session_notes: None,
         }
     }
 }

@@ -91,6 +91,14 @@ pub enum Error {
         /// The operating system's error.
         source: std::io::Error,
     },
+    /// The system refused something that a session needs.
+    #[error("could not {operation}: {source}")]
+    Session {
+        /// What was tried.
+        operation: &'static str,
+        /// What the system said.
+        source: std::io::Error,
+    },
     /// This agent does not support the operation.
     #[error("this agent does not run {what}; see its --containerizers flag")]
     Unsupported {
@@ -119,7 +127,8 @@ impl Error {
             | Error::TimedOut { .. }
             | Error::Malformed { .. }
             | Error::Unkillable { .. }
-            | Error::Io { .. } => true,
+            | Error::Io { .. }
+            | Error::Session { .. } => true,
             Error::Refused { status, .. } => *status >= 500,
             Error::Pull { .. }
             | Error::UnknownContainer { .. }

@@ -16,6 +16,7 @@ mod error;
 mod fetcher;
 mod noop;
 mod process;
+mod session;
 mod task_access;
 mod usage;
 
@@ -32,6 +33,7 @@ pub use crate::error::Error;
 pub use crate::fetcher::{FetchError, Fetcher, FetcherConfig, Owner};
 pub use crate::noop::NoOp;
 pub use crate::process::{Process, ProcessConfig};
+pub use crate::session::{Output, Session, SessionControl, Signal, WaitStatus};
 pub use crate::task_access::{TaskAccess, TaskAccessByKind, TaskNetwork};
 pub use crate::usage::{Meter, Usage};
 pub use executor::sandbox;

@@ -8,6 +8,7 @@
 mod cgroups;
 mod memory;
 mod program;
+mod session;
 mod task_access;
 mod task_folder;
 

@@ -1,4 +1,4 @@
-//! Gives checks access to running tasks: runs a command in a task's container, or locates the task's network.
+//! Gives checks and sessions access to running tasks: runs a command in a task's container, or locates its network.
 //!
 //! The default methods suit tasks that share everything with the agent; engines that isolate tasks override them.
 //! [`TaskAccessByKind`] forwards each call to the engine that runs the container.
@@ -7,9 +7,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use agent_core::container::{ContainerName, Kind};
+use agent_core::session::SessionSpec;
 use futures_util::future::BoxFuture;
 
-use crate::Error;
+use crate::{Error, Session};
 
 /// The network of a task.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -29,6 +30,16 @@ pub trait TaskAccess: std::fmt::Debug + Send + Sync + 'static {
         line: &'a [String],
         environment: &'a [(String, String)],
     ) -> BoxFuture<'a, Result<i64, Error>>;
+
+    /// Starts a session in the container, and returns once its program runs.
+    fn open<'a>(
+        &'a self,
+        name: &'a str,
+        spec: &'a SessionSpec,
+    ) -> BoxFuture<'a, Result<Session, Error>> {
+        let _ = (name, spec);
+        Box::pin(std::future::ready(Err(Error::Unsupported { what: "sessions" })))
+    }
 
     /// The network in which the container runs.
     fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {
@@ -64,6 +75,14 @@ impl TaskAccess for TaskAccessByKind {
         environment: &'a [(String, String)],
     ) -> BoxFuture<'a, Result<i64, Error>> {
         Box::pin(async move { self.engine_for(name)?.run(name, line, environment).await })
+    }
+
+    fn open<'a>(
+        &'a self,
+        name: &'a str,
+        spec: &'a SessionSpec,
+    ) -> BoxFuture<'a, Result<Session, Error>> {
+        Box::pin(async move { self.engine_for(name)?.open(name, spec).await })
     }
 
     fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {

@@ -4,16 +4,17 @@
 //! This process runs outside the task's cgroups. It adopts the command's orphaned processes, just as the task's own
 //! executor does for the task.
 
-use std::io::{self, Write as _};
+use std::io::{self, Read as _, Write as _};
 use std::os::fd::OwnedFd;
 use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
 use std::{fs, fs::File};
 
-use executor::{ExitReport, ExtraCommand, Identity, TaskExit, file};
+use executor::{ExitReport, Identity, TaskExit, file};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{Pid, PidfdFlags, Signal, getpid, pidfd_open, set_child_subreaper, setsid};
-use rustix::stdio::stdin;
+use rustix::process::{
+    Pid, PidfdFlags, Signal, getpid, kill_process, pidfd_open, set_child_subreaper, setsid,
+};
 
 use crate::reaper::{Event, Reaper};
 use crate::{enter, tree};
@@ -36,12 +37,7 @@ pub(crate) fn run(folder: &Path) -> ExitCode {
 fn run_command(folder: &Path) -> Result<TaskExit, String> {
     let failed = |what: &'static str| move |error: io::Error| format!("could not {what}: {error}");
     std::env::set_current_dir(folder).map_err(failed("enter the folder of the task"))?;
-    // Read from a duplicate of the descriptor rather than through `stdin()`, which is buffered. The buffer would read
-    // ahead, and anything that reads the descriptor later would miss the buffered data.
-    let request_pipe = rustix::io::fcntl_dupfd_cloexec(stdin(), 3).map_err(io::Error::from);
-    let mut request_pipe = File::from(request_pipe.map_err(failed("duplicate standard input"))?);
-    let extra_command =
-        ExtraCommand::read(&mut request_pipe).map_err(failed("read the extra command"))?;
+    let agent = enter::agent_socket().map_err(failed("duplicate standard input"))?;
     let claim =
         fs::read(file::CLAIM).map_err(failed("read the identity of the task's executor"))?;
     let executor = Identity::from_bytes(&claim).map_err(|error| error.to_string())?;
@@ -50,25 +46,24 @@ fn run_command(folder: &Path) -> Result<TaskExit, String> {
         .map_err(|error| format!("could not become the reaper of orphaned processes: {error}"))?;
 
     let (report, reporter) = io::pipe().map_err(failed("create a pipe"))?;
-    let mut command = Command::new("/proc/self/exe")
+    // That process inherits the socket, and reads the command from it.
+    let command = Command::new("/proc/self/exe")
         .args(["enter-beside", "."])
-        .stdin(Stdio::piped())
         .stdout(Stdio::from(OwnedFd::from(reporter)))
         .stderr(Stdio::null())
         .env_clear()
         .spawn()
         .map_err(failed("start a process"))?;
-    if let Some(mut pipe) = command.stdin.take() {
-        // Ignore write errors: if the process has already exited, it has written the reason to the `report` pipe.
-        let _ = pipe.write_all(&extra_command.to_bytes());
-    }
     let first = enter::wait_for_program(&command, report)?;
     let reaper = Reaper::start(first).map_err(failed("start a thread"))?;
-    Ok(watch(reaper, &request_pipe, &executor))
+    // If the agent is gone, `watch` finds out.
+    let _ =
+        io::stdout().write_all(executor::STARTED.as_bytes()).and_then(|()| io::stdout().flush());
+    Ok(watch(reaper, first, &agent, &executor))
 }
 
 /// Waits for the command to end, and makes sure that none of its processes is left.
-fn watch(mut reaper: Reaper, request_pipe: &File, executor: &Identity) -> TaskExit {
+fn watch(mut reaper: Reaper, first: Pid, agent: &File, executor: &Identity) -> TaskExit {
     let executor_pid = i32::try_from(executor.pid).ok().and_then(Pid::from_raw);
     let handle = executor_pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok());
     let mut ended = None;
@@ -81,9 +76,7 @@ fn watch(mut reaper: Reaper, request_pipe: &File, executor: &Identity) -> TaskEx
         }
         let mut watched = vec![PollFd::new(&reaper, PollFlags::IN)];
         if !must_kill {
-            // The agent writes nothing more to the request pipe, so the pipe becomes readable only when the agent
-            // closes it.
-            watched.push(PollFd::new(request_pipe, PollFlags::IN));
+            watched.push(PollFd::new(agent, PollFlags::IN));
             watched.extend(handle.as_ref().map(|handle| PollFd::new(handle, PollFlags::IN)));
         }
         let limit = (must_kill || handle.is_none()).then_some(&PAUSE);
@@ -91,7 +84,14 @@ fn watch(mut reaper: Reaper, request_pipe: &File, executor: &Identity) -> TaskEx
             continue; // Interrupted.
         }
         let ready: Vec<bool> = watched.iter().map(|it| !it.revents().is_empty()).collect();
-        must_kill |= ready.iter().skip(1).any(|ready| *ready);
+        if ready.get(1) == Some(&true) {
+            match next_signal(agent) {
+                // The command may just have ended.
+                Some(signal) => kill_process(first, signal).unwrap_or_default(),
+                None => must_kill = true,
+            }
+        }
+        must_kill |= ready.get(2) == Some(&true);
         must_kill |= handle.is_none() && !executor.is_alive();
         if ready[0] {
             match reaper.next_event() {
@@ -103,4 +103,11 @@ fn watch(mut reaper: Reaper, request_pipe: &File, executor: &Identity) -> TaskEx
             must_kill = true;
         }
     }
+}
+
+/// The signal that the agent asks for; `None` if the agent has closed the socket.
+fn next_signal(mut agent: &File) -> Option<Signal> {
+    let mut number = [0];
+    agent.read_exact(&mut number).ok()?;
+    Signal::from_named_raw(number[0].into())
 }

@@ -6,16 +6,17 @@
 
 use std::convert::Infallible;
 use std::fs::{self, File, OpenOptions};
-use std::io::{Read, Write as _};
-use std::os::fd::{AsFd, OwnedFd};
+use std::io::{self, IsTerminal as _, Read, Write as _};
+use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, ExitCode};
 
 use executor::{ExtraCommand, Identity, Limit, Spec, file};
-use rustix::fs::{AtFlags, CWD, chownat};
+use rustix::fs::{AtFlags, CWD, chownat, fchown};
 use rustix::process::{
-    Gid, Pid, Resource, Rlimit, Signal, Uid, WaitOptions, geteuid, setrlimit, setsid, waitpid,
+    Gid, Pid, Resource, Rlimit, Signal, Uid, WaitOptions, geteuid, ioctl_tiocsctty, setrlimit,
+    setsid, waitpid,
 };
 use rustix::stdio::{dup2_stderr, dup2_stdin, dup2_stdout, stdin, stdout};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
@@ -84,28 +85,53 @@ fn exec_task() -> Result<Infallible, String> {
     let [stdout, stderr] = streams(&spec.sandbox, account.as_ref())?;
     volumes::mount(&spec, account.as_ref())?;
     enter_sandbox(&spec, account.as_ref())?;
-    attach(&stdout, &stderr)?;
+    attach([&dev_null()?, &stdout, &stderr])?;
     let environment: Vec<_> = spec.environment.iter().collect();
     execute(&spec.program, &spec.arguments, &environment)
 }
 
-/// Execs the command, with empty input and discarded output.
+/// Execs the extra command. Unless the agent sends streams for it, its input is empty and its output is discarded.
 fn exec_extra_command() -> Result<Infallible, String> {
-    let extra_command = ExtraCommand::read(&mut std::io::stdin().lock())
-        .map_err(|error| format!("could not read the extra command: {error}"))?;
-    let spec = read_spec()?;
+    let (streams, command) =
+        receive().map_err(|error| format!("could not receive the command: {error}"))?;
+    let mut spec = read_spec()?;
+    if command.user.is_some() {
+        (spec.user, spec.account) = (command.user, command.account);
+    }
     setsid().map_err(|error| format!("could not create a session: {error}"))?;
     let account = enter_limits(&spec)?;
+    let streams = match streams {
+        Some(streams) => adopt(&streams, account.as_ref()).map(|()| streams)?,
+        None => [dev_null()?, dev_null()?, dev_null()?],
+    };
     volumes::join(&spec)?;
     enter_sandbox(&spec, account.as_ref())?;
-    let dev_null = OpenOptions::new().write(true).open("/dev/null");
-    let dev_null = dev_null.map_err(|error| format!("could not open /dev/null: {error}"))?;
-    attach(&dev_null, &dev_null)?;
-    let program =
-        extra_command.line.first().ok_or_else(|| "the extra command is empty".to_owned())?;
+    attach(streams.each_ref())?;
     // The command's variables come last, so they override the task's.
-    let environment: Vec<_> = spec.environment.iter().chain(&extra_command.environment).collect();
-    execute(program, &extra_command.line, &environment)
+    let environment: Vec<_> = spec.environment.iter().chain(&command.environment).collect();
+    execute(&command.program, &command.arguments, &environment)
+}
+
+fn receive() -> io::Result<(Option<[File; 3]>, ExtraCommand)> {
+    let mut socket = agent_socket()?;
+    let streams = executor::receive_streams(&socket)?;
+    Ok((streams.map(|it| it.map(File::from)), ExtraCommand::read(&mut socket)?))
+}
+
+/// Standard input without a buffer. A buffer would read ahead, and take bytes that are meant for another process.
+pub(crate) fn agent_socket() -> io::Result<File> {
+    Ok(rustix::io::fcntl_dupfd_cloexec(stdin(), 3)?.into())
+}
+
+/// Gives the streams to the command's user, who could not open `/dev/stdout` otherwise. A terminal becomes the
+/// controlling one, so that Ctrl-C and job control work.
+fn adopt(streams: &[File; 3], account: Option<&Account>) -> Result<(), String> {
+    let adopt = || {
+        let owner = account.map(|account| Uid::from_raw(account.user));
+        streams.iter().try_for_each(|stream| fchown(stream, owner, None))?;
+        if streams[0].is_terminal() { ioctl_tiocsctty(&streams[0]) } else { Ok(()) }
+    };
+    adopt().map_err(|error| format!("could not take over the command's streams: {error}"))
 }
 
 fn read_spec() -> Result<Spec, String> {
@@ -185,16 +211,16 @@ fn streams(sandbox: &Path, account: Option<&Account>) -> Result<[File; 2], Strin
     Ok(streams)
 }
 
-fn attach(stdout: &File, stderr: &File) -> Result<(), String> {
-    let attach = || {
-        let dev_null = OpenOptions::new().read(true).open("/dev/null");
-        let dev_null: OwnedFd = dev_null.map_err(|_| rustix::io::Errno::NODEV)?.into();
-        dup2_stdin(&dev_null)?;
-        dup2_stdout(stdout)?;
-        dup2_stderr(stderr)
-    };
-    attach()
-        .map_err(|error: rustix::io::Errno| format!("could not attach stdout and stderr: {error}"))
+fn dev_null() -> Result<File, String> {
+    let opened = OpenOptions::new().read(true).write(true).open("/dev/null");
+    opened.map_err(|error| format!("could not open /dev/null: {error}"))
+}
+
+fn attach([stdin, stdout, stderr]: [&File; 3]) -> Result<(), String> {
+    dup2_stdin(stdin)
+        .and_then(|()| dup2_stdout(stdout))
+        .and_then(|()| dup2_stderr(stderr))
+        .map_err(|error| format!("could not attach stdin, stdout and stderr: {error}"))
 }
 
 /// Switches to the account's user and groups. The system calls used here affect only the calling thread, which is
@@ -249,8 +275,8 @@ mod tests {
     struct Broken;
 
     impl Read for Broken {
-        fn read(&mut self, _: &mut [u8]) -> std::io::Result<usize> {
-            Err(std::io::Error::other("torn"))
+        fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+            Err(io::Error::other("torn"))
         }
     }
 

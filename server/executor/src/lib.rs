@@ -7,9 +7,10 @@
 //! first process, and is written before the task's program runs. The file `exit` says how the task ended. Writing a
 //! line to the fifo `control` asks the executor to end the task.
 //!
-//! `ekiden-executor ask FOLDER` runs an extra command alongside the task. The command (a [`ExtraCommand`]) arrives on
-//! standard input, which the agent keeps open for as long as it waits for the result. The result (an [`ExitReport`]) is
-//! written to standard output.
+//! `ekiden-executor ask FOLDER` runs an extra command alongside the task. Its standard input is a socket, on which the
+//! agent sends the command's streams ([`send_streams`]) and then the [`ExtraCommand`]. Each further byte is a signal for
+//! the command, and closing the socket kills it. On standard output the agent gets [`STARTED`] if the command runs, and
+//! in any case an [`ExitReport`]. This exchange may change, because an agent always uses its own version for it.
 //!
 //! The agent and the executor also write files in folders that the task can modify. The [`sandbox`] module opens those
 //! files.
@@ -27,7 +28,7 @@ pub mod sandbox;
 mod spec;
 
 pub use crate::exit_report::{ExitReport, OutOfMemory, OutOfProcesses, TaskExit};
-pub use crate::extra_command::ExtraCommand;
+pub use crate::extra_command::{ExtraCommand, receive_streams, send_streams};
 pub use crate::identity::{Identity, Status, boot_id};
 pub use crate::pairs::Malformed;
 pub use crate::spec::{Limit, MemoryCgroup, Spec, Volume};

@@ -77,13 +77,7 @@ impl Spec {
             pairs.push("variable", format!("{name}={value}"));
         }
         pairs.push("sandbox", self.sandbox.display());
-        if let Some(user) = &self.user {
-            pairs.push("user", user);
-        }
-        if let Some((user, group, groups)) = &self.account {
-            let all = [user, group].into_iter().chain(groups).map(u32::to_string);
-            pairs.push("account", all.collect::<Vec<_>>().join(" "));
-        }
+        push_user(&mut pairs, self.user.as_deref(), self.account.as_ref());
         for Limit { name, soft, hard } in &self.limits {
             let number = |limit: &Option<u64>| limit.map_or("-".to_owned(), |it| it.to_string());
             pairs.push("limit", format!("{name} {} {}", number(soft), number(hard)));
@@ -161,7 +155,21 @@ impl Spec {
     }
 }
 
-fn account(text: &str) -> Result<(u32, u32, Vec<u32>), Malformed> {
+pub(crate) fn push_user(
+    pairs: &mut Pairs,
+    user: Option<&str>,
+    account: Option<&(u32, u32, Vec<u32>)>,
+) {
+    if let Some(user) = user {
+        pairs.push("user", user);
+    }
+    if let Some((user, group, groups)) = account {
+        let all = [user, group].into_iter().chain(groups).map(u32::to_string);
+        pairs.push("account", all.collect::<Vec<_>>().join(" "));
+    }
+}
+
+pub(crate) fn account(text: &str) -> Result<(u32, u32, Vec<u32>), Malformed> {
     let malformed = || Malformed(format!("`{text}` is not a list of user and group ids"));
     let numbers = text.split(' ').map(str::parse).collect::<Result<Vec<u32>, _>>();
     match numbers.map_err(|_| malformed())?.as_slice() {

@@ -30,17 +30,37 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A guard that kills its command when the guard is dropped, unless the command is known to have ended.
-pub(super) struct ExecGuard<'a> {
-    docker: &'a Docker,
-    container: &'a str,
-    id: &'a str,
+pub(super) struct ExecGuard {
+    docker: Docker,
+    container: String,
+    id: String,
     has_ended: bool,
+    is_noted: bool,
 }
 
-impl<'a> ExecGuard<'a> {
+impl ExecGuard {
     /// Creates a guard for the command with the Docker exec id `id`.
-    pub(super) fn new(docker: &'a Docker, container: &'a str, id: &'a str) -> Self {
-        Self { docker, container, id, has_ended: false }
+    pub(super) fn new(docker: &Docker, container: &str, id: &str) -> Self {
+        let (container, id) = (container.to_owned(), id.to_owned());
+        Self { docker: docker.clone(), container, id, has_ended: false, is_noted: false }
+    }
+
+    /// Notes the command in a file, so that the next process can kill it if this one crashes.
+    pub(super) async fn noted(mut self) -> Self {
+        let Some(folder) = self.docker.config.session_notes.clone() else { return self };
+        self.is_noted = true;
+        let write = async {
+            tokio::fs::create_dir_all(&folder).await?;
+            tokio::fs::write(folder.join(&self.id), "").await
+        };
+        // Go on without it: a full disk is a good reason to open a session.
+        if let Err(error) = write.await {
+            tracing::warn!(
+                "could not note a session in `{}`, so it would outlive a crash of the agent: {error}",
+                folder.display()
+            );
+        }
+        self
     }
 
     /// Disarms the guard, since the command has ended.
@@ -49,25 +69,36 @@ impl<'a> ExecGuard<'a> {
     }
 }
 
-impl Drop for ExecGuard<'_> {
+impl Drop for ExecGuard {
     fn drop(&mut self) {
-        let Ok(runtime) = Handle::try_current() else { return };
         if self.has_ended {
+            if self.is_noted {
+                self.docker.remove_note(&self.id);
+            }
             return;
         }
-        let (docker, container) = (self.docker.clone(), self.container.to_owned());
-        let id = self.id.to_owned();
+        let Ok(runtime) = Handle::try_current() else { return };
+        let (docker, container, id) =
+            (self.docker.clone(), self.container.clone(), self.id.clone());
         drop(runtime.spawn(async move {
-            if timeout(KILL_TIMEOUT, docker.kill_exec(&id)).await.is_err() {
-                tracing::warn!(container.name = %container, "could not kill a hung exec command in container `{container}`");
+            match timeout(KILL_TIMEOUT, docker.kill_exec(&id)).await {
+                Ok(()) => docker.remove_note(&id),
+                Err(_) => tracing::warn!(container.name = %container, "could not kill a hung exec command in container `{container}`"),
             }
         }));
     }
 }
 
 impl Docker {
+    pub(super) fn remove_note(&self, id: &str) {
+        if let Some(folder) = &self.config.session_notes {
+            // A note that stays costs the next process one question to the engine.
+            let _ = std::fs::remove_file(folder.join(id));
+        }
+    }
+
     /// Kills an exec command repeatedly, until the engine reports that the command has ended.
-    async fn kill_exec(&self, id: &str) {
+    pub(super) async fn kill_exec(&self, id: &str) {
         let operation = "inspect a hung exec command";
         let mut backoff = Backoff::up_to(Duration::from_secs(1));
         let abandoned_at = Instant::now();
@@ -97,22 +128,37 @@ impl Docker {
     }
 }
 
-/// Kills a process in a container, and everything that this process has started. This is a blocking call.
-fn kill(root: u32, container: &str) {
-    for pid in process_tree(root, &processes()) {
-        let Some(target) = i32::try_from(pid).ok().and_then(Pid::from_raw) else { continue };
-        match pidfd_open(target, PidfdFlags::empty()) {
-            // A pidfd keeps referring to the same process even if the pid is reused, so the signal goes to the process
-            // we checked.
-            Ok(process) if is_in_container(pid, container) => {
-                let _ = pidfd_send_signal(&process, Signal::KILL);
-            }
-            // Fallback for systems without pidfds. The race window between the check and the signal is short.
-            Err(Errno::NOSYS | Errno::PERM) if is_in_container(pid, container) => {
-                let _ = kill_process(target, Signal::KILL);
-            }
-            Ok(_) | Err(_) => {}
+/// Kills a process in a container, and everything that this process has started. Returns whether that process itself was
+/// reached. This is a blocking call.
+pub(super) fn kill(root: u32, container: &str) -> bool {
+    let tree = process_tree(root, &processes());
+    let killed: Vec<_> =
+        tree.into_iter().filter(|pid| send(*pid, container, Signal::KILL)).collect();
+    killed.contains(&root)
+}
+
+/// Kills what is left of the session of a process that has ended. This is a blocking call.
+pub(super) fn kill_orphans(root: u32, container: &str) {
+    // A pid is not reused while a session has it. So if it is in use, nothing is left.
+    if matches!(Status::of(root), Ok(None)) {
+        kill(root, container);
+    }
+}
+
+/// Sends a signal to a process if it belongs to the container, and returns whether it did.
+pub(super) fn send(pid: u32, container: &str, signal: Signal) -> bool {
+    let Some(target) = i32::try_from(pid).ok().and_then(Pid::from_raw) else { return false };
+    match pidfd_open(target, PidfdFlags::empty()) {
+        // A pidfd keeps referring to the same process even if the pid is reused, so the signal goes to the process we
+        // checked.
+        Ok(process) => {
+            is_in_container(pid, container) && pidfd_send_signal(&process, signal).is_ok()
         }
+        // Fallback for systems without pidfds. The race window between the check and the signal is short.
+        Err(Errno::NOSYS | Errno::PERM) => {
+            is_in_container(pid, container) && kill_process(target, signal).is_ok()
+        }
+        Err(_) => false,
     }
 }
 
@@ -198,7 +244,6 @@ mod tests {
         assert!(
             !mentions_container("0::/\n", "") && !mentions_container("0::/user.slice\n", "user")
         );
-        kill(std::process::id(), &id);
-        kill(std::process::id(), "");
+        assert!(!kill(std::process::id(), &id) && !kill(std::process::id(), ""));
     }
 }

@@ -3,15 +3,16 @@
 
 use std::path::PathBuf;
 
+use agent_core::session::SessionSpec;
 use bollard::exec::{StartExecOptions, StartExecResults};
-use bollard::models::ExecConfig;
+use bollard::models::{ExecConfig, ExecInspectResponse};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 
 use super::hung::ExecGuard;
 use super::{Backoff, Docker, unknown_container};
 use crate::task_access::{TaskAccess, TaskNetwork};
-use crate::{Containerizer, Error};
+use crate::{Containerizer, Error, Session};
 
 impl TaskAccess for Docker {
     fn run<'a>(
@@ -21,6 +22,14 @@ impl TaskAccess for Docker {
         environment: &'a [(String, String)],
     ) -> BoxFuture<'a, Result<i64, Error>> {
         self.exec(name, line, environment).boxed()
+    }
+
+    fn open<'a>(
+        &'a self,
+        name: &'a str,
+        spec: &'a SessionSpec,
+    ) -> BoxFuture<'a, Result<Session, Error>> {
+        self.open_session(name, spec).boxed()
     }
 
     fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {
@@ -43,48 +52,71 @@ impl Docker {
         environment: &[(String, String)],
     ) -> Result<i64, Error> {
         let operation = format!("run a command in container `{name}`");
-        let limit = self.config.call_timeout;
-        let environment = environment.iter().map(|(name, value)| format!("{name}={value}"));
-        let config = ExecConfig {
-            // The output itself is not needed, but the end of the stream shows that the command has ended.
-            attach_stdout: Some(true),
-            attach_stderr: Some(true),
-            cmd: Some(line.to_vec()),
-            env: Some(environment.collect()),
-            ..ExecConfig::default()
-        };
-        let created = self
-            .call(&operation, limit, async |client| client.create_exec(name, config).await)
-            .await
-            .map_err(unknown_container(name))?;
+        let id =
+            self.create_exec(&operation, name, exec_config(line.to_vec(), environment)).await?;
         // From now on the command may be running.
-        let guard = ExecGuard::new(self, name, &created.id);
+        let guard = ExecGuard::new(self, name, &id);
         let options = StartExecOptions::default();
         let started = self
-            .call(&operation, limit, async |client| {
-                client.start_exec(&created.id, Some(options)).await
+            .call(&operation, self.config.call_timeout, async |client| {
+                client.start_exec(&id, Some(options)).await
             })
             .await?;
+        // The output itself is not needed, but the end of the stream shows that the command has ended.
         if let StartExecResults::Attached { mut output, input: _input } = started {
             while let Some(Ok(_line)) = output.next().await {}
         }
-        // Poll until the engine reports that the command has ended. The end of the output stream is not enough: the
-        // command may still be running, or the engine may not have recorded the exit code yet.
+        let code = self.exit_code(&operation, &id).await?;
+        guard.disarm();
+        Ok(code)
+    }
+
+    /// Prepares a command, and returns its id.
+    pub(super) async fn create_exec(
+        &self,
+        operation: &str,
+        name: &str,
+        config: ExecConfig,
+    ) -> Result<String, Error> {
+        let create = async |client: bollard::Docker| client.create_exec(name, config).await;
+        let created = self.call(operation, self.config.call_timeout, create).await;
+        created.map(|created| created.id).map_err(unknown_container(name))
+    }
+
+    pub(super) async fn inspect_exec(
+        &self,
+        operation: &str,
+        id: &str,
+    ) -> Result<ExecInspectResponse, Error> {
+        self.call(operation, self.config.call_timeout, async |client| client.inspect_exec(id).await)
+            .await
+    }
+
+    /// Polls until the engine reports that the command has ended. The end of the output stream is not enough: the
+    /// command may still be running, or the engine may not have recorded the exit code yet.
+    pub(super) async fn exit_code(&self, operation: &str, id: &str) -> Result<i64, Error> {
         let mut backoff = Backoff::up_to(self.config.retry_pause);
-        let ended = loop {
+        loop {
             let attempt_start = tokio::time::Instant::now();
-            let found = self
-                .call(&operation, limit, async |client| client.inspect_exec(&created.id).await)
-                .await?;
+            let found = self.inspect_exec(operation, id).await?;
             if found.running != Some(true) {
-                break found;
+                return found.exit_code.ok_or_else(|| Error::Malformed {
+                    operation: operation.to_owned(),
+                    message: "the command ended without an exit code".to_owned(),
+                });
             }
             backoff.next(attempt_start.elapsed()).await;
-        };
-        guard.disarm();
-        ended.exit_code.ok_or_else(|| Error::Malformed {
-            operation,
-            message: "the command ended without an exit code".to_owned(),
-        })
+        }
+    }
+}
+
+/// A command whose output is sent to us.
+pub(super) fn exec_config(line: Vec<String>, environment: &[(String, String)]) -> ExecConfig {
+    ExecConfig {
+        attach_stdout: Some(true),
+        attach_stderr: Some(true),
+        cmd: Some(line),
+        env: Some(environment.iter().map(|(name, value)| format!("{name}={value}")).collect()),
+        ..ExecConfig::default()
     }
 }
