@@ -2,7 +2,7 @@
 //!
 //! If a helper fails, it writes the error to a pipe; if the `exec` succeeds, the pipe closes automatically. The task's
 //! helper receives this pipe as its standard input. An extra command's helper receives it as its standard output,
-//! because its standard input carries the command to run (a [`ExtraCommand`]).
+//! because its standard input carries the command to run (an [`ExtraCommand`]).
 
 use std::convert::Infallible;
 use std::fs::{self, File, OpenOptions};

@@ -36,13 +36,7 @@ impl ExtraCommand {
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut pairs = Pairs::default();
-        pairs.push("program", &self.program);
-        for argument in &self.arguments {
-            pairs.push("argument", argument);
-        }
-        for (name, value) in &self.environment {
-            pairs.push("variable", format!("{name}={value}"));
-        }
+        spec::push_program(&mut pairs, &self.program, &self.arguments, &self.environment);
         spec::push_user(&mut pairs, self.user.as_deref(), self.account.as_ref());
         let bytes = pairs.to_bytes();
         let length = u32::try_from(bytes.len()).unwrap_or(u32::MAX);

@@ -69,13 +69,7 @@ impl Spec {
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut pairs = Pairs::default();
-        pairs.push("program", &self.program);
-        for argument in &self.arguments {
-            pairs.push("argument", argument);
-        }
-        for (name, value) in &self.environment {
-            pairs.push("variable", format!("{name}={value}"));
-        }
+        push_program(&mut pairs, &self.program, &self.arguments, &self.environment);
         pairs.push("sandbox", self.sandbox.display());
         push_user(&mut pairs, self.user.as_deref(), self.account.as_ref());
         for Limit { name, soft, hard } in &self.limits {
@@ -152,6 +146,21 @@ impl Spec {
             }
         }
         Ok(spec)
+    }
+}
+
+pub(crate) fn push_program(
+    pairs: &mut Pairs,
+    program: &str,
+    arguments: &[String],
+    environment: &[(String, String)],
+) {
+    pairs.push("program", program);
+    for argument in arguments {
+        pairs.push("argument", argument);
+    }
+    for (name, value) in environment {
+        pairs.push("variable", format!("{name}={value}"));
     }
 }
 
