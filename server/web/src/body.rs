@@ -14,15 +14,14 @@ use std::time::Duration;
 
 use axum::body::{Body, HttpBody};
 use axum::extract::Request;
-use axum::http::StatusCode;
 use axum::http::header::EXPECT;
+use axum::http::{Extensions, StatusCode};
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt as _;
 use hyper::body::{Frame, SizeHint};
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Sleep;
-use tower_http::timeout::{TimeoutBody, TimeoutError};
 
 /// Bodies up to this size are read without a permit from the `LARGE` semaphore.
 const SMALL: usize = 1 << 20;
@@ -55,19 +54,23 @@ impl Default for Timeouts {
 
 /// Applies the time-outs in `timeouts` to the body of `request`. The returned flag becomes true if the connection
 /// cannot be reused.
-pub(super) fn supervise(request: Request, timeouts: Timeouts) -> (Request, Arc<AtomicBool>) {
+pub(super) fn supervise(mut request: Request, timeouts: Timeouts) -> (Request, Arc<AtomicBool>) {
     let must_close = Arc::new(AtomicBool::new(false));
     if request.body().is_end_stream() {
         return (request, must_close);
     }
     let expects_continue = request.headers().contains_key(EXPECT);
+    let is_endless = IsEndless::default();
+    request.extensions_mut().insert(is_endless.clone());
     let request = request.map(|body| {
         Body::new(Upload {
             remaining: body.size_hint().exact(),
-            body: Some(Body::new(TimeoutBody::new(timeouts.stall, body))),
+            body: Some(body),
             may_send: !expects_continue,
             deadline: Box::pin(tokio::time::sleep(timeouts.whole)),
-            leftover: timeouts.leftover,
+            stalled: None,
+            is_endless,
+            timeouts,
             must_close: Arc::clone(&must_close),
             runtime: Handle::current(),
         })
@@ -75,7 +78,19 @@ pub(super) fn supervise(request: Request, timeouts: Timeouts) -> (Request, Arc<A
     (request, must_close)
 }
 
-/// The body was not complete after [`Timeouts::whole`].
+/// Request extension: whether the body is exempt from the time limits.
+#[derive(Debug, Clone, Default)]
+struct IsEndless(Arc<AtomicBool>);
+
+/// Lifts the time limits from a request's body, which is a stream such as somebody's keystrokes. The handler must have
+/// another way to end the request.
+pub fn allow_endless_body(request: &Extensions) {
+    if let Some(IsEndless(is_endless)) = request.get() {
+        is_endless.store(true, Ordering::Relaxed);
+    }
+}
+
+/// The body has stalled, or was not complete after [`Timeouts::whole`].
 #[derive(Debug, thiserror::Error)]
 #[error("timed out reading the body")]
 struct Overdue;
@@ -90,9 +105,23 @@ struct Upload {
     /// server starts reading.
     may_send: bool,
     deadline: Pin<Box<Sleep>>,
-    leftover: Duration,
+    /// Runs while the handler waits for the next frame.
+    stalled: Option<Pin<Box<Sleep>>>,
+    is_endless: IsEndless,
+    timeouts: Timeouts,
     must_close: Arc<AtomicBool>,
     runtime: Handle,
+}
+
+impl Upload {
+    fn is_overdue(&mut self, context: &mut Context<'_>) -> bool {
+        if self.is_endless.0.load(Ordering::Relaxed) {
+            return false;
+        }
+        let stall = self.timeouts.stall;
+        let stalled = self.stalled.get_or_insert_with(|| Box::pin(tokio::time::sleep(stall)));
+        self.deadline.as_mut().poll(context).is_ready() || stalled.as_mut().poll(context).is_ready()
+    }
 }
 
 impl HttpBody for Upload {
@@ -105,11 +134,13 @@ impl HttpBody for Upload {
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let upload = self.get_mut();
         upload.may_send = true;
-        let Some(body) = &mut upload.body else { return Poll::Ready(None) };
-        let frame = match upload.deadline.as_mut().poll(context) {
-            Poll::Ready(()) => Some(Err(axum::Error::new(Overdue))),
-            Poll::Pending => ready!(Pin::new(body).poll_frame(context)),
+        let is_overdue = upload.is_overdue(context);
+        let frame = match &mut upload.body {
+            None => return Poll::Ready(None),
+            Some(_) if is_overdue => Some(Err(axum::Error::new(Overdue))),
+            Some(body) => ready!(Pin::new(body).poll_frame(context)),
         };
+        upload.stalled = None;
         match &frame {
             Some(Ok(frame)) => {
                 let length = frame.data_ref().map_or(0, |data| data.len() as u64);
@@ -144,7 +175,7 @@ impl Drop for Upload {
             self.must_close.store(true, Ordering::Release);
             return;
         }
-        let leftover = self.leftover;
+        let leftover = self.timeouts.leftover;
         self.runtime.spawn(async move {
             let rest = async { while let Some(Ok(_)) = body.frame().await {} };
             // If the client is still sending after the time-out, the connection is closed.
@@ -181,11 +212,12 @@ impl BodyError {
         }
     }
 
-    fn of(error: &axum::Error) -> Self {
+    /// Explains why a body's stream has failed.
+    pub fn of(error: &axum::Error) -> Self {
         let mut cause: Option<&(dyn StdError + 'static)> = Some(error);
         let mut deepest = String::new();
         while let Some(error) = cause {
-            if error.is::<TimeoutError>() || error.is::<Overdue>() {
+            if error.is::<Overdue>() {
                 return Self::Stalled;
             }
             deepest = error.to_string();

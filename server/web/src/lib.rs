@@ -33,7 +33,7 @@ mod tests;
 mod tls_tests;
 mod workers;
 
-pub use body::{BodyError, read};
+pub use body::{BodyError, allow_endless_body, read};
 pub use error::ApiError;
 pub(crate) use guard::is_same_origin;
 pub use guard::{Access, forwarded};

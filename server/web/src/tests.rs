@@ -167,6 +167,22 @@ async fn a_body_that_never_ends_times_out() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_handler_can_lift_the_time_limits_from_a_body() {
+    for is_lifted in [false, true] {
+        let late = async {
+            tokio::time::sleep(Timeouts::default().whole * 2).await;
+            Ok::<_, std::convert::Infallible>("late")
+        };
+        let request = Request::new(Body::from_stream(futures_util::stream::once(late)));
+        let (head, body) = super::body::supervise(request, Timeouts::default()).0.into_parts();
+        if is_lifted {
+            super::allow_endless_body(&head.extensions);
+        }
+        assert_eq!(read(body, 10).await.is_ok(), is_lifted);
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn slow_requests_do_not_block_other_requests() {
     let (started, has_started) = mpsc::channel();

@@ -14,6 +14,13 @@ use proto::recordio;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::BodyError;
+
+/// The media type of a stream of messages whose own encoding is in `Message-Content-Type`.
+pub const RECORDIO: &str = "application/recordio";
+/// Maximum size in bytes of a call to an agent, and of each record in a stream of calls.
+pub const MAX_AGENT_CALL: usize = 1 << 20;
+
 /// Why a call was rejected. The reason is sent as plain text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rejection {
@@ -39,6 +46,12 @@ impl Rejection {
     }
 }
 
+impl From<BodyError> for Rejection {
+    fn from(error: BodyError) -> Self {
+        Self::new(error.status(), error.to_string())
+    }
+}
+
 impl IntoResponse for Rejection {
     fn into_response(self) -> Response {
         let mut response = (self.status, self.text).into_response();
@@ -55,18 +68,26 @@ pub async fn read_call<T: DeserializeOwned + Message + Default>(
     body: Body,
     limit: usize,
 ) -> Result<T, Rejection> {
-    if head.method != Method::POST {
-        let text = format!(
-            "405 Method Not Allowed. Expecting one of {{ 'POST' }}, but received '{}'.",
-            head.method
-        );
-        return Err(Rejection::new(StatusCode::METHOD_NOT_ALLOWED, text));
-    }
+    require_post(head)?;
     let media = Media::of_content(&head.headers)?;
-    let body = crate::full_disk::read_once(head, body, limit)
-        .await
-        .map_err(|error| Rejection::new(error.status(), error.to_string()))?;
-    media.decode(&body)
+    media.decode(&*crate::full_disk::read_once(head, body, limit).await?)
+}
+
+/// Rejects every other method.
+pub fn require_post(head: &Parts) -> Result<(), Rejection> {
+    if head.method == Method::POST {
+        return Ok(());
+    }
+    let text = format!(
+        "405 Method Not Allowed. Expecting one of {{ 'POST' }}, but received '{}'.",
+        head.method
+    );
+    Err(Rejection::new(StatusCode::METHOD_NOT_ALLOWED, text))
+}
+
+/// Whether the body of a request is a stream of calls.
+pub fn is_streamed(headers: &HeaderMap) -> bool {
+    media::content_type(headers).is_some_and(|name| name.eq_ignore_ascii_case(RECORDIO))
 }
 
 /// Encoding of a message.
@@ -90,6 +111,15 @@ impl Media {
                 StatusCode::UNSUPPORTED_MEDIA_TYPE,
                 "Expecting 'Content-Type' of 'application/json' or 'application/x-protobuf'",
             )
+        })
+    }
+
+    /// Returns the encoding of the records in a stream of calls.
+    pub fn of_records(headers: &HeaderMap) -> Result<Self, Rejection> {
+        let given = headers.get("message-content-type").cloned();
+        let as_content = HeaderMap::from_iter(given.map(|value| (header::CONTENT_TYPE, value)));
+        Self::of_content(&as_content).map_err(|Rejection { status, text }| {
+            Rejection::new(status, text.replace("'Content-Type'", "'Message-Content-Type'"))
         })
     }
 
