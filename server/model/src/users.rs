@@ -4,7 +4,7 @@ use proto::mesos::v1::{FrameworkInfo, TaskInfo};
 
 /// Returns the user set on the task, falling back to the framework's user.
 pub fn user_of<'a>(task_user: Option<&'a str>, framework: &'a FrameworkInfo) -> &'a str {
-    name(task_user.filter(|user| !user.is_empty()).unwrap_or(framework.user.as_str()))
+    acl_name(task_user.filter(|user| !user.is_empty()).unwrap_or(framework.user.as_str()))
 }
 
 /// Returns the user that the task's command names, or else the command of its executor.
@@ -23,11 +23,11 @@ pub fn launch_users<'a>(
     let of_executor = task.executor.iter().flat_map(|executor| &executor.container);
     let docker = task.container.iter().chain(of_executor).flat_map(|container| &container.docker);
     let parameters = docker.flat_map(|docker| &docker.parameters).filter(|it| it.key == "user");
-    std::iter::once(user_of(own, framework)).chain(parameters.map(|it| name(&it.value)))
+    std::iter::once(user_of(own, framework)).chain(parameters.map(|it| acl_name(&it.value)))
 }
 
 /// Strips the group from `USER:GROUP`. A task without a user runs as the agent's user, which is treated as root.
-fn name(user: &str) -> &str {
+pub fn acl_name(user: &str) -> &str {
     let user = user.split_once(':').map_or(user, |(user, _)| user);
     if user.is_empty() || user.parse::<i64>() == Ok(0) { "root" } else { user }
 }

@@ -61,12 +61,12 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
     let bounds = flags.history_bounds();
     let rules = flags.rules(marathon);
     warn_of_unknown_principal(&config, &rules);
-    let locks_reads = rules.locks_reads;
     // The application console on Marathon's port shows task sandboxes, so that port needs the Mesos ACLs too.
     let marathon_rules = Rules { acls: rules.acls.clone(), ..marathon.rules() };
     let parts = Parts::start(&node, &process, &flags.work_dir, bounds, secret.as_deref(), consoles)
-        .guarding(&ports, iter::once(rules).chain(iter::repeat(marathon_rules)))?;
-    let mut routers = vec![parts.mesos_router(flags, &address, secret, locks_reads)];
+        .guarding(&ports, iter::once(rules.clone()).chain(iter::repeat(marathon_rules)))?;
+    let trusts_deployers = config.core.trusts_deployers;
+    let mut routers = vec![parts.mesos_router(flags, &address, secret, rules, trusts_deployers)];
     if flags.services.has_marathon() {
         let router = parts.marathon_router(config, marathon.announced_in(flags.zk.as_ref()));
         routers.resize(ports.len(), router);

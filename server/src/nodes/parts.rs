@@ -24,6 +24,7 @@ use store::History;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use web::audit::Trail;
+use web::auth::task_sessions::Admission;
 use web::auth::{self, Accounts, Exposure, Gate, Login, Rules, Source};
 use web::build_info::{Build, MESOS_VERSION};
 use web::consumers::Consumers;
@@ -142,7 +143,8 @@ impl<'a> Parts<'a> {
         flags: &MasterFlags,
         address: &Address,
         secret: Option<Arc<ClusterSecret>>,
-        locks_reads: bool,
+        rules: Rules,
+        trusts_deployers: bool,
     ) -> Router {
         let Self { node, process, history, .. } = self;
         let build = Build::this();
@@ -175,7 +177,7 @@ impl<'a> Parts<'a> {
         let extra_routes = extra_routes.merge(history::audit_routes(history.clone()));
         let members = node.cluster().members();
         let extra_routes =
-            extra_routes.merge(auth::check_route(self.accounts.clone(), locks_reads));
+            extra_routes.merge(self.routes_for_agents(rules, address, trusts_deployers));
         let service = master_service::start(
             node.session(),
             members,
@@ -204,6 +206,13 @@ impl<'a> Parts<'a> {
         service
             .router
             .merge(forwarder.before(console.layer(Extension(history.clone())).merge(accounts)))
+    }
+
+    /// The routes at which agents ask about their callers.
+    fn routes_for_agents(&self, rules: Rules, address: &Address, trusts_deployers: bool) -> Router {
+        let (accounts, is_exposed) = (self.accounts.clone(), !address.listen.is_loopback());
+        auth::check_route(accounts.clone(), rules.locks_reads)
+            .merge(Admission { accounts, rules, is_exposed, trusts_deployers }.route())
     }
 
     /// Starts recording finished tasks in the history. Returns a view through which the console can read the tasks that

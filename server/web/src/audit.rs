@@ -15,7 +15,7 @@ mod tests;
 mod trail;
 
 pub use self::draft::note;
-pub(crate) use self::draft::{admitted, arrived, carry};
+pub(crate) use self::draft::{admitted, arrived, carry, reported};
 pub(crate) use self::layer::record;
 pub use self::note::Note;
 pub use self::trail::Trail;

@@ -7,6 +7,7 @@
 mod accounts;
 mod agents;
 mod credentials;
+mod delegation;
 mod exposure;
 mod gate;
 mod login;
@@ -14,7 +15,9 @@ mod passwords;
 pub mod policy;
 mod realms;
 mod records;
+mod revocation;
 mod sessions;
+pub mod task_sessions;
 #[cfg(test)]
 mod tests;
 mod throttle;
@@ -34,6 +37,7 @@ pub use self::policy::{Acls, Caller, Identity, Role};
 pub(crate) use self::realms::is_below_endpoint;
 pub use self::realms::{Rules, Service};
 pub use self::records::stored_accounts;
+pub use self::revocation::Revocation;
 pub use self::sessions::routes as session_routes;
 pub use self::users::routes as user_routes;
 use crate::ApiError;

@@ -2,7 +2,7 @@
 //! that it makes all share one entry.
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use axum::extract::ConnectInfo;
@@ -142,6 +142,15 @@ pub(crate) fn admitted(identity: &Identity) {
             // No account can have this name, so it cannot be mistaken for a user.
             Identity::Cluster => Some("(cluster)".to_owned()),
         };
+    });
+}
+
+/// Makes the entry describe a request that an agent has received, and not the agent's report of it.
+pub(crate) fn reported(identity: &Identity, client: IpAddr, request: &str) {
+    admitted(identity);
+    edit_current(|draft| {
+        draft.record.client_ip = Some(client.to_canonical().to_string());
+        request.clone_into(&mut draft.record.request);
     });
 }
 

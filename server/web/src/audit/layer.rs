@@ -13,6 +13,7 @@ use wire::routes::BALANCERS_PATH;
 
 use super::draft::{AuditMode, CURRENT, Draft, ENTRY, Shared};
 use super::{Note, Trail, subscription};
+use crate::auth::task_sessions::ADMIT_PATH;
 use crate::auth::{CHECK_PATH, is_below_endpoint};
 use crate::query::Query;
 
@@ -60,7 +61,9 @@ fn wanted(method: &Method, uri: &Uri) -> AuditMode {
         path.starts_with("/v2/groups") && Query::of(uri).bool("dryRun", false) == Ok(true);
     // A write to the certificate store is audited only if its handler adds a note, because load balancers also make
     // routine writes there for their ACME orders.
-    if is_dry_run || path == STORE_PATH || is_below_endpoint(path, "api/v1") {
+    let is_call = is_below_endpoint(path, "api/v1")
+        || (path.starts_with("/ekiden/v1/agents/") && path.ends_with("/api/v1"));
+    if is_dry_run || is_call || [STORE_PATH, ADMIT_PATH].contains(&path) {
         AuditMode::IfNoted
     } else {
         AuditMode::Always

@@ -3,20 +3,21 @@
 //! The master tells each agent, over the agent link, whether any accounts exist. The agent records this in its work
 //! directory, and asks the master to verify each caller. While no master is reachable, the agent admits no users.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use axum::extract::State;
+use axum::extract::{ConnectInfo, State};
 use axum::routing::post;
 use axum::{Json, Router};
+use bytes::Bytes;
 use futures_util::FutureExt as _;
 use host::clock::Clock;
 use host::durable;
 use http::request::Parts;
-use http::{Method, Uri};
+use http::{Method, StatusCode, Uri};
 use net::{client, tls};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -24,6 +25,7 @@ use tokio::time::{sleep, timeout};
 use tracing::error;
 
 use super::credentials::Presented;
+use super::delegation::Delegation;
 use super::gate::{self, Admitted, Denied};
 use super::throttle::Throttle;
 use super::{Accounts, Credentials, Identity, Redacted, Role};
@@ -97,7 +99,19 @@ struct IdentityQuery {
 enum Verdict {
     User { name: String, role: Role },
     Cluster,
+    Delegated(Delegation),
     Denied(Denied),
+}
+
+impl Verdict {
+    fn identity(self) -> Result<Identity, Denied> {
+        match self {
+            Self::User { name, role } => Ok(Identity::User { name, role }),
+            Self::Cluster => Ok(Identity::Cluster),
+            Self::Delegated(delegation) => Ok(delegation.identity),
+            Self::Denied(denied) => Err(denied),
+        }
+    }
 }
 
 /// The master's route for verifying credentials on behalf of agents.
@@ -109,8 +123,12 @@ async fn answer(
     State((accounts, locks_reads)): State<(Accounts, bool)>,
     Json((pass, query)): Json<(Redacted, IdentityQuery)>,
 ) -> Json<Verdict> {
-    if !accounts.is_signed("agent", &pass) {
+    if !is_from_an_agent(&accounts, &pass) {
         return Json(Verdict::Denied(Denied::Unavailable));
+    }
+    let now = Clock.wall().as_millis();
+    if let Some(delegation) = Delegation::verify(&query.presented, &accounts, &query.request, now) {
+        return Json(Verdict::Delegated(delegation));
     }
     // A ticket shows that the master's console is reading from an agent on a user's behalf. Accept a ticket only if the
     // master itself requires authentication for reads. Otherwise anyone could use the console to bypass the agent's
@@ -125,6 +143,11 @@ async fn answer(
         Ok(_) => Verdict::Denied(Denied::Wrong),
         Err(denied) => Verdict::Denied(denied),
     })
+}
+
+/// Whether `pass` is the one that agents get in their notices.
+pub(super) fn is_from_an_agent(accounts: &Accounts, pass: &Redacted) -> bool {
+    accounts.is_signed("agent", pass)
 }
 
 /// Creates a ticket: a short-lived token that allows reading `uri` from an agent.
@@ -145,7 +168,7 @@ fn has_ticket(accounts: &Accounts, query: &IdentityQuery) -> bool {
         )
 }
 
-fn request_line(method: &Method, uri: &Uri) -> String {
+pub(super) fn request_line(method: &Method, uri: &Uri) -> String {
     format!("{method} {}?{}", uri.path(), uri.query().unwrap_or_default())
 }
 
@@ -212,7 +235,7 @@ impl MasterCheck {
         &self,
         presented: Presented,
         principals: &Credentials,
-        head: &Parts,
+        head: &mut Parts,
     ) -> Result<Admitted, Denied> {
         let client = gate::client(head);
         let query =
@@ -229,7 +252,14 @@ impl MasterCheck {
             self.0.throttle.refund(client, given);
             identity
         } else {
-            self.ask(&query).await?
+            match self.verdict(&query).await {
+                // The master that passes the request on also ends it when the client's access ends.
+                Verdict::Delegated(Delegation { identity, client }) => {
+                    head.extensions.insert(ConnectInfo(SocketAddr::new(client, 0)));
+                    return Ok((identity, std::future::pending().boxed()));
+                }
+                verdict => verdict.identity()?,
+            }
         };
         if !matches!(identity, Identity::User { .. }) {
             return Ok((identity, std::future::pending().boxed()));
@@ -249,20 +279,28 @@ impl MasterCheck {
     }
 
     async fn ask(&self, query: &IdentityQuery) -> Result<Identity, Denied> {
-        let verdict = async {
-            let master = self.0.master.load_full()?;
-            let (address, pass) = &*master;
-            let json = serde_json::to_vec(&(pass, query)).ok()?;
+        self.verdict(query).await.identity()
+    }
+
+    async fn verdict(&self, query: &IdentityQuery) -> Verdict {
+        let answer = self.post(CHECK_PATH, query).await;
+        let verdict = answer.and_then(|(_, body)| serde_json::from_slice(&body).ok());
+        verdict.unwrap_or(Verdict::Denied(Denied::Unavailable))
+    }
+
+    /// Sends a question and the agent's pass to the master; `None` if it does not answer.
+    pub(super) async fn post(
+        &self,
+        path: &str,
+        question: &impl Serialize,
+    ) -> Option<(StatusCode, Bytes)> {
+        let master = self.0.master.load_full()?;
+        let (address, pass) = &*master;
+        let json = serde_json::to_vec(&(pass, question)).ok()?;
+        let answer = async {
             let stream = tls::connect(address).await.ok()?;
-            let (_, body) =
-                client::call(stream, Method::POST, CHECK_PATH, json.into()).await.ok()?;
-            serde_json::from_slice::<Verdict>(&body).ok()
+            client::call(stream, Method::POST, path, json.into()).await.ok()
         };
-        match timeout(CHECK_TIMEOUT, Box::pin(verdict)).await.ok().flatten() {
-            Some(Verdict::User { name, role }) => Ok(Identity::User { name, role }),
-            Some(Verdict::Cluster) => Ok(Identity::Cluster),
-            Some(Verdict::Denied(denied)) => Err(denied),
-            None => Err(Denied::Unavailable),
-        }
+        timeout(CHECK_TIMEOUT, Box::pin(answer)).await.ok().flatten()
     }
 }

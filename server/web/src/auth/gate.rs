@@ -23,9 +23,13 @@ use wire::audit::Outcome;
 
 use super::accounts::REVISION;
 use super::credentials::Presented;
+use super::delegation::Delegation;
 use super::realms::Realm;
 use super::records::{Basis, Records};
-use super::{Accounts, Caller, Identity, MasterCheck, Rules, Service, failure, sessions, throttle};
+use super::{
+    Accounts, Caller, Identity, MasterCheck, Revocation, Rules, Service, failure, sessions,
+    throttle,
+};
 use crate::ApiError;
 use crate::audit::{self, Note};
 
@@ -100,7 +104,7 @@ impl Gate {
         }
     }
 
-    async fn admit(self: &Arc<Self>, realm: Realm, head: &Parts) -> Result<Admitted, Denied> {
+    async fn admit(self: &Arc<Self>, realm: Realm, head: &mut Parts) -> Result<Admitted, Denied> {
         let is_locked = self.rules.is_locked(realm, self.has_accounts());
         let presented = Presented::of(&head.headers);
         let principals = &self.rules.principals;
@@ -121,10 +125,18 @@ impl Gate {
                     None => Err(Denied::Missing),
                 }
             }
-            Source::Master(master) => match presented.filter(|_| is_locked) {
-                Some(presented) => Box::pin(master.check(presented, principals, head)).await,
-                None => Err(Denied::Missing),
-            },
+            Source::Master(master) => {
+                match presented.filter(|it| is_locked || Delegation::is_claimed(it)) {
+                    Some(presented) => {
+                        match Box::pin(master.check(presented, principals, head)).await {
+                            // A master that needs no credentials is no way around an agent that does.
+                            Ok((Identity::Anonymous, _)) => Err(Denied::Missing),
+                            outcome => outcome,
+                        }
+                    }
+                    None => Err(Denied::Missing),
+                }
+            }
         };
         if is_locked || outcome.is_ok() {
             return outcome;
@@ -201,7 +213,7 @@ pub(crate) async fn identify(
         return next.run(Request::from_parts(head, body)).await;
     };
     let realm = gate.rules.realm(&head.method, head.uri.path());
-    let (identity, revoked) = match gate.admit(realm, &head).await {
+    let (identity, revoked) = match gate.admit(realm, &mut head).await {
         Ok(admitted) => admitted,
         Err(denied) => return gate.refuse(denied, realm, &head),
     };
@@ -218,7 +230,9 @@ pub(crate) async fn identify(
         return ApiError::from(forbidden).into_response();
     }
     let protection = sessions::Protection::of(&head);
+    let revocation = Revocation::new(revoked);
     head.extensions.insert(caller);
+    head.extensions.insert(revocation.clone());
     let mut response = next.run(Request::from_parts(head, body)).await;
     protection.apply(response.headers_mut());
     let revision = response.headers().get(REVISION).and_then(|it| it.to_str().ok()?.parse().ok());
@@ -230,5 +244,6 @@ pub(crate) async fn identify(
     if !is_stream || matches!(realm, Realm::Public | Realm::Agents) {
         return response;
     }
-    response.map(|body| Body::from_stream(body.into_data_stream().take_until(revoked)))
+    response
+        .map(|body| Body::from_stream(body.into_data_stream().take_until(revocation.happened())))
 }

@@ -5,12 +5,16 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use host::clock::Clock;
 use host::settings_file;
 use http::header::AUTHORIZATION;
-use http::{HeaderValue, Request, Uri};
+use http::request::Parts;
+use http::{HeaderValue, Method, Request, Uri};
 use tracing::warn;
 
-use super::{Accounts, Credential};
+use super::agents::request_line;
+use super::delegation::Delegation;
+use super::{Accounts, Caller, Credential, gate};
 
 /// The source of the `Authorization` header that a client sends.
 #[derive(Debug, Clone, Default)]
@@ -26,6 +30,8 @@ pub enum Login {
     /// The credentials that a master uses to read from an agent. The master sends a ticket, which is a short-lived
     /// token that the agent cannot reuse for a different request.
     Ticket(Accounts),
+    /// The credentials that a master uses to POST to an agent in a client's name.
+    Delegated(Accounts, Delegation),
 }
 
 impl Login {
@@ -37,6 +43,12 @@ impl Login {
     pub fn token(token: &str) -> Option<Self> {
         let is_token = !token.is_empty() && !token.starts_with('{');
         header("Bearer", token).filter(|_| is_token).map(Self::Fixed)
+    }
+
+    /// Acts for the sender of `request`, with that sender's rights.
+    pub fn on_behalf_of(accounts: Accounts, request: &Parts) -> Self {
+        let identity = Caller::of(&request.extensions).identity;
+        Self::Delegated(accounts, Delegation { identity, client: gate::client(request) })
     }
 
     /// Reads a file that contains either a token, or a name and a password.
@@ -72,6 +84,10 @@ impl Login {
             Self::File(path) => Self::read(path).ok()?.value(uri),
             Self::Master(accounts) => header("Bearer", &accounts.operator_token()?.0),
             Self::Ticket(accounts) => header("Bearer", &super::agents::ticket(accounts, uri)?),
+            Self::Delegated(accounts, delegation) => {
+                let (request, now) = (request_line(&Method::POST, uri), Clock.wall().as_millis());
+                header("Bearer", &delegation.token(accounts, &request, now)?)
+            }
         }
     }
 }

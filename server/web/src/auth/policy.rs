@@ -4,6 +4,7 @@ mod acls;
 mod action;
 mod requests;
 pub mod samples;
+mod sessions;
 mod tasks;
 #[cfg(test)]
 mod tests;
@@ -11,14 +12,16 @@ mod tests;
 use std::sync::Arc;
 
 use model::PathId;
+use serde::{Deserialize, Serialize};
 pub use wire::accounts::Role;
 
 pub use self::acls::Acls;
 pub use self::action::Action;
+pub use self::sessions::SessionTarget;
 pub use self::tasks::Sandbox;
 
 /// Who has sent a request.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Identity {
     /// The request has no credentials, and the server does not require any.
     #[default]
@@ -56,6 +59,22 @@ pub enum Forbidden {
     ToggleFromPage,
     #[error("`{0}` is a balancer, and may only do what `ekiden lb` and `ekiden dns` need")]
     OnlyABalancer(String),
+    #[error("only operators and deployers may use sessions, and `{name}` is a {role}")]
+    NoSessions { name: String, role: Role },
+    #[error(
+        "only operators may open a session as another user than the task's; leave out 'command.user'"
+    )]
+    SessionUser,
+    #[error(
+        "the task has {0}, which can give access to the agent; only operators may open a session in it, unless Marathon runs with --trust_deployers"
+    )]
+    SessionWithHostAccess(String),
+    #[error("this session belongs to somebody else; open one of your own")]
+    ForeignSession,
+    #[error(
+        "a session needs credentials, because the masters do not let everybody run tasks; create an account with `ekiden user add`, and send its credentials"
+    )]
+    AnonymousSession,
 }
 
 impl Caller {

@@ -7,7 +7,7 @@ use percent_encoding::percent_decode_str;
 use wire::audit;
 use wire::members::{self, BACKUP_PATH, LEADER_PATH};
 
-use super::{Acls, Credentials, agents, sessions, users};
+use super::{Acls, Credentials, agents, sessions, task_sessions, users};
 
 /// Where an agent serves its executors, which have tokens instead of accounts.
 const EXECUTOR_API: [&str; 2] = ["/api/v1/executor", "/slave(1)/api/v1/executor"];
@@ -81,7 +81,12 @@ impl Rules {
         if !method.is_safe() {
             // These handlers check credentials themselves.
             let paths: &[&str] = match has_console {
-                true => &[sessions::SIGN_IN, sessions::SIGN_OUT, agents::CHECK_PATH],
+                true => &[
+                    sessions::SIGN_IN,
+                    sessions::SIGN_OUT,
+                    agents::CHECK_PATH,
+                    task_sessions::ADMIT_PATH,
+                ],
                 false => &EXECUTOR_API,
             };
             return paths.contains(&path);

@@ -11,11 +11,12 @@ use proto::mesos::v1::master::Call;
 use proto::mesos::v1::master::call::Type;
 use web::ApiError;
 use web::auth::policy::{Action, Forbidden};
+use web::auth::task_sessions::ADMIT_PATH;
 use web::auth::{CHECK_PATH, Caller};
 use web::operator::transport::Rejection;
 
 use super::paths::{self, Classic, Control, Endpoint, Files};
-use super::{MESOS_PATHS, VERSION_PATH};
+use super::{MESOS_PATHS, VERSION_PATH, agent_calls};
 
 /// Answers 403 unless the caller may use the route.
 pub(super) async fn admit(route: MatchedPath, request: Request, next: Next) -> Response {
@@ -35,7 +36,9 @@ fn check_route(caller: &Caller, route: &str, request: &Request) -> Result<(), Fo
     match route {
         MESOS_PATHS => paths::endpoint(request.uri().path())
             .map_or(Ok(()), |endpoint| check_endpoint(caller, endpoint, request)),
-        VERSION_PATH | CHECK_PATH | wire::members::LEADER_PATH => Ok(()),
+        VERSION_PATH | CHECK_PATH | ADMIT_PATH | wire::members::LEADER_PATH => Ok(()),
+        // The agent checks the caller's rights.
+        agent_calls::PATH => Ok(()),
         // Reading the member list needs no permission, because clients use it to find the masters.
         wire::members::PATH if request.method().is_safe() => Ok(()),
         // The handlers filter these responses by the caller's permissions.

@@ -42,6 +42,10 @@ actions! {
     ViewContainer: "view_containers" on "users",
     AttachContainerOutput: "attach_containers_output" on "users",
     WaitContainer: "wait_nested_containers" on "users",
+    OpenSessionIn: "launch_nested_container_sessions_under_parent_with_user" on "users",
+    OpenSessionAs: "launch_nested_container_sessions_as_user" on "users",
+    AttachContainerInput: "attach_containers_input" on "users",
+    KillContainer: "kill_nested_containers" on "users",
     AccessSandbox: "access_sandboxes" on "users",
     AccessLog: "access_mesos_logs" on "logs",
     ViewFlags: "view_flags" on "flags",
@@ -72,11 +76,7 @@ pub(super) const UNAVAILABLE: &[&str] = &[
     "remove_quotas",
     "launch_nested_containers_as_user",
     "launch_nested_containers_under_parent_with_user",
-    "launch_nested_container_sessions_as_user",
-    "launch_nested_container_sessions_under_parent_with_user",
-    "kill_nested_containers",
     "remove_nested_containers",
-    "attach_containers_input",
     "launch_standalone_containers",
     "kill_standalone_containers",
     "wait_standalone_containers",
@@ -100,7 +100,7 @@ impl Action {
         matches!(self.objects_key(), "roles" | "users" | "framework_principals" | "paths")
     }
 
-    /// Whether viewers and deployers may perform the action.
+    /// Whether viewers and deployers may perform the action. `Caller::check_session` keeps viewers out of sessions.
     pub(super) fn is_open_to_all_roles(self) -> bool {
         matches!(
             self,
@@ -113,6 +113,10 @@ impl Action {
                 | Self::ViewContainer
                 | Self::AttachContainerOutput
                 | Self::WaitContainer
+                | Self::OpenSessionIn
+                | Self::OpenSessionAs
+                | Self::AttachContainerInput
+                | Self::KillContainer
                 | Self::AccessSandbox
                 | Self::ViewFlags
                 | Self::GetMaintenanceSchedule
