@@ -29,7 +29,7 @@ use host::duration::FlagDuration;
 use model::Timestamp;
 use percent_encoding::percent_decode_str;
 use tokio::sync::{Mutex, Semaphore, watch};
-use web::auth::Caller;
+use web::auth::{Caller, MasterCheck};
 use web::build_info::Build;
 use web::operator::transport::Rejection;
 use web::operator::{help, logging, system};
@@ -42,6 +42,7 @@ pub(super) use self::executor_api::ExecutorApi;
 use self::usage::Sampler;
 use super::activity::Activity;
 use super::config::{AgentConfig, Retention};
+use super::sessions::Sessions;
 
 /// Maximum number of clients that may wait for a container or follow its output; further clients are refused.
 const MAX_FOLLOWING: usize = 256;
@@ -49,6 +50,7 @@ const MAX_FOLLOWING: usize = 256;
 /// What the handlers need besides the core's snapshot.
 pub(super) struct Instruments {
     pub(super) executors: ExecutorApi,
+    pub(super) sessions: Sessions,
     pub(super) meter: Meter,
     pub(super) fetcher: Arc<Fetcher>,
     pub(super) activity: Activity,
@@ -63,6 +65,8 @@ pub(super) struct Api {
 
 struct Shared {
     executors: ExecutorApi,
+    sessions: Sessions,
+    callers: MasterCheck,
     pid: String,
     hostname: String,
     work_dir: PathBuf,
@@ -93,6 +97,8 @@ impl Api {
     ) -> Self {
         let shared = Shared {
             executors: instruments.executors,
+            sessions: instruments.sessions,
+            callers: config.callers.clone(),
             pid: format!("slave(1)@{}:{}", config.advertised_ip, config.port),
             hostname: config.hostname.clone(),
             work_dir,
@@ -145,7 +151,13 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
         Err(forbidden) => return Rejection::from(forbidden).into_response(),
     };
     match endpoint {
-        Endpoint::Calls => Box::pin(calls::answer(&api, snapshot, request)).await.into_response(),
+        // A master names the agent for which it has signed a call.
+        Endpoint::Calls => match query.get("agent_id") {
+            Some(meant) if snapshot.id.as_ref().is_none_or(|id| id.as_str() != meant) => {
+                (StatusCode::NOT_FOUND, format!("this is not the agent `{meant}`")).into_response()
+            }
+            _ => Box::pin(calls::answer(&api, snapshot, request)).await.into_response(),
+        },
         Endpoint::Executors => Box::pin(api.shared.executors.answer(request)).await,
         Endpoint::State => json(&query, &state::state(&api, &caller, &snapshot)),
         Endpoint::Flags => json(&query, &v0::Flags { flags: api.shared.flags.clone() }),

@@ -22,6 +22,7 @@ mod prober;
 mod reconfiguration;
 mod sandbox_access;
 mod sandboxes;
+mod sessions;
 mod tokens;
 mod work_dir;
 
@@ -56,6 +57,7 @@ use self::images::Images;
 use self::link::Link;
 use self::prober::Prober;
 use self::reconfiguration::Offered;
+use self::sessions::Sessions;
 use self::tokens::Tokens;
 use self::work_dir::WorkDir;
 
@@ -144,8 +146,12 @@ async fn recover_and_start(
     }
 
     let process = commands(&config, &work_dir)?;
-    let task_access = task_access(&config, process.clone());
-    let docker = (config.engine == Engine::Docker).then(|| plain_docker(&config));
+    let docker = (config.engine == Engine::Docker).then(|| plain_docker(&config, &work_dir));
+    if let Some(docker) = &docker {
+        tracker.spawn(until_stopped(docker.end_abandoned_sessions(), stop.clone()));
+    }
+    let task_access = task_access(&config, docker.clone(), process.clone());
+    let sessions = Sessions::new(Arc::clone(&task_access), tracker.clone(), stop.clone());
     let meter = Meter::new(docker, process.clone());
     let engines = engines(&config, &work_dir, process, &tracker, stop.clone());
     let (inbox, commands) = mpsc::channel(INBOX);
@@ -197,7 +203,7 @@ async fn recover_and_start(
         stop.clone(),
     ));
     tracker.spawn(activity.clone().time_recovery(recovery_start, snapshot.clone()));
-    let instruments = Instruments { executors, meter, fetcher, activity };
+    let instruments = Instruments { executors, sessions, meter, fetcher, activity };
     let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot, instruments);
     let mut driver = Driver {
         pipeline: runtime::Pipeline::new(core),
@@ -333,30 +339,34 @@ fn engines(
     engines
 }
 
-/// A Docker client with default settings, used for images, checks and resource usage. The defaults are sufficient,
+/// A Docker client with default settings, used for images, checks, sessions and resource usage. The defaults are sufficient,
 /// because the agent's Docker settings matter only when containers are created.
-fn plain_docker(config: &AgentConfig) -> Docker {
+fn plain_docker(config: &AgentConfig, work_dir: &WorkDir) -> Docker {
     let socket = config.docker_socket.clone();
-    Docker::new(DockerConfig { socket, ..DockerConfig::default() })
+    let session_notes = Some(work_dir.path().join("meta").join("sessions"));
+    Docker::new(DockerConfig { socket, session_notes, ..DockerConfig::default() })
 }
 
 /// Opens the record of the images that this agent has pulled. Returns `None` if the agent does not use Docker.
 fn images(config: &AgentConfig, work_dir: &WorkDir) -> Option<Images> {
     let meta = work_dir.path().join("meta");
     (config.engine == Engine::Docker)
-        .then(|| Images::open(plain_docker(config), meta.join("pulled-images.json")))
+        .then(|| Images::open(plain_docker(config, work_dir), meta.join("pulled-images.json")))
 }
 
-/// Creates the backend through which checks run commands in a task and reach the task's network.
-fn task_access(config: &AgentConfig, process: Option<Process>) -> Arc<dyn TaskAccess> {
-    let process = process.map(|process| Arc::new(process) as Arc<dyn TaskAccess>);
-    match config.engine {
-        Engine::Docker => {
-            Arc::new(TaskAccessByKind { docker: Some(Arc::new(plain_docker(config))), process })
-        }
-        Engine::NoOp => Arc::new(NoOp::new()),
-        Engine::None => Arc::new(TaskAccessByKind { docker: None, process }),
+/// Creates the backend through which checks and sessions run commands in a task, and checks reach its network.
+fn task_access(
+    config: &AgentConfig,
+    docker: Option<Docker>,
+    process: Option<Process>,
+) -> Arc<dyn TaskAccess> {
+    if config.engine == Engine::NoOp {
+        return Arc::new(NoOp::new());
     }
+    Arc::new(TaskAccessByKind {
+        docker: docker.map(|docker| Arc::new(docker) as Arc<dyn TaskAccess>),
+        process: process.map(|process| Arc::new(process) as Arc<dyn TaskAccess>),
+    })
 }
 
 /// Runs `work` until it ends or `stop` is cancelled.

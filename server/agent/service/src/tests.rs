@@ -13,6 +13,7 @@ mod permissions;
 mod registration;
 mod sandbox_access;
 mod sandbox_gc;
+mod sessions;
 pub(super) mod small_disk;
 mod usage;
 

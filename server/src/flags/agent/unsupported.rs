@@ -96,7 +96,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::refused("http_authenticators", NO_MODULES).default("basic"),
     Flag::ignored("http_command_executor", &["the agent runs commands with its own executor"]).switch("false"),
     Flag::ignored("http_executor_domain_sockets", &["the agent runs commands with its own executor"]).switch("false"),
-    Flag::ignored("http_heartbeat_interval", &["there are no nested containers to attach to"]),
+    Flag::ignored("http_heartbeat_interval", &["streams of output always have a heartbeat every 30 s"]),
     Flag::ignored("image_providers", NO_IMAGES),
     Flag::ignored("image_provisioner_backend", NO_IMAGES),
     Flag::ignored("ingress_burst", NO_PORT_MAPPING),

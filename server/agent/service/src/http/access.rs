@@ -5,15 +5,17 @@
 
 use std::sync::Arc;
 
+use agent_core::session::SessionSpec;
 use agent_core::{Executor, Snapshot};
 use axum::extract::Request;
+use model::confinement::{DockerSettings, host_access};
 use model::identity::task_of_executor;
-use model::users::user_of;
-use proto::mesos::v1::ContainerId;
+use model::users::{acl_name, user_of};
 use proto::mesos::v1::agent::Call;
 use proto::mesos::v1::agent::call::Type;
+use proto::mesos::v1::{CommandInfo, ContainerId, ContainerInfo};
 use web::auth::Caller;
-use web::auth::policy::{Action, Forbidden};
+use web::auth::policy::{Action, Forbidden, SessionTarget};
 use web::files;
 use web::query::Query;
 
@@ -92,17 +94,18 @@ pub(super) fn check_call(
         Type::GetExecutors => return Ok(listing(&[Action::ViewFramework, Action::ViewExecutor])),
         Type::GetTasks => return Ok(listing(&[Action::ViewFramework, Action::ViewTask])),
         Type::GetContainers => return Ok(listing(&[Action::ViewContainer])),
+        // Their handlers check these, once they have found the session or its task.
+        Type::LaunchNestedContainerSession
+        | Type::AttachContainerInput
+        | Type::WaitNestedContainer
+        | Type::KillNestedContainer
+        | Type::KillContainer => {}
         // These are not supported.
         Type::Unknown
         | Type::LaunchNestedContainer
-        | Type::LaunchNestedContainerSession
-        | Type::WaitNestedContainer
-        | Type::KillNestedContainer
         | Type::RemoveNestedContainer
         | Type::LaunchContainer
-        | Type::KillContainer
         | Type::RemoveContainer
-        | Type::AttachContainerInput
         | Type::AddResourceProviderConfig
         | Type::UpdateResourceProviderConfig
         | Type::RemoveResourceProviderConfig
@@ -149,12 +152,39 @@ fn check_executor(
     executor: &Executor,
     all: &Snapshot,
 ) -> Result<(), Forbidden> {
-    let task = if executor.custom.is_some() {
-        task_of_executor(&executor.id)
-    } else {
-        executor.id.as_str()
-    };
-    caller.check_task(action, task, user(action, executor, all))
+    caller.check_task(action, task_of(executor), user(action, executor, all))
+}
+
+/// What decides who may open the session `spec` in the executor's container.
+pub(super) fn session_target(
+    executor: &Executor,
+    spec: &SessionSpec,
+    all: &Snapshot,
+) -> SessionTarget {
+    let (command, container) = program_of(executor, all);
+    SessionTarget {
+        task: task_of(executor).to_owned(),
+        task_user: user(Action::OpenSessionIn, executor, all).map(str::to_owned),
+        user: spec.user.as_deref().map(|user| acl_name(user).to_owned()),
+        host_access: host_access(DockerSettings::of(command, container).as_ref()),
+    }
+}
+
+/// The id of the task that the executor is named after.
+fn task_of(executor: &Executor) -> &str {
+    if executor.custom.is_some() { task_of_executor(&executor.id) } else { executor.id.as_str() }
+}
+
+/// What runs in the executor's container.
+fn program_of<'a>(
+    executor: &'a Executor,
+    all: &'a Snapshot,
+) -> (Option<&'a CommandInfo>, Option<&'a ContainerInfo>) {
+    match (&executor.custom, all.tasks_of(executor).next()) {
+        (Some(custom), _) => (custom.info.command.as_ref(), custom.info.container.as_ref()),
+        (None, Some(task)) => (task.info.command.as_ref(), task.info.container.as_ref()),
+        (None, None) => (None, None),
+    }
 }
 
 fn check_file(caller: &Caller, path: &str, all: &Snapshot) -> Result<(), Forbidden> {
@@ -175,10 +205,7 @@ fn check_file(caller: &Caller, path: &str, all: &Snapshot) -> Result<(), Forbidd
 /// The OS user that the ACL rules for `action` are matched against.
 fn user<'a>(action: Action, executor: &'a Executor, all: &'a Snapshot) -> Option<&'a str> {
     let framework = all.frameworks.get(&executor.framework)?;
-    let command = match &executor.custom {
-        Some(custom) => custom.info.command.as_ref(),
-        None => all.tasks_of(executor).next().and_then(|task| task.info.command.as_ref()),
-    };
+    let (command, _) = program_of(executor, all);
     let task_user = command.and_then(|command| command.user.as_deref());
     Some(user_of(task_user.filter(|_| action != Action::ViewFramework), framework))
 }

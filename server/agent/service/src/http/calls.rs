@@ -1,6 +1,9 @@
 //! `POST /api/v1`: the agent's operator API, in JSON or protobuf.
 
+mod input;
 mod output;
+mod process_io;
+mod sessions;
 mod views;
 mod waiting;
 
@@ -11,17 +14,14 @@ use agent_core::Snapshot;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
-use proto::mesos::v1::agent::call::Type;
+use proto::mesos::v1::agent::call::{KillContainer, Type};
 use proto::mesos::v1::agent::{self, Call, response};
 use web::auth::Caller;
 use web::files;
 use web::operator::logging;
-use web::operator::transport::{self, Media, Rejection};
+use web::operator::transport::{self, MAX_AGENT_CALL, Media, Rejection};
 
 use super::{Api, access, metrics, usage};
-
-/// Maximum size of a call in bytes.
-const MAX_CALL: usize = 1 << 20;
 
 /// Handles an operator API call, using the tasks in `snapshot`.
 pub(super) async fn answer(
@@ -31,22 +31,47 @@ pub(super) async fn answer(
 ) -> Result<Response, Rejection> {
     let (head, body) = request.into_parts();
     // ATTACH_CONTAINER_INPUT is the only call with a streaming request body.
-    if output::is_streamed(&head.headers) {
-        return Err(unsupported(Type::AttachContainerInput));
+    if transport::is_streamed(&head.headers) {
+        return input::attach(api, &head, body).await.map(|()| StatusCode::OK.into_response());
     }
-    let call: Call = transport::read_call(&head, body, MAX_CALL).await?;
+    let call: Call = transport::read_call(&head, body, MAX_AGENT_CALL).await?;
     let kind = Type::try_from(required(call.r#type, "type")?).unwrap_or(Type::Unknown);
-    let snapshot = &access::check_call(&Caller::of(&head.extensions), &call, snapshot)?;
-    let encoding = output::Encoding::accepted(&head.headers);
+    let caller = Caller::of(&head.extensions);
+    let snapshot = &access::check_call(&caller, &call, snapshot)?;
     match kind {
         Type::AttachContainerOutput => {
             let id =
                 required(call.attach_container_output, "attach_container_output")?.container_id;
-            output::attach(api, waiting::Watch::new(api, snapshot, &id)?, encoding?).await
+            if id.parent.is_some() {
+                let text = "the output of a session goes only to the client that has opened it";
+                return Err(Rejection::new(StatusCode::BAD_REQUEST, text));
+            }
+            let watch = waiting::Watch::new(api, snapshot, &id)?;
+            output::attach(api, watch, process_io::Encoding::accepted(&head.headers)?).await
         }
-        // Reject this unsupported call before the content negotiation below. Clients that make this call accept only
-        // streaming responses, so the negotiation would give them a misleading 406.
-        Type::LaunchNestedContainerSession => Err(unsupported(kind)),
+        Type::LaunchNestedContainerSession => {
+            let arguments =
+                required(call.launch_nested_container_session, "launch_nested_container_session")?;
+            Box::pin(sessions::launch(api, snapshot, &head, arguments)).await
+        }
+        Type::AttachContainerInput => {
+            let text =
+                "Expecting 'Content-Type' to be 'application/recordio' for ATTACH_CONTAINER_INPUT";
+            Err(Rejection::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, text))
+        }
+        Type::KillContainer | Type::KillNestedContainer => {
+            let arguments = match kind {
+                Type::KillContainer => call.kill_container,
+                _ => call.kill_nested_container,
+            };
+            let KillContainer { container_id: id, signal } =
+                required(arguments, &kind.as_str_name().to_lowercase())?;
+            if id.parent.is_none() {
+                caller.check_operator()?;
+                return Err(unsupported(kind));
+            }
+            sessions::kill(api, &caller, &id, signal).await.map(|()| StatusCode::OK.into_response())
+        }
         Type::SetLoggingLevel => {
             let arguments = required(call.set_logging_level, "set_logging_level")?;
             let nanoseconds = u64::try_from(arguments.duration.nanoseconds).map_err(|_| {
@@ -58,7 +83,7 @@ pub(super) async fn answer(
         }
         _ => {
             let media = Media::accepted(&head.headers).ok_or_else(Rejection::not_acceptable)?;
-            Ok(media.response(&Box::pin(read(api, snapshot, kind, call)).await?))
+            Ok(media.response(&Box::pin(read(api, snapshot, &caller, kind, call)).await?))
         }
     }
 }
@@ -66,6 +91,7 @@ pub(super) async fn answer(
 async fn read(
     api: &Api,
     snapshot: &Snapshot,
+    caller: &Caller,
     kind: Type,
     call: Call,
 ) -> Result<agent::Response, Rejection> {
@@ -100,14 +126,23 @@ async fn read(
         Type::GetAgent => reply.get_agent = Some(views::agent(snapshot)),
         Type::GetContainers => {
             let sample = usage::sample(api).await;
-            reply.get_containers = Some(usage::containers_v1(snapshot, &sample));
+            let shows_nested = call.get_containers.is_some_and(|it| it.show_nested());
+            let sessions = if shows_nested { api.shared.sessions.running() } else { Vec::new() };
+            reply.get_containers = Some(usage::containers_v1(snapshot, &sample, &sessions));
         }
         // The agent accepts neither operations nor resource providers, so both lists are empty.
         Type::GetOperations => reply.get_operations = Some(Default::default()),
         Type::GetResourceProviders => reply.get_resource_providers = Some(Default::default()),
         Type::WaitContainer => {
             let id = required(call.wait_container, "wait_container")?.container_id;
-            reply.wait_container = Some(waiting::Watch::new(api, snapshot, &id)?.end().await?);
+            reply.wait_container = Some(match id.parent {
+                Some(_) => sessions::wait(api, caller, &id).await?,
+                None => waiting::Watch::new(api, snapshot, &id)?.end().await?,
+            });
+        }
+        Type::WaitNestedContainer => {
+            let id = required(call.wait_nested_container, "wait_nested_container")?.container_id;
+            reply.wait_nested_container = Some(sessions::wait(api, caller, &id).await?);
         }
         _ => return Err(unsupported(kind)),
     }
@@ -120,15 +155,16 @@ fn required<T>(member: Option<T>, name: &str) -> Result<T, Rejection> {
 
 fn unsupported(kind: Type) -> Rejection {
     let reason = match kind {
-        Type::LaunchNestedContainer
-        | Type::LaunchNestedContainerSession
-        | Type::WaitNestedContainer
+        Type::LaunchNestedContainer | Type::RemoveNestedContainer => {
+            "the only nested containers are sessions, which need no removal; see LAUNCH_NESTED_CONTAINER_SESSION"
+        }
+        Type::LaunchContainer
+        | Type::KillContainer
         | Type::KillNestedContainer
-        | Type::RemoveNestedContainer => "Ekiden has no nested containers",
-        Type::LaunchContainer | Type::KillContainer | Type::RemoveContainer => {
+        | Type::RemoveContainer => {
             "every container belongs to a task; launch and kill tasks through their framework"
         }
-        Type::AttachContainerInput => "the standard input of tasks is not connected to the agent",
+        Type::AttachContainerInput => "only sessions have an input, and tasks do not",
         Type::AddResourceProviderConfig
         | Type::UpdateResourceProviderConfig
         | Type::RemoveResourceProviderConfig

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agent_core::container::ContainerName;
+use agent_core::session::SessionId;
 use agent_core::{Executor, Phase, Snapshot};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
@@ -140,15 +141,29 @@ pub(super) fn containers(snapshot: &Snapshot, sample: &Sample, query: &Query) ->
     json(query, &containers.collect::<Vec<_>>())
 }
 
-/// GET_CONTAINERS. The call's options are ignored, because there are no nested or standalone containers.
-pub(super) fn containers_v1(snapshot: &Snapshot, sample: &Sample) -> GetContainers {
-    let containers = running(snapshot).map(|executor| get_containers::Container {
-        framework_id: Some(v1::FrameworkId { value: executor.framework.to_string() }),
-        executor_id: Some(v1::ExecutorId { value: executor.id.to_string() }),
-        executor_name: info(snapshot, executor).name,
-        container_id: v1::ContainerId { value: executor.container.to_string(), parent: None },
-        container_status: sample.status(snapshot, executor),
-        resource_statistics: sample.statistics(snapshot, executor),
-    });
-    GetContainers { containers: containers.collect() }
+/// GET_CONTAINERS. Each of the `sessions` follows its executor, whose statistics include it.
+pub(super) fn containers_v1(
+    snapshot: &Snapshot,
+    sample: &Sample,
+    sessions: &[SessionId],
+) -> GetContainers {
+    let mut containers = Vec::new();
+    for executor in running(snapshot) {
+        let named = |container_id| get_containers::Container {
+            framework_id: Some(v1::FrameworkId { value: executor.framework.to_string() }),
+            executor_id: Some(v1::ExecutorId { value: executor.id.to_string() }),
+            executor_name: info(snapshot, executor).name,
+            container_id,
+            container_status: None,
+            resource_statistics: None,
+        };
+        containers.push(get_containers::Container {
+            container_status: sample.status(snapshot, executor),
+            resource_statistics: sample.statistics(snapshot, executor),
+            ..named(v1::ContainerId { value: executor.container.to_string(), parent: None })
+        });
+        let nested = sessions.iter().filter(|id| id.parent == executor.container);
+        containers.extend(nested.map(|id| named(id.to_v1())));
+    }
+    GetContainers { containers }
 }

@@ -123,7 +123,7 @@ fn runs(pid: u32, program: &str) -> bool {
     line.split(|byte| *byte == 0).next() == Some(program.as_bytes())
 }
 
-async fn until(what: &str, mut condition: impl FnMut() -> bool) {
+pub(super) async fn until(what: &str, mut condition: impl FnMut() -> bool) {
     let waited = tokio::time::timeout(TIMEOUT, async {
         while !condition() {
             tokio::time::sleep(Duration::from_millis(20)).await;

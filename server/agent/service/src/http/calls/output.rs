@@ -7,65 +7,22 @@ use std::io::{self, SeekFrom};
 use std::os::unix::fs::MetadataExt as _;
 use std::time::Duration;
 
-use axum::body::Body;
-use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use axum::response::Response;
 use bytes::{Bytes, BytesMut};
 use futures_util::stream;
-use proto::mesos::v1::DurationInfo;
-use proto::mesos::v1::agent::ProcessIo;
-use proto::mesos::v1::agent::process_io::{self, Control, Data, control, data};
+use proto::mesos::v1::agent::process_io::data;
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
 use tokio::time::{Instant, sleep};
 use web::files;
 use web::operator::transport::{Media, Rejection};
 
+use super::process_io::{Encoding, HEARTBEAT, heartbeat, record};
 use super::waiting::Watch;
 use crate::http::Api;
 
-const RECORDIO: &str = "application/recordio";
-const HEARTBEAT_SECONDS: u32 = 30;
 /// Polling interval while there is no new output.
 const POLL: Duration = Duration::from_millis(100);
-
-fn mentions_recordio(headers: &HeaderMap, name: HeaderName) -> bool {
-    headers
-        .get(name)
-        .and_then(|value| value.to_str().ok())
-        .is_some_and(|types| types.contains(RECORDIO))
-}
-
-/// Whether the body of a request is a stream of calls.
-pub(super) fn is_streamed(headers: &HeaderMap) -> bool {
-    mentions_recordio(headers, header::CONTENT_TYPE)
-}
-
-/// The encoding of the records, and the matching response headers.
-pub(super) struct Encoding {
-    media: Media,
-    headers: HeaderMap,
-}
-
-impl Encoding {
-    /// Negotiates the encoding of the response. The encoding is taken from the `Accept` header, or from
-    /// `Message-Accept` if `Accept` asks for RecordIO.
-    pub(super) fn accepted(request: &HeaderMap) -> Result<Self, Rejection> {
-        let mut headers = HeaderMap::new();
-        headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
-        let (accept, content_type) = if mentions_recordio(request, header::ACCEPT) {
-            headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(RECORDIO));
-            ("message-accept", "message-content-type")
-        } else {
-            ("accept", "content-type")
-        };
-        let wanted: HeaderMap =
-            request.get_all(accept).iter().map(|value| (header::ACCEPT, value.clone())).collect();
-        let media = Media::accepted(&wanted).ok_or_else(Rejection::not_acceptable)?;
-        headers.insert(content_type, media.content_type());
-        Ok(Self { media, headers })
-    }
-}
 
 pub(super) async fn attach(
     api: &Api,
@@ -78,12 +35,9 @@ pub(super) async fn attach(
         let (file, size) = files::open_if_present(api, &path).await?.unzip();
         tails.push(Tail { kind, path, file, offset: size.unwrap_or(0) });
     }
-    let Encoding { media, headers } = encoding;
-    let output = Output { api: api.clone(), watch, tails, media, heartbeat_due: Instant::now() };
-    let mut response =
-        Response::new(Body::from_stream(stream::try_unfold(output, Output::advance)));
-    *response.headers_mut() = headers;
-    Ok(response)
+    let (media, heartbeat_due) = (encoding.media, Instant::now());
+    let output = Output { api: api.clone(), watch, tails, media, heartbeat_due };
+    Ok(encoding.response(stream::try_unfold(output, Output::advance)))
 }
 
 struct Output {
@@ -103,13 +57,13 @@ impl Output {
             let has_ended = self.watch.has_ended();
             let mut records = BytesMut::new();
             if self.heartbeat_due <= Instant::now() {
-                self.heartbeat_due = Instant::now() + Duration::from_secs(HEARTBEAT_SECONDS.into());
+                self.heartbeat_due = Instant::now() + HEARTBEAT;
                 self.media.write(&heartbeat(), &mut records);
             }
             for tail in &mut self.tails {
                 let bytes = tail.read(&self.api).await?;
                 if !bytes.is_empty() {
-                    self.media.write(&record(tail.kind, bytes), &mut records);
+                    self.media.write(&record(tail.kind, bytes.into()), &mut records);
                 }
             }
             if !records.is_empty() {
@@ -161,19 +115,4 @@ impl Tail {
         self.offset += bytes.len() as u64;
         Ok(bytes)
     }
-}
-
-fn record(kind: data::Type, bytes: Vec<u8>) -> ProcessIo {
-    let data = Data { r#type: Some(kind.into()), data: Some(bytes.into()) };
-    ProcessIo { r#type: Some(process_io::Type::Data.into()), data: Some(data), control: None }
-}
-
-fn heartbeat() -> ProcessIo {
-    let interval = Some(DurationInfo { nanoseconds: i64::from(HEARTBEAT_SECONDS) * 1_000_000_000 });
-    let control = Control {
-        r#type: Some(control::Type::Heartbeat.into()),
-        tty_info: None,
-        heartbeat: Some(control::Heartbeat { interval }),
-    };
-    ProcessIo { r#type: Some(process_io::Type::Control.into()), data: None, control: Some(control) }
 }

@@ -29,16 +29,10 @@ impl Watch {
         let executor = snapshot.executors.values().find(|it| it.container.as_str() == id.value);
         let executor =
             executor.filter(|_| id.parent.is_none()).ok_or_else(|| not_found(&id.value))?;
-        let permit = Arc::clone(&api.shared.following).try_acquire_owned().map_err(|_| {
-            let text = format!(
-                "{MAX_FOLLOWING} clients are already following containers; try again later"
-            );
-            Rejection::new(StatusCode::SERVICE_UNAVAILABLE, text)
-        })?;
         Ok(Self {
             executor: Arc::clone(executor),
             snapshots: api.snapshot.clone(),
-            _permit: permit,
+            _permit: permit(api)?,
         })
     }
 
@@ -73,6 +67,15 @@ impl Watch {
     }
 }
 
-fn not_found(container: &str) -> Rejection {
+/// Takes a place among the clients that follow a container.
+pub(super) fn permit(api: &Api) -> Result<OwnedSemaphorePermit, Rejection> {
+    Arc::clone(&api.shared.following).try_acquire_owned().map_err(|_| {
+        let text =
+            format!("{MAX_FOLLOWING} clients are already following containers; try again later");
+        Rejection::new(StatusCode::SERVICE_UNAVAILABLE, text)
+    })
+}
+
+pub(super) fn not_found(container: &str) -> Rejection {
     Rejection::new(StatusCode::NOT_FOUND, format!("Container {container} cannot be found"))
 }

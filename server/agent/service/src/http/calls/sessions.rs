@@ -1,0 +1,183 @@
+//! The calls that open a session, wait for its end, and send it a signal.
+
+use std::io;
+use std::sync::Arc;
+
+use agent_core::container::Kind;
+use agent_core::session::{SessionId, SessionSpec};
+use agent_core::{Phase, Snapshot};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use axum::response::Response;
+use bytes::Bytes;
+use containerizer::{Error, Output, Signal, WaitStatus};
+use futures_util::{FutureExt as _, StreamExt as _, stream};
+use proto::mesos::v1;
+use proto::mesos::v1::agent::call::LaunchNestedContainerSession;
+use proto::mesos::v1::agent::process_io::data;
+use proto::mesos::v1::agent::response::WaitContainer;
+use tokio::time::{Interval, MissedTickBehavior, interval};
+use web::auth::policy::{Action, Forbidden};
+use web::auth::{Caller, Revocation};
+use web::operator::transport::{Media, Rejection};
+
+use super::process_io::{Encoding, HEARTBEAT, heartbeat, record};
+use super::waiting::{self, not_found};
+use crate::http::{Api, access};
+use crate::sessions::{Attached, End, Entry, Refusal, Request};
+
+/// LAUNCH_NESTED_CONTAINER_SESSION: the answer is the session's output, and lasts until the session has ended.
+pub(super) async fn launch(
+    api: &Api,
+    snapshot: &Snapshot,
+    head: &Parts,
+    call: LaunchNestedContainerSession,
+) -> Result<Response, Rejection> {
+    let encoding = Encoding::accepted(&head.headers)?;
+    let id = SessionId::parse(&call.container_id).map_err(invalid)?;
+    let spec = SessionSpec::parse(&call.command.unwrap_or_default(), call.container.as_ref())
+        .map_err(invalid)?;
+    let executor = snapshot.executors.values().find(|it| it.container == id.parent);
+    let executor = executor.ok_or_else(|| not_found(id.parent.as_str()))?;
+    let target = access::session_target(executor, &spec, snapshot);
+    api.shared.callers.admit_session(head, &api.shared.hostname, &target).await?;
+    if executor.phase != Phase::Running {
+        return Err(not_running(&target.task));
+    }
+    if spec.user.is_some()
+        && executor.name.kind() == Kind::Process
+        && !snapshot.settings.switches_user
+    {
+        let text = "this agent cannot switch users (see --switch_user); leave out 'command.user'";
+        return Err(Rejection::new(StatusCode::BAD_REQUEST, text));
+    }
+    let (caller, revocation) = (Caller::of(&head.extensions), Revocation::of(&head.extensions));
+    let task = target.task.clone();
+    let request =
+        Request { id, container: executor.name.clone(), spec, target, caller, revocation };
+    let attached = api.shared.sessions.open(request).await.map_err(|it| rejection(&it, &task))?;
+    let mut heartbeats = interval(HEARTBEAT);
+    heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let records = Records { attached, has_output: true, heartbeats, media: encoding.media };
+    Ok(encoding.response(stream::try_unfold(records, Records::advance)))
+}
+
+/// The answer to a launch.
+struct Records {
+    attached: Attached,
+    has_output: bool,
+    heartbeats: Interval,
+    media: Media,
+}
+
+impl Records {
+    /// Waits for the next record; `None` once the program has ended and all its output is sent.
+    async fn advance(mut self) -> io::Result<Option<(Bytes, Self)>> {
+        let message = loop {
+            tokio::select! {
+                biased;
+                _ = self.heartbeats.tick() => break heartbeat(),
+                piece = self.attached.output.next(), if self.has_output => match piece {
+                    Some(Output::Stdout(bytes)) => break record(data::Type::Stdout, bytes),
+                    Some(Output::Stderr(bytes)) => break record(data::Type::Stderr, bytes),
+                    None => self.has_output = false,
+                },
+                end = self.attached.entry.end(), if !self.has_output => return match end {
+                    End::Exited(_) => Ok(None),
+                    // A stream that ends well would tell the client that it has all the output.
+                    End::Killed(_) | End::Failed(_) => Err(io::Error::other(format!("the session {end}"))),
+                },
+            }
+        };
+        Ok(Some((self.media.record(&message), self)))
+    }
+}
+
+/// WAIT_CONTAINER and WAIT_NESTED_CONTAINER.
+pub(super) async fn wait(
+    api: &Api,
+    caller: &Caller,
+    id: &v1::ContainerId,
+) -> Result<WaitContainer, Rejection> {
+    let entry = find(api, id)?;
+    caller.check_task(
+        Action::WaitContainer,
+        &entry.target.task,
+        entry.target.task_user.as_deref(),
+    )?;
+    // Only those who have to wait need a place, so that a crowd cannot keep a client from its exit status.
+    let _permit = entry.end().now_or_never().is_none().then(|| waiting::permit(api)).transpose()?;
+    let end = entry.end().await;
+    let (exit_status, state) = match end {
+        End::Exited(WaitStatus::Exited(0)) => (Some(0), v1::TaskState::TaskFinished),
+        End::Exited(WaitStatus::Exited(code)) => {
+            (Some((code & 0xff) << 8), v1::TaskState::TaskFailed)
+        }
+        End::Exited(WaitStatus::Signaled(signal)) => (Some(signal), v1::TaskState::TaskFailed),
+        End::Killed(_) => (Some(Signal::KILL.as_raw()), v1::TaskState::TaskKilled),
+        End::Failed(_) => (None, v1::TaskState::TaskFailed),
+    };
+    let message = Some(format!("The session {end}"));
+    Ok(WaitContainer {
+        exit_status,
+        state: Some(state.into()),
+        message,
+        ..WaitContainer::default()
+    })
+}
+
+/// KILL_CONTAINER and KILL_NESTED_CONTAINER.
+pub(super) async fn kill(
+    api: &Api,
+    caller: &Caller,
+    id: &v1::ContainerId,
+    signal: Option<i32>,
+) -> Result<(), Rejection> {
+    let signal = signal.map_or(Some(Signal::KILL), Signal::from_named_raw).ok_or_else(|| {
+        Rejection::new(StatusCode::BAD_REQUEST, "'signal' must be a number from 1 to 31")
+    })?;
+    let entry = find(api, id)?;
+    caller.check_session(Action::KillContainer, &entry.target)?;
+    if entry.owner != caller.identity && caller.check_operator().is_err() {
+        return Err(Forbidden::ForeignSession.into());
+    }
+    let Some(handles) = entry.handles().await else { return Ok(()) };
+    handles.control.signal(signal).await.map_err(|error| failure(&error))
+}
+
+pub(super) fn find(api: &Api, id: &v1::ContainerId) -> Result<Arc<Entry>, Rejection> {
+    let id = SessionId::parse(id).map_err(invalid)?;
+    api.shared.sessions.find(&id).ok_or_else(|| not_found(&id.to_string()))
+}
+
+pub(super) fn invalid(problem: impl std::fmt::Display) -> Rejection {
+    Rejection::new(StatusCode::BAD_REQUEST, format!("Failed to validate agent::Call: {problem}"))
+}
+
+pub(super) fn failure(error: &Error) -> Rejection {
+    Rejection::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
+}
+
+fn not_running(task: &str) -> Rejection {
+    Rejection::new(
+        StatusCode::CONFLICT,
+        format!("the container of `{task}` is not running; choose a task in TASK_RUNNING"),
+    )
+}
+
+fn rejection(refusal: &Refusal, task: &str) -> Rejection {
+    let status = match refusal {
+        Refusal::Taken(_) => StatusCode::CONFLICT,
+        Refusal::TooMany => StatusCode::TOO_MANY_REQUESTS,
+        Refusal::Full | Refusal::Stopping => StatusCode::SERVICE_UNAVAILABLE,
+        Refusal::Engine(Error::UnknownContainer { .. } | Error::Refused { status: 409, .. }) => {
+            return not_running(task);
+        }
+        Refusal::Engine(
+            Error::Exec { .. } | Error::Launch { .. } | Error::Refused { status: 400, .. },
+        ) => StatusCode::BAD_REQUEST,
+        Refusal::Engine(Error::Unsupported { .. }) => StatusCode::NOT_IMPLEMENTED,
+        Refusal::Engine(error) => return failure(error),
+    };
+    Rejection::new(status, refusal.to_string())
+}
