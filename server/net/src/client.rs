@@ -3,6 +3,7 @@
 //! [`exchange`] sends one request on a connection that the caller has opened, so a connect error means that nothing was
 //! sent. A [`Pool`] keeps connections to masters or agents open.
 
+use std::error::Error;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -29,6 +30,14 @@ pub type Pool = Client<Connector, Full<Bytes>>;
 pub fn pool(role: Role, connect_timeout: Duration) -> Pool {
     Client::builder(TokioExecutor::new()).build(Connector { role, timeout: connect_timeout })
 }
+
+/// The body of a request.
+pub trait Upload:
+    hyper::body::Body<Data = Bytes, Error: Error + Send + Sync> + Send + 'static
+{
+}
+
+impl<B: hyper::body::Body<Data = Bytes, Error: Error + Send + Sync> + Send + 'static> Upload for B {}
 
 /// The body of a response. Dropping it closes the connection.
 #[derive(Debug)]
@@ -62,10 +71,17 @@ pub async fn exchange(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     request: Request<Bytes>,
 ) -> hyper::Result<Response<Body>> {
+    start(stream, request.map(Full::new)).await
+}
+
+async fn start(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    request: Request<impl Upload>,
+) -> hyper::Result<Response<Body>> {
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
     let connection = tasks::owned(connection.with_upgrades());
-    let response = sender.send_request(request.map(Full::new)).await?;
+    let response = sender.send_request(request).await?;
     Ok(response.map(|frames| Body { frames, _connection: connection }))
 }
 
@@ -76,12 +92,20 @@ pub async fn upgrade(mut response: Response<Body>) -> hyper::Result<Upgraded> {
 }
 
 /// Sends `request` to a master or an agent, and returns when the head of the response has arrived.
-pub async fn send(stream: Stream, mut request: Request<Bytes>) -> io::Result<Response<Body>> {
+pub async fn send(stream: Stream, request: Request<Bytes>) -> io::Result<Response<Body>> {
+    send_streamed(stream, request.map(Full::new)).await
+}
+
+/// Like [`send`], for a body that may go on while the response arrives.
+pub async fn send_streamed(
+    stream: Stream,
+    mut request: Request<impl Upload>,
+) -> io::Result<Response<Body>> {
     // Put the master's IP address in `Host`. A master rejects unknown host names, but always accepts an IP address.
     let address = HeaderValue::try_from(stream.peer.to_string()).map_err(io::Error::other)?;
     request.headers_mut().entry(HOST).or_insert(address);
     request.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
-    exchange(stream, request).await.map_err(|error| io::Error::other(with_causes(&error)))
+    start(stream, request).await.map_err(|error| io::Error::other(with_causes(&error)))
 }
 
 /// Sends a request whose body is JSON or empty, and returns the whole response.

@@ -138,6 +138,11 @@ impl Record {
 }
 
 impl AgentRecord {
+    /// The path of an agent's record.
+    pub fn path(id: &AgentId) -> String {
+        format!("{AGENTS}{id}")
+    }
+
     /// Returns the write that stores this record.
     pub fn put(&self) -> RecordWrite {
         let stored = StoredAgent::V1 {
@@ -146,12 +151,12 @@ impl AgentRecord {
             admitted_at: self.admitted_at,
             admission: self.admission,
         };
-        RecordWrite::put(format!("{AGENTS}{}", self.id), encode(&stored))
+        RecordWrite::put(Self::path(&self.id), encode(&stored))
     }
 
     /// Returns the write that removes the record of an agent.
     pub fn delete(id: &AgentId) -> RecordWrite {
-        RecordWrite::delete(format!("{AGENTS}{id}"))
+        RecordWrite::delete(Self::path(id))
     }
 }
 

@@ -5,6 +5,7 @@
 //! slash or further segments. `/` and `/ui` belong to the console.
 
 mod access;
+mod agent_calls;
 mod classic;
 mod directory;
 mod files;
@@ -34,6 +35,7 @@ use bytes::Bytes;
 use coordination::NoSpace;
 use tower_http::set_header::SetResponseHeaderLayer;
 
+pub(super) use self::agent_calls::Relay;
 pub(super) use self::leader::route as leader_route;
 use self::paths::Endpoint;
 pub use self::visibility::visible;

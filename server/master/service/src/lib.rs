@@ -157,6 +157,9 @@ pub fn start(
         config,
     });
     let extra_routes = extra_routes.merge(http::leader_route(session.clone(), shared.stop.clone()));
+    let relay =
+        http::Relay::new(session.clone(), shared.config.accounts.clone(), shared.stop.clone());
+    let extra_routes = extra_routes.merge(relay.route());
     let candidate = election::Candidate {
         session: session.clone(),
         shared: Arc::clone(&shared),

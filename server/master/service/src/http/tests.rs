@@ -26,6 +26,7 @@ use web::build_info::Build;
 use super::*;
 use crate::{MasterConfig, election, links};
 
+mod agent_calls;
 mod cached;
 mod cost;
 mod endpoints;
