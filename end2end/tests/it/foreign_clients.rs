@@ -121,8 +121,13 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// Creates the Python environment by running `<library>_install.py`, unless the environment already exists.
     pub(crate) async fn install(library: &str, script: &str) -> Result<Self> {
+        let script = Workspace::locate()?.root().join("end2end/clients").join(script);
+        Ok(Self { python: Self::python_with(library).await?, script })
+    }
+
+    /// Creates the Python environment by running `<library>_install.py`, unless the environment already exists.
+    pub(crate) async fn python_with(library: &str) -> Result<PathBuf> {
         let workspace = Workspace::locate()?;
         let clients = workspace.root().join("end2end/clients");
         let home = workspace.target().join("clients").join(library);
@@ -134,7 +139,7 @@ impl Client {
             .await?;
         let errors = String::from_utf8_lossy(&output.stderr);
         ensure!(output.status.success(), "could not install {library}: {errors}");
-        Ok(Self { python: home.join("bin/python"), script: clients.join(script) })
+        Ok(home.join("bin/python"))
     }
 
     /// Runs the script and returns the JSON lines that it prints.

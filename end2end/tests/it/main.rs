@@ -37,6 +37,7 @@ mod placement;
 mod registries;
 mod resource_limits;
 mod secrets;
+mod sessions;
 mod shell_checks;
 mod shell_tasks;
 mod sign_in;

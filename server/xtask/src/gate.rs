@@ -164,7 +164,7 @@ pub(crate) fn test_materials(workspace: &Workspace) -> Result<()> {
 
 /// Installs the Python clients of Mesos and Marathon.
 pub(crate) fn install_clients(workspace: &Workspace) -> Result<()> {
-    for client in ["pymesos", "marathon"] {
+    for client in ["pymesos", "marathon", "mesos_cli"] {
         let script = workspace.root().join(format!("end2end/clients/{client}_install.py"));
         let folder = workspace.target().join("clients").join(client);
         let install = || execute(Command::new("python3").arg(&script).arg(&folder));
