@@ -38,8 +38,8 @@ const WINDOW: usize = 4 * PIECE;
 /// What a piece counts for at least, since even a single byte takes memory to keep.
 const MIN_COST: usize = 256;
 /// How many more may wait once the program has ended. The engine drops what it cannot deliver within two seconds of the
-/// end, so we take all that it can hold: 1 MB and a few pipes.
-const TAIL: usize = 2 << 20;
+/// end, so we take all that it can hold: up to 2 MB, and a few pipes and sockets.
+const TAIL: usize = 4 << 20;
 /// How often to look for the program's end while the client does not read.
 const END_CHECK: Duration = Duration::from_millis(200);
 
