@@ -14,6 +14,7 @@ use executor::Status;
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open, pidfd_send_signal};
 use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
 
 use super::{Backoff, Docker};
@@ -106,16 +107,19 @@ impl Docker {
             let attempt_start = Instant::now();
             let limit = self.config.call_timeout.min(REQUEST_TIMEOUT);
             match self.call(operation, limit, async |client| client.inspect_exec(id).await).await {
-                Ok(found) if found.exit_code.is_some() && found.running != Some(true) => return,
                 Ok(found) => {
+                    let has_ended = found.exit_code.is_some() && found.running != Some(true);
                     let pid = found.pid.and_then(|pid| u32::try_from(pid).ok());
                     match (pid, found.container_id) {
+                        (Some(pid @ 2..), Some(container)) if has_ended => {
+                            let _ = spawn_blocking(move || kill_orphans(pid, &container)).await;
+                            return;
+                        }
                         (Some(pid @ 2..), Some(container)) => {
-                            let killed = tokio::task::spawn_blocking(move || kill(pid, &container));
-                            let _ = killed.await;
+                            let _ = spawn_blocking(move || kill(pid, &container)).await;
                         }
                         // The command has not started yet, but could start at any moment.
-                        _ if abandoned_at.elapsed() < START_TIMEOUT => {}
+                        _ if !has_ended && abandoned_at.elapsed() < START_TIMEOUT => {}
                         _ => return,
                     }
                 }
