@@ -11,6 +11,8 @@ use proto::mesos::v1::{self, environment};
 
 /// The terminal that Mesos and Docker announce to programs.
 const TERM: &str = "xterm";
+/// The size of the longest argument or variable that Linux takes, with its final NUL.
+const MAX_TEXT: usize = 128 << 10;
 
 /// The id of a session: a container that is nested directly in an executor's.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,8 +57,8 @@ pub enum InvalidSession {
     #[error("'container_id.parent' must name the container of a task, which has no parent itself")]
     TooDeep,
     /// A part of the id is malformed.
-    #[error("'container_id' is invalid: {0}")]
-    Id(#[source] model::InvalidId),
+    #[error("'{0}' is invalid: {1}")]
+    Id(&'static str, #[source] model::InvalidId),
     /// There is nothing to run.
     #[error("'command.value' must name a program, or hold a line for the shell")]
     NoProgram,
@@ -66,6 +68,11 @@ pub enum InvalidSession {
     /// No program can be given such a text.
     #[error("'command' must not contain NUL characters")]
     Nul,
+    /// Linux would not start the program.
+    #[error(
+        "a line, argument or variable must be shorter than 128 KiB, but one has {0} bytes; send it as input"
+    )]
+    TooLong(usize),
     /// The name of a variable is empty or has an equals sign.
     #[error("`{0}` is not a valid name for an environment variable")]
     VariableName(String),
@@ -92,8 +99,13 @@ impl SessionId {
         if parent.parent.is_some() {
             return Err(InvalidSession::TooDeep);
         }
-        let parse = |text: &str| ContainerId::parse(text).map_err(InvalidSession::Id);
-        Ok(Self { parent: parse(&parent.value)?, own: parse(&id.value)? })
+        let parse = |field, text: &str| {
+            ContainerId::parse(text).map_err(|it| InvalidSession::Id(field, it))
+        };
+        Ok(Self {
+            parent: parse("container_id.parent.value", &parent.value)?,
+            own: parse("container_id.value", &id.value)?,
+        })
     }
 
     /// The id as messages have it.
@@ -141,15 +153,13 @@ impl SessionSpec {
         let given = command.environment.iter().flat_map(|it| &it.variables).map(variable);
         let environment: Vec<_> = term.into_iter().chain(given).collect::<Result<_, _>>()?;
         let user = command.user.clone().filter(|user| !user.is_empty());
-        let variables = environment.iter().flat_map(|(name, value)| [name, value]);
-        if arguments
-            .iter()
-            .chain([&program])
-            .chain(&user)
-            .chain(variables)
-            .any(|it| it.contains('\0'))
-        {
-            return Err(InvalidSession::Nul);
+        let variables = environment.iter().map(|(name, value)| format!("{name}={value}"));
+        for text in arguments.iter().chain([&program]).chain(&user).cloned().chain(variables) {
+            if text.contains('\0') {
+                return Err(InvalidSession::Nul);
+            } else if text.len() >= MAX_TEXT {
+                return Err(InvalidSession::TooLong(text.len()));
+            }
         }
         Ok(Self { program, arguments, environment, user, terminal })
     }
@@ -261,6 +271,7 @@ mod tests {
             (json!({"value": "ls", "arguments": ["ls"]}), ArgumentsForShell),
             (json!({"value": "ls", "uris": [{"value": "/etc/shadow"}]}), Field("command.uris")),
             (json!({"value": "l\0s"}), Nul),
+            (json!({"value": ":".repeat(MAX_TEXT)}), TooLong(MAX_TEXT)),
             (json!({"value": "ls", "user": "ro\0ot"}), Nul),
             (with(json!({"name": "A", "value": "\0"})), Nul),
             (with(json!({"name": "A=B", "value": ""})), VariableName("A=B".to_owned())),
@@ -289,6 +300,9 @@ mod tests {
         assert_eq!(parse(json!({"value": "s"})), Err(InvalidSession::NoParent));
         assert_eq!(parse(json!({"value": "t", "parent": nested})), Err(InvalidSession::TooDeep));
         let empty = json!({"value": "", "parent": {"value": "c"}});
-        assert_eq!(parse(empty), Err(InvalidSession::Id(model::InvalidId::Empty)));
+        assert_eq!(
+            parse(empty),
+            Err(InvalidSession::Id("container_id.value", model::InvalidId::Empty))
+        );
     }
 }
