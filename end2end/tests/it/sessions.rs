@@ -165,7 +165,7 @@ impl Journey {
             Ok(())
         })
         .await?;
-        timeout(TIMEOUT, session.wait()).await??;
+        ensure!(!timeout(TIMEOUT, session.wait()).await??.success(), "the output has ended well");
         becomes(&seconds, false).await
     }
 
@@ -175,11 +175,21 @@ impl Journey {
         let (left, seconds) = self.sleep_in("ann", container, &client).await?;
         drop(left);
         becomes(&seconds, false).await?;
+        // This program ends by itself when the agent's crash closes its input, and leaves its child behind.
+        let orphaning = self.run_in("ann", container, &client, "& cat").await?;
         let sessions = [
+            orphaning,
             self.sleep_in("ann", container, &client).await?,
             self.sleep_in("ann", command, &client).await?,
         ];
         self.cluster.kill_process("agent-1").await?;
+        until("`cat` has ended", TIMEOUT, async || {
+            let id = self.cluster.running("busybox").await?.pop().context("no container")?;
+            let listed = end2end::containers::docker(&["top", id.name()]).await?;
+            ensure!(!listed.contains("cat"), "{listed}");
+            Ok(())
+        })
+        .await?;
         self.cluster.control("start", "agent-1").await?;
         for (mut session, seconds) in sessions {
             ensure!(
@@ -193,8 +203,19 @@ impl Journey {
 
     /// Opens a session through a master that did not lead at first. Returns its client, and its program's argument.
     async fn sleep_in(&self, name: &str, task: &Value, client: &str) -> Result<(Child, String)> {
+        self.run_in(name, task, client, "").await
+    }
+
+    /// Like [`Self::sleep_in`], with the `rest` of the shell's line.
+    async fn run_in(
+        &self,
+        name: &str,
+        task: &Value,
+        client: &str,
+        rest: &str,
+    ) -> Result<(Child, String)> {
         let seconds = fresh_number();
-        let arguments = json!({"container_id": id_in(task, &seconds), "command": {"value": format!("sleep {seconds}")}});
+        let arguments = json!({"container_id": id_in(task, &seconds), "command": {"value": format!("sleep {seconds} {rest}")}});
         let call = json!({"type": "LAUNCH_NESTED_CONTAINER_SESSION", "launch_nested_container_session": arguments});
         let mut curl = Command::new("curl");
         curl.args([

@@ -37,7 +37,7 @@ pub use self::policy::{Acls, Caller, Identity, Role};
 pub(crate) use self::realms::is_below_endpoint;
 pub use self::realms::{Rules, Service};
 pub use self::records::stored_accounts;
-pub use self::revocation::Revocation;
+pub use self::revocation::{HeedsRevocation, Revocation};
 pub use self::sessions::routes as session_routes;
 pub use self::users::routes as user_routes;
 use crate::ApiError;

@@ -157,16 +157,17 @@ impl Sessions {
         Ok(Attached { entry: Arc::clone(&slot.entry), output, _client: client, _slot: slot })
     }
 
-    fn reserve(&self, Request { id, spec, target, caller, .. }: &Request) -> Result<Slot, Refusal> {
+    /// Checks that the session could be opened now.
+    pub(crate) fn check_room(&self, request: &Request) -> Result<(), Refusal> {
+        lock(&self.table).check_room(request)
+    }
+
+    fn reserve(
+        &self,
+        request @ Request { id, spec, target, caller, .. }: &Request,
+    ) -> Result<Slot, Refusal> {
         let mut table = lock(&self.table);
-        let own = table.open.values().filter(|entry| entry.owner == caller.identity).count();
-        if table.find(id).is_some() {
-            return Err(Refusal::Taken(id.clone()));
-        } else if table.open.len() >= MAX_OPEN {
-            return Err(Refusal::Full);
-        } else if own >= MAX_FOR_A_DEPLOYER && caller.check_operator().is_err() {
-            return Err(Refusal::TooMany);
-        }
+        table.check_room(request)?;
         let entry = Arc::new(Entry {
             id: id.clone(),
             owner: caller.identity.clone(),
@@ -189,7 +190,7 @@ impl Sessions {
             tokio::select! {
                 () = self.stop.cancelled() => "the agent is stopping",
                 () = revocation.happened() => "its client's credentials are no longer valid",
-                () = has_left.cancelled() => "its client has left",
+                () = has_left.cancelled() => "its connection was closed",
             }
         });
         let publish = |state| drop(slot.entry.state.send_replace(state));
@@ -229,6 +230,19 @@ impl Sessions {
 }
 
 impl Table {
+    fn check_room(&self, Request { id, caller, .. }: &Request) -> Result<(), Refusal> {
+        let own = self.open.values().filter(|entry| entry.owner == caller.identity).count();
+        if self.find(id).is_some() {
+            Err(Refusal::Taken(id.clone()))
+        } else if self.open.len() >= MAX_OPEN {
+            Err(Refusal::Full)
+        } else if own >= MAX_FOR_A_DEPLOYER && caller.check_operator().is_err() {
+            Err(Refusal::TooMany)
+        } else {
+            Ok(())
+        }
+    }
+
     fn find(&self, id: &SessionId) -> Option<&Arc<Entry>> {
         self.open.get(id).or_else(|| self.ended.iter().rfind(|entry| entry.id == *id))
     }

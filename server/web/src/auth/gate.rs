@@ -27,8 +27,8 @@ use super::delegation::Delegation;
 use super::realms::Realm;
 use super::records::{Basis, Records};
 use super::{
-    Accounts, Caller, Identity, MasterCheck, Revocation, Rules, Service, failure, sessions,
-    throttle,
+    Accounts, Caller, HeedsRevocation, Identity, MasterCheck, Revocation, Rules, Service, failure,
+    sessions, throttle,
 };
 use crate::ApiError;
 use crate::audit::{self, Note};
@@ -241,7 +241,8 @@ pub(crate) async fn identify(
     // and is recognised by its revision header. That response must arrive in full even if the change revoked the
     // caller's own access.
     let is_stream = revision.is_none() && response.body().size_hint().exact().is_none();
-    if !is_stream || matches!(realm, Realm::Public | Realm::Agents) {
+    let is_heeded = response.extensions().get::<HeedsRevocation>().is_some();
+    if !is_stream || is_heeded || matches!(realm, Realm::Public | Realm::Agents) {
         return response;
     }
     response

@@ -9,6 +9,10 @@ use http::Extensions;
 #[derive(Debug, Clone)]
 pub struct Revocation(Shared<BoxFuture<'static, ()>>);
 
+/// Response extension: the handler watches the [`Revocation`] itself. The gate would end the stream as if it were complete.
+#[derive(Debug, Clone, Copy)]
+pub struct HeedsRevocation;
+
 impl Revocation {
     pub fn new(happens: BoxFuture<'static, ()>) -> Self {
         Self(happens.shared())

@@ -10,10 +10,13 @@ use axum::extract::State;
 use axum::http::request::Parts;
 use axum::routing::post;
 use axum::{Json, Router};
+use bytes::Bytes;
 use http::StatusCode;
 use model::TaskId;
 use model::identity::{app_of, instance_of};
+use proto::mesos::v1::agent::call::Type;
 use serde::{Deserialize, Serialize};
+use wire::audit::Outcome;
 
 use super::agents::is_from_an_agent;
 use super::policy::{Forbidden, SessionTarget};
@@ -23,41 +26,54 @@ use crate::audit::{self, Note};
 use crate::operator::transport::Rejection;
 
 pub const ADMIT_PATH: &str = "/ekiden/v1/admit-session";
-const ACTION: &str = "LAUNCH_NESTED_CONTAINER_SESSION";
 
-/// Somebody's attempt to open a session, as an agent reports it.
+/// Somebody's call about a session, as an agent reports it.
 #[derive(Debug, Serialize, Deserialize)]
-struct Attempt {
+struct Report {
     identity: Identity,
     client: IpAddr,
     /// The agent's host name.
     agent: String,
+    /// The call's type.
+    call: String,
     target: SessionTarget,
-    /// Whether the agent has refused it, so that it only needs to be recorded.
-    is_refused: bool,
+    /// The agent's answer; `None` if it asks for consent.
+    status: Option<u16>,
 }
 
-impl MasterCheck {
-    /// Checks that the sender of `request` may open a session on the agent with this host name, and has the attempt
-    /// audited.
-    pub async fn admit_session(
-        &self,
-        request: &Parts,
-        agent: &str,
-        target: &SessionTarget,
-    ) -> Result<(), Rejection> {
-        let caller = Caller::of(&request.extensions);
-        let checked = caller.check_opening(target);
-        let attempt = Attempt {
-            identity: caller.identity,
-            client: gate::client(request),
-            agent: agent.to_owned(),
-            target: target.clone(),
-            is_refused: checked.is_err(),
+/// A call about a session that an agent has received.
+#[derive(Debug)]
+pub struct SessionCall<'a> {
+    pub master: &'a MasterCheck,
+    /// The agent's host name.
+    pub agent: &'a str,
+    pub request: &'a Parts,
+    pub kind: Type,
+    pub target: SessionTarget,
+}
+
+impl SessionCall<'_> {
+    async fn send(&self, status: Option<StatusCode>) -> Option<(StatusCode, Bytes)> {
+        let report = Report {
+            identity: Caller::of(&self.request.extensions).identity,
+            client: gate::client(self.request),
+            agent: self.agent.to_owned(),
+            call: self.kind.as_str_name().to_owned(),
+            target: self.target.clone(),
+            status: status.map(|status| status.as_u16()),
         };
-        let answer = self.post(ADMIT_PATH, &attempt).await;
-        checked?;
-        let cure = match answer {
+        self.master.post(ADMIT_PATH, &report).await
+    }
+
+    /// Has what the agent has decided by itself audited, if a master answers, and returns it.
+    pub async fn audited<T>(&self, outcome: Result<T, Rejection>) -> Result<T, Rejection> {
+        self.send(Some(outcome.as_ref().map_or_else(Rejection::status, |_| StatusCode::OK))).await;
+        outcome
+    }
+
+    /// Asks the master for its consent to open the session. The master audits its own answer.
+    pub async fn admit(&self) -> Result<(), Rejection> {
+        let cure = match self.send(None).await {
             Some((StatusCode::OK, _)) => return Ok(()),
             Some((StatusCode::FORBIDDEN, reason)) => {
                 return Err(Rejection::new(
@@ -93,7 +109,7 @@ impl Admission {
         Router::new().route(ADMIT_PATH, post(answer)).with_state(Arc::new(self))
     }
 
-    fn check(&self, Attempt { identity, client, target, .. }: &Attempt) -> Result<(), Forbidden> {
+    fn check(&self, Report { identity, client, target, .. }: &Report) -> Result<(), Forbidden> {
         if *identity == Identity::Anonymous && !self.is_open_to(*client) {
             return Err(Forbidden::AnonymousSession);
         }
@@ -113,7 +129,7 @@ impl Admission {
 
 async fn answer(
     State(admission): State<Arc<Admission>>,
-    Json((pass, attempt)): Json<(Redacted, Attempt)>,
+    Json((pass, report)): Json<(Redacted, Report)>,
 ) -> Result<StatusCode, Rejection> {
     if !is_from_an_agent(&admission.accounts, &pass) {
         return Err(Rejection::new(
@@ -121,10 +137,18 @@ async fn answer(
             "only this cluster's agents may ask",
         ));
     }
-    let task = &attempt.target.task;
+    let task = &report.target.task;
     let app = TaskId::named(task).and_then(|task| app_of(&instance_of(&task)?.0));
-    audit::reported(&attempt.identity, attempt.client, "POST /api/v1");
-    audit::note(Note::new(ACTION).with_subjects(app).with_subjects([task, &attempt.agent]));
-    admission.check(&attempt)?;
-    Ok(if attempt.is_refused { StatusCode::FORBIDDEN } else { StatusCode::OK })
+    audit::reported(&report.identity, report.client, "POST /api/v1");
+    audit::note(Note::new(&report.call).with_subjects(app).with_subjects([task, &report.agent]));
+    let Some(status) = report.status else {
+        return Ok(admission.check(&report).map(|()| StatusCode::OK)?);
+    };
+    let status = StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_REQUEST);
+    if !status.is_success() && status != StatusCode::FORBIDDEN {
+        // The status alone would make a limit look like a missing permission, or leave the outcome open.
+        audit::note(Note::default().ended(Outcome::Failed));
+    }
+    // The entry takes its status from this answer.
+    Ok(status)
 }

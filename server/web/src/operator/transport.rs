@@ -33,6 +33,10 @@ impl Rejection {
         Self { status, text: text.into() }
     }
 
+    pub fn status(&self) -> StatusCode {
+        self.status
+    }
+
     /// Rejects a call that lacks the required `field`. `api` is `master` or `agent`.
     pub fn missing(api: &str, field: &str) -> Self {
         let text = format!("Failed to validate {api}::Call: Expecting '{field}' to be present");

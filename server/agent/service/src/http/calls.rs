@@ -14,7 +14,7 @@ use agent_core::Snapshot;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
-use proto::mesos::v1::agent::call::{KillContainer, Type};
+use proto::mesos::v1::agent::call::Type;
 use proto::mesos::v1::agent::{self, Call, response};
 use web::auth::Caller;
 use web::files;
@@ -64,13 +64,10 @@ pub(super) async fn answer(
                 Type::KillContainer => call.kill_container,
                 _ => call.kill_nested_container,
             };
-            let KillContainer { container_id: id, signal } =
-                required(arguments, &kind.as_str_name().to_lowercase())?;
-            if id.parent.is_none() {
-                caller.check_operator()?;
-                return Err(unsupported(kind));
-            }
-            sessions::kill(api, &caller, &id, signal).await.map(|()| StatusCode::OK.into_response())
+            let arguments = required(arguments, &kind.as_str_name().to_lowercase())?;
+            sessions::kill(api, &head, kind, arguments)
+                .await
+                .map(|()| StatusCode::OK.into_response())
         }
         Type::SetLoggingLevel => {
             let arguments = required(call.set_logging_level, "set_logging_level")?;
@@ -158,10 +155,10 @@ fn unsupported(kind: Type) -> Rejection {
         Type::LaunchNestedContainer | Type::RemoveNestedContainer => {
             "the only nested containers are sessions, which need no removal; see LAUNCH_NESTED_CONTAINER_SESSION"
         }
-        Type::LaunchContainer
-        | Type::KillContainer
-        | Type::KillNestedContainer
-        | Type::RemoveContainer => {
+        Type::KillContainer | Type::KillNestedContainer => {
+            "kill tasks through their framework; the id of a session needs its 'parent'"
+        }
+        Type::LaunchContainer | Type::RemoveContainer => {
             "every container belongs to a task; launch and kill tasks through their framework"
         }
         Type::AttachContainerInput => "only sessions have an input, and tasks do not",

@@ -139,7 +139,7 @@ async fn a_session_ends_with_its_client_its_credentials_its_task_and_its_agent()
         drop(session);
         until("the end without a client", || !is_running(&seconds)).await;
         let message = client.wait(&id).await["message"].clone();
-        assert_eq!(message, "The session was killed, because its client has left");
+        assert_eq!(message, "The session was killed, because its connection was closed");
 
         let revoked = CancellationToken::new();
         let revocation = Revocation::new(revoked.clone().cancelled_owned().boxed());
@@ -224,6 +224,11 @@ async fn a_program_or_user_that_does_not_exist_is_named_in_the_refusal() {
             let (status, text) =
                 world.client().refusal(json!({"command": command, "container": container})).await;
             assert!(status == 400 && text.contains("no-such-thing"), "{kind:?}: {status} {text}");
+            assert_eq!(
+                world.reports().pop().unwrap().1,
+                400,
+                "the audit trail must tell that it failed"
+            );
         }
         world.stop().await;
     }

@@ -1,7 +1,7 @@
 //! `POST /ekiden/v1/agents/ID/api/v1`: passes the calls of a session on to an agent, for clients that reach only masters.
 //!
 //! Every master does this itself, with the address from its replica of the agent's record. So a session does not depend
-//! on which master leads. The agent learns who the client is, decides what it may do, and has the session audited.
+//! on which master leads. The agent learns who the client is, decides what it may do, and has its calls audited.
 
 use std::io;
 use std::sync::Arc;
@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::body::{Body, HttpBody as _};
-use axum::extract::{Path, Request, State};
+use axum::extract::{Extension, Path, Request, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::any;
 use coordination::Session;
 use futures_util::{StreamExt as _, stream};
@@ -28,8 +28,7 @@ use proto::mesos::v1::agent::call::Type;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use web::audit::{self, Note};
-use web::auth::{Accounts, Login, Revocation};
+use web::auth::{Accounts, HeedsRevocation, Login, Revocation};
 use web::operator::transport::{self, MAX_AGENT_CALL, Media, Rejection};
 
 pub(super) const PATH: &str = "/ekiden/v1/agents/{agent}/api/v1";
@@ -131,7 +130,7 @@ async fn answer(
 ) -> Result<Response, Rejection> {
     let agent = AgentId::named(&agent).ok_or_else(|| unknown(&agent))?;
     let (head, body) = request.into_parts();
-    let body = checked(&agent, &head, body).await?;
+    let body = checked(&head, body).await?;
     let revocation = Revocation::of(&head.extensions);
     let mut interruption = Box::pin(Arc::clone(&relay).interruption(agent.clone(), revocation));
     let response = tokio::select! {
@@ -139,11 +138,13 @@ async fn answer(
         rejection = &mut interruption => return Err(rejection),
     };
     let is_stream = response.body().size_hint().exact().is_none();
-    Ok(if is_stream { response.map(|body| until(interruption, body)) } else { response })
+    let response =
+        if is_stream { response.map(|body| until(interruption, body)) } else { response };
+    Ok((Extension(HeedsRevocation), response).into_response())
 }
 
 /// Makes sure that the body is a call of a session. The agent's other calls would bypass the audit trail.
-async fn checked(agent: &AgentId, head: &Parts, body: Body) -> Result<Body, Rejection> {
+async fn checked(head: &Parts, body: Body) -> Result<Body, Rejection> {
     transport::require_post(head)?;
     // Agents take only ATTACH_CONTAINER_INPUT in this form, and put a time limit on its first record.
     if transport::is_streamed(&head.headers) {
@@ -156,10 +157,9 @@ async fn checked(agent: &AgentId, head: &Parts, body: Body) -> Result<Body, Reje
         Type::LaunchNestedContainerSession
         | Type::AttachContainerInput
         | Type::WaitContainer
-        | Type::WaitNestedContainer => {}
-        kind @ (Type::KillContainer | Type::KillNestedContainer) => {
-            audit::note(Note::new(kind.as_str_name()).with_subject(agent));
-        }
+        | Type::WaitNestedContainer
+        | Type::KillContainer
+        | Type::KillNestedContainer => {}
         kind => {
             let text = format!(
                 "masters pass on only the calls of sessions; send {} to the agent itself",

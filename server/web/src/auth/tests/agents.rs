@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use axum::extract::{ConnectInfo, Extension};
 use axum::response::IntoResponse as _;
 use http::request::Parts;
+use proto::mesos::v1::agent::call::Type;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -12,7 +13,8 @@ use super::*;
 use crate::auth::delegation::Delegation;
 use crate::auth::policy::samples::{SHOP, denied, deployer, user};
 use crate::auth::policy::{Action, SessionTarget};
-use crate::auth::task_sessions::{ADMIT_PATH, Admission};
+use crate::auth::task_sessions::{ADMIT_PATH, Admission, SessionCall};
+use crate::operator::transport::Rejection;
 use crate::{Access, Site, listen};
 
 const ELSEWHERE: &str = "192.0.2.7:4711";
@@ -47,14 +49,47 @@ fn request_of(caller: Caller, client: &str) -> Parts {
     Request::post("/").extension(caller).extension(client).body(()).unwrap().into_parts().0
 }
 
-async fn status_of(agent: &MasterCheck, request: &Parts, host_access: Option<&str>) -> u16 {
+fn launch<'a>(
+    master: &'a MasterCheck,
+    request: &'a Parts,
+    host_access: Option<&str>,
+) -> SessionCall<'a> {
     let target = SessionTarget {
         task: SHOP.to_owned(),
         task_user: Some("root".to_owned()),
         user: None,
         host_access: host_access.map(str::to_owned),
     };
-    agent.admit_session(request, "node1", &target).await.into_response().status().as_u16()
+    SessionCall {
+        master,
+        agent: "node1",
+        request,
+        kind: Type::LaunchNestedContainerSession,
+        target,
+    }
+}
+
+async fn status_of(agent: &MasterCheck, request: &Parts, host_access: Option<&str>) -> u16 {
+    launch(agent, request, host_access).admit().await.into_response().status().as_u16()
+}
+
+#[tokio::test]
+async fn what_an_agent_decides_by_itself_is_audited_with_its_real_outcome() {
+    let (master, recorder) =
+        (Master::with_users().await, Recorder::start(tempfile::tempdir().unwrap()));
+    let agent = agent_of(&master, admission(&master, Rules::default()), &recorder).await;
+    let request = request_of(deployer(), ELSEWHERE);
+    for (count, (status, outcome)) in
+        (1..).zip([(403, "refused"), (400, "failed"), (429, "failed"), (503, "failed")])
+    {
+        let refusal = Rejection::new(StatusCode::from_u16(status).unwrap(), "no");
+        assert_eq!(
+            launch(&agent, &request, None).audited::<()>(Err(refusal.clone())).await,
+            Err(refusal)
+        );
+        let line = recorder.lines(count).await.remove(count - 1);
+        assert!(line.starts_with("ada POST /api/v1 LAUNCH_") && line.ends_with(outcome), "{line}");
+    }
 }
 
 #[tokio::test]
@@ -76,7 +111,6 @@ async fn a_deployer_gets_sessions_only_in_tasks_that_it_could_define_and_every_a
         (&trusting, deployer(), privileged, 200),
         (&trusting, user(Role::Viewer), None, 403),
         (&with_acls, user(Role::Operator), None, 403),
-        (&strict, denied(Action::OpenSessionAs, Some("root")), None, 403),
     ];
     assert_eq!(strict.post(ADMIT_PATH, &json!({})).await.unwrap().0, 422);
     for (count, (agent, caller, host_access, status)) in (1..).zip(cases) {
@@ -116,7 +150,7 @@ async fn only_the_clusters_agents_can_write_sessions_into_the_audit_trail() {
     let routes = recorder.without_accounts(admission(&master, Rules::default()).route());
     let pass = master.accounts.sign("agent").unwrap().0;
     for (pass, agent, status) in [("guess", "forged", 503), (pass.as_str(), "real", 200)] {
-        let attempt = json!({"identity": "Cluster", "client": "::1", "agent": agent, "target": {"task": "t"}, "is_refused": false});
+        let attempt = json!({"identity": "Cluster", "client": "::1", "agent": agent, "call": "LAUNCH_NESTED_CONTAINER_SESSION", "target": {"task": "t"}});
         let request = Request::post(ADMIT_PATH).header("content-type", "application/json");
         let request = request.body(Body::from(json!([pass, attempt]).to_string())).unwrap();
         assert_eq!(routes.clone().oneshot(request).await.unwrap().status(), status);

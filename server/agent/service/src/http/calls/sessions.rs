@@ -5,23 +5,26 @@ use std::sync::Arc;
 
 use agent_core::container::Kind;
 use agent_core::session::{SessionId, SessionSpec};
-use agent_core::{Phase, Snapshot};
+use agent_core::{Executor, Phase, Snapshot};
+use axum::Extension;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use containerizer::{Error, Output, Signal, WaitStatus};
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use proto::mesos::v1;
-use proto::mesos::v1::agent::call::LaunchNestedContainerSession;
+use proto::mesos::v1::agent::call::{KillContainer, LaunchNestedContainerSession, Type};
 use proto::mesos::v1::agent::process_io::data;
 use proto::mesos::v1::agent::response::WaitContainer;
 use tokio::time::{Interval, MissedTickBehavior, interval};
-use web::auth::policy::{Action, Forbidden};
-use web::auth::{Caller, Revocation};
+use web::auth::policy::{Action, Forbidden, SessionTarget};
+use web::auth::task_sessions::SessionCall;
+use web::auth::{Caller, HeedsRevocation, Revocation};
 use web::operator::transport::{Media, Rejection};
 
 use super::process_io::{Encoding, HEARTBEAT, heartbeat, record};
+use super::unsupported;
 use super::waiting::{self, not_found};
 use crate::http::{Api, access};
 use crate::sessions::{Attached, End, Entry, Refusal, Request};
@@ -38,9 +41,42 @@ pub(super) async fn launch(
     let spec = SessionSpec::parse(&call.command.unwrap_or_default(), call.container.as_ref())
         .map_err(invalid)?;
     let executor = snapshot.executors.values().find(|it| it.container == id.parent);
-    let executor = executor.ok_or_else(|| not_found(id.parent.as_str()))?;
+    let executor = executor.ok_or_else(|| {
+        let cure = "'container_id.parent' is in the task's status, under 'container_status'";
+        Rejection::new(
+            StatusCode::NOT_FOUND,
+            format!("Container {} cannot be found; {cure}", id.parent),
+        )
+    })?;
     let target = access::session_target(executor, &spec, snapshot);
-    api.shared.callers.admit_session(head, &api.shared.hostname, &target).await?;
+    let call = session_call(api, head, Type::LaunchNestedContainerSession, &target);
+    let (caller, revocation) = (Caller::of(&head.extensions), Revocation::of(&head.extensions));
+    let request =
+        Request { id, container: executor.name.clone(), spec, target, caller, revocation };
+    // Ask the master last, so that its entry in the audit trail tells what the client gets.
+    if let Err(refusal) = check_launch(api, &request, executor, snapshot) {
+        return call.audited(Err(refusal)).await;
+    }
+    call.admit().await?;
+    let attached = match api.shared.sessions.open(request).await {
+        Ok(attached) => attached,
+        Err(refusal) => return call.audited(Err(rejection(&refusal, &call.target.task))).await,
+    };
+    let mut heartbeats = interval(HEARTBEAT);
+    heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let records = Records { attached, has_output: true, heartbeats, media: encoding.media };
+    let response = encoding.response(stream::try_unfold(records, Records::advance));
+    Ok((Extension(HeedsRevocation), response).into_response())
+}
+
+fn check_launch(
+    api: &Api,
+    request: &Request,
+    executor: &Executor,
+    snapshot: &Snapshot,
+) -> Result<(), Rejection> {
+    let Request { spec, target, caller, .. } = request;
+    caller.check_opening(target)?;
     if executor.phase != Phase::Running {
         return Err(not_running(&target.task));
     }
@@ -51,15 +87,17 @@ pub(super) async fn launch(
         let text = "this agent cannot switch users (see --switch_user); leave out 'command.user'";
         return Err(Rejection::new(StatusCode::BAD_REQUEST, text));
     }
-    let (caller, revocation) = (Caller::of(&head.extensions), Revocation::of(&head.extensions));
-    let task = target.task.clone();
-    let request =
-        Request { id, container: executor.name.clone(), spec, target, caller, revocation };
-    let attached = api.shared.sessions.open(request).await.map_err(|it| rejection(&it, &task))?;
-    let mut heartbeats = interval(HEARTBEAT);
-    heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let records = Records { attached, has_output: true, heartbeats, media: encoding.media };
-    Ok(encoding.response(stream::try_unfold(records, Records::advance)))
+    api.shared.sessions.check_room(request).map_err(|refusal| rejection(&refusal, &target.task))
+}
+
+fn session_call<'a>(
+    api: &'a Api,
+    request: &'a Parts,
+    kind: Type,
+    target: &SessionTarget,
+) -> SessionCall<'a> {
+    let (master, agent) = (&api.shared.callers, &api.shared.hostname);
+    SessionCall { master, agent, request, kind, target: target.clone() }
 }
 
 /// The answer to a launch.
@@ -129,18 +167,23 @@ pub(super) async fn wait(
 /// KILL_CONTAINER and KILL_NESTED_CONTAINER.
 pub(super) async fn kill(
     api: &Api,
-    caller: &Caller,
-    id: &v1::ContainerId,
-    signal: Option<i32>,
+    head: &Parts,
+    kind: Type,
+    KillContainer { container_id, signal }: KillContainer,
 ) -> Result<(), Rejection> {
+    let caller = Caller::of(&head.extensions);
+    if container_id.parent.is_none() {
+        caller.check_operator()?;
+        return Err(unsupported(kind));
+    }
     let signal = signal.map_or(Some(Signal::KILL), Signal::from_named_raw).ok_or_else(|| {
         Rejection::new(StatusCode::BAD_REQUEST, "'signal' must be a number from 1 to 31")
     })?;
-    let entry = find(api, id)?;
-    caller.check_session(Action::KillContainer, &entry.target)?;
-    if entry.owner != caller.identity && caller.check_operator().is_err() {
-        return Err(Forbidden::ForeignSession.into());
-    }
+    let entry = find(api, &container_id)?;
+    let may_kill = entry.owner == caller.identity || caller.check_operator().is_ok();
+    let checked = caller.check_session(Action::KillContainer, &entry.target);
+    let checked = checked.and(may_kill.then_some(()).ok_or(Forbidden::ForeignSession));
+    session_call(api, head, kind, &entry.target).audited(checked.map_err(Rejection::from)).await?;
     let Some(handles) = entry.handles().await else { return Ok(()) };
     handles.control.signal(signal).await.map_err(|error| failure(&error))
 }

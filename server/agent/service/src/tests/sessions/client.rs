@@ -108,6 +108,12 @@ impl World {
             .join(format!("slaves/S0/frameworks/F-0000/executors/{SHOP}/runs/latest"))
     }
 
+    /// The calls that the master has heard of, each with the agent's own answer if it had one.
+    pub(super) fn reports(&self) -> Vec<(Value, Value)> {
+        let admissions = self.admissions.lock().unwrap();
+        admissions.attempts.iter().map(|it| (it["call"].clone(), it["status"].clone())).collect()
+    }
+
     /// Lets other users enter the sandbox.
     pub(super) fn open_sandbox(&self) {
         for folder in self.sandbox().ancestors().take_while(|it| it.starts_with(self.folder.path()))

@@ -39,8 +39,8 @@ async fn only_operators_and_the_tasks_deployers_get_a_session_and_the_master_hea
         let attempt =
             world.admissions.lock().unwrap().attempts.pop().expect("the master was not told");
         assert_eq!(
-            (&attempt["identity"], &attempt["is_refused"]),
-            (&json!(caller.identity), &json!(is_refused))
+            (&attempt["identity"], &attempt["status"]),
+            (&json!(caller.identity), &json!(is_refused.then_some(403)))
         );
         assert_eq!(attempt["target"]["task"], SHOP);
         assert_eq!(attempt["target"]["host_access"], "a command outside Docker");
@@ -80,6 +80,8 @@ async fn only_its_owner_types_in_a_session_and_only_operators_end_those_of_other
     assert_eq!(session.stdout, b"own");
     assert_eq!(as_caller(user(Role::Operator)).kill(&id, None).await.0, 200);
     session.read_to_end().await;
+    let kill = |status| (json!("KILL_NESTED_CONTAINER"), json!(status));
+    assert_eq!(world.reports()[1..], [kill(403), kill(403), kill(403), kill(200)]);
 
     let muted = as_caller(denied(Action::AttachContainerInput, Some("root")));
     let session = muted.shell("cat").await;
@@ -144,6 +146,9 @@ async fn a_deployer_cannot_take_all_of_an_agents_sessions() {
         }
         let refusal = client.refusal(arguments.clone()).await;
         assert!(refusal.0 == status && refusal.1.contains(&limit.to_string()), "{refusal:?}");
+        let reported: Vec<_> = world.reports().into_iter().map(|(_, status)| status).collect();
+        assert_eq!(reported.iter().filter(|status| status.is_null()).count(), limit);
+        assert_eq!(reported.last(), Some(&json!(status)));
     }
     let first = sessions.swap_remove(0).id;
     dana.wait(&first).await;
