@@ -20,7 +20,7 @@ use proto::mesos::v1::agent::response::WaitContainer;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 use web::auth::policy::{Action, Forbidden, SessionTarget};
 use web::auth::task_sessions::SessionCall;
-use web::auth::{Caller, HeedsRevocation, Revocation};
+use web::auth::{Caller, HeedsRevocation, Identity, Revocation};
 use web::operator::transport::{Media, Rejection};
 
 use super::process_io::{Encoding, HEARTBEAT, heartbeat, record};
@@ -180,7 +180,9 @@ pub(super) async fn kill(
         Rejection::new(StatusCode::BAD_REQUEST, "'signal' must be a number from 1 to 31")
     })?;
     let entry = find(api, &container_id)?;
-    let may_kill = entry.owner == caller.identity || caller.check_operator().is_ok();
+    // The master's consent keeps anonymous callers from opening sessions, but a signal does not wait for it.
+    let is_operator = caller.identity != Identity::Anonymous && caller.check_operator().is_ok();
+    let may_kill = entry.owner == caller.identity || is_operator;
     let checked = caller.check_session(Action::KillContainer, &entry.target);
     let checked = checked.and(may_kill.then_some(()).ok_or(Forbidden::ForeignSession));
     session_call(api, head, kind, &entry.target).audited(checked.map_err(Rejection::from)).await?;

@@ -86,6 +86,8 @@ async fn only_its_owner_types_in_a_session_and_only_operators_end_those_of_other
     let muted = as_caller(denied(Action::AttachContainerInput, Some("root")));
     let session = muted.shell("cat").await;
     assert_eq!(muted.send(&session.id, []).await.0, 403);
+    // An agent may take calls without credentials although its masters do not.
+    assert_eq!(world.client().kill(&session.id, None).await.0, 403);
     world.stop().await;
 }
 
