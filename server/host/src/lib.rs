@@ -3,11 +3,11 @@
 //! Invariant: this crate knows no service, and opens no connection to another machine.
 #![forbid(unsafe_code)]
 
-pub mod address;
+pub use notation::{address, duration};
+
 pub mod clock;
 pub mod cluster_secret;
 pub mod durable;
-pub mod duration;
 pub mod file_lock;
 pub mod log;
 pub mod private;

@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 36] = [
+const MAY_USE: [(&str, &[&str]); 37] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -27,7 +27,8 @@ const MAY_USE: [(&str, &[&str]); 36] = [
     // What the services share.
     ("executor", &[]),
     ("store", &[]),
-    ("host", &["runtime"]),
+    ("notation", &[]),
+    ("host", &["notation", "runtime"]),
     ("coordination", &["host", "zookeeper-core"]),
     ("net", &["coordination", "wire"]),
     ("containerizer", &["agent-core", "executor", "net"]),
