@@ -9,6 +9,7 @@
 pub mod balancer;
 pub mod browser;
 pub mod builds;
+pub mod clients;
 pub mod cluster;
 pub mod commands;
 pub mod containers;

@@ -3,7 +3,7 @@
 use std::{path::PathBuf, process::Stdio, time::Duration};
 
 use anyhow::{Context, Result, ensure};
-use end2end::{cluster::Cluster, curl::get, waiting::until};
+use end2end::{clients::python_with, cluster::Cluster, curl::get, waiting::until};
 use serde_json::{Value, json};
 use tokio::process::Command;
 use xtask::Workspace;
@@ -123,23 +123,7 @@ pub(crate) struct Client {
 impl Client {
     pub(crate) async fn install(library: &str, script: &str) -> Result<Self> {
         let script = Workspace::locate()?.root().join("end2end/clients").join(script);
-        Ok(Self { python: Self::python_with(library).await?, script })
-    }
-
-    /// Creates the Python environment by running `<library>_install.py`, unless the environment already exists.
-    pub(crate) async fn python_with(library: &str) -> Result<PathBuf> {
-        let workspace = Workspace::locate()?;
-        let clients = workspace.root().join("end2end/clients");
-        let home = workspace.target().join("clients").join(library);
-        let output = Command::new("python3")
-            .arg(clients.join(format!("{library}_install.py")))
-            .arg(&home)
-            .stdin(Stdio::null())
-            .output()
-            .await?;
-        let errors = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "could not install {library}: {errors}");
-        Ok(home.join("bin/python"))
+        Ok(Self { python: python_with(library).await?, script })
     }
 
     /// Runs the script and returns the JSON lines that it prints.

@@ -6,6 +6,7 @@ use std::process::{Output, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use end2end::clients::python_with;
 use end2end::cluster::Cluster;
 use end2end::curl::{Reply, curl};
 use end2end::waiting::until;
@@ -14,8 +15,6 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
-
-use crate::foreign_clients::Client;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const PASSWORD: &str = "long enough";
@@ -49,7 +48,7 @@ struct Journey {
 
 impl Journey {
     async fn begin() -> Result<Self> {
-        let python = Client::python_with("mesos_cli").await?;
+        let python = python_with("mesos_cli").await?;
         let mut cluster = Cluster::prepare(1, &[])?;
         cluster.set_masters(3);
         cluster.run().await?;
