@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 37] = [
+const MAY_USE: [(&str, &[&str]); 38] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -44,6 +44,8 @@ const MAY_USE: [(&str, &[&str]); 37] = [
     ("console", &["app", "dns", "lb", "marathon-service", "master-service"]),
     ("program", &["agent-service", "cli", "console"]),
     ("ekiden", &["program"]),
+    // It runs in other people's processes.
+    ("libmesos", &["notation", "proto"]),
     // Tests and tools. Those that are not listed may use none of ours.
     ("sim", &["agent-core", "coordination", "marathon-core", "master-core"]),
     ("xtask", &[]),
