@@ -1,8 +1,9 @@
-//! Embeds the web consoles' browser assets, and records when, by whom and from which commit the program was built.
+//! Embeds the web consoles' browser assets and `libmesos.so`, and records when, by whom and from which commit the
+//! program was built.
 //!
-//! `EKIDEN_BUNDLE_DIR` names the folder in which `cargo xtask` has built the assets. If the variable is unset, as in
-//! `cargo install --path`, the result depends on the build. An optimised build generates the assets itself. An
-//! unoptimised build omits them, and the consoles then work without JavaScript.
+//! `EKIDEN_BUNDLE_DIR` and `EKIDEN_LIBMESOS` name what `cargo xtask` has built. If such a variable is unset, as in
+//! `cargo install --path`, the result depends on the build. An optimised build generates that part itself. An
+//! unoptimised build omits it; the consoles then work without JavaScript.
 //!
 //! `cargo install --git` ignores the compiler flags in `.cargo/config.toml`, and no manifest can set them. Without
 //! `erase_components`, Leptos takes far longer to compile and writes other HTML than our browser code expects. So in
@@ -23,10 +24,51 @@ const FOREIGN: [&str; 6] = [
     "RUSTFLAGS",
 ];
 
+/// What the parts are built from.
+const SOURCES: [&str; 7] = [
+    "app",
+    "frontend",
+    "style",
+    "server/xtask/bundle",
+    "server/libmesos",
+    "server/notation",
+    "Cargo.lock",
+];
+
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");
     emit_build_info();
-    embed_bundle()
+    let out = env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("OUT_DIR is not set"))?;
+    let out = Path::new(&out);
+    let scratch = out.join("parts");
+    let is_nested = env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_none();
+    let (bundle, library) = if is_nested {
+        let (bundle, libraries) = build_parts(&scratch)?;
+        (Some(bundle), Some(libraries.join("libmesos.so")))
+    } else {
+        (
+            part("EKIDEN_BUNDLE_DIR", "bundle", &scratch)?,
+            part("EKIDEN_LIBMESOS", "libmesos", &scratch)?,
+        )
+    };
+    embed_bundle(bundle.as_deref(), out)?;
+    fs::write(out.join("libmesos.so"), library.map(fs::read).transpose()?.unwrap_or_default())?;
+    if !is_nested && scratch.exists() {
+        // It takes over a gigabyte, and only the finished parts are needed.
+        fs::remove_dir_all(&scratch)?;
+    }
+    Ok(())
+}
+
+/// The path in `variable`, or else in an optimised build what `cargo xtask COMMAND` makes.
+fn part(variable: &str, command: &str, scratch: &Path) -> io::Result<Option<PathBuf>> {
+    println!("cargo::rerun-if-env-changed={variable}");
+    if let Some(given) = env::var_os(variable).filter(|path| !path.is_empty()) {
+        println!("cargo::rerun-if-changed={}", given.display());
+        return Ok(Some(given.into()));
+    }
+    let is_optimised = env::var("PROFILE").as_deref() == Ok("release");
+    is_optimised.then(|| run(xtask(command, scratch))).transpose()
 }
 
 /// Records the build time, user and commit. The commit is taken from `EKIDEN_GIT_SHA`, and any change to that variable
@@ -42,28 +84,13 @@ fn emit_build_info() {
     println!("cargo::rustc-env=EKIDEN_GIT_SHA={}", of_environment("EKIDEN_GIT_SHA"));
 }
 
-fn embed_bundle() -> io::Result<()> {
-    println!("cargo::rerun-if-env-changed=EKIDEN_BUNDLE_DIR");
-    let out = env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("OUT_DIR is not set"))?;
-    let out = Path::new(&out);
+fn embed_bundle(bundle: Option<&Path>, out: &Path) -> io::Result<()> {
     let copies = out.join("bundle");
     if copies.exists() {
         fs::remove_dir_all(&copies)?;
     }
     fs::create_dir_all(&copies)?;
-    let given = env::var_os("EKIDEN_BUNDLE_DIR").filter(|folder| !folder.is_empty());
-    let mut names = Vec::new();
-    if env::var_os("CARGO_CFG_ERASE_COMPONENTS").is_none() {
-        names = copy(&build_parts(&out.join("parts"))?, &copies)?;
-    } else if let Some(folder) = given {
-        println!("cargo::rerun-if-changed={}", Path::new(&folder).display());
-        names = copy(Path::new(&folder), &copies)?;
-    } else if env::var("PROFILE").as_deref() == Ok("release") {
-        let scratch = out.join("browser");
-        names = copy(&run(xtask("bundle", &scratch))?, &copies)?;
-        // Delete the nested build's target folder: it takes over a gigabyte, and only the finished bundle is needed.
-        fs::remove_dir_all(&scratch)?;
-    }
+    let mut names = bundle.map(|folder| copy(folder, &copies)).transpose()?.unwrap_or_default();
     names.sort();
     let mut list = String::from(
         "/// Every file of the bundle, by name.\nconst FILES: &[(&str, &[u8])] = &[\n",
@@ -93,9 +120,9 @@ fn copy(from: &Path, to: &Path) -> io::Result<Vec<String>> {
     Ok(names)
 }
 
-/// Builds the crate `program` and the browser assets, tells the compiler where the crate is, and returns the assets'
-/// folder.
-fn build_parts(scratch: &Path) -> io::Result<PathBuf> {
+/// Builds the crate `program`, `libmesos.so` and the browser assets, and tells the compiler where the crate is. Returns
+/// the folders of the assets and of the libraries.
+fn build_parts(scratch: &Path) -> io::Result<(PathBuf, PathBuf)> {
     let variable = |name| env::var(name).unwrap_or_default();
     let target = variable("TARGET");
     if target != variable("HOST") {
@@ -110,18 +137,18 @@ fn build_parts(scratch: &Path) -> io::Result<PathBuf> {
     parts.env(format!("CARGO_TARGET_{}_RUSTFLAGS", target.to_uppercase().replace('-', "_")), flags);
     let libraries = scratch.join(target).join("release");
     println!("cargo::rustc-link-search=crate={}", libraries.display());
-    for folder in [libraries, scratch.join("release")] {
+    for folder in [&libraries, &scratch.join("release")] {
         println!("cargo::rustc-link-search=dependency={}", folder.join("deps").display());
     }
     println!("cargo::rerun-if-changed=.");
-    run(parts)
+    Ok((run(parts)?, libraries))
 }
 
 /// A command of `cargo xtask`. It uses a separate target folder, because the outer cargo has locked the usual one.
 fn xtask(command: &str, scratch: &Path) -> Command {
     let package = env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default();
     let root = Path::new(&package).join("..");
-    for path in ["app", "frontend", "style", "server/xtask/bundle", "Cargo.lock"] {
+    for path in SOURCES {
         println!("cargo::rerun-if-changed={}", root.join(path).display());
     }
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
@@ -133,12 +160,12 @@ fn xtask(command: &str, scratch: &Path) -> Command {
     cargo
 }
 
-/// Runs a build, and returns the folder that it prints last.
+/// Runs a build, and returns the path that it prints last.
 fn run(mut build: Command) -> io::Result<PathBuf> {
     let output = build.output()?;
     let printed = String::from_utf8_lossy(&output.stdout);
     match printed.lines().last() {
-        Some(folder) if output.status.success() => Ok(PathBuf::from(folder)),
+        Some(path) if output.status.success() => Ok(PathBuf::from(path)),
         _ => Err(io::Error::other(format!("the nested build failed: {printed}"))),
     }
 }

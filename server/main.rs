@@ -16,5 +16,6 @@ fn main() -> ExitCode {
         built_by: env!("EKIDEN_BUILT_BY"),
         git_sha: env!("EKIDEN_GIT_SHA"),
         bundle: FILES,
+        libmesos: include_bytes!(concat!(env!("OUT_DIR"), "/libmesos.so")),
     })
 }

@@ -254,6 +254,11 @@ impl Cluster {
         Ok(children.split_whitespace().filter_map(|pid| pid.parse().ok()).collect())
     }
 
+    /// The path of `libmesos.so` that the cluster prints.
+    pub fn libmesos(&self) -> PathBuf {
+        self.data().join("libmesos.so")
+    }
+
     /// The cluster's data folder.
     pub fn data(&self) -> &Path {
         self.data.path()

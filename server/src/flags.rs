@@ -96,6 +96,12 @@ pub(crate) enum Command {
     Ca(CaFlags),
     /// Reads, changes, watches and imports ZooKeeper nodes.
     Zk(ZkFlags),
+    /// Writes `libmesos.so`, which Spark and other frameworks on the JVM load, and prints its path.
+    Libmesos {
+        /// An existing directory.
+        #[arg(default_value = ".")]
+        folder: PathBuf,
+    },
     /// Prints the completion script for a shell.
     Completions {
         /// The shell that reads the script.

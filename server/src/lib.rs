@@ -13,9 +13,11 @@ mod zookeeper;
 
 use std::ffi::OsString;
 use std::io::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use agent_service::JavaLibrary;
+use anyhow::Context as _;
 use clap::Parser as _;
 use web::build_info::Build;
 
@@ -39,6 +41,8 @@ pub struct Embedded {
     pub git_sha: &'static str,
     /// The files that browsers load, by name.
     pub bundle: &'static [(&'static str, &'static [u8])],
+    /// The file `libmesos.so`; empty if the build has left it out.
+    pub libmesos: &'static [u8],
 }
 
 /// Runs the program with the arguments of this process.
@@ -52,6 +56,7 @@ pub fn main(embedded: Embedded) -> ExitCode {
         Ok(args) => args,
         Err(stop) => return finish(stop),
     };
+    let library = (!embedded.libmesos.is_empty()).then_some(JavaLibrary(embedded.libmesos));
     let service = match Cli::parse_from(args).command {
         Command::Master(args) => {
             flags::master(&Sources::of_process(args.words)).map(Service::Master)
@@ -69,6 +74,10 @@ pub fn main(embedded: Embedded) -> ExitCode {
             Err(error) => Stop::Problems(vec![format!("{error:#}")]),
         }),
         Command::Zk(flags) => return cli::zk::main(flags),
+        Command::Libmesos { folder } => Err(match write_library(library, &folder) {
+            Ok(path) => Stop::Answer(format!("{}\n", path.display())),
+            Err(error) => Stop::Problems(vec![format!("{error:#}")]),
+        }),
         Command::Completions { shell } => Err(Stop::Answer(flags::completions(shell))),
         Command::ManualPages { folder } => Err(match flags::write_manual_pages(&folder) {
             Ok(()) => Stop::Answer(String::new()),
@@ -78,7 +87,7 @@ pub fn main(embedded: Embedded) -> ExitCode {
         }),
     };
     match service {
-        Ok(service) => run(service),
+        Ok(service) => run(service, library),
         Err(stop) => finish(stop),
     }
 }
@@ -108,6 +117,18 @@ fn with_subcommand(mut args: Vec<OsString>) -> Result<Vec<OsString>, Stop> {
     };
     args.insert(1, subcommand.into());
     Ok(args)
+}
+
+/// Returns the absolute path of the file, because the JVM loads it by no other.
+fn write_library(library: Option<JavaLibrary>, folder: &Path) -> anyhow::Result<PathBuf> {
+    let library = library
+        .context("this program was built without libmesos.so; build it with `cargo xtask up` or `cargo install`")?;
+    folder.canonicalize().and_then(|folder| library.write_into(&folder)).with_context(|| {
+        format!(
+            "cannot write libmesos.so into `{}`, which must be a folder that you may change",
+            folder.display()
+        )
+    })
 }
 
 /// Prints the help text, version or flag errors in `stop`, and returns the exit status.
@@ -140,7 +161,7 @@ async fn manage(command: cli::flags::ClusterCommand) -> ExitCode {
     }
 }
 
-fn run(service: Service) -> ExitCode {
+fn run(service: Service, library: Option<JavaLibrary>) -> ExitCode {
     if let Err(error) = service.log_config().open() {
         return finish(Stop::Problems(vec![format!("{error:#}")]));
     }
@@ -151,7 +172,7 @@ fn run(service: Service) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let outcome = runtime.block_on(Box::pin(service.run()));
+    let outcome = runtime.block_on(Box::pin(service.run(library)));
     // All services have been drained, so shut down without waiting. A thread may still be blocked reading standard
     // input, and that read may never return.
     runtime.shutdown_background();

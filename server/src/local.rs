@@ -17,6 +17,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use agent_service::JavaLibrary;
 use anyhow::Context as _;
 use host::shutdown;
 use host::tasks::Tasks;
@@ -32,9 +33,9 @@ use crate::flags::{LocalCommand, LocalFlags};
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs a cluster, or sends a command to a running one.
-pub(crate) async fn run(flags: LocalFlags) -> anyhow::Result<()> {
+pub(crate) async fn run(flags: LocalFlags, library: Option<JavaLibrary>) -> anyhow::Result<()> {
     match &flags.order {
-        None => LocalCluster::start(flags).await,
+        None => LocalCluster::start(flags, library).await,
         Some(LocalCommand::Kill { node, process_only, data }) => {
             let action = if *process_only { Action::KillProcess } else { Action::Kill };
             command(data, action, node).await
@@ -62,13 +63,15 @@ struct LocalCluster {
     program: PathBuf,
     flags: LocalFlags,
     data: DataFolder,
+    /// Path of `libmesos.so`, for frameworks that run outside of the cluster.
+    library: Option<PathBuf>,
     nodes: BTreeMap<String, Node>,
     ended: mpsc::Sender<Ended>,
     tasks: Tasks,
 }
 
 impl LocalCluster {
-    async fn start(mut flags: LocalFlags) -> anyhow::Result<()> {
+    async fn start(mut flags: LocalFlags, library: Option<JavaLibrary>) -> anyhow::Result<()> {
         // Look up this program's path at start-up. If we looked it up later, the executable might have been replaced by
         // then, and the operating system would report the path as deleted.
         let program =
@@ -108,10 +111,13 @@ impl LocalCluster {
         if flags.tls {
             certificates::prepare(&plans, &data)?;
         }
+        // On a full disk, the cluster still has to start.
+        let library = library.and_then(|library| library.write_into(data.path()).ok());
         let tasks = Tasks::default();
         let requests = control::listen(data.path(), &tasks)?;
         let (ended, exits) = mpsc::channel(64);
-        let mut cluster = Self { program, flags, data, nodes: BTreeMap::new(), ended, tasks };
+        let mut cluster =
+            Self { program, flags, data, library, nodes: BTreeMap::new(), ended, tasks };
         for plan in plans {
             cluster.launch(plan)?;
         }
@@ -189,6 +195,12 @@ impl LocalCluster {
             print_line(&format!(
                 "for commands          export EKIDEN_SSL_DIR={}",
                 folder.display()
+            ));
+        }
+        if let Some(path) = &self.library {
+            print_line(&format!(
+                "for Spark             export MESOS_NATIVE_JAVA_LIBRARY={}",
+                path.display()
             ));
         }
         print_line(&format!("data and logs         {}", self.data.path().display()));

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use agent_service::JavaLibrary;
 use anyhow::Context as _;
 use host::cluster_secret::ClusterSecret;
 use host::log::LogConfig;
@@ -72,16 +73,16 @@ impl Service {
             .with_context(|| format!("cannot use {} as --work_dir", folder.display()))
     }
 
-    pub(crate) async fn run(self) -> anyhow::Result<()> {
+    pub(crate) async fn run(self, library: Option<JavaLibrary>) -> anyhow::Result<()> {
         self.open_secrets().await?;
         self.close_work_dir()?;
         match self {
             Self::Master(read) => Box::pin(nodes::master(read.logged())).await,
-            Self::Agent(read) => nodes::agent(read.logged()).await,
+            Self::Agent(read) => nodes::agent(read.logged(), library).await,
             Self::Dns(read) => Box::pin(nodes::dns(read.logged())).await,
             Self::Marathon(read) => Box::pin(nodes::marathon(read.logged())).await,
             Self::Lb(read) => Box::pin(lb::run(read.logged().config()?)).await,
-            Self::Local(flags) => local::run(flags).await,
+            Self::Local(flags) => local::run(flags, library).await,
         }
     }
 }

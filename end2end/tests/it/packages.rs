@@ -184,6 +184,10 @@ async fn tasks_keep_running_when_the_package_is_upgraded_and_removed() -> Result
         machine.run(&format!("systemd-analyze verify --man=no {unit}.service")).await?;
         ensure!(main_pid(&machine, unit).await? == 0, "the installation has started {unit}");
     }
+    // Every JVM searches `/usr/lib`, for any user.
+    let library =
+        "cmp $(ekiden libmesos /root) /usr/lib/libmesos.so && stat -c %a /usr/lib/libmesos.so";
+    ensure!(machine.run(library).await?.trim() == "644", "the library cannot be read by all");
     start(&machine).await?;
     serves(&machine).await?;
     let before = running(&machine).await?;

@@ -18,6 +18,16 @@ async fn an_app_and_its_container_survive_a_cluster_restart() -> Result<()> {
         Ok(())
     })
     .await?;
+    until("the path of libmesos.so is printed", Duration::from_secs(60), async || {
+        let line = format!("export MESOS_NATIVE_JAVA_LIBRARY={}", cluster.libmesos().display());
+        ensure!(
+            cluster.printed().contains(&line) && cluster.libmesos().is_file(),
+            "{}",
+            cluster.printed()
+        );
+        Ok(())
+    })
+    .await?;
     cluster.post(&fixture("guide/nginx.json")).await?.expect(201)?;
     let before = cluster.settled("nginx", 1).await?["tasks"][0]["id"].clone();
 

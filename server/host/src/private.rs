@@ -32,7 +32,7 @@ const OF_MASTERS: [&str; 14] = [
     "successor",
     "timing",
 ];
-const OF_AGENTS: [&str; 4] = ["fetched", "meta", "secrets", SANDBOXES];
+const OF_AGENTS: [&str; 5] = ["fetched", "meta", "secrets", SANDBOXES, "libmesos"];
 const SANDBOXES: &str = "slaves";
 
 /// Makes every file private that this process creates from now on. Not for an agent, whose commands would inherit it.
@@ -45,7 +45,7 @@ pub fn master_folder(folder: &Path) -> io::Result<()> {
     work_dir(folder, &OF_MASTERS, CLOSED)
 }
 
-/// Creates the work directory of an agent, and closes what is in it but the way to the sandboxes.
+/// Creates the work directory of an agent, and closes what is in it but the way to the sandboxes and to `libmesos.so`.
 pub fn agent_folder(folder: &Path) -> io::Result<()> {
     work_dir(folder, &OF_AGENTS[..3], PASSABLE)
 }

@@ -87,6 +87,7 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
         max_processes: None,
         limits_cpu: false,
         executor_environment: Vec::new(),
+        java_library: None,
         sandbox_mount: "/mnt/mesos/sandbox".to_owned(),
         kill_grace: Duration::from_secs(5),
         registration_timeout: Duration::from_secs(60),

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use agent_service::{AgentConfig, Retention};
+use agent_service::{AgentConfig, JavaLibrary, Retention};
 use containerizer::CredentialFiles;
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
@@ -114,6 +114,7 @@ fn agent_config(
     address: &Address,
     cluster_secret: Option<Arc<ClusterSecret>>,
     sandbox_group: Option<u32>,
+    java_library: Option<JavaLibrary>,
 ) -> AgentConfig {
     AgentConfig {
         ip: address.own,
@@ -140,6 +141,7 @@ fn agent_config(
                 .as_ref()
                 .map(|variables| variables.value.0.clone())
                 .unwrap_or_default(),
+            java_library,
         },
         executors: agent_service::Executors {
             requires_tokens: flags.authenticate_http_executors,
@@ -179,10 +181,10 @@ fn agent_config(
 }
 
 /// Runs an agent until it is told to stop.
-pub(crate) async fn agent(flags: AgentFlags) -> anyhow::Result<()> {
+pub(crate) async fn agent(flags: AgentFlags, library: Option<JavaLibrary>) -> anyhow::Result<()> {
     let address = agent_address(&flags).await?;
-    let config =
-        agent_config(&flags, &address, agent_secret(&flags).await?, sandbox_group(&flags).await?);
+    let (secret, group) = (agent_secret(&flags).await?, sandbox_group(&flags).await?);
+    let config = agent_config(&flags, &address, secret, group, library);
     let address = SocketAddr::new(address.listen, flags.port);
     let listener = listen::bind(address).await?;
     let process = Process::new(flags.follow_stdin);

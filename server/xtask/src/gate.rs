@@ -12,7 +12,7 @@ use crate::{
     Failure, Result, Workspace,
     command::{run as execute, succeeds},
     engine::{self, Engine},
-    images, kernel, machine, packages, python,
+    images, kernel, libmesos, machine, packages, python,
     side_by_side::side_by_side,
     tidy, web,
     workspace::Profile,
@@ -33,8 +33,9 @@ const HEAVY_PACKAGES: [&str; 5] = [
 ];
 
 /// Debian packages for the other tests.
-pub(crate) const PACKAGES: [&str; 10] = [
+pub(crate) const PACKAGES: [&str; 11] = [
     "python3-venv",
+    "default-jdk-headless",
     "curl",
     "iproute2",
     "busybox-static",
@@ -78,6 +79,7 @@ fn environment(workspace: &Workspace) -> Result<Vec<(&'static str, OsString)>> {
         ("RUSTC_WORKSPACE_WRAPPER", this.into()),
         (NO_BACKTRACES.0, NO_BACKTRACES.1.into()),
         ("EKIDEN_BUNDLE_DIR", web::folder(workspace, Profile::Dev).into()),
+        (libmesos::VARIABLE, libmesos::path(workspace, Profile::Dev).into()),
         ("EKIDEN_PROGRAM", workspace.program(Profile::Dev, "ekiden").into()),
         ("EKIDEN_TEST_KERNEL", kernel::path(workspace).into()),
     ])
@@ -162,9 +164,9 @@ pub(crate) fn test_materials(workspace: &Workspace) -> Result<()> {
     install_clients(workspace)
 }
 
-/// Installs the Python clients of Mesos and Marathon.
+/// Installs the clients of Mesos and Marathon that come from PyPI.
 pub(crate) fn install_clients(workspace: &Workspace) -> Result<()> {
-    for client in ["pymesos", "marathon", "mesos_cli"] {
+    for client in ["pymesos", "marathon", "mesos_cli", "spark"] {
         let script = workspace.root().join(format!("end2end/clients/{client}_install.py"));
         let folder = workspace.target().join("clients").join(client);
         let install = || execute(Command::new("python3").arg(&script).arg(&folder));

@@ -21,6 +21,7 @@ mod fix;
 mod gate;
 pub mod images;
 mod kernel;
+mod libmesos;
 mod machine;
 pub mod package;
 mod packages;
@@ -48,17 +49,19 @@ usage: cargo xtask <command>
      [--dev]                               for working on the code: builds incrementally; styles and scripts are read from disk
   test                                     every check, as CI runs it; changes no file
   test [CRATE] [NAME]                      only the tests of a crate (by name or folder), or those with NAME in their names
+  test --clients                           the tests with other people's programs that are too heavy for CI
   check                                    format, tidy, and every test that needs neither Docker nor a browser
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,
                                            log-tail, losses, swarm, commands, master, groups, failover, bundle, zookeeper, commits,
-                                           state, reregister, executors; all by default
+                                           state, reregister, executors, spark; all by default
   upgrade-test REV|PROGRAM                 upgrade three masters and an agent under load, from that commit or program to this checkout
   pictures                                 take the README's screenshots again, from a running cluster
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it
   package [--out DIR] [--program FILE]     make a Debian package and an archive, in target/package by default; FILE is a program that
                                            is built already
   bundle                                   build the files that browsers load and print their folder; `cargo install --path` runs this
-  parts                                    the same, and all of the server but its last link; `cargo install --git` runs this
+  libmesos                                 build libmesos.so alone and print its path; `cargo install --path` runs this too
+  parts                                    both, and all of the server but its last link; `cargo install --git` runs this
   sim [consensus|zookeeper]
       [--seeds A..B|--seed N]              simulate a cluster under faults for many seeds, or replay one with its last events
   images                                   build stand-ins for docker.io/nginx, docker.io/tomcat and busybox, for machines that cannot reach a registry
@@ -94,7 +97,8 @@ fn dispatch(arguments: &[String]) -> Result<()> {
             print!("{USAGE}");
             Ok(())
         }
-        "bundle" | "parts" | "check" | "images" | "pictures" | "proto" | "tidy" | "fix"
+        "bundle" | "libmesos" | "parts" | "check" | "images" | "pictures" | "proto" | "tidy"
+        | "fix"
             if !rest.is_empty() =>
         {
             Err(Failure::new(format!(
@@ -107,12 +111,17 @@ fn dispatch(arguments: &[String]) -> Result<()> {
             println!("{}", web::build(&workspace)?.display());
             Ok(())
         }
+        "libmesos" => {
+            println!("{}", libmesos::build(&workspace)?.display());
+            Ok(())
+        }
         "parts" => {
             println!("{}", up::build_parts(&workspace, up::Profile::Release)?.display());
             Ok(())
         }
         "sim" => simulation::run(&workspace, rest),
         "test" if rest.is_empty() => gate::run(&workspace),
+        "test" if rest == ["--clients"] => some_tests::heavy_clients(&workspace),
         "test" => some_tests::run(&workspace, rest),
         "check" => some_tests::check(&workspace),
         "bench" => bench::run(&workspace, rest),

@@ -159,6 +159,9 @@ fn fill(tree: &Tree, workspace: &Workspace, program: &Path) -> Result<()> {
     let installed = tree.make_folder("usr/bin")?.join("ekiden");
     capture(Command::new("strip").arg("-o").arg(installed).arg(program))?;
 
+    // The JVMs of all distributions search this folder.
+    capture(Command::new(program).arg("libmesos").arg(tree.make_folder("usr/lib")?))?;
+
     tree.add_folder(&workspace.root().join("server/docs"), MANUAL)?;
     tree.write_compressed(&format!("{MANUAL}/third-party.txt"), &notices::text(workspace)?)?;
     let pages = tree.make_folder("usr/share/man/man1")?;

@@ -61,6 +61,15 @@ pub(crate) fn check(workspace: &Workspace) -> Result<()> {
     execute(nextest.args(["--profile", "check"]).args(WORKSPACE))
 }
 
+/// Runs the tests in modules named `heavy`, which the other commands leave out unless they are named.
+pub(crate) fn heavy_clients(workspace: &Workspace) -> Result<()> {
+    packages::ensure(&gate::PACKAGES, "testing")?;
+    gate::install_clients(workspace)?;
+    let mut nextest = nextest(workspace)?;
+    nextest.env("EKIDEN_PROGRAM", up::build(workspace, Profile::Dev)?);
+    execute(nextest.args(["--profile", "clients", "--package", "end2end", "--package", "ekiden"]))
+}
+
 fn nextest(workspace: &Workspace) -> Result<Command> {
     gate::ensure_nextest(workspace)?;
     let mut nextest = workspace.cargo();

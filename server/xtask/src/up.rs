@@ -15,7 +15,7 @@ use std::{
 use crate::{
     Failure, Result, Workspace,
     command::{capture, run as execute},
-    machine, packages,
+    libmesos, machine, packages,
     side_by_side::side_by_side,
     web,
 };
@@ -164,7 +164,8 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     let mut cargo = workspace.cargo();
     cargo
         .args(["build", "--package", "ekiden", "--profile", profile.name()])
-        .env("EKIDEN_BUNDLE_DIR", bundle);
+        .env("EKIDEN_BUNDLE_DIR", bundle)
+        .env(libmesos::VARIABLE, libmesos::path(workspace, profile));
     // Test builds omit the commit hash, to avoid recompiling after every commit.
     if profile != Profile::Dev
         && let Some(sha) = commit(workspace)
@@ -175,13 +176,14 @@ pub fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     Ok(workspace.program(profile, "ekiden"))
 }
 
-/// Builds the crate `program` and the browser bundle, from which `ekiden` is linked. Returns the bundle's folder.
+/// Builds the crate `program`, `libmesos.so` and the browser bundle, from which `ekiden` is linked. Returns the bundle's
+/// folder.
 pub(crate) fn build_parts(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     // In a terminal, cargo's progress bar appears below each of these step messages.
     println!("step 1 of 3: the server and the consoles' scripts (nearly all of a first build)");
     let mut libraries = workspace.cargo();
     libraries.args(["build", "--profile", profile.name(), "--package", "program", "--lib"]);
-    libraries.args(["--package", "bundle", "--bin", "bundle"]);
+    libraries.args(["--package", "libmesos", "--package", "bundle", "--bin", "bundle"]);
     // Two progress bars would overwrite each other.
     let quietly = |cargo: &mut Command| execute(cargo.arg("--quiet"));
     // The build of the browser code is largely single-threaded, so it leaves cores free for the libraries.

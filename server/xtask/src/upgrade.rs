@@ -54,7 +54,8 @@ fn build(workspace: &Workspace, commit: &str) -> Result<PathBuf> {
     let mut cargo = earlier.cargo();
     // In commits up to version 0.1.0, only `ci` has the settings that make a cluster fast enough.
     cargo.args(["build", "--package", "ekiden", "--profile", "ci"]);
-    command::run(cargo.env("CARGO_TARGET_DIR", earlier.target()).env_remove("EKIDEN_BUNDLE_DIR"))?;
+    cargo.env_remove("EKIDEN_BUNDLE_DIR").env_remove(crate::libmesos::VARIABLE);
+    command::run(cargo.env("CARGO_TARGET_DIR", earlier.target()))?;
     let built = earlier.output("ci").join("ekiden");
     fs::rename(&built, &cached).map_err(|error| Failure::file("move", &built, &error))?;
     Ok(cached)

@@ -183,6 +183,7 @@ pub(crate) fn settings() -> Settings {
         max_processes: Some(4_096),
         limits_cpu: false,
         executor_environment: Vec::new(),
+        java_library: None,
         sandbox_mount: "/mnt/mesos/sandbox".to_owned(),
         kill_grace: Duration::from_secs(5),
         registration_timeout: Duration::from_secs(60),

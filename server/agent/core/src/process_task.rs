@@ -170,6 +170,10 @@ fn environment(
     };
     set("PATH", PATH);
     set("LIBPROCESS_IP", &settings.ip);
+    // Containers are not told: the file is outside of them, and their images may name a library of their own.
+    if let Some(path) = &settings.java_library {
+        set("MESOS_NATIVE_JAVA_LIBRARY", path);
+    }
     for (name, value) in
         environment::of_executor(context, requested_grace.unwrap_or(settings.kill_grace))
     {

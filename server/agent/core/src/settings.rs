@@ -36,6 +36,8 @@ pub struct Settings {
     pub max_processes: Option<u64>,
     /// Environment variables of every command; the command's own variables take precedence.
     pub executor_environment: Vec<(String, String)>,
+    /// Path of `libmesos.so`, if the agent has it.
+    pub java_library: Option<String>,
     /// Name servers for Docker containers, per network. They are added to the name servers that a task specifies.
     pub container_dns: Vec<NetworkDns>,
     /// Path of the sandbox inside a container.

@@ -13,6 +13,7 @@ use model::{Attributes, Resources};
 use proto::mesos::v1::DomainInfo;
 use web::auth::{Login, MasterCheck};
 
+use super::JavaLibrary;
 use super::reconfiguration::Policy;
 
 /// Configuration of an agent.
@@ -116,6 +117,8 @@ pub struct Commands {
     pub max_processes: Option<u64>,
     /// Environment variables set for every command.
     pub environment: Vec<(String, String)>,
+    /// The file `libmesos.so`, which the agent provides to its commands.
+    pub java_library: Option<JavaLibrary>,
 }
 
 /// What is asked of custom executors.

@@ -15,6 +15,7 @@ mod executor_calls;
 mod full_disk;
 mod http;
 mod images;
+mod java_library;
 mod journal;
 mod link;
 mod machine;
@@ -42,6 +43,7 @@ use tokio_util::task::TaskTracker;
 use tracing::{error, info, warn};
 
 pub use self::config::{AgentConfig, Commands, Engine, Executors, FetchConfig, ImageGc, Retention};
+pub use self::java_library::JavaLibrary;
 pub use self::reconfiguration::{Policy, UnknownPolicy};
 pub use self::work_dir::admitted_ip;
 
@@ -242,6 +244,7 @@ fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resourc
         limits_cpu: config.limits_cpu,
         max_processes: config.commands.max_processes,
         executor_environment: config.commands.environment.clone(),
+        java_library: java_library(&config.commands, work_dir),
         sandbox_mount: config.sandbox_mount.clone(),
         kill_grace: config.kill_grace,
         registration_timeout: config.executors.registration_timeout,
@@ -252,6 +255,16 @@ fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resourc
         remove_delay: config.remove_delay,
         max_completed_executors: config.max_completed_executors,
     }
+}
+
+/// Puts `libmesos.so` into the work directory, and returns its path. Few commands need it, so the agent starts without.
+fn java_library(commands: &Commands, work_dir: &WorkDir) -> Option<String> {
+    let library = commands.java_library.filter(|_| commands.is_enabled)?;
+    let written = library.write_into(work_dir.path()).inspect_err(|error| {
+        let folder = work_dir.path().display();
+        warn!("cannot write libmesos.so into {folder}: {error}; executors on the JVM will not find it until the agent is restarted");
+    });
+    Some(written.ok()?.display().to_string())
 }
 
 /// Returns the process containerizer for the agent that uses this work directory.

@@ -9,9 +9,12 @@ use std::{
 
 use crate::{Failure, Result, Workspace, command::capture};
 
-/// The `cargo tree` arguments that select each of the two root packages: the server and the browser code.
-const PARTS: [&[&str]; 2] =
-    [&["--package", "ekiden"], &["--package", "frontend", "--target", "wasm32-unknown-unknown"]];
+/// The `cargo tree` arguments that select each root package: the server, the library and the browser code.
+const PARTS: [&[&str]; 3] = [
+    &["--package", "ekiden"],
+    &["--package", "libmesos"],
+    &["--package", "frontend", "--target", "wasm32-unknown-unknown"],
+];
 
 /// Lower-case prefixes of licence file names.
 const LICENCE_PREFIXES: [&str; 5] = ["licen", "copying", "copyright", "notice", "unlicense"];

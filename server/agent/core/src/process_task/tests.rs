@@ -118,6 +118,17 @@ fn the_environment_has_the_variables_and_precedence_of_mesos() {
 }
 
 #[test]
+fn commands_learn_where_libmesos_is_unless_the_operator_names_another() {
+    const NAME: &str = "MESOS_NATIVE_JAVA_LIBRARY";
+    let task = shell_task("t");
+    assert_eq!(value(&spec(&task), NAME), None);
+    let mut settings = Settings { java_library: Some("/agent/libmesos.so".into()), ..settings() };
+    assert_eq!(value(&spec_with(&task, &settings).unwrap(), NAME), Some("/agent/libmesos.so"));
+    settings.executor_environment = vec![(NAME.into(), "/other.so".into())];
+    assert_eq!(value(&spec_with(&task, &settings).unwrap(), NAME), Some("/other.so"));
+}
+
+#[test]
 fn the_commands_user_overrides_the_frameworks_user() {
     let task = command(|command| command.user = Some("nobody".into()));
     assert_eq!(spec(&task).user.as_deref(), Some("nobody"));
