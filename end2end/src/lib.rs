@@ -31,6 +31,7 @@ pub mod registry;
 pub mod reverse_proxy;
 pub mod shape;
 pub mod small_disk;
+pub mod spark;
 pub mod upgrade;
 pub mod waiting;
 pub mod zookeeper;
