@@ -20,6 +20,7 @@ mod lost_containers;
 mod machine;
 mod reregister;
 mod restarts;
+mod spark;
 mod starts;
 mod state;
 mod swarm;
@@ -47,6 +48,7 @@ enum Journey {
     Swarm(Option<usize>),
     Commands,
     Executors,
+    Spark,
     Master,
     State,
     Reregister,
@@ -60,7 +62,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 15] = [
+    const ALL: [Self; 16] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -69,6 +71,7 @@ impl Journey {
         Self::Swarm(None),
         Self::Commands,
         Self::Executors,
+        Self::Spark,
         Self::Master,
         Self::State,
         Self::Reregister,
@@ -88,6 +91,7 @@ impl Journey {
             Self::Swarm(_) => "swarm",
             Self::Commands => "commands",
             Self::Executors => "executors",
+            Self::Spark => "spark",
             Self::Master => "master",
             Self::State => "state",
             Self::Reregister => "reregister",
@@ -109,6 +113,7 @@ impl Journey {
             Self::Swarm(max_containers) => swarm::comparison(max_containers).await,
             Self::Commands => commands::launches().await,
             Self::Executors => executors::rows().await,
+            Self::Spark => spark::rows().await,
             Self::Master => restarts::master().await,
             Self::State => state::rows().await,
             Self::Reregister => reregister::rows().await,

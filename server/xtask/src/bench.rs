@@ -9,7 +9,9 @@ const COMMITS: &str = "commits";
 const ZOOKEEPER: &str = "zookeeper";
 /// The benchmark that needs Debian's nginx.
 const STATE: &str = "state";
-const WITHOUT_DOCKER: [&str; 4] = [ZOOKEEPER, STATE, "reregister", "executors"];
+/// The benchmark that needs Java.
+const SPARK: &str = "spark";
+const WITHOUT_DOCKER: [&str; 5] = [ZOOKEEPER, STATE, SPARK, "reregister", "executors"];
 
 /// Runs the benchmarks named in `journeys`, or all benchmarks if `journeys` is empty. Prints the results as tables for
 /// `end2end/bench/README.md`.
@@ -27,6 +29,9 @@ pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
         }
         if is_selected(journeys.iter().any(|journey| journey == STATE)) {
             packages::ensure(&["nginx"], "the comparison with nginx")?;
+        }
+        if is_selected(journeys.iter().any(|journey| journey == SPARK)) {
+            packages::ensure(&["python3-venv", "default-jdk-headless"], "Spark")?;
         }
         let program = up::build(workspace, up::Profile::Release)?;
         let mut cargo = workspace.cargo();
