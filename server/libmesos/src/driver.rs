@@ -244,9 +244,10 @@ impl<R: Role> Driver<R> {
         }
     }
 
-    /// Whether everything has been sent that can be sent now.
-    pub(crate) fn is_flushed(&self) -> bool {
-        !self.has_stream || (!self.has_call() && self.unanswered.is_none())
+    /// The number of calls that can be delivered now, and have not been.
+    pub(crate) fn backlog(&self) -> usize {
+        let calls = self.out.calls.len() + usize::from(self.unanswered.is_some());
+        if self.has_stream { calls } else { 0 }
     }
 
     /// Whether the server is no longer needed. An aborted driver keeps the stream that it has, so that it can still be
@@ -255,7 +256,7 @@ impl<R: Role> Driver<R> {
         match self.status {
             Status::NotStarted | Status::Running => false,
             Status::Aborted => !self.has_stream,
-            Status::Stopped => self.is_flushed(),
+            Status::Stopped => self.backlog() == 0,
         }
     }
 

@@ -36,7 +36,13 @@ pub(crate) async fn run<R: Role>(shared: &Shared<R>, endpoint: Endpoint) {
     let link = Link { shared, endpoint, servers };
     let overdue = async {
         shared.until(|driver| driver.status() == Status::Stopped).await;
-        sleep(FLUSH_TIMEOUT).await;
+        loop {
+            let before = shared.read(Driver::backlog);
+            let progress = shared.until(|driver| driver.backlog() < before);
+            if timeout(FLUSH_TIMEOUT, progress).await.is_err() {
+                break;
+            }
+        }
     };
     tokio::select! {
         biased;

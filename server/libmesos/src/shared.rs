@@ -14,7 +14,7 @@ use crate::driver::{Driver, Role, Status};
 use crate::endpoint::Endpoint;
 use crate::link;
 
-/// How long the last calls of a driver may take. Programs tend to exit as soon as `stop` or `join` has returned.
+/// How long each of the last calls of a driver may take. Programs tend to exit as soon as `stop` or `join` has returned.
 pub(crate) const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Callbacks run the program's own code, which expects the stack of a main thread.
 const STACK_BYTES: usize = 8 << 20;
@@ -52,7 +52,10 @@ impl<R: Role> Shared<R> {
         thread::Builder::new().name("mesos-callbacks".into()).stack_size(STACK_BYTES).spawn(
             move || {
                 while shared.wait(|it| it.has_callback() || !it.is_running()).has_callback() {
-                    shared.contain_panic(|| deliver(&shared));
+                    if shared.contain_panic(|| deliver(&shared)).is_none() {
+                        // They would be due for ever.
+                        shared.run_callbacks(|_| false);
+                    }
                 }
             },
         )?;
@@ -109,10 +112,15 @@ impl<R: Role> Shared<R> {
     }
 
     fn flush(&self) -> Status {
-        let waited = self
-            .wakes_threads
-            .wait_timeout_while(self.lock(), FLUSH_TIMEOUT, |it| !it.is_flushed());
-        waited.unwrap_or_else(PoisonError::into_inner).0.status()
+        let (mut driver, mut before) = (self.lock(), usize::MAX);
+        while (1..before).contains(&driver.backlog()) {
+            before = driver.backlog();
+            let waited = self
+                .wakes_threads
+                .wait_timeout_while(driver, FLUSH_TIMEOUT, |it| it.backlog() >= before);
+            driver = waited.unwrap_or_else(PoisonError::into_inner).0;
+        }
+        driver.status()
     }
 
     /// After a panic the driver is still good enough to be aborted.

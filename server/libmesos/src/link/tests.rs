@@ -185,6 +185,16 @@ async fn stop_returns_only_after_the_teardown_has_been_answered() {
 }
 
 #[tokio::test]
+async fn stop_gives_up_on_a_master_that_does_not_answer() {
+    let mut master = Server::start().await;
+    let (program, stream) = master.with_scheduler(&subscribed()).await;
+    let stopping = tokio::task::spawn_blocking(move || program.shared.stop(false));
+    let _unanswered = master.next().await;
+    assert_eq!(stopping.await.unwrap(), Status::Stopped);
+    stream.0.closed().await;
+}
+
+#[tokio::test]
 async fn a_panic_on_the_drivers_thread_aborts_it_and_is_reported() {
     let mut master = Server::start().await;
     let (mut program, stream) = master.with_scheduler(&subscribed()).await;
