@@ -50,6 +50,7 @@ fn frameworks(live: Live<Frameworks>) -> impl IntoView {
                     slug="table-completed-frameworks"
                     empty=words.no_completed_frameworks
                     rows=rows(|all| &all.completed)
+                    have_ended=true
                 />
             </main>
         </div>
@@ -65,6 +66,9 @@ pub(super) fn FrameworkTable(
     /// Text to show if there are no rows.
     empty: &'static str,
     rows: Memo<Vec<FrameworkRow>>,
+    /// Whether the last column has the time of the end, in place of that of the last registration.
+    #[prop(optional)]
+    have_ended: bool,
 ) -> impl IntoView {
     let words = ClusterWords::here();
     let is_empty = Memo::new(move |_| rows.with(Vec::is_empty));
@@ -81,14 +85,15 @@ pub(super) fn FrameworkTable(
                                 {head(words.id)} {head(words.host)} {head(words.user)} {head(words.name)}
                                 {head(words.roles)} {head(words.principal)} {number(words.active_tasks)}
                                 {number(words.cpus)} {number(words.gpus)} {number(words.mem)} {number(words.disk)}
-                                {number(words.max_share)} {head(words.registered)} {head(words.reregistered)}
+                                {number(words.max_share)} {head(words.registered)}
+                                {head(if have_ended { words.ended } else { words.reregistered })}
                             </tr>
                         </thead>
                         <tbody>
                             <Rows
                                 rows=rows
                                 key=|row: &FrameworkRow| row.id.clone()
-                                cells=|row| view! { <FrameworkCells row=row/> }
+                                cells=move |row| view! { <FrameworkCells row=row has_ended=have_ended/> }
                             />
                         </tbody>
                     </table>
@@ -114,8 +119,11 @@ pub(super) fn web_ui_url(row: &FrameworkRow) -> Option<String> {
 }
 
 #[component]
-fn FrameworkCells(row: Memo<FrameworkRow>) -> impl IntoView {
+fn FrameworkCells(row: Memo<FrameworkRow>, has_ended: bool) -> impl IntoView {
     let words = ClusterWords::here();
+    let last_label = if has_ended { words.ended } else { words.reregistered };
+    let last_time =
+        move |row: &FrameworkRow| if has_ended { row.unregistered_ms } else { row.reregistered_ms };
     let id = Memo::new(move |_| row.with(|row| row.id.clone()));
     let text = move |pick: fn(&FrameworkRow) -> String| move || row.with(pick);
     // The name and the host both link to the framework's own page. For Marathon, that page is the application console.
@@ -155,8 +163,8 @@ fn FrameworkCells(row: Memo<FrameworkRow>) -> impl IntoView {
         <td data-l=words.registered class="nowrap" data-testid="cell-registered">
             <TimeAgo at=Signal::derive(move || row.with(|row| row.registered_ms))/>
         </td>
-        <td data-l=words.reregistered class="nowrap" data-testid="cell-reregistered">
-            <TimeAgo at=Signal::derive(move || row.with(|row| row.reregistered_ms.or(row.unregistered_ms)))/>
+        <td data-l=last_label class="nowrap" data-testid="cell-reregistered">
+            <TimeAgo at=Signal::derive(move || row.with(last_time))/>
         </td>
     }
 }

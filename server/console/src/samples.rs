@@ -127,6 +127,17 @@ fn marathon() -> FrameworkRow {
     }
 }
 
+fn spark() -> FrameworkRow {
+    FrameworkRow {
+        id: format!("{MASTER}-0001"),
+        name: "squares".to_owned(),
+        registered_ms: Some(NOW - 4 * 86_400_000),
+        reregistered_ms: Some(NOW - 3 * 86_400_000),
+        unregistered_ms: Some(NOW - 2 * 86_400_000),
+        ..FrameworkRow::default()
+    }
+}
+
 fn facts() -> Overview {
     let (total, allocated) = (amount(12.0, 20889.6, 136_089.0), amount(6.8, 916.0, 0.0));
     Overview {
@@ -319,7 +330,8 @@ impl ClusterBackend for SampleCluster {
     }
 
     fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks> {
-        ready(Ok(Frameworks { active: page_of(vec![marathon()], &query), ..Frameworks::default() }))
+        let [active, completed] = [marathon(), spark()].map(|row| page_of(vec![row], &query));
+        ready(Ok(Frameworks { active, completed, ..Frameworks::default() }))
     }
 }
 

@@ -163,6 +163,15 @@ async fn agents_and_frameworks_have_their_pages() {
 }
 
 #[tokio::test]
+async fn a_completed_framework_shows_when_it_ended() {
+    let page = get(cluster(), "/ui/frameworks", &[]).await;
+    let (_, rest) = page.body.split_once("table-completed-frameworks").unwrap();
+    let (table, _) = rest.split_once("</table>").unwrap();
+    assert!(table.contains("Ended") && table.contains("2 days ago"), "{table}");
+    assert!(!table.contains("Re-Registered"), "{table}");
+}
+
+#[tokio::test]
 async fn unknown_pages_and_agents_return_404() {
     for path in ["/ui/nowhere", "/ui/agents/S77"] {
         let page = get(cluster(), path, &[]).await;
