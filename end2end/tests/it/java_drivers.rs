@@ -20,9 +20,6 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 async fn every_native_and_callback_works_with_tls_and_accounts_through_restarts() -> Result<()> {
     let jar = Spark::install().await?.mesos_jar();
     let mut cluster = Cluster::prepare(1, &["--tls", "--containerizers=mesos"])?;
-    let authority = cluster.data().join("tls/ca.pem");
-    let variables = json!({"LIBPROCESS_SSL_ENABLED": "true", "LIBPROCESS_SSL_CA_FILE": authority});
-    cluster.set("MESOS_EXECUTOR_ENVIRONMENT_VARIABLES", &variables.to_string());
     cluster.set("MESOS_RESOURCES", "cpus:1;mem:2048");
     cluster.set_masters(3);
     cluster.run().await?;

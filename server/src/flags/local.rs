@@ -36,7 +36,7 @@ pub(crate) struct LocalFlags {
     /// Directory for the cluster's data.
     #[arg(long, default_value = "ekiden-local")]
     pub(crate) data: PathBuf,
-    /// Empties the data directory first and removes the containers that this cluster created.
+    /// First removes the data of all nodes, and the containers that this cluster created. Logs stay.
     #[arg(long)]
     pub(crate) fresh: bool,
     /// Socket of the Docker Engine.

@@ -31,6 +31,11 @@ pub(super) fn admin_folder(data: &DataFolder) -> PathBuf {
     Holder::client(ADMIN).folder(&directory(data))
 }
 
+/// The certificate of the authority.
+pub(super) fn authority(data: &DataFolder) -> PathBuf {
+    directory(data).join("ca.pem")
+}
+
 fn directory(data: &DataFolder) -> PathBuf {
     data.path().join("tls")
 }

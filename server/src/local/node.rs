@@ -151,6 +151,13 @@ impl Plan {
         if flags.tls {
             let folder = super::certificates::folder(self, data);
             arguments.push(format!("--ssl_dir={}", folder.display()));
+            // The flag would override the user's own setting.
+            if self.is_agent() && std::env::var_os("MESOS_EXECUTOR_ENVIRONMENT_VARIABLES").is_none()
+            {
+                let authority = super::certificates::authority(data).display().to_string();
+                let variables = serde_json::json!({"LIBPROCESS_SSL_ENABLED": "true", "LIBPROCESS_SSL_CA_FILE": authority});
+                arguments.push(format!("--executor_environment_variables={variables}"));
+            }
         }
         arguments
     }
