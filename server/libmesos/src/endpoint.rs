@@ -10,7 +10,7 @@ use proto::mesos::v1::{AgentId, Credential, ExecutorId, FrameworkId};
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
 use reqwest::{Client, RequestBuilder, redirect};
 
-use crate::{executor, link, tls};
+use crate::{executor, explain, tls};
 
 const PROTOBUF: &str = "application/x-protobuf";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -141,8 +141,9 @@ fn client(is_https: bool, environment: &Environment) -> Result<(&'static str, Cl
         // By default it reads the system's authorities, and fails on a machine that has none.
         None => ("http", builder.tls_certs_only([])),
     };
-    let client =
-        builder.build().map_err(|error| format!("cannot set up TLS: {}", link::explain(&error)))?;
+    let client = builder
+        .build()
+        .map_err(|error| format!("cannot set up TLS: {}", explain::error(&error)))?;
     Ok((scheme, client))
 }
 

@@ -9,6 +9,7 @@
 mod driver;
 mod endpoint;
 mod executor;
+mod explain;
 mod java;
 mod link;
 mod log;

@@ -18,9 +18,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::driver::{Driver, Role, Status, Undelivered};
 use crate::endpoint::Endpoint;
-use crate::log;
 use crate::servers::Servers;
 use crate::shared::{FLUSH_TIMEOUT, Shared};
+use crate::{explain, log};
 
 const STREAM_ID: HeaderName = HeaderName::from_static("mesos-stream-id");
 const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -73,10 +73,11 @@ impl<R: Role> Link<'_, R> {
         let (mut pause, mut since, mut logged) = (MIN_PAUSE, Instant::now(), BTreeSet::new());
         let peer = self.endpoint.peer;
         loop {
-            for server in self.servers.current().await {
+            for listed in self.servers.current().await {
+                let mut server = listed.clone();
                 let ended = tokio::select! {
-                    ended = self.attempt(&server) => ended,
-                    () = self.servers.withdrawn(&server) => Ended::Lost("it has left ZooKeeper".into()),
+                    ended = self.attempt(&mut server) => ended,
+                    () = self.servers.withdrawn(&listed) => Ended::Lost("it has left ZooKeeper".into()),
                 };
                 self.shared.update(Driver::disconnected);
                 if !self.shared.read(Driver::is_running) {
@@ -112,9 +113,10 @@ impl<R: Role> Link<'_, R> {
         }
     }
 
-    async fn attempt(&self, server: &str) -> Ended {
-        let (server, response) = match timeout(SUBSCRIBE_TIMEOUT, self.subscribe(server)).await {
-            Ok(Ok(subscribed)) => subscribed,
+    /// A redirect changes `server`.
+    async fn attempt(&self, server: &mut String) -> Ended {
+        let response = match timeout(SUBSCRIBE_TIMEOUT, self.subscribe(server)).await {
+            Ok(Ok(response)) => response,
             Ok(Err(ended)) => return ended,
             Err(_) => return Ended::Failed(format!("no answer in {SUBSCRIBE_TIMEOUT:?}")),
         };
@@ -124,29 +126,28 @@ impl<R: Role> Link<'_, R> {
         tokio::select! {
             biased;
             reason = self.receive(response) => Ended::Lost(reason),
-            never = self.send(&server, stream) => match never {},
+            never = self.send(server, stream) => match never {},
         }
     }
 
-    /// Returns the server that has taken the subscription, and its stream.
-    async fn subscribe(&self, server: &str) -> Result<(String, Response), Ended> {
+    async fn subscribe(&self, server: &mut String) -> Result<Response, Ended> {
         let post = async |server: &str| {
             let request =
                 self.endpoint.post(server, self.shared.update(Driver::subscription).into());
-            request.send().await.map_err(|error| Ended::Failed(explain(&error)))
+            request.send().await.map_err(|error| Ended::Failed(explain::error(&error)))
         };
-        let mut answer = (server.to_owned(), post(server).await?);
+        let mut response = post(server).await?;
         // ZooKeeper names the leader too, and by the address under which it will withdraw it.
-        if let Some(leader) = redirect(&answer.1).filter(|_| !self.servers.are_announced()) {
-            let response = post(&leader).await?;
-            answer = (leader, response);
+        if let Some(leader) = redirect(&response).filter(|_| !self.servers.are_announced()) {
+            *server = leader;
+            response = post(server).await?;
         }
-        match answer.1.status() {
-            StatusCode::OK => Ok(answer),
+        match response.status() {
+            StatusCode::OK => Ok(response),
             StatusCode::TEMPORARY_REDIRECT => Err(Ended::Failed("it is not the leader".into())),
-            StatusCode::TOO_MANY_REQUESTS => Err(Ended::Failed(refusal(answer.1).await)),
-            status if status.is_client_error() => Err(Ended::Refused(refusal(answer.1).await)),
-            _ => Err(Ended::Failed(refusal(answer.1).await)),
+            StatusCode::TOO_MANY_REQUESTS => Err(Ended::Failed(refusal(response).await)),
+            status if status.is_client_error() => Err(Ended::Refused(refusal(response).await)),
+            _ => Err(Ended::Failed(refusal(response).await)),
         }
     }
 
@@ -160,7 +161,7 @@ impl<R: Role> Link<'_, R> {
             match timeout(interval, stream.chunk()).await {
                 Ok(Ok(Some(chunk))) => decoder.feed(&chunk),
                 Ok(Ok(None)) => return "it has ended the subscription".into(),
-                Ok(Err(error)) => return explain(&error),
+                Ok(Err(_)) => return "the connection has broken".into(),
                 Err(_) => {
                     missed += 1;
                     continue;
@@ -238,15 +239,7 @@ fn redirect(response: &Response) -> Option<String> {
     Some(location.to_str().ok()?.split_once("//")?.1.split('/').next()?.to_owned())
 }
 
-/// The status of an answer, and the start of its text.
 async fn refusal(mut response: Response) -> String {
-    let body = response.chunk().await.ok().flatten().unwrap_or_default();
-    let text: String = String::from_utf8_lossy(&body).trim().chars().take(1_000).collect();
-    let status = response.status();
-    if text.is_empty() { status.to_string() } else { format!("{status}: {text}") }
-}
-
-/// The innermost cause, since the outer ones only repeat the request.
-pub(crate) fn explain(error: &dyn std::error::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), explain)
+    let start = response.chunk().await.ok().flatten().unwrap_or_default();
+    explain::refusal(response.status(), &start)
 }

@@ -45,6 +45,7 @@ impl Servers {
     /// Keeps the list up to date; never returns.
     pub(crate) async fn follow(&self) {
         let Some(url) = &self.zookeeper else { return std::future::pending().await };
+        log::info(format_args!("looking for masters in {url}"));
         let mut logged = None;
         loop {
             let Err(error) = Box::pin(self.watch(url)).await;
@@ -84,7 +85,8 @@ impl Servers {
                 }
             }
             if masters.is_empty() {
-                log::warn(format_args!("waiting for a master to announce itself in {url}"));
+                let hint = if folder == "/mesos" { "" } else { "; the usual path is /mesos" };
+                log::warn(format_args!("waiting for a master to announce itself in {url}{hint}"));
             } else {
                 self.known.send_replace(masters);
             }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use reqwest::{Certificate, ClientBuilder, Identity};
 
 use crate::endpoint::Environment;
-use crate::link::explain;
+use crate::explain;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Settings {
@@ -64,7 +64,7 @@ impl Settings {
             let both = [read(certificate)?, read(key)?].join(&b'\n');
             builder = builder.identity(Identity::from_pem(&both).map_err(|error| {
                 let (certificate, key, reason) =
-                    (certificate.display(), key.display(), explain(&error));
+                    (certificate.display(), key.display(), explain::error(&error));
                 format!(
                     "`{certificate}` and `{key}` must be PEM files without a passphrase: {reason}"
                 )

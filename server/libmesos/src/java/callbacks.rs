@@ -87,7 +87,9 @@ pub(super) fn run<R: JavaRole>(
     let outcome =
         env.with_local_frame(32, |env| call(env, driver, R::INTERFACE, method, &arguments));
     if let Err(error) = &outcome {
-        log::warn(format_args!("aborting the driver, because `{method}` has failed: {error}"));
+        let what =
+            if env.exception_check() { "has thrown".into() } else { format!("failed: {error}") };
+        log::warn(format_args!("the driver is aborted; the callback `{method}` {what}"));
         env.exception_describe();
         env.exception_clear();
     }

@@ -143,6 +143,30 @@ async fn the_subscription_gets_past_a_busy_master_and_follows_a_redirect_with_it
 }
 
 #[tokio::test]
+async fn a_refusal_names_the_master_that_has_refused() {
+    let (mut standby, mut leader) = (Server::start().await, Server::start().await);
+    let mut program = Program::scheduler(&standby.address);
+    let location = format!("//{}/api/v1/scheduler", leader.address);
+    standby.next().await.answer((StatusCode::TEMPORARY_REDIRECT, [(LOCATION, location)]));
+    leader.next().await.answer((StatusCode::FORBIDDEN, "not you"));
+    let wanted = format!(
+        "the master at {} refused the subscription: 403 Forbidden: not you",
+        leader.address
+    );
+    assert_eq!(program.next().await, Callback::Error(wanted));
+}
+
+#[tokio::test]
+async fn tls_against_a_plain_port_is_explained() {
+    let server = Server::start().await;
+    let endpoint =
+        Endpoint::of_master(&server.address, None, &environment("SSL_ENABLED=1 SSL_VERIFY_CERT=0"))
+            .unwrap();
+    let error = endpoint.post(&server.address, Bytes::new()).send().await.unwrap_err();
+    assert!(explain::error(&error).starts_with("it does not use TLS"), "{error:?}");
+}
+
+#[tokio::test]
 async fn calls_keep_their_order_through_failures_and_the_stream_stays_open() {
     let mut master = Server::start().await;
     let (program, stream) = master.with_scheduler(&subscribed()).await;
