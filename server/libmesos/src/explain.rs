@@ -31,11 +31,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_is_shown_without_its_json() {
+    fn a_refusal_is_shown_without_its_json_and_without_advice_for_other_programs() {
         for (body, wanted) in [
             ("", "403 Forbidden"),
             ("not you\n", "403 Forbidden: not you"),
             (r#"{"message": "not you"}"#, "403 Forbidden: not you"),
+            (
+                "this port requires TLS; use https://",
+                "it requires TLS; set LIBPROCESS_SSL_ENABLED or EKIDEN_SSL_DIR",
+            ),
         ] {
             assert_eq!(refusal(StatusCode::FORBIDDEN, body.as_bytes()), wanted);
         }
