@@ -188,6 +188,8 @@ async fn versions_that_marathon_has_dropped_are_read_and_restored_from_history()
     let platform = Platform::start(folder.path()).await;
     assert_eq!(platform.send("POST", "/v2/apps", web(0)).await.0, StatusCode::CREATED);
     for turn in 1..15 {
+        // Nobody waits for the history, so it misses versions that Marathon drops before it has seen them.
+        platform.rows("versions", |rows| rows.len() == turn).await;
         let change = json!({"labels": {"turn": turn.to_string()}});
         assert_eq!(platform.send("PUT", "/v2/apps/web", change).await.0, StatusCode::OK);
     }
