@@ -41,11 +41,6 @@ final class Callbacks {
         }
     }
 
-    /** Drops the callbacks of this name that have come so far. */
-    void forget(String name) {
-        received.removeIf(callback -> callback.name.equals(name));
-    }
-
     void expectError(String words) throws InterruptedException {
         String message = next("error", String.class);
         check(message.contains(words), message);

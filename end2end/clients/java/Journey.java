@@ -29,9 +29,11 @@ final class Journey {
 
     private final Callbacks callbacks = new Callbacks();
     private final MesosSchedulerDriver driver;
+    private final boolean acknowledges;
     private SlaveID agent;
 
     private Journey(FrameworkInfo framework, String master, boolean acknowledges, Credential credential) {
+        this.acknowledges = acknowledges;
         driver = new MesosSchedulerDriver(callbacks.scheduler, framework, master, acknowledges, credential);
     }
 
@@ -93,15 +95,15 @@ final class Journey {
         driver.launchTasks(offer(), List.of(task("first")), AT_ONCE);
         String hostname = Files.readString(Path.of("/proc/sys/kernel/hostname")).trim();
         expectMessage("registered reporter of " + System.getProperty("user.name") + "@" + hostname + " on port 5051");
-        Callbacks.same(acknowledge("first", TASK_RUNNING).getData(), task("first").getData());
+        Callbacks.same(update("first", TASK_RUNNING).getData(), task("first").getData());
 
         driver.launchTasks(List.of(offer()), List.of(task("second")), AT_ONCE);
-        acknowledge("second", TASK_RUNNING);
+        update("second", TASK_RUNNING);
         var launch = Offer.Operation.newBuilder().setType(Offer.Operation.Type.LAUNCH);
         OfferID offer = offer();
         launch.getLaunchBuilder().addTaskInfos(task("third"));
         driver.acceptOffers(List.of(offer), List.of(launch.build()), AT_ONCE);
-        acknowledge("third", TASK_RUNNING);
+        update("third", TASK_RUNNING);
 
         driver.sendFrameworkMessage(EXECUTOR, agent, "你好 🏃".getBytes(UTF_8));
         expectMessage("heard 你好 🏃");
@@ -110,22 +112,20 @@ final class Journey {
     }
 
     private void outlastTheAgentAndTheLeader() throws Exception {
+        OfferID held = offer();
         ask("restart the agent");
-        acknowledge("second", TASK_FINISHED);
-        callbacks.next("offerRescinded", OfferID.class);
+        update("second", TASK_FINISHED);
+        Callbacks.same(callbacks.next("offerRescinded", OfferID.class), held);
 
         ask("kill the leader");
         callbacks.next("disconnected", SchedulerDriver.class);
-        callbacks.forget("resourceOffers");
         Callbacks.same(callbacks.next("reregistered", MasterInfo.class).getPort(), 5050);
         ask("wait for the agent");
-        callbacks.forget("statusUpdate");
         driver.killTask(task("third").getTaskId());
-        acknowledge("third", TASK_KILLED);
+        update("third", TASK_KILLED);
     }
 
     private void loseAnExecutorAndTearDown() throws Exception {
-        callbacks.forget("frameworkMessage");
         TaskStatus known = TaskStatus.newBuilder().setTaskId(task("first").getTaskId()).setState(TASK_STAGING).build();
         driver.reconcileTasks(List.of(known));
         Callbacks.same(update("first", TASK_RUNNING).getReason(), TaskStatus.Reason.REASON_RECONCILIATION);
@@ -172,22 +172,18 @@ final class Journey {
         return task.build();
     }
 
-    /** Skips other updates, since any update may come twice. */
+    /** Skips other updates, since any update may come twice. The next of a task comes only after the acknowledgement. */
     private TaskStatus update(String task, TaskState state) throws Exception {
         while (true) {
             TaskStatus status = callbacks.next("statusUpdate", TaskStatus.class);
             System.err.println(status.getTaskId().getValue() + " " + status.getState() + " " + status.getMessage());
+            if (!acknowledges) {
+                Callbacks.same(driver.acknowledgeStatusUpdate(status), DRIVER_RUNNING);
+            }
             if (status.getTaskId().getValue().equals(task) && status.getState() == state) {
                 return status;
             }
         }
-    }
-
-    /** The next update of a task comes only after this. */
-    private TaskStatus acknowledge(String task, TaskState state) throws Exception {
-        TaskStatus status = update(task, state);
-        Callbacks.same(driver.acknowledgeStatusUpdate(status), DRIVER_RUNNING);
-        return status;
     }
 
     private void expectMessage(String text) throws Exception {

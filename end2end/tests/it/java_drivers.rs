@@ -150,16 +150,23 @@ impl Journey {
         Ok(members.iter().find(|it| it.leads_mesos).context("no leader")?.id.try_into()?)
     }
 
+    /// Follows the redirect of a master that does not lead.
     async fn request(&self, path: &str, body: Option<Value>) -> Result<Value> {
-        let url = format!("https://{}:5050{path}", self.cluster.network().address(self.asked));
         let authority = self.cluster.data().join("tls/ca.pem").display().to_string();
-        let mut arguments =
-            vec![&*url, "--location-trusted", "--cacert", &authority, "--user", "ann:long enough"];
         let body = body.map(|body| body.to_string());
-        arguments.extend(
-            body.iter().flat_map(|body| ["-H", "Content-Type: application/json", "-d", body]),
-        );
-        let reply = curl::curl(&arguments).await?;
+        let send = async |url: String| {
+            let mut arguments = vec![&*url, "--cacert", &authority, "--user", "ann:long enough"];
+            arguments.extend(
+                body.iter().flat_map(|body| ["-H", "Content-Type: application/json", "-d", body]),
+            );
+            curl::curl(&arguments).await
+        };
+        let mut reply =
+            send(format!("https://{}:5050{path}", self.cluster.network().address(self.asked)))
+                .await?;
+        if let Some(leader) = reply.headers.get("location").filter(|_| reply.status == 307) {
+            reply = send(format!("https:{leader}")).await?;
+        }
         ensure!(reply.status < 300, "{reply:?}");
         Ok(reply.json().unwrap_or_default())
     }
