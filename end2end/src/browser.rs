@@ -111,9 +111,7 @@ impl Browser {
     }
 
     async fn open(profile: BrowserProfile, hosts: Option<&HostsFile>) -> Result<Self> {
-        let driver = std::process::Command::new("chromedriver");
-        let driver = if let Some(hosts) = hosts { hosts.wrap(&driver) } else { driver };
-        let mut process = Command::from(driver)
+        let mut process = Command::new("chromedriver")
             .args(["--port=0", "--allowed-ips=127.0.0.1"])
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
@@ -141,7 +139,8 @@ impl Browser {
         // already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let driver =
-            WebDriver::new(format!("http://127.0.0.1:{port}"), capabilities(profile)?).await?;
+            WebDriver::new(format!("http://127.0.0.1:{port}"), capabilities(profile, hosts)?)
+                .await?;
         let into_our_folder = json!({"behavior": "allow", "downloadPath": downloads.path()});
         driver.cdp().send_raw("Browser.setDownloadBehavior", into_our_folder).await?;
         Ok(Self { driver, has_scripts: profile.has_scripts, downloads, _process: process })
@@ -477,7 +476,10 @@ fn without_network_changes(mut errors: Vec<String>) -> Vec<String> {
     errors
 }
 
-fn capabilities(profile: BrowserProfile) -> Result<thirtyfour::ChromeCapabilities> {
+fn capabilities(
+    profile: BrowserProfile,
+    hosts: Option<&HostsFile>,
+) -> Result<thirtyfour::ChromeCapabilities> {
     let mut chrome = DesiredCapabilities::chrome();
     chrome.accept_insecure_certs(profile.accepts_any_certificate)?;
     if profile.has_tabs {
@@ -509,6 +511,9 @@ fn capabilities(profile: BrowserProfile) -> Result<thirtyfour::ChromeCapabilitie
         ),
     ] {
         chrome.add_arg(argument)?;
+    }
+    if let Some(hosts) = hosts {
+        chrome.add_arg(&hosts.chromium_argument())?;
     }
     chrome.set_browser_log_level(thirtyfour::LoggingPrefsLogLevel::Severe)?;
     Ok(chrome)

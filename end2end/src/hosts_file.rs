@@ -7,7 +7,10 @@ use tempfile::NamedTempFile;
 
 /// A file that replaces `/etc/hosts` for selected programs.
 #[derive(Debug)]
-pub struct HostsFile(NamedTempFile);
+pub struct HostsFile {
+    file: NamedTempFile,
+    entries: Vec<(String, IpAddr)>,
+}
 
 impl HostsFile {
     /// Creates a file with `localhost` and the given names.
@@ -18,7 +21,16 @@ impl HostsFile {
         }
         let file = NamedTempFile::with_prefix("ekiden-hosts-")?;
         fs::write(file.path(), text)?;
-        Ok(Self(file))
+        let entries =
+            entries.iter().map(|(name, address)| ((*name).to_owned(), *address)).collect();
+        Ok(Self { file, entries })
+    }
+
+    /// The argument that gives Chromium the same names. Its own lookups can fail while network interfaces come and go.
+    pub fn chromium_argument(&self) -> String {
+        let rules: Vec<_> =
+            self.entries.iter().map(|(name, address)| format!("MAP {name} {address}")).collect();
+        format!("--host-resolver-rules={}", rules.join(","))
     }
 
     /// Returns a command that runs `command` with this file as `/etc/hosts`. More arguments may be added to the
@@ -26,7 +38,7 @@ impl HostsFile {
     pub fn wrap(&self, command: &Command) -> Command {
         let mut wrapped = Command::new("unshare");
         wrapped.args(["--mount", "sh", "-c"]);
-        wrapped.arg("mount --bind \"$0\" /etc/hosts && exec \"$@\"").arg(self.0.path());
+        wrapped.arg("mount --bind \"$0\" /etc/hosts && exec \"$@\"").arg(self.file.path());
         wrapped.arg(command.get_program()).args(command.get_args());
         for (name, value) in command.get_envs() {
             match value {
