@@ -294,11 +294,13 @@ async fn container_output_is_rotated_according_to_the_agents_flags() -> Result<(
         Ok(())
     })
     .await?;
-    // The task wrote 140 lines, and each rotated `stdout` file holds 40 of them (4,000 bytes). Only two rotated files
-    // are kept, so the first 40 lines are gone.
-    let lengths =
-        ["stdout.2", "stdout.1", "stdout", "stderr"].map(|name| read(name).map(|it| it.len()).ok());
-    ensure!(lengths == [Some(4_000), Some(4_000), Some(2_000), Some(14_000)], "{lengths:?}");
+    // A rotated file holds 36 to 40 whole lines, depending on the pieces in which they arrive. Only two such files are
+    // kept, so the first lines are gone.
+    let (all, kept) = (read("stderr")?, [read("stdout.2")?, read("stdout.1")?, read("stdout")?]);
+    let lengths = kept.each_ref().map(String::len);
+    let is_full = |length: &usize| (3_600..=4_000).contains(length) && length.is_multiple_of(100);
+    ensure!(lengths[..2].iter().all(is_full), "{lengths:?}");
+    ensure!(all.len() == 14_000 && all.ends_with(&kept.concat()), "{lengths:?}");
     ensure!(
         read("stdout.3").is_err() && read("stderr.1").is_err(),
         "there are more files than the flags allow"

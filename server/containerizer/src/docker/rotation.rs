@@ -18,10 +18,18 @@ use tokio::io::AsyncWriteExt;
 /// How large an output file may grow, and how many older files are kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OutputLimit {
-    /// Maximum file size in bytes. A line is split across files only if it is longer than this limit.
+    /// Maximum file size in bytes.
     pub max_bytes: u64,
     /// Number of older files to keep.
     pub kept: u32,
+}
+
+impl OutputLimit {
+    /// The length up to which a line is never split across files. A line may arrive in pieces, and what has been written
+    /// cannot move, since readers follow the file. So a line whose end is still to come needs this much room to begin.
+    fn whole_line_bytes(self) -> u64 {
+        (self.max_bytes / 8).min(64 << 10)
+    }
 }
 
 /// An output file while it is being written.
@@ -32,6 +40,8 @@ pub(super) struct OutputFile {
     /// Position of this file's first byte in the container's whole output stream.
     base: u64,
     length: u64,
+    /// Whether the bytes written last left a line unfinished.
+    is_within_line: bool,
     limit: Option<OutputLimit>,
 }
 
@@ -52,7 +62,7 @@ impl OutputFile {
         let file = append(&path).await?;
         let metadata = file.metadata().await?;
         let base = base_of(&known, &metadata).unwrap_or(0);
-        Ok(Self { path, file, base, length: metadata.len(), limit })
+        Ok(Self { path, file, base, length: metadata.len(), is_within_line: false, limit })
     }
 
     /// How many bytes of the stream have been written.
@@ -96,6 +106,17 @@ impl OutputFile {
             }
             self.rotate(limit.kept).await?;
         }
+        let finished = bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
+        let (lines, unfinished) = bytes.split_at(finished);
+        if let Some(limit) = self.limit
+            && !unfinished.is_empty()
+            && (finished > 0 || !self.is_within_line)
+            && self.length + finished as u64 + limit.whole_line_bytes() > limit.max_bytes
+        {
+            self.append(lines).await?;
+            self.rotate(limit.kept).await?;
+            bytes = unfinished;
+        }
         self.append(bytes).await
     }
 
@@ -106,6 +127,7 @@ impl OutputFile {
         self.file.write_all(bytes).await?;
         self.file.flush().await?;
         self.length += bytes.len() as u64;
+        self.is_within_line = !bytes.ends_with(b"\n");
         Ok(())
     }
 
@@ -230,6 +252,22 @@ mod tests {
         );
         assert!(all.iter().all(|text| text.len() <= 10), "{all:?}");
         assert!(!folder.path().join("stdout.4").exists());
+    }
+
+    #[tokio::test]
+    async fn a_line_that_arrives_in_pieces_stays_in_one_file() {
+        let output = "0123456\n".repeat(20);
+        for piece in 1..=output.len() {
+            let folder = TempDir::new().unwrap();
+            let limit = OutputLimit { max_bytes: 68, kept: 2 };
+            let mut file =
+                OutputFile::open(folder.path().join("stdout"), Some(limit)).await.unwrap();
+            for bytes in output.as_bytes().chunks(piece) {
+                file.write(bytes).await.unwrap();
+            }
+            let all = ["stdout.2", "stdout.1", "stdout"].map(|name| text(&folder, name));
+            assert_eq!(all.map(|text| text.len()), [64, 64, 32], "pieces of {piece} bytes");
+        }
     }
 
     #[tokio::test]
