@@ -58,6 +58,16 @@ impl Leading {
         self.handle.snapshot()
     }
 
+    /// Waits until the leader holds its lease, without which it may send no event, not even one that is already
+    /// queued. Returns false if the leadership ends first.
+    pub(crate) async fn may_send(&self) -> bool {
+        tokio::select! {
+            biased;
+            () = self.ended.cancelled() => false,
+            () = self.handle.lease().held() => true,
+        }
+    }
+
     /// Sends a command, waiting while the inbox is full.
     ///
     /// # Errors

@@ -17,6 +17,7 @@ mod links;
 mod meters;
 mod state_cache;
 mod streams;
+mod subscription;
 pub mod switches;
 
 use std::sync::Arc;

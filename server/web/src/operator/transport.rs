@@ -37,6 +37,10 @@ impl Rejection {
         self.status
     }
 
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
     /// Rejects a call that lacks the required `field`. `api` is `master` or `agent`.
     pub fn missing(api: &str, field: &str) -> Self {
         let text = format!("Failed to validate {api}::Call: Expecting '{field}' to be present");

@@ -14,7 +14,8 @@ use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
-use master_core::{Command, Refusal, Reply, StreamId, validation};
+use driver::Busy;
+use master_core::{Command, Refusal, Reply, Snapshot, StreamId, validation};
 use model::formats::EXECUTORS;
 use proto::mesos::v1::scheduler::{self, Call, Event, call, event};
 use web::auth::Caller;
@@ -45,21 +46,9 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
         Ok(call) => call,
         Err(rejection) => return rejection.into_response(),
     };
-    crate::audit::scheduler_call(&call);
-    if let Err(problem) = validation::call(&call) {
-        let problem = format!("Failed to validate scheduler::Call: {problem}");
-        return responses::text(StatusCode::BAD_REQUEST, problem);
-    }
     let caller = Caller::of(&parts.extensions);
-    if let Some(name) = caller.name()
-        && let Err(problem) = principal::bind(&mut call, name, &leading.snapshot())
-    {
-        return responses::text(StatusCode::BAD_REQUEST, problem);
-    }
-    if let Err(message) = acls::check_roles(&caller, &call)
-        .and_then(|()| acls::check_takeover(&caller, &call, &leading.snapshot()))
-    {
-        return not_authorized(call.r#type(), &parts.headers, message);
+    if let Err(rejection) = admit(&mut call, &caller, &leading.snapshot()) {
+        return refuse(call.r#type(), &parts.headers, rejection);
     }
     if call.r#type() == call::Type::Subscribe {
         return subscribe(leading, &parts.headers, call).await;
@@ -73,12 +62,7 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
         return Rejection::not_acceptable().into_response();
     };
     let stream = stream_id(&parts.headers);
-    let allowed_users = acls::allowed_users(&caller, &call, &leading.snapshot());
-    let (call, executor_support) = (Box::new(call), shared.features.require(EXECUTORS));
-    let command =
-        |request| Command::Call { request, stream, call, allowed_users, executor_support };
-    let reply = leading.call(command).await;
-    match reply {
+    match submit(&shared, &leading, &caller, stream, Box::new(call)).await {
         Ok(Reply::Accepted) => StatusCode::ACCEPTED.into_response(),
         Ok(Reply::Done) => StatusCode::OK.into_response(),
         Ok(Reply::Operations(operation_statuses)) => accepted.response(&scheduler::Response {
@@ -92,20 +76,56 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     }
 }
 
-/// Whether the call must be persisted before the response is sent.
+/// Audits a call, checks that it is well formed and that `caller` may make it, and fills in the principal.
+pub(super) fn admit(
+    call: &mut Call,
+    caller: &Caller,
+    snapshot: &Snapshot,
+) -> Result<(), Rejection> {
+    crate::audit::scheduler_call(call);
+    let bad = |problem| Rejection::new(StatusCode::BAD_REQUEST, problem);
+    validation::call(call)
+        .map_err(|problem| bad(format!("Failed to validate scheduler::Call: {problem}")))?;
+    if let Some(name) = caller.name() {
+        principal::bind(call, name, snapshot).map_err(bad)?;
+    }
+    acls::check_roles(caller, call)
+        .and_then(|()| acls::check_takeover(caller, call, snapshot))
+        .map_err(|problem| Rejection::new(StatusCode::FORBIDDEN, problem))
+}
+
+/// Hands an admitted call other than SUBSCRIBE to the core.
+pub(super) async fn submit(
+    shared: &Shared,
+    leading: &Leading,
+    caller: &Caller,
+    stream: Option<StreamId>,
+    call: Box<Call>,
+) -> Result<Reply, Busy> {
+    let allowed_users = acls::allowed_users(caller, &call, &leading.snapshot());
+    let executor_support = shared.features.require(EXECUTORS);
+    let command =
+        |request| Command::Call { request, stream, call, allowed_users, executor_support };
+    leading.call(command).await
+}
+
+/// Whether the call in a request must be persisted before the response is sent.
 pub(super) fn is_stored(headers: &HeaderMap, body: &Bytes) -> bool {
-    let call = Media::of_content(headers).and_then(|media| media.decode::<Call>(body)).ok();
-    matches!(
-        call.as_ref().map(Call::r#type),
-        Some(call::Type::Subscribe | call::Type::Teardown | call::Type::UpdateFramework)
-    )
+    let call = Media::of_content(headers).and_then(|media| media.decode::<Call>(body));
+    call.is_ok_and(|call| needs_disk(call.r#type()))
+}
+
+pub(super) fn needs_disk(kind: call::Type) -> bool {
+    matches!(kind, call::Type::Subscribe | call::Type::Teardown | call::Type::UpdateFramework)
 }
 
 /// Compat: Mesos answers an unauthorized SUBSCRIBE with a stream containing one ERROR event, and other calls with 403.
-fn not_authorized(kind: call::Type, headers: &HeaderMap, message: String) -> Response {
-    let Some(media) = Media::accepted(headers).filter(|_| kind == call::Type::Subscribe) else {
-        return responses::text(StatusCode::FORBIDDEN, message);
+fn refuse(kind: call::Type, headers: &HeaderMap, rejection: Rejection) -> Response {
+    let is_event = kind == call::Type::Subscribe && rejection.status() == StatusCode::FORBIDDEN;
+    let Some(media) = Media::accepted(headers).filter(|_| is_event) else {
+        return rejection.into_response();
     };
+    let message = rejection.text().to_owned();
     let (r#type, error) = (Some(event::Type::Error.into()), Some(event::Error { message }));
     let record = media.record(&Event { r#type, error, ..Event::default() });
     // Clients expect a stream id and a chunked body before they read any event.

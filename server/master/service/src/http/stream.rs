@@ -19,7 +19,8 @@ use web::operator::transport::Media;
 use web::streams::Reader;
 
 use crate::leading::Leading;
-use crate::streams::{Events, Queues, Streams};
+use crate::streams::{Queues, Streams};
+use crate::subscription::Subscription;
 
 /// Encodes the queued events of one API (scheduler or operator) as RecordIO records for one client.
 pub(super) trait Encoder: Send + Sync + 'static {
@@ -43,23 +44,14 @@ pub(super) trait Encoder: Send + Sync + 'static {
     fn heartbeat(&self) -> Bytes;
 }
 
-/// A stream that is being read. Dropping it closes the stream and notifies the core.
+/// A stream that is being read.
 struct OpenStream<E: Encoder> {
-    leading: Arc<Leading>,
-    id: StreamId,
+    subscription: Subscription<E::Event>,
     encoder: E,
-    events: Events<E::Event>,
     /// The heartbeat timer; `None` until SUBSCRIBED has been sent.
     heartbeats: Option<Interval>,
     /// Whether the heartbeat that directly follows SUBSCRIBED is still to be sent.
     owes_heartbeat: bool,
-}
-
-impl<E: Encoder> Drop for OpenStream<E> {
-    fn drop(&mut self) {
-        self.leading.streams.close(&self.id);
-        self.leading.send_in_background(Command::StreamClosed { stream: self.id.clone() });
-    }
 }
 
 /// Opens a stream, and sends `command` to tell the core about the new stream. Returns the stream id and the streaming
@@ -69,19 +61,10 @@ pub(super) async fn open<E: Encoder>(
     encoder: E,
     command: impl FnOnce(StreamId) -> Command,
 ) -> Result<(StreamId, Response), Busy> {
-    let id = StreamId::new(uuid::Uuid::new_v4().to_string());
+    let subscription = Subscription::open(leading, E::queues, command).await?;
+    let (id, reader) = (subscription.id.clone(), subscription.events.reader.clone());
     let media = encoder.media();
-    let events = E::queues(&leading.streams).open(id.clone());
-    let reader = events.reader.clone();
-    let open_stream = OpenStream {
-        leading,
-        id: id.clone(),
-        encoder,
-        events,
-        heartbeats: None,
-        owes_heartbeat: false,
-    };
-    open_stream.leading.send(command(id.clone())).await?;
+    let open_stream = OpenStream { subscription, encoder, heartbeats: None, owes_heartbeat: false };
     let mut response = Response::new(open_stream.into_body());
     response.headers_mut().insert(CONTENT_TYPE, media.content_type());
     reader.guard(&mut response);
@@ -98,19 +81,20 @@ impl<E: Encoder> OpenStream<E> {
 
     /// Returns the next chunk, or `None` at the end of the stream.
     async fn next(&mut self) -> Option<Bytes> {
+        let Subscription { leading, events, .. } = &mut self.subscription;
         let chunk = loop {
             if std::mem::take(&mut self.owes_heartbeat) {
                 break self.encoder.heartbeat();
             }
             let event = tokio::select! {
                 biased;
-                () = self.leading.ended.cancelled() => return None,
+                () = leading.ended.cancelled() => return None,
                 () = next_heartbeat(&mut self.heartbeats) => break self.encoder.heartbeat(),
-                event = self.events.next() => event?,
+                event = events.next() => event?,
             };
-            let record = self.encoder.record(&event, &self.leading, &self.events.reader).await;
+            let record = self.encoder.record(&event, leading, &events.reader).await;
             if E::is_subscribed(&event) {
-                let period = self.leading.snapshot().config.heartbeat_interval;
+                let period = leading.snapshot().config.heartbeat_interval;
                 (self.heartbeats, self.owes_heartbeat) = (Some(heartbeats(period)), true);
                 break record?;
             }
@@ -118,13 +102,7 @@ impl<E: Encoder> OpenStream<E> {
                 break record;
             }
         };
-        // The leader may send events only while it holds its lease. This also applies to events that are already
-        // queued.
-        tokio::select! {
-            biased;
-            () = self.leading.ended.cancelled() => None,
-            () = self.leading.handle.lease().held() => Some(chunk),
-        }
+        leading.may_send().await.then_some(chunk)
     }
 }
 
