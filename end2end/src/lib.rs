@@ -32,6 +32,7 @@ pub mod reverse_proxy;
 pub mod shape;
 pub mod small_disk;
 pub mod spark;
+pub mod stage;
 pub mod upgrade;
 pub mod waiting;
 pub mod zookeeper;
