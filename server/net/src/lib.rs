@@ -7,6 +7,7 @@ pub mod certificate;
 pub mod client;
 pub mod detector;
 pub mod discovery;
+pub mod keepalive;
 pub mod media;
 pub mod probe;
 pub mod tls;

@@ -85,8 +85,9 @@ pub async fn bind(address: SocketAddr) -> Result<TcpListener, BindError> {
 pub fn open(address: SocketAddr) -> std::io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     socket.set_reuseaddr(true)?;
-    // Accepted sockets inherit this.
+    // Accepted sockets inherit both.
     socket.set_nodelay(true)?;
+    net::keepalive::enable(&socket)?;
     socket.bind(address)?;
     socket.listen(BACKLOG)
 }

@@ -38,6 +38,7 @@ impl Stream {
 pub(super) async fn open(address: &str) -> io::Result<(TcpStream, SocketAddr)> {
     let socket = TcpStream::connect(address).await?;
     socket.set_nodelay(true)?;
+    crate::keepalive::enable(&socket)?;
     let peer = socket.peer_addr()?;
     Ok((socket, peer))
 }
