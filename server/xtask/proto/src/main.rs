@@ -4,7 +4,7 @@
 //! `cargo run --manifest-path server/xtask/proto/Cargo.toml -- --check`.
 //!
 //! The messages of the Mesos packages also get serde attributes, one codec per field (module [`attributes`]). The agent
-//! link's messages get no such attributes, because they are sent only as protobuf.
+//! link's messages and those of libprocess get no such attributes, because they are sent only as protobuf.
 
 mod attributes;
 
@@ -18,7 +18,7 @@ use prost_build::{Config, Module};
 use prost_types::FileDescriptorSet;
 
 /// The files to compile, relative to the proto folder. Their imports are included too.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 10] = [
     "mesos/v1/mesos.proto",
     "mesos/v1/scheduler/scheduler.proto",
     "mesos/v1/executor/executor.proto",
@@ -27,11 +27,12 @@ const SOURCES: [&str; 9] = [
     "mesos/v1/maintenance/maintenance.proto",
     "mesos/v1/quota/quota.proto",
     "mesos/v1/allocator/allocator.proto",
+    "mesos/internal/messages.proto",
     "ekiden/link/v1/link.proto",
 ];
 
 /// Where the code of each package is written, below `app/proto/src`.
-const PACKAGES: [(&str, &str); 9] = [
+const PACKAGES: [(&str, &str); 10] = [
     ("mesos.v1", "mesos/v1/messages.rs"),
     ("mesos.v1.scheduler", "mesos/v1/scheduler.rs"),
     ("mesos.v1.executor", "mesos/v1/executor.rs"),
@@ -40,6 +41,7 @@ const PACKAGES: [(&str, &str); 9] = [
     ("mesos.v1.maintenance", "mesos/v1/maintenance.rs"),
     ("mesos.v1.quota", "mesos/v1/quota.rs"),
     ("mesos.v1.allocator", "mesos/v1/allocator.rs"),
+    ("mesos.internal", "mesos/internal.rs"),
     ("ekiden.link.v1", "link/messages.rs"),
 ];
 
@@ -63,7 +65,9 @@ fn main() -> Result<()> {
     let descriptors = protox::compile(SOURCES, [folder.join("proto")])?;
 
     let mut generated = mesos(&descriptors)?;
-    generated.extend(link(&descriptors)?);
+    generated.extend(binary(&descriptors, "ekiden.link.v1", &mut config())?);
+    // libprocess sends a message's name along with it.
+    generated.extend(binary(&descriptors, "mesos.internal", config().enable_type_names())?);
 
     let mut stale = Vec::new();
     for (package, file) in PACKAGES {
@@ -88,7 +92,7 @@ fn main() -> Result<()> {
 /// Generates the prost messages of the Mesos packages, with serde attributes that implement the Mesos JSON rules.
 fn mesos(descriptors: &FileDescriptorSet) -> Result<BTreeMap<String, String>> {
     let mut config = config();
-    let files = descriptors.file.iter().filter(|file| file.package().starts_with("mesos."));
+    let files = descriptors.file.iter().filter(|file| file.package().starts_with("mesos.v1"));
     let additions = attributes::add(&mut config, files.clone())?;
     let mut generated = generate(&mut config, files.cloned().collect())?;
     for (package, code) in additions {
@@ -97,16 +101,19 @@ fn mesos(descriptors: &FileDescriptorSet) -> Result<BTreeMap<String, String>> {
     Ok(generated)
 }
 
-/// Generates the agent link's prost messages, which refer to types in `crate::mesos::v1`.
-fn link(descriptors: &FileDescriptorSet) -> Result<BTreeMap<String, String>> {
-    let mut config = config();
+/// Generates the prost messages of a package without JSON, which refer to types in `crate::mesos::v1`.
+fn binary(
+    descriptors: &FileDescriptorSet,
+    package: &str,
+    config: &mut Config,
+) -> Result<BTreeMap<String, String>> {
     config.extern_path(".mesos.v1", "crate::mesos::v1");
     let files = descriptors
         .file
         .iter()
-        .filter(|file| file.package() == "mesos.v1" || file.package().starts_with("ekiden."));
-    let mut generated = generate(&mut config, files.cloned().collect())?;
-    generated.remove("mesos.v1");
+        .filter(|file| file.package().starts_with("mesos.v1") || file.package() == package);
+    let mut generated = generate(config, files.cloned().collect())?;
+    generated.retain(|name, _| name == package);
     Ok(generated)
 }
 
