@@ -32,6 +32,11 @@ impl Tasks {
         tasks.spawn(async move { drop(done.send(work.await)) });
         result
     }
+
+    /// Ends the tasks that have been started so far.
+    pub fn end_all(&self) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).abort_all();
+    }
 }
 
 #[cfg(test)]

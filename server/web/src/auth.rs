@@ -16,6 +16,7 @@ pub mod policy;
 mod realms;
 mod records;
 mod revocation;
+mod schedulers;
 mod sessions;
 pub mod task_sessions;
 #[cfg(test)]
@@ -31,13 +32,14 @@ pub use self::agents::{CHECK_PATH, MasterCheck, Notice, Notices, WANTS_NOTICES, 
 pub use self::credentials::{Credential, Credentials, Redacted};
 pub use self::exposure::Exposure;
 pub(crate) use self::gate::identify;
-pub use self::gate::{Gate, Source};
+pub use self::gate::{Denied, Gate, Source};
 pub use self::login::Login;
 pub use self::policy::{Acls, Caller, Identity, Role};
 pub(crate) use self::realms::is_below_endpoint;
 pub use self::realms::{Rules, Service};
 pub use self::records::stored_accounts;
 pub use self::revocation::{HeedsRevocation, Revocation};
+pub use self::schedulers::{Challenge, SchedulerCheck};
 pub use self::sessions::routes as session_routes;
 pub use self::users::routes as user_routes;
 use crate::ApiError;

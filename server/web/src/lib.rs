@@ -18,6 +18,7 @@ pub mod full_disk;
 mod guard;
 pub mod history;
 mod jsonp;
+pub mod libprocess;
 pub mod listen;
 mod names;
 pub mod operator;

@@ -5,6 +5,7 @@
 //! cancelled, the server stops accepting connections, closes idle ones, and lets requests in progress finish.
 
 mod idle;
+mod one_way;
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -30,9 +31,11 @@ use tracing::{debug, warn};
 
 use self::idle::IdleTimer;
 pub use self::idle::KeepOpen;
+use self::one_way::OneWay;
 use super::Site;
 use super::bulk::{self, Mover};
 use super::guard::FORWARDED_PROTO;
+use super::libprocess;
 
 /// How long a client may take to send the headers of its next request, including the idle time before the first byte.
 ///
@@ -158,10 +161,13 @@ async fn connection(
     let (hang_up, hang_ups) = watch::channel(None);
     let timer = IdleTimer::default();
     let idle = timer.clone();
+    let (stream, messages) = OneWay::new(stream);
     let service = tower::service_fn(move |request: Request<Incoming>| {
         let (hang_up, idle) = (hang_up.clone(), idle.clone());
+        let handling = libprocess::sender(request.headers()).map(|_| messages.begin());
         respond(site.clone(), mover.clone(), peer, caller, request.map(Body::new)).map_ok(
             move |mut response| {
+                drop(handling);
                 hang_up.send_replace(response.extensions_mut().remove::<HangUp>());
                 idle.follow(response.extensions_mut().remove());
                 response
@@ -234,6 +240,9 @@ async fn respond(
 fn role_for(path: &str) -> Option<Role> {
     if path == proto::link::PATH {
         return Some(Role::Agent);
+    }
+    if libprocess::name_in(path, libprocess::MASTER).is_some() {
+        return Some(Role::Client);
     }
     let path = percent_encoding::percent_decode_str(path).decode_utf8_lossy();
     let segments = path.split('/').filter(|segment| !matches!(*segment, "" | "master"));

@@ -134,6 +134,11 @@ impl Reader {
         self.cut_off.is_cancelled()
     }
 
+    /// Waits until this reader is cut off.
+    pub async fn until_cut_off(&self) {
+        self.cut_off.cancelled().await;
+    }
+
     /// Has the connection that carries `response` closed if this reader is cut off.
     pub fn guard(&self, response: &mut Response) {
         response.extensions_mut().insert(HangUp(self.cut_off.clone()));

@@ -107,6 +107,7 @@ async fn agents_and_frameworks_need_a_certificate_but_browsers_do_not() {
         (ca.browser(), "/state", ENCRYPTED),
         (ca.browser(), "/api/v1/scheduler", "ekiden ca --client"),
         (ca.browser(), "/master/api/v1/scheduler/more", "ekiden ca --client"),
+        (ca.browser(), "/master/mesos.scheduler.Call", "ekiden ca --client"),
         (ca.member(Role::Client), "/api/v1/scheduler", ENCRYPTED),
         (ca.member(Role::Client), proto::link::PATH, "`agent` is needed"),
         (ca.member(Role::Agent), proto::link::PATH, ENCRYPTED),

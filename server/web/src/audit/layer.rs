@@ -15,6 +15,7 @@ use super::draft::{AuditMode, CURRENT, Draft, ENTRY, Shared};
 use super::{Note, Trail, subscription};
 use crate::auth::task_sessions::ADMIT_PATH;
 use crate::auth::{CHECK_PATH, is_below_endpoint};
+use crate::libprocess;
 use crate::query::Query;
 
 /// Query parameters that are recorded when set to true. Other parameters are never recorded, because they may contain
@@ -62,6 +63,7 @@ fn wanted(method: &Method, uri: &Uri) -> AuditMode {
     // A write to the certificate store is audited only if its handler adds a note, because load balancers also make
     // routine writes there for their ACME orders.
     let is_call = is_below_endpoint(path, "api/v1")
+        || libprocess::name_in(path, libprocess::MASTER).is_some()
         || (path.starts_with("/ekiden/v1/agents/") && path.ends_with("/api/v1"));
     if is_dry_run || is_call || [STORE_PATH, ADMIT_PATH].contains(&path) {
         AuditMode::IfNoted

@@ -8,6 +8,7 @@ use wire::audit;
 use wire::members::{self, BACKUP_PATH, LEADER_PATH};
 
 use super::{Acls, Credentials, agents, sessions, task_sessions, users};
+use crate::libprocess;
 
 /// Where an agent serves its executors, which have tokens instead of accounts.
 const EXECUTOR_API: [&str; 2] = ["/api/v1/executor", "/slave(1)/api/v1/executor"];
@@ -89,7 +90,13 @@ impl Rules {
                 ],
                 false => &EXECUTOR_API,
             };
-            return paths.contains(&path);
+            let receiver = match self.service {
+                Service::Master => Some(libprocess::MASTER),
+                Service::Agent => Some(libprocess::AGENT),
+                Service::Marathon { .. } => None,
+            };
+            return paths.contains(&path)
+                || receiver.is_some_and(|it| libprocess::name_in(path, it).is_some());
         }
         let service_paths: &[&str] = match self.service {
             Service::Master => &[

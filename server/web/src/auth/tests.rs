@@ -1,6 +1,7 @@
 //! Tests the authentication middleware by sending requests to a master that has a real replicated log.
 
 mod agents;
+mod schedulers;
 
 use std::convert::Infallible;
 use std::sync::Arc;
