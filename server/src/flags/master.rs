@@ -83,7 +83,7 @@ flags! {
         authenticate_agents: bool = "false" => aliases(&["authenticate_slaves"]);
         /// Requires credentials from frameworks, even if there are no accounts.
         authenticate_http_frameworks: bool = "false";
-        /// The same as `--authenticate_http_frameworks`, because all frameworks use HTTP.
+        /// The same as `--authenticate_http_frameworks`. Both hold for every framework, whether it uses HTTP or libprocess.
         authenticate_frameworks: bool = "false" => aliases(&["authenticate"]);
         /// Additional names under which browsers and clients reach this machine, such as `ekiden.example.com` or
         /// `*.example.com`, separated by commas; `*` accepts any name. These always work: IP addresses, the machine's

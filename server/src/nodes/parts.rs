@@ -25,7 +25,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use web::audit::Trail;
 use web::auth::task_sessions::Admission;
-use web::auth::{self, Accounts, Exposure, Gate, Login, Rules, Source};
+use web::auth::{self, Accounts, Exposure, Gate, Login, Rules, SchedulerCheck, Source};
 use web::build_info::{Build, MESOS_VERSION};
 use web::consumers::Consumers;
 use web::{Access, Site};
@@ -154,6 +154,7 @@ impl<'a> Parts<'a> {
         config.cluster = flags.cluster.clone();
         config.cluster_secret = secret;
         config.accounts = Some(self.accounts.clone());
+        config.schedulers = Arc::new(SchedulerCheck::new(rules.clone(), config.accounts.clone()));
         config.consumers = self.consumers.clone();
         process.spawn(flags.backups().run(node.cluster(), Arc::clone(&config.backups_fail)));
         config.flags = flags::shown(&flags::MASTER, flags, address.listen);

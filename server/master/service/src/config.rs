@@ -9,7 +9,7 @@ use host::cluster_secret::ClusterSecret;
 use model::{Epoch, MasterId};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::{MasterInfo, master_info};
-use web::auth::Accounts;
+use web::auth::{Accounts, SchedulerCheck};
 use web::build_info::{Build, MESOS_VERSION};
 use web::streams::Budget;
 
@@ -32,6 +32,8 @@ pub struct MasterConfig {
     pub cluster_secret: Option<Arc<ClusterSecret>>,
     /// The user accounts. The master tells its agents whether any exist.
     pub accounts: Option<Accounts>,
+    /// Checks the logins of schedulers that speak libprocess.
+    pub schedulers: Arc<SchedulerCheck>,
     /// For the metrics of the name servers.
     pub consumers: web::consumers::Consumers,
     /// For the metric of the automatic backups.
@@ -55,6 +57,7 @@ impl MasterConfig {
             build,
             cluster_secret: None,
             accounts: None,
+            schedulers: Arc::default(),
             consumers: web::consumers::Consumers::default(),
             backups_fail: Arc::default(),
             stream_budget: Budget::of_process(),

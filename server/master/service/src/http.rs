@@ -11,6 +11,7 @@ mod directory;
 mod files;
 mod leader;
 mod link;
+mod messages;
 mod metrics;
 mod operator;
 mod paths;
@@ -82,6 +83,7 @@ impl StoringApi for Shared {
             && match paths::endpoint(head.uri.path()) {
                 Some(Endpoint::Operator) => operator::is_stored(&head.headers, body),
                 Some(Endpoint::Scheduler) => scheduler::is_stored(&head.headers, body),
+                Some(Endpoint::Message) => messages::is_stored(head, body),
                 Some(Endpoint::Teardown) => true,
                 // Operator actions (`Switch`), such as draining an agent, do their own check for disk space. They
                 // cannot rely on the check here, because the console can also trigger them, and the console's requests
@@ -105,6 +107,7 @@ async fn dispatch(State(shared): Server, request: Request) -> Response {
     match endpoint {
         Endpoint::Operator => operator::call(shared, request).await,
         Endpoint::Scheduler => scheduler::call(shared, request).await,
+        Endpoint::Message => Box::pin(messages::receive(shared, request)).await,
         Endpoint::Teardown => teardown::teardown(shared, request).await,
         Endpoint::Control(endpoint) => Box::pin(switches::serve(shared, endpoint, request)).await,
         Endpoint::Classic(endpoint) => {

@@ -12,6 +12,7 @@ use tokio_util::task::TaskTracker;
 use web::streams::Budget;
 
 use super::first_events::FirstEvents;
+use super::libprocess::{Logins, Sessions};
 use super::links::Links;
 use super::meters::TimedMaster;
 use super::state_cache::StateCache;
@@ -26,6 +27,8 @@ pub struct Leading {
     pub handle: Handle<TimedMaster>,
     pub streams: Streams,
     pub(crate) first_events: FirstEvents,
+    pub(crate) logins: Logins,
+    pub(crate) sessions: Sessions,
     pub links: Links,
     pub(crate) replies: Replies<Reply>,
     pub state_cache: Arc<StateCache>,
@@ -45,6 +48,8 @@ impl Leading {
             handle,
             streams: Streams::new(budget),
             first_events: FirstEvents::default(),
+            logins: Logins::default(),
+            sessions: Sessions::default(),
             links: Links::default(),
             replies: Replies::default(),
             state_cache: Arc::default(),

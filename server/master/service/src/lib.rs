@@ -13,6 +13,7 @@ mod election;
 mod first_events;
 mod http;
 mod leading;
+mod libprocess;
 mod links;
 mod meters;
 mod state_cache;

@@ -2,8 +2,7 @@
 
 use crate::flags::Flag;
 use crate::flags::reasons::{
-    FIXED_ZK_SESSIONS, LOG_IS_UNBUFFERED, NO_DRIVER, NO_HOOKS, NO_MODULES, NO_PROFILER,
-    NO_V0_AUTHENTICATION, STDERR_ONLY,
+    FIXED_ZK_SESSIONS, LOG_IS_UNBUFFERED, NO_DRIVER, NO_HOOKS, NO_MODULES, NO_PROFILER, STDERR_ONLY,
 };
 
 pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
@@ -12,7 +11,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("allocator", &["there is only one allocator, the hierarchical one"]).default("hierarchical"),
     Flag::ignored("allocator_agent_recovery_factor", &["an agent's resources are offered as soon as it has reregistered"]),
     Flag::ignored("allocator_recovery_timeout", &["an agent's resources are offered as soon as it has reregistered"]),
-    Flag::ignored("authentication_v0_timeout", NO_V0_AUTHENTICATION),
+    Flag::ignored("authentication_v0_timeout", &["a login that a scheduler has not finished is kept for two minutes"]),
     Flag::refused("authenticators", NO_MODULES).default("crammd5"),
     Flag::refused("authorizers", NO_MODULES).default("local"),
     Flag::ignored("domain", &["the master does not belong to a region or zone"]),

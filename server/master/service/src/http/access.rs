@@ -52,6 +52,8 @@ fn check_endpoint(caller: &Caller, endpoint: Endpoint, request: &Request) -> Res
     let classic = match endpoint {
         // Operator calls are authorized individually in `check_call`.
         Endpoint::Operator => return Ok(()),
+        // The handler finds out who the sender is.
+        Endpoint::Message => return Ok(()),
         // The ACLs are checked once the body has been read.
         Endpoint::Scheduler | Endpoint::Teardown => return caller.check_operator(),
         Endpoint::Control(control) if request.method().is_safe() => {

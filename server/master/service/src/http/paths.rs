@@ -1,6 +1,7 @@
 //! Maps request paths to endpoints.
 
 use percent_encoding::percent_decode_str;
+use web::libprocess;
 
 /// The endpoint that handles a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -9,6 +10,8 @@ pub(super) enum Endpoint {
     Operator,
     /// `/api/v1/scheduler`.
     Scheduler,
+    /// A message of libprocess.
+    Message,
     /// `/teardown`.
     Teardown,
     /// An endpoint for operator controls: weights, maintenance and drains.
@@ -22,7 +25,11 @@ impl Endpoint {
     /// the response while it waits for a renewal.
     pub(super) fn depends_on_leader(self) -> bool {
         match self {
-            Self::Operator | Self::Scheduler | Self::Teardown | Self::Control(_) => true,
+            Self::Operator
+            | Self::Scheduler
+            | Self::Message
+            | Self::Teardown
+            | Self::Control(_) => true,
             Self::Classic(endpoint) => match endpoint {
                 Classic::State
                 | Classic::StateSummary
@@ -97,6 +104,9 @@ pub(super) enum Files {
 ///
 /// Compat: Mesos 1.8 removed the aliases that end in `.json`, but old tools still use them.
 pub(super) fn endpoint(path: &str) -> Option<Endpoint> {
+    if libprocess::name_in(path, libprocess::MASTER).is_some() {
+        return Some(Endpoint::Message);
+    }
     let path = percent_decode_str(path).decode_utf8_lossy();
     if path.split('/').any(|part| part == "..") {
         return None;

@@ -6,11 +6,13 @@ mod acls;
 mod principal;
 
 use std::convert::Infallible;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::body::Body;
-use axum::extract::Request;
+use axum::extract::{ConnectInfo, Request};
 use axum::http::header::CONTENT_TYPE;
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
@@ -61,7 +63,7 @@ pub(super) async fn call(shared: Arc<Shared>, request: Request) -> Response {
     else {
         return Rejection::not_acceptable().into_response();
     };
-    let stream = stream_id(&parts.headers);
+    let stream = stream_id(&parts.headers).or_else(|| stream_of_driver(&leading, &parts, &call));
     match submit(&shared, &leading, &caller, stream, Box::new(call)).await {
         Ok(Reply::Accepted) => StatusCode::ACCEPTED.into_response(),
         Ok(Reply::Done) => StatusCode::OK.into_response(),
@@ -136,6 +138,13 @@ fn refuse(kind: call::Type, headers: &HeaderMap, rejection: Rejection) -> Respon
 
 fn stream_id(headers: &HeaderMap) -> Option<StreamId> {
     headers.get(STREAM_ID).and_then(|value| value.to_str().ok()).map(StreamId::new)
+}
+
+/// Compat: mesos-go's libprocess driver sends the call of its `AcceptOffers` to this API, without a stream id.
+fn stream_of_driver(leading: &Leading, head: &Parts, call: &Call) -> Option<StreamId> {
+    let framework = call.framework_id.as_ref().filter(|_| call.r#type() == call::Type::Accept)?;
+    let client = head.extensions.get::<ConnectInfo<SocketAddr>>()?;
+    leading.sessions.stream_of(framework, client.ip().to_canonical())
 }
 
 async fn subscribe(leading: Arc<Leading>, headers: &HeaderMap, call: Call) -> Response {

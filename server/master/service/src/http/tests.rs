@@ -32,6 +32,7 @@ mod cost;
 mod endpoints;
 mod executors;
 mod full;
+mod libprocess;
 mod many_tasks;
 mod operator;
 mod permissions;
