@@ -56,6 +56,9 @@ flags! {
         authenticate_http_readwrite: bool = "false";
         /// Requires custom executors to send the token that this agent gives them, even if there are no accounts.
         authenticate_http_executors: bool = "false";
+        /// Admits executors whose drivers speak libprocess even where executors need a token, which these cannot send.
+        /// Anybody who reaches this agent's port can then register as an executor that has just been started.
+        trust_libprocess_executors: bool = "false";
         /// Principals and their passwords, as JSON or as lines of `NAME PASSWORD`. Can also be the path of a file in
         /// either format.
         http_credentials: Option<Credentials> => guard(), secret(), free_text();

@@ -2,7 +2,7 @@
 
 pub(super) const NO_MODULES: &[&str] = &["Mesos modules are C++ libraries and cannot be loaded"];
 pub(super) const NO_V0_AUTHENTICATION: &[&str] =
-    &["credentials are sent with the request, so there is no handshake to wait for"];
+    &["an agent sends its credentials with its request, so there is no handshake to wait for"];
 pub(super) const LOG_IS_UNBUFFERED: &[&str] = &["messages are written without buffering"];
 pub(super) const NO_DRIVER: &[&str] = &["frameworks and executors write their own logs"];
 pub(super) const NO_PROFILER: &[&str] =

@@ -145,6 +145,7 @@ fn agent_config(
         },
         executors: agent_service::Executors {
             requires_tokens: flags.authenticate_http_executors,
+            trusts_libprocess: flags.trust_libprocess_executors,
             registration_timeout: flags.executor_registration_timeout.0,
             reregistration_timeout: flags.executor_reregistration_timeout.0,
             recovery_timeout: flags.recovery_timeout.0,

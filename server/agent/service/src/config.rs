@@ -121,11 +121,20 @@ pub struct Commands {
     pub java_library: Option<JavaLibrary>,
 }
 
+impl AgentConfig {
+    /// `slave(1)@<ip>:<port>`.
+    pub(crate) fn pid(&self) -> String {
+        format!("{}@{}:{}", web::libprocess::AGENT, self.advertised_ip, self.port)
+    }
+}
+
 /// What is asked of custom executors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Executors {
     /// Whether they must send their tokens even while the cluster has no accounts.
     pub requires_tokens: bool,
+    /// Whether those that speak libprocess, and so have no tokens, are admitted where tokens are required.
+    pub trusts_libprocess: bool,
     /// How long they may take to subscribe after their start.
     pub registration_timeout: Duration,
     /// How long they may take to subscribe again.

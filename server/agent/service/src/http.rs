@@ -7,7 +7,7 @@
 mod access;
 mod calls;
 mod endpoint;
-mod executor_api;
+pub(crate) mod executor_api;
 mod executors;
 mod metrics;
 mod served;
@@ -34,7 +34,7 @@ use web::build_info::Build;
 use web::operator::transport::Rejection;
 use web::operator::{help, logging, system};
 use web::query::Query;
-use web::{files, json};
+use web::{files, json, libprocess};
 use wire::mesos::v0;
 
 use self::endpoint::Endpoint;
@@ -42,6 +42,7 @@ pub(super) use self::executor_api::ExecutorApi;
 use self::usage::Sampler;
 use super::activity::Activity;
 use super::config::{AgentConfig, Retention};
+use super::libprocess::Adapter;
 use super::sessions::Sessions;
 
 /// Maximum number of clients that may wait for a container or follow its output; further clients are refused.
@@ -50,6 +51,7 @@ const MAX_FOLLOWING: usize = 256;
 /// What the handlers need besides the core's snapshot.
 pub(super) struct Instruments {
     pub(super) executors: ExecutorApi,
+    pub(super) messages: Arc<Adapter>,
     pub(super) sessions: Sessions,
     pub(super) meter: Meter,
     pub(super) fetcher: Arc<Fetcher>,
@@ -65,6 +67,7 @@ pub(super) struct Api {
 
 struct Shared {
     executors: ExecutorApi,
+    messages: Arc<Adapter>,
     sessions: Sessions,
     callers: MasterCheck,
     pid: String,
@@ -97,9 +100,10 @@ impl Api {
     ) -> Self {
         let shared = Shared {
             executors: instruments.executors,
+            messages: instruments.messages,
             sessions: instruments.sessions,
             callers: config.callers.clone(),
-            pid: format!("slave(1)@{}:{}", config.advertised_ip, config.port),
+            pid: config.pid(),
             hostname: config.hostname.clone(),
             work_dir,
             flags: config.flags.iter().cloned().collect(),
@@ -127,6 +131,10 @@ pub(super) fn router(api: Api) -> Router {
 }
 
 async fn answer(State(api): State<Api>, request: Request) -> Response {
+    // The gate lets messages through, and the adapter finds out who has sent them.
+    if libprocess::name_in(request.uri().path(), libprocess::AGENT).is_some() {
+        return Box::pin(api.shared.messages.answer(request)).await;
+    }
     let path = endpoint(request.uri().path());
     let endpoint = Endpoint::at(&path);
     let is_method_allowed = matches!(

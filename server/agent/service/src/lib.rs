@@ -17,6 +17,7 @@ mod http;
 mod images;
 mod java_library;
 mod journal;
+mod libprocess;
 mod link;
 mod machine;
 mod prober;
@@ -56,6 +57,7 @@ use self::engine::{Containers, LaunchServices};
 use self::executor_calls::ExecutorCalls;
 use self::http::{Api, ExecutorApi, Instruments};
 use self::images::Images;
+use self::libprocess::{Adapter, Roster};
 use self::link::Link;
 use self::prober::Prober;
 use self::reconfiguration::Offered;
@@ -205,7 +207,15 @@ async fn recover_and_start(
         stop.clone(),
     ));
     tracker.spawn(activity.clone().time_recovery(recovery_start, snapshot.clone()));
-    let instruments = Instruments { executors, sessions, meter, fetcher, activity };
+    let messages = Adapter::start(Adapter {
+        api: executors.clone(),
+        is_trusting: config.executors.trusts_libprocess,
+        pid: config.pid(),
+        roster: Roster::new(work_dir.path()),
+        snapshot: snapshot.clone(),
+        tracker: tracker.clone(),
+    });
+    let instruments = Instruments { executors, messages, sessions, meter, fetcher, activity };
     let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot, instruments);
     let mut driver = Driver {
         pipeline: runtime::Pipeline::new(core),

@@ -7,6 +7,7 @@ mod docker;
 mod executors;
 mod files;
 mod full_disk;
+mod libprocess;
 mod many_tasks;
 mod master;
 mod permissions;
@@ -94,6 +95,7 @@ pub(super) fn config(folder: &TempDir, master: &Master, engine: Engine) -> Agent
         commands: Commands { is_enabled: true, switch_user: true, ..Commands::default() },
         executors: Executors {
             requires_tokens: false,
+            trusts_libprocess: false,
             registration_timeout: Duration::from_secs(60),
             reregistration_timeout: Duration::from_secs(60),
             recovery_timeout: Duration::from_secs(900),

@@ -86,7 +86,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::refused("enforce_container_ports", &["commands can listen on ports that were not given to them; run them in Docker with a bridge network, and remove this flag"]).switch("false"),
     Flag::ignored("ephemeral_ports_per_container", NO_PORT_MAPPING),
     Flag::ignored("eth0_name", NO_PORT_MAPPING),
-    Flag::ignored("executor_reregistration_retry_interval", &["executors connect to the agent, and try again by themselves"]),
+    Flag::ignored("executor_reregistration_retry_interval", &["executors try again by themselves, or are asked again until they answer"]),
     Flag::ignored("external_log_file", STDERR_ONLY),
     Flag::refused("firewall_rules", &["individual endpoints cannot be blocked yet; block them in a reverse proxy and remove this flag"]),
     Flag::ignored("gc_non_executor_container_sandboxes", &["every container uses the sandbox of its task"]).switch("false"),

@@ -22,12 +22,13 @@ use crate::executor_calls::{ExecutorCalls, Subscription};
 use crate::tokens::{self, Tokens};
 
 /// Maximum size of a call in bytes. A subscription lists the tasks and updates that the executor holds, with their data.
-const MAX_CALL: usize = 64 << 20;
+pub(crate) const MAX_CALL: usize = 64 << 20;
 
 /// The pause after which a silent stream gets a heartbeat, as in Mesos.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30 * 60);
 
 /// What the API works with.
+#[derive(Clone)]
 pub(crate) struct ExecutorApi {
     pub(crate) calls: ExecutorCalls,
     pub(crate) tokens: Tokens,
@@ -55,12 +56,19 @@ impl ExecutorApi {
         let call = ExecutorCall::parse(call, proof).map_err(rejection)?;
         let media = Media::accepted(&head.headers).or((!call.subscribes()).then_some(Media::Json));
         let media = media.ok_or_else(Rejection::not_acceptable)?;
-        let stopping = || Rejection::new(StatusCode::SERVICE_UNAVAILABLE, "The agent is stopping");
         Ok(match self.calls.call(call).await.ok_or_else(stopping)?.map_err(rejection)? {
             Some(subscription) => self.stream(subscription, media, has_proof),
             // Hours may pass until the executor's next update, which pymesos loses if the connection has been closed.
             None => (StatusCode::ACCEPTED, axum::Extension(KeepOpen)).into_response(),
         })
+    }
+
+    /// `None` if executors may do without.
+    pub(crate) fn why_tokens_are_needed(&self) -> Option<&'static str> {
+        if self.requires_tokens {
+            return Some("The agent runs with --authenticate_http_executors");
+        }
+        self.callers.has_accounts().then_some("The cluster has accounts")
     }
 
     /// The container that the caller's token names. A token is checked even where none is required.
@@ -71,15 +79,12 @@ impl ExecutorApi {
         {
             Some((_, token)) => match self.tokens.verify(token.trim()) {
                 Some(name) => return Ok(Some(name)),
-                None => "This agent has not issued that token",
+                None => "This agent has not issued that token".to_owned(),
             },
-            None if self.requires_tokens => {
-                "The agent runs with --authenticate_http_executors, so executors need a token"
-            }
-            None if self.callers.has_accounts() => {
-                "The cluster has accounts, so executors need a token"
-            }
-            None => return Ok(None),
+            None => match self.why_tokens_are_needed() {
+                Some(reason) => format!("{reason}, so executors need a token"),
+                None => return Ok(None),
+            },
         };
         let text =
             format!("{problem}; send the header `Authorization: Bearer ${}`", tokens::VARIABLE);
@@ -114,7 +119,11 @@ impl ExecutorApi {
     }
 }
 
-fn rejection(refusal: CallRefusal) -> Rejection {
+pub(crate) fn stopping() -> Rejection {
+    Rejection::new(StatusCode::SERVICE_UNAVAILABLE, "The agent is stopping")
+}
+
+pub(crate) fn rejection(refusal: CallRefusal) -> Rejection {
     let status = match refusal {
         CallRefusal::Invalid(_) | CallRefusal::UnknownFramework | CallRefusal::UnknownExecutor => {
             StatusCode::BAD_REQUEST

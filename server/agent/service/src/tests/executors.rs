@@ -20,7 +20,7 @@ use super::master::{Connection, framework_id, run_task};
 use super::{AgentConfig, Engine, Running, config};
 
 /// Sends a task for an executor that prints its token, and that the launch of the task `first` has started.
-async fn give(
+pub(super) async fn give(
     master: &mut Connection,
     executor: &str,
     [first, task]: [&str; 2],
@@ -39,14 +39,14 @@ async fn give(
     master.send(master_frame::Body::RunTask(request)).await;
 }
 
-async fn token(world: &World, executor: &str) -> String {
+pub(super) async fn token(world: &World, executor: &str) -> String {
     world.output(executor, " at 127.0.0.91:5051").await;
     let output = std::fs::read_to_string(world.sandbox(executor).join("stdout")).unwrap();
     output.split(' ').next().unwrap().to_owned()
 }
 
 /// Shuts an executor down, and waits until it has ended.
-async fn shut_down(master: &mut Connection, executor: &str) -> Option<i32> {
+pub(super) async fn shut_down(master: &mut Connection, executor: &str) -> Option<i32> {
     let executor_id = v1::ExecutorId { value: executor.to_owned() };
     master
         .send(master_frame::Body::ShutdownExecutor(ShutdownExecutor {
