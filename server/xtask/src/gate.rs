@@ -33,8 +33,10 @@ const HEAVY_PACKAGES: [&str; 5] = [
 ];
 
 /// Debian packages for the other tests.
-pub(crate) const PACKAGES: [&str; 11] = [
+pub(crate) const PACKAGES: [&str; 13] = [
     "python3-venv",
+    "golang-go",
+    "golang-github-mesos-mesos-go-dev",
     "default-jdk-headless",
     "curl",
     "iproute2",

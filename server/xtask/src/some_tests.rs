@@ -63,7 +63,8 @@ pub(crate) fn check(workspace: &Workspace) -> Result<()> {
 
 /// Runs the tests in modules named `heavy`, which the other commands leave out unless they are named.
 pub(crate) fn heavy_clients(workspace: &Workspace) -> Result<()> {
-    packages::ensure(&gate::PACKAGES, "testing")?;
+    // Apache's driver is linked with Subversion's library.
+    packages::ensure(&[&gate::PACKAGES[..], &["libsvn1"]].concat(), "testing")?;
     gate::install_clients(workspace)?;
     let mut nextest = nextest(workspace)?;
     nextest.env("EKIDEN_PROGRAM", up::build(workspace, Profile::Dev)?);
