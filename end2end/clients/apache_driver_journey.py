@@ -16,6 +16,7 @@ MASTER, PRINCIPAL, SECRET, EXECUTOR_COMMAND = sys.argv[1:]
 EXECUTOR = mesos_pb2.ExecutorID(value="echo")
 TASK = mesos_pb2.TaskID(value="task")
 TIMEOUT = 60
+BURST = 3000
 
 
 class Recorder(Scheduler):
@@ -32,7 +33,6 @@ class Recorder(Scheduler):
 
     def expect(self, prefix):
         """Skips events until one begins with `prefix`, and returns its value."""
-        sys.stderr.write("waiting for: " + prefix + "\n")
         while True:
             line, value = self.events.get(timeout=TIMEOUT)
             if line.startswith(prefix):
@@ -62,7 +62,7 @@ class Recorder(Scheduler):
         self.events.put((mesos_pb2.TaskState.Name(status.state) + " " + status.message, status))
 
     def frameworkMessage(self, driver, executor, agent, text):
-        self.events.put(("message " + text, None))
+        self.events.put(("message " + text, text))
 
     def executorLost(self, driver, executor, agent, status):
         self.events.put(("executor lost", status))
@@ -85,7 +85,22 @@ def task(offer):
     return info
 
 
+def burst():
+    """Without a login, messages go straight to the agent, on connections that the driver closes at once."""
+    scheduler = Recorder(None)
+    offer = scheduler.offers.get(timeout=TIMEOUT)
+    scheduler.driver.launchTasks(offer.id, [task(offer)])
+    scheduler.acknowledge("TASK_STARTING")
+    for number in range(BURST):
+        scheduler.driver.sendFrameworkMessage(EXECUTOR, offer.slave_id, str(number))
+    assert len({scheduler.expect("message") for _ in range(BURST)}) == BURST
+    scheduler.driver.stop(False)
+    ask("see every framework end")
+
+
 def main():
+    burst()
+    ask("add an account")
     Recorder(None).expect("error This cluster requires credentials")
     Recorder("wrong").expect("error Master refused authentication")
 

@@ -38,7 +38,6 @@ mod heavy {
         let python = clients::python_with("apache_driver").await?;
         let executor = format!("exec '{}' executor", clients::mesos_go().await?.display());
         let mut stage = stage().await?;
-        stage.add_account().await?;
         let mut scheduler = Command::new(&python);
         scheduler.arg(clients::file("apache_driver_journey.py")?);
         scheduler.arg(stage.zk()).args(LOGIN).arg(executor);

@@ -151,6 +151,11 @@ pub fn accepted() -> Response {
 pub(crate) fn sender(headers: &HeaderMap) -> Option<&str> {
     match headers.get("libprocess-from") {
         Some(pid) => pid.to_str().ok(),
-        None => headers.get(header::USER_AGENT)?.to_str().ok()?.strip_prefix("libprocess/"),
+        None => library_sender(headers),
     }
+}
+
+/// The same if the sender is Apache's library itself, which reads no answer.
+pub(crate) fn library_sender(headers: &HeaderMap) -> Option<&str> {
+    headers.get(header::USER_AGENT)?.to_str().ok()?.strip_prefix("libprocess/")
 }

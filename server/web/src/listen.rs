@@ -164,7 +164,7 @@ async fn connection(
     let (stream, messages) = OneWay::new(stream);
     let service = tower::service_fn(move |request: Request<Incoming>| {
         let (hang_up, idle) = (hang_up.clone(), idle.clone());
-        let handling = libprocess::sender(request.headers()).map(|_| messages.begin());
+        let handling = messages.begin(request.headers());
         respond(site.clone(), mover.clone(), peer, caller, request.map(Body::new)).map_ok(
             move |mut response| {
                 drop(handling);

@@ -6,7 +6,7 @@ use host::clock::Clock;
 use net::tls::authority::{Authority, Holder, YEAR};
 use net::tls::{Caller, Role, Settings};
 use proto::mesos::internal::FrameworkErrorMessage;
-use tokio::io::AsyncWriteExt as _;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
@@ -86,6 +86,22 @@ async fn every_message_of_a_sender_that_has_exited_is_handled_in_order() {
     tracker.wait().await;
     let all = std::iter::successors(first, |_| bodies.try_recv().ok());
     assert_eq!(all.collect::<String>(), "0123456789");
+}
+
+#[tokio::test]
+async fn apaches_library_gets_no_answer_that_it_would_leave_unread() {
+    let listener = listen::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let site = Site::new(Router::new().fallback(async || accepted()), Access::default());
+    tokio::spawn(listen::serve(listener, site, TaskTracker::new(), CancellationToken::new()));
+    for (agent, is_answered) in [("libprocess/a@h:1", false), ("Go-http-client/1.1", true)] {
+        let mut driver = TcpStream::connect(address).await.unwrap();
+        let headers = format!("User-Agent: {agent}\r\nLibprocess-From: a@h:1");
+        let message = format!("POST /master/mesos.A HTTP/1.1\r\n{headers}\r\n\r\n");
+        driver.write_all(message.as_bytes()).await.unwrap();
+        driver.shutdown().await.unwrap();
+        assert_eq!(driver.read_u8().await.is_ok(), is_answered, "{agent}");
+    }
 }
 
 #[tokio::test]

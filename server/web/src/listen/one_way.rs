@@ -3,6 +3,9 @@
 //! An HTTP server gives up on a client that has gone. But a driver does not wait for answers: it writes its last
 //! messages, such as a task's final update or a TEARDOWN, and exits. So once a connection has carried a message, failed
 //! writes are ignored, and its end is not reported while a message is being handled.
+//!
+//! Apache's library gets no answers at all. It closes a connection as soon as it has nothing more to write, and an unread
+//! answer would make its kernel reset the connection and drop the messages that are still on their way.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -11,8 +14,11 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::task::{Context, Poll, ready};
 
 use futures_util::task::AtomicWaker;
+use http::HeaderMap;
 use net::tls::Stream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+use crate::libprocess;
 
 /// A connection that behaves as usual until it carries a message.
 pub(super) struct OneWay {
@@ -30,6 +36,7 @@ pub(super) struct Handling(Arc<State>);
 #[derive(Default)]
 struct State {
     has_messages: AtomicBool,
+    is_mute: AtomicBool,
     is_handling: AtomicBool,
     reader: AtomicWaker,
 }
@@ -40,9 +47,16 @@ impl OneWay {
         (Self { stream, state: Arc::clone(&state) }, Messages(state))
     }
 
-    /// Turns a failed write into `success`, if nobody needs the answers.
-    fn excuse<T>(&self, written: Poll<io::Result<T>>, success: T) -> Poll<io::Result<T>> {
-        match written {
+    /// Writes, or pretends `success` if nobody needs the answers.
+    fn write<T>(
+        &mut self,
+        success: T,
+        write: impl FnOnce(Pin<&mut Stream>) -> Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
+        if self.state.is_mute.load(SeqCst) {
+            return Poll::Ready(Ok(success));
+        }
+        match write(Pin::new(&mut self.stream)) {
             Poll::Ready(Err(_)) if self.state.has_messages.load(SeqCst) => Poll::Ready(Ok(success)),
             written => written,
         }
@@ -50,10 +64,13 @@ impl OneWay {
 }
 
 impl Messages {
-    pub(super) fn begin(&self) -> Handling {
+    /// `None` if the request is no message.
+    pub(super) fn begin(&self, request: &HeaderMap) -> Option<Handling> {
+        self.0.is_mute.store(libprocess::library_sender(request).is_some(), SeqCst);
+        libprocess::sender(request)?;
         self.0.has_messages.store(true, SeqCst);
         self.0.is_handling.store(true, SeqCst);
-        Handling(Arc::clone(&self.0))
+        Some(Handling(Arc::clone(&self.0)))
     }
 }
 
@@ -88,8 +105,7 @@ impl AsyncWrite for OneWay {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let written = Pin::new(&mut self.stream).poll_write(context, bytes);
-        self.excuse(written, bytes.len())
+        self.write(bytes.len(), |stream| stream.poll_write(context, bytes))
     }
 
     fn poll_write_vectored(
@@ -97,8 +113,8 @@ impl AsyncWrite for OneWay {
         context: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let written = Pin::new(&mut self.stream).poll_write_vectored(context, slices);
-        self.excuse(written, slices.iter().map(|slice| slice.len()).sum())
+        let length = slices.iter().map(|slice| slice.len()).sum();
+        self.write(length, |stream| stream.poll_write_vectored(context, slices))
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -106,8 +122,7 @@ impl AsyncWrite for OneWay {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let flushed = Pin::new(&mut self.stream).poll_flush(context);
-        self.excuse(flushed, ())
+        self.write((), |stream| stream.poll_flush(context))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
