@@ -10,6 +10,7 @@ use md5::Md5;
 
 use super::gate::Denied;
 use super::realms::Realm;
+use super::records::Records;
 use super::throttle::Throttle;
 use super::{Accounts, Caller, Credential, Identity, Redacted, Rules};
 use crate::audit;
@@ -58,13 +59,15 @@ impl SchedulerCheck {
     ) -> Result<Identity, Denied> {
         match self.principal(&challenge, &String::from_utf8_lossy(response), client) {
             Err(_) if !self.needs_credentials() => Ok(Identity::Anonymous),
-            outcome => outcome.map(Identity::Principal),
+            outcome => outcome,
         }
     }
 
     /// The caller behind a message, who goes into the request's audit entry.
     pub fn admit(&self, identity: Identity) -> Result<Caller, Denied> {
-        if identity == Identity::Anonymous && self.needs_credentials() {
+        if self.is_ousted(&identity)
+            || (identity == Identity::Anonymous && self.needs_credentials())
+        {
             return Err(Denied::Missing);
         }
         audit::admitted(&identity);
@@ -73,9 +76,9 @@ impl SchedulerCheck {
 
     /// Waits until a scheduler that has been admitted no longer would be.
     pub async fn revoked(&self, identity: &Identity) {
-        match (&self.accounts, identity) {
-            (Some(accounts), Identity::Anonymous) => accounts.until(|it| it.has_accounts()).await,
-            _ => std::future::pending().await,
+        match &self.accounts {
+            Some(accounts) => accounts.until(|records| ousts(records, identity)).await,
+            None => std::future::pending().await,
         }
     }
 
@@ -89,7 +92,7 @@ impl SchedulerCheck {
         challenge: &Challenge,
         response: &str,
         client: IpAddr,
-    ) -> Result<String, Denied> {
+    ) -> Result<Identity, Denied> {
         let (name, signature) = response.rsplit_once(' ').ok_or(Denied::Wrong)?;
         let given = Credential::new(name, signature);
         self.throttle.attempt(client, &given, Clock.now())?;
@@ -97,13 +100,24 @@ impl SchedulerCheck {
             let expected = Challenge::signature(challenge.0.as_bytes(), &known.secret.0);
             known.principal == name && given.secret.is(&Redacted(expected))
         };
-        // A principal must not act under the name of an account.
-        let is_account =
-            self.accounts.as_ref().is_some_and(|it| it.records().users.contains_key(name));
-        if is_account || !self.rules.principals.credentials.iter().any(is_signed_by) {
+        let identity = Identity::Principal(name.to_owned());
+        if self.is_ousted(&identity) || !self.rules.principals.credentials.iter().any(is_signed_by)
+        {
             return Err(Denied::Wrong);
         }
         self.throttle.refund(client, &given);
-        Ok(given.principal)
+        Ok(identity)
+    }
+
+    fn is_ousted(&self, identity: &Identity) -> bool {
+        self.accounts.as_ref().is_some_and(|accounts| ousts(&accounts.records(), identity))
+    }
+}
+
+/// Whether the accounts shut a scheduler out. A principal must not act under the name of an account.
+fn ousts(records: &Records, identity: &Identity) -> bool {
+    match identity {
+        Identity::Principal(name) => records.users.contains_key(name),
+        _ => records.has_accounts(),
     }
 }

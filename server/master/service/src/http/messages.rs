@@ -5,6 +5,7 @@
 //! Drivers ignore the answer, so a refusal also goes to the log, and to the scheduler if it has to give up.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::extract::Request as HttpRequest;
@@ -27,6 +28,9 @@ use crate::leading::Leading;
 use crate::libprocess::translate::{self, Request, Writer};
 use crate::libprocess::{Forwarder, Session, Sessions, Step};
 use crate::subscription::Subscription;
+
+/// Drivers begin the next login as soon as one has failed.
+const FAILED_LOGIN_PAUSE: Duration = Duration::from_secs(1);
 
 type Outcome = Result<(), Rejection>;
 
@@ -76,7 +80,16 @@ impl Sender {
     async fn handle(&self, head: &Parts, body: Body) -> Outcome {
         let limit =
             self.session.as_ref().map_or(libprocess::MAX_FROM_STRANGER, |_| scheduler::MAX_CALL);
-        match translate::request(&self.peer, &Message::read(head, body, limit).await?)? {
+        let message = match Message::read(head, body, limit).await {
+            // Nobody knows which tasks and offers it was about, so the scheduler cannot go on.
+            Err(rejection) if rejection.status() == StatusCode::PAYLOAD_TOO_LARGE => {
+                let text = format!("The master has refused a message: {}", rejection.text());
+                let _gone = self.tell(translate::error(text)).await;
+                return Err(rejection);
+            }
+            read => read?,
+        };
+        match translate::request(&self.peer, &message)? {
             Request::Login(step) => self.log_in(step).await,
             Request::Subscribe { call, force } => self.subscribe(call, force).await,
             Request::Call(call) => self.call(call).await,
@@ -92,7 +105,8 @@ impl Sender {
         match self.leading.logins.advance(&self.peer, step, check, now) {
             Ok(reply) => self.tell(reply).await,
             Err(failure) => {
-                note(Note::new("AUTHENTICATE"));
+                note(Note::new("AUTHENTICATE").ended(wire::audit::Outcome::Refused));
+                tokio::time::sleep(FAILED_LOGIN_PAUSE).await;
                 self.tell(failure.reply).await.and(Err(failure.rejection))
             }
         }

@@ -44,6 +44,12 @@ enum Login {
     Passed(Identity),
 }
 
+impl Login {
+    fn is_pending_for(&self, peer: &Peer) -> bool {
+        matches!(self, Self::Pending { scheduler, .. } if scheduler == peer)
+    }
+}
+
 impl Logins {
     /// Takes a step, and returns the master's reply.
     pub(crate) fn advance(
@@ -57,6 +63,13 @@ impl Logins {
         logins.retain(|_, (_, used)| now < *used + LIFETIME);
         let (next, reply) = match (step, logins.remove(helper).map(|(login, _)| login)) {
             (Step::Begin { scheduler }, _) => {
+                let before = logins.len();
+                logins.retain(|_, (login, _)| !login.is_pending_for(&scheduler));
+                // Apache's driver gives up on an empty principal without a word, and begins again at once.
+                if logins.len() < before {
+                    let text = "The previous login was not finished; check that the principal is not empty";
+                    return Err(error(StatusCode::BAD_REQUEST, text));
+                }
                 let own = logins.keys().filter(|peer| peer.ip() == helper.ip()).count();
                 if own >= MAX_PER_ADDRESS || logins.len() >= MAX_LOGINS {
                     return Err(error(
@@ -125,7 +138,7 @@ fn denial(denied: Denied) -> Failure {
     if denied == Denied::Throttled {
         return error(StatusCode::TOO_MANY_REQUESTS, &denied.to_string());
     }
-    let text = "The principal or its secret is wrong; use one of --credentials, as accounts do not work with CRAM-MD5";
+    let text = "The principal or its secret is wrong; it must be in --credentials, and no account may have its name";
     let rejection = Rejection::new(StatusCode::UNAUTHORIZED, text);
     Failure { rejection, reply: Message::of(&AuthenticationFailedMessage {}) }
 }
@@ -154,6 +167,17 @@ mod tests {
         assert!(!begins(peer(1, MAX_PER_ADDRESS), start));
         assert!(begins(peer(2, 0), start));
         assert!(begins(peer(1, MAX_PER_ADDRESS), start + LIFETIME));
+    }
+
+    #[test]
+    fn a_scheduler_that_begins_again_and_again_holds_one_login() {
+        let (logins, check) = (Logins::default(), SchedulerCheck::default());
+        for helper in 1..=2 * MAX_PER_ADDRESS {
+            let step = Step::Begin { scheduler: peer(1, 0) };
+            let outcome = logins.advance(&peer(1, helper), step, &check, Instant::from_nanos(0));
+            assert_eq!(outcome.is_ok(), helper % 2 == 1);
+            assert!(logins.lock().len() <= 1);
+        }
     }
 
     #[test]

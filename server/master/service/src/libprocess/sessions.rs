@@ -42,7 +42,7 @@ impl Session {
 impl Sessions {
     /// What a scheduler is told if it has no credentials but needs them.
     pub(crate) const NEEDS_CREDENTIALS: &str = "This cluster requires credentials from frameworks; give the driver a \
-        Credential, and list its principal and secret in the masters' --credentials";
+        Credential that is in the masters' --credentials, and whose principal is not the name of an account";
 
     pub(crate) fn get(&self, scheduler: &Peer) -> Option<Arc<Session>> {
         self.lock().get(scheduler).cloned()

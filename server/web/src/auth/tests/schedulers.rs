@@ -35,6 +35,8 @@ async fn the_first_account_shuts_out_schedulers_without_credentials() {
     assert_eq!(check.admit(Identity::Anonymous).unwrap_err(), Denied::Missing);
     assert_eq!(log_in(&check, "spark", "secret"), Ok(spark.clone()));
     assert!(check.revoked(&spark).now_or_never().is_none());
+    let ann = Identity::Principal("ann".to_owned());
+    assert!(check.revoked(&ann).now_or_never().is_some() && check.admit(ann).is_err());
     for (name, password) in [("spark", "wrong"), ("ann", "secret"), ("ann", PASSWORD), ("", "")] {
         assert_eq!(log_in(&check, name, password), Err(Denied::Wrong), "{name}");
     }

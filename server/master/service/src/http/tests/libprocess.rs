@@ -224,7 +224,9 @@ async fn what_cannot_work_is_refused_with_the_reason_and_changes_nothing() {
     let mut invalid = registration();
     invalid.framework.failover_timeout = Some(-1.0);
     refused(&cluster, Message::of(&invalid), 400, "failover_timeout").await;
-    assert!(driver.next::<FrameworkErrorMessage>().await.message.contains("failover_timeout"));
+    for reason in ["1 MiB", "failover_timeout"] {
+        assert!(driver.next::<FrameworkErrorMessage>().await.message.contains(reason));
+    }
 
     // Nothing listens on this address.
     let mut request = driver.request(MASTER, register);
