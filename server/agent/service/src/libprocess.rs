@@ -13,6 +13,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use agent_core::container::ContainerName;
 use agent_core::{CallRefusal, Executor, ExecutorCall, Session, Snapshot};
 use axum::body::Body;
 use axum::extract::Request as HttpRequest;
@@ -73,14 +74,21 @@ impl Adapter {
             Ok(peer) => peer,
             Err(rejection) => return rejection.into_response(),
         };
-        match self.handle(&peer, &head, body).await {
-            Ok(()) => libprocess::accepted(),
-            // Drivers ignore the answer.
-            Err(rejection) => {
-                warn!("refused a message of the driver at {peer}: {}", rejection.text());
-                rejection.into_response()
-            }
+        let Err(rejection) = self.handle(&peer, &head, body).await else {
+            return libprocess::accepted();
+        };
+        // Drivers ignore the answer.
+        warn!("refused a message of the driver at {peer}: {}", rejection.text());
+        // Without its update, a task would seem to run for ever.
+        let is_lost_update = translate::carries_updates(head.uri.path())
+            && matches!(
+                rejection.status(),
+                StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE
+            );
+        if let Some(member) = self.roster.get(&peer).filter(|_| is_lost_update) {
+            self.send_away(&peer, Some(&member.name), &rejection).await;
         }
+        rejection.into_response()
     }
 
     async fn handle(self: &Arc<Self>, peer: &Peer, head: &Parts, body: Body) -> Outcome {
@@ -106,7 +114,11 @@ impl Adapter {
         let admitted = self.admit(peer, executor).await;
         let (executor, link) = match admitted {
             Ok(admitted) => admitted,
-            Err(refusal) => return Err(self.send_away(peer, executor, refusal).await),
+            Err(refusal) => {
+                let waiting = executor.filter(|it| session(it) == Some(Session::New));
+                self.send_away(peer, waiting.map(|it| &it.name), &refusal).await;
+                return Err(refusal);
+            }
         };
         let member = Delivery::start(self, peer.clone(), executor, Some(link))
             .ok_or_else(already_registered)?;
@@ -133,24 +145,17 @@ impl Adapter {
         Ok((executor, Link::open(peer, &self.pid).await?))
     }
 
-    /// Tells a process that may not register to end. Its driver shows no reason, so that goes into the sandbox.
-    async fn send_away(
-        &self,
-        peer: &Peer,
-        executor: Option<&Executor>,
-        refusal: Rejection,
-    ) -> Rejection {
-        let waiting = executor.filter(|it| session(it) == Some(Session::New));
-        if let Some(executor) =
-            waiting.filter(|it| self.roster.is_first_refusal(it, &self.snapshot()))
-        {
+    /// Tells a process to end. Its driver shows no reason, so that goes into the sandbox of `container`.
+    async fn send_away(&self, peer: &Peer, container: Option<&ContainerName>, refusal: &Rejection) {
+        let snapshot = self.snapshot();
+        let executor = container.and_then(|name| snapshot.executors.get(name));
+        if let Some(executor) = executor.filter(|it| self.roster.is_first_refusal(it, &snapshot)) {
             let sandbox = PathBuf::from(&executor.sandbox);
-            let text = format!("The agent has refused this executor: {}", refusal.text());
+            let text = format!("The agent has told this executor to shut down: {}", refusal.text());
             let _full =
                 tokio::task::spawn_blocking(move || work_dir::note_failure(&sandbox, &text)).await;
         }
         let _gone = Link::tell(peer, &self.pid, &[translate::shutdown()]).await;
-        refusal
     }
 
     /// Makes a call in the name of a member. A driver does not repeat an update, so this waits until there is room.

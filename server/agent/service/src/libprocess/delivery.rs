@@ -68,7 +68,8 @@ impl Delivery {
                     _broken = self.serve(first.take()) => {}
                 },
                 Err(refusal) if !std::mem::replace(&mut is_reported, true) => {
-                    warn!("the executor in `{}` is cut off: {}", self.name, refusal.text());
+                    warn!("ending the executor in `{}`: {}", self.name, refusal.text());
+                    adapter.send_away(&self.peer, Some(&self.name), &refusal).await;
                 }
                 Err(_) => {}
             }

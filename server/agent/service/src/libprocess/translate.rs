@@ -77,6 +77,11 @@ pub(super) fn request(message: &Message) -> Result<Request, Rejection> {
     Ok(Request::Call(Box::new(call)))
 }
 
+/// Whether the message with this path reports on tasks.
+pub(super) fn carries_updates(path: &str) -> bool {
+    [StatusUpdateMessage::NAME, ReregisterExecutorMessage::NAME].iter().any(|it| path.ends_with(it))
+}
+
 /// Puts the start of a task first, and its end last.
 fn stage(update: &StatusUpdate) -> (bool, bool) {
     let state = TaskState::from_number(update.status.state).unwrap_or(TaskState::Unknown);

@@ -154,9 +154,10 @@ async fn where_tokens_are_needed_an_executor_is_sent_away_with_the_cure() {
     let world = World::new().await;
     let config = config(&world.folder, &world.master, Engine::None);
     let (agent, mut master) = started(&world, &config).await;
-    let earlier = registered(&agent).await;
+    let mut earlier = registered(&agent).await;
     let notice = from_value(json!({"has_accounts": true, "pass": "x"})).unwrap();
     config.callers.learn("127.0.0.1:1", notice).await;
+    earlier.next::<ShutdownExecutorMessage>().await;
     assert_eq!(send(&agent, &earlier, &update("e", "a", TaskState::TaskRunning)).await.0, 401);
 
     give(&mut master, "later", ["b", "b"], None).await;
@@ -167,10 +168,28 @@ async fn where_tokens_are_needed_an_executor_is_sent_away_with_the_cure() {
         assert!(status == 401 && text.starts_with("The cluster has accounts"), "{status} {text}");
         driver.next::<ShutdownExecutorMessage>().await;
     }
-    let stderr = std::fs::read_to_string(world.sandbox("later").join("stderr")).unwrap();
-    assert_eq!(stderr.matches("--trust_libprocess_executors").count(), 1, "{stderr}");
+    for executor in ["e", "later"] {
+        let stderr = std::fs::read_to_string(world.sandbox(executor).join("stderr")).unwrap();
+        assert_eq!(stderr.matches("--trust_libprocess_executors").count(), 1, "{stderr}");
+    }
     shut_down(&mut master, "e").await;
     shut_down(&mut master, "later").await;
+    agent.stop().await;
+}
+
+#[tokio::test]
+async fn an_executor_whose_update_cannot_be_taken_is_shut_down_with_the_reason() {
+    let world = World::new().await;
+    let (agent, mut master) =
+        started(&world, &config(&world.folder, &world.master, Engine::None)).await;
+    let mut driver = registered(&agent).await;
+    let mut finished = update("e", "a", TaskState::TaskFinished);
+    finished.update.status.data = Some(vec![0; 9 << 20].into());
+    assert_eq!(send(&agent, &driver, &finished).await.0, 400);
+    driver.next::<ShutdownExecutorMessage>().await;
+    let stderr = std::fs::read_to_string(world.sandbox("e").join("stderr")).unwrap();
+    assert!(stderr.contains("'data' to have at most"), "{stderr}");
+    shut_down(&mut master, "e").await;
     agent.stop().await;
 }
 
@@ -191,7 +210,6 @@ async fn the_flag_admits_executors_but_lets_none_speak_for_another() {
     assert_eq!(send(&agent, &stranger, &from_scheduler("hello")).await.0, 401);
     assert_eq!(send(&agent, &driver, &finished("other", "b")).await.0, 403);
     assert_eq!(send(&agent, &driver, &finished("e", "b")).await.0, 403);
-    assert_eq!(send(&agent, &driver, &update("e", "a", TaskState::TaskStaging)).await.0, 400);
     assert_eq!(send(&agent, &driver, &LostSlaveMessage::default()).await.0, 404);
     master.settle().await;
     agent.stop().await;
