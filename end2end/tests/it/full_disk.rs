@@ -17,8 +17,9 @@ use tokio::process::Child;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The disk size in MiB: enough for two log segments of 64 MiB each. The master creates the second segment when the
-/// first is half full.
-const DISK_MIB: u32 = 160;
+/// first is half full. The rest is for the history, which catches up on all apps once there is space, and may do so
+/// before the second segment exists.
+const DISK_MIB: u32 = 256;
 /// Enough apps to fill more than half a log segment. The master needs a new segment once the current one is half full.
 /// On a full disk it cannot create one, so it must reject a write before this many apps have been posted.
 const MAX_APPS: usize = 64;
