@@ -164,8 +164,7 @@ impl Journey {
             Ok(())
         })
         .await?;
-        ensure!(!timeout(TIMEOUT, session.wait()).await??.success(), "the output has ended well");
-        becomes(&seconds, false).await
+        breaks_off(session, &seconds).await.context("after the account was removed")
     }
 
     async fn crash_the_agent(&self) -> Result<()> {
@@ -190,12 +189,8 @@ impl Journey {
         })
         .await?;
         self.cluster.control("start", "agent-1").await?;
-        for (mut session, seconds) in sessions {
-            ensure!(
-                !timeout(TIMEOUT, session.wait()).await??.success(),
-                "the output has ended well"
-            );
-            becomes(&seconds, false).await?;
+        for (session, seconds) in sessions {
+            breaks_off(session, &seconds).await.context("after the agent's crash")?;
         }
         Ok(())
     }
@@ -219,6 +214,7 @@ impl Journey {
         let mut curl = Command::new("curl");
         curl.args([
             "--silent",
+            "--no-buffer",
             "--noproxy",
             "*",
             "--interface",
@@ -227,7 +223,9 @@ impl Journey {
             &format!("{name}:{PASSWORD}"),
         ]);
         curl.args([&self.agent_calls(task)?, "--json", &call.to_string()]);
-        let session = curl.stdout(Stdio::null()).kill_on_drop(true).spawn()?;
+        let mut session = curl.stdout(Stdio::piped()).kill_on_drop(true).spawn()?;
+        // The program runs a moment before the agent answers. A crash in between gives the client a complete 502.
+        first_heartbeat(&mut session).await?;
         becomes(&seconds, true).await?;
         Ok((session, seconds))
     }
@@ -316,6 +314,22 @@ impl Terminal {
 async fn curl_as(name: &str, args: &[&str]) -> Result<Reply> {
     let login = format!("{name}:{PASSWORD}");
     curl(&[&["--user", &login, "-H", "Content-Type: application/json"], args].concat()).await
+}
+
+async fn first_heartbeat(client: &mut Child) -> Result<()> {
+    let (output, mut answer) = (client.stdout.as_mut().context("no pipe")?, Vec::new());
+    while !String::from_utf8_lossy(&answer).contains("HEARTBEAT") {
+        let length = timeout(TIMEOUT, output.read_buf(&mut answer)).await??;
+        ensure!(length > 0, "the session did not open: {}", String::from_utf8_lossy(&answer));
+    }
+    Ok(())
+}
+
+/// Waits until the client has been told that its output is incomplete, and the program has ended.
+async fn breaks_off(client: Child, seconds: &str) -> Result<()> {
+    let Output { status, stdout, .. } = timeout(TIMEOUT, client.wait_with_output()).await??;
+    ensure!(!status.success(), "the output has ended well: {}", String::from_utf8_lossy(&stdout));
+    becomes(seconds, false).await
 }
 
 fn id_in(task: &Value, session: &str) -> Value {
