@@ -76,7 +76,8 @@ async fn an_https_probe_accepts_the_certificates_that_curl_accepts() {
     {
         // `openssl x509 -req` makes X.509 version 1.
         let script = format!(
-            "openssl req -newkey {key} -nodes -keyout key -subj /CN=a 2>/dev/null | openssl x509 -req -signkey key -out cert 2>/dev/null
+            "openssl req -newkey {key} -nodes -keyout key -subj /CN=a -out request 2>/dev/null
+             openssl x509 -req -in request -signkey key -out cert 2>/dev/null
              exec openssl s_server -accept 127.0.0.1:0 -www -key key -cert cert -cipher DEFAULT@SECLEVEL=0"
         );
         let (folder, mut server) =
