@@ -16,6 +16,7 @@
 #![forbid(unsafe_code)]
 
 pub mod accounts;
+pub mod attention;
 pub mod audit;
 pub mod certificates;
 pub mod changes;

@@ -7,6 +7,7 @@ pub use notation::{address, duration};
 
 pub mod clock;
 pub mod cluster_secret;
+pub mod disk;
 pub mod durable;
 pub mod file_lock;
 pub mod log;

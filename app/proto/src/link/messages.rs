@@ -239,6 +239,9 @@ pub struct Pong {
     /// The sequence number of the Ping.
     #[prost(uint64, required, tag = "1")]
     pub sequence: u64,
+    /// How much of the disk with the work directory is in use.
+    #[prost(uint32, optional, tag = "2")]
+    pub disk_used_percent: ::core::option::Option<u32>,
 }
 /// How the master checks that the agent is alive.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -28,9 +28,12 @@ fn a_frame_round_trips_through_recordio() {
 
 #[test]
 fn an_unknown_body_from_a_newer_version_decodes_as_none() {
-    let mut bytes =
-        AgentFrame { epoch: 7, link: 2, body: Some(agent_frame::Body::Pong(Pong { sequence: 1 })) }
-            .encode_to_vec();
+    let mut bytes = AgentFrame {
+        epoch: 7,
+        link: 2,
+        body: Some(agent_frame::Body::Pong(Pong { sequence: 1, disk_used_percent: None })),
+    }
+    .encode_to_vec();
     // Changes the body's tag from field 6 (length-delimited) to the unused field 15.
     let key = bytes.iter().position(|&byte| byte == 6 << 3 | 2).unwrap();
     bytes[key] = 15 << 3 | 2;
@@ -80,8 +83,11 @@ fn a_re_registration_with_ten_thousand_large_tasks_is_split_and_rejoined() {
 fn small_messages_are_not_split() {
     let short = reregistration(&[1 << 20; 7], &[]);
     assert_eq!(split(short.clone()), [short]);
-    let pong =
-        AgentFrame { epoch: 7, link: 2, body: Some(agent_frame::Body::Pong(Pong { sequence: 1 })) };
+    let pong = AgentFrame {
+        epoch: 7,
+        link: 2,
+        body: Some(agent_frame::Body::Pong(Pong { sequence: 1, disk_used_percent: None })),
+    };
     assert_eq!(split(pong.clone()), [pong]);
 }
 
@@ -93,7 +99,7 @@ fn interrupted_or_mismatched_parts_are_rejected() {
         frames.iter().map(|frame| joiner.take((*frame).clone())).collect::<Result<Vec<_>, _>>()
     };
     let pong = AgentFrame {
-        body: Some(agent_frame::Body::Pong(Pong { sequence: 1 })),
+        body: Some(agent_frame::Body::Pong(Pong { sequence: 1, disk_used_percent: None })),
         ..parts[0].clone()
     };
     assert_eq!(joined(&[&parts[0], &pong]), Err(JoinError::Interrupted));

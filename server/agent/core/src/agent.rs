@@ -83,6 +83,7 @@ pub struct Agent {
     drain: proto::link::UpdateDrain,
     /// Whether the disk has too little free space for another task.
     is_disk_full: bool,
+    disk_used_percent: Option<u32>,
     counts: Counts,
     /// Wall-clock time of the command being applied.
     wall: Timestamp,
@@ -160,6 +161,10 @@ impl Agent {
             Command::ExitTimeFound(name, ended) => vec![self.removal(now, name, ended)],
             Command::DiskChanged { is_full } => {
                 self.is_disk_full = is_full;
+                Vec::new()
+            }
+            Command::DiskMeasured { used_percent } => {
+                self.disk_used_percent = Some(used_percent);
                 Vec::new()
             }
             Command::TimerFired(timer) => self.timer_fired(now, timer),

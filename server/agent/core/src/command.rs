@@ -66,6 +66,11 @@ pub enum Command {
         /// Whether there is too little free space for another task's sandbox and journal records.
         is_full: bool,
     },
+    /// The disk that holds the work directory has been measured.
+    DiskMeasured {
+        /// How much of it is in use.
+        used_percent: u32,
+    },
     /// A timer fired.
     TimerFired(Timer),
 }
@@ -93,6 +98,7 @@ impl Command {
             Self::ContainersFound(..) => "ContainersFound",
             Self::ExitTimeFound(..) => "ExitTimeFound",
             Self::DiskChanged { .. } => "DiskChanged",
+            Self::DiskMeasured { .. } => "DiskMeasured",
             Self::TimerFired(_) => "TimerFired",
         }
     }

@@ -1,11 +1,14 @@
-//! Opens the journal at startup, even if the disk is full.
+//! Copes with a disk that fills up: reports how full it is, and opens the journal at startup even if it is full.
 //!
 //! An agent must be able to restart on a full disk, although it normally writes a new, compacted journal at startup. To
 //! make room, it first removes old sandboxes. If that does not free enough space, it appends to the existing journal
 //! instead, using the space preallocated for that file.
 
-use agent_core::{Agent, Record};
+use std::path::PathBuf;
+
+use agent_core::{Agent, Command, Record};
 use host::clock::Clock;
+use tokio::sync::{mpsc, watch};
 use tracing::{info, warn};
 
 use super::activity::Activity;
@@ -49,4 +52,16 @@ pub(super) async fn begin_journal(
         }
         None => Err(disk_full),
     }
+}
+
+/// Tells the core how full the disk of `work_dir` is, whenever that changes.
+pub(super) async fn report_use(work_dir: PathBuf, inbox: mpsc::Sender<Command>) {
+    let (publish, mut used) = watch::channel(None);
+    let report = async {
+        while used.changed().await.is_ok() {
+            let Some(used_percent) = *used.borrow() else { continue };
+            let _ = inbox.send(Command::DiskMeasured { used_percent }).await;
+        }
+    };
+    tokio::join!(host::disk::watch(work_dir, publish), report);
 }

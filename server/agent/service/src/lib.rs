@@ -161,6 +161,8 @@ async fn recover_and_start(
     let (inbox, commands) = mpsc::channel(INBOX);
     let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
     let link = Link::spawn(&config, inbox.clone(), &tracker, stop.clone());
+    let disk = full_disk::report_use(work_dir.path().to_owned(), inbox.clone());
+    tracker.spawn(until_stopped(disk, stop.clone()));
     let prober = Prober::new(task_access, inbox.clone(), tracker.clone(), stop.clone());
     let fetcher = Arc::new(fetcher(&config, &work_dir)?);
     let images = images(&config, &work_dir);

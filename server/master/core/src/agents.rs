@@ -43,6 +43,8 @@ pub struct Agent {
     pub admitted_at: Timestamp,
     /// When it disconnected.
     pub disconnected_at: Option<Timestamp>,
+    /// How much of its disk is in use, in percent; `None` while there is room to spare.
+    pub nearly_full_disk: Option<u32>,
     /// Total resources.
     pub total: Resources,
     /// Resources used by tasks and executors.

@@ -373,7 +373,7 @@ impl TestMaster {
         let mut all = Vec::new();
         for _ in 0..seconds {
             all.extend(self.wait(1));
-            let pong = link::Pong { sequence: 0 };
+            let pong = link::Pong { sequence: 0, disk_used_percent: None };
             all.extend(self.frame(link, agent_frame::Body::Pong(pong)));
         }
         all

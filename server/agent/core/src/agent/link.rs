@@ -375,10 +375,11 @@ impl Agent {
 
     fn handle_request(&mut self, now: Instant, body: Option<master_frame::Body>) -> Vec<Effect> {
         match body {
-            Some(master_frame::Body::Ping(ping)) => self
-                .send(agent_frame::Body::Pong(Pong { sequence: ping.sequence }))
-                .into_iter()
-                .collect(),
+            Some(master_frame::Body::Ping(ping)) => {
+                let pong =
+                    Pong { sequence: ping.sequence, disk_used_percent: self.disk_used_percent };
+                self.send(agent_frame::Body::Pong(pong)).into_iter().collect()
+            }
             Some(master_frame::Body::RunTask(request)) => self.run_task(now, *request),
             Some(master_frame::Body::KillTask(request)) => self.kill_task(now, &request),
             Some(master_frame::Body::AcknowledgeUpdate(ack)) => self.acknowledge_update(now, &ack),

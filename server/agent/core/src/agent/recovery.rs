@@ -62,6 +62,7 @@ impl Agent {
             shutdown_reason: None,
             drain: proto::link::UpdateDrain::default(),
             is_disk_full: false,
+            disk_used_percent: None,
             counts: Default::default(),
             wall: Timestamp::default(),
         };

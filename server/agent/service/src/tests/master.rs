@@ -129,7 +129,7 @@ impl Connection {
     pub(super) async fn settle(&mut self) {
         self.send(master_frame::Body::Ping(Ping { sequence: 1 })).await;
         let answer = self.next().await;
-        assert!(matches!(answer, agent_frame::Body::Pong(Pong { sequence: 1 })), "{answer:?}");
+        assert!(matches!(answer, agent_frame::Body::Pong(Pong { sequence: 1, .. })), "{answer:?}");
     }
 
     /// Receives the next update and acknowledges it.

@@ -40,7 +40,7 @@ impl Master {
             Some(agent_frame::Body::Register(register)) => self.register(link, register),
             Some(agent_frame::Body::Reregister(reregister)) => self.reregister(link, reregister),
             Some(agent_frame::Body::UpdateStatus(update)) => self.update_status(link, update),
-            Some(agent_frame::Body::Pong(_)) => {}
+            Some(agent_frame::Body::Pong(pong)) => self.note_disk(link, pong.disk_used_percent),
             Some(agent_frame::Body::ExecutorEnded(ended)) => self.executor_ended(link, &ended),
             Some(agent_frame::Body::ExecutorMessage(message)) => {
                 self.message_framework(link, message);
@@ -49,6 +49,17 @@ impl Master {
             Some(agent_frame::Body::ReregisterPart(_)) | None => {
                 self.counters.dropped_messages += 1
             }
+        }
+    }
+
+    /// Keeps the figure only while the disk is nearly full, so that the usual pong changes nothing for readers.
+    fn note_disk(&mut self, link: LinkId, used_percent: Option<u32>) {
+        let nearly_full = used_percent.filter(|used| *used >= wire::attention::NEARLY_FULL);
+        let changed = self.agents.of_link(link).filter(|it| it.nearly_full_disk != nearly_full);
+        if let Some(id) = changed.map(|agent| agent.id.clone())
+            && let Some(agent) = self.agents.get_mut(&id)
+        {
+            agent.nearly_full_disk = nearly_full;
         }
     }
 

@@ -201,9 +201,24 @@ fn an_agent_that_has_seen_a_newer_leader_is_refused() {
 }
 
 #[test]
+fn a_disk_changes_the_state_only_while_it_is_nearly_full() {
+    let mut cluster = cluster().agent(TOTAL);
+    for (used, expected, is_change) in
+        [(50, None, false), (90, Some(90), true), (90, Some(90), false), (89, None, true)]
+    {
+        let before = cluster.master.snapshot();
+        let pong = link::Pong { sequence: 1, disk_used_percent: Some(used) };
+        cluster.frame(LinkId(0), agent_frame::Body::Pong(pong));
+        let after = cluster.master.snapshot();
+        assert_eq!(after.agents.values().next().unwrap().nearly_full_disk, expected);
+        assert_eq!(!before.agents.ptr_eq(&after.agents), is_change, "{used}");
+    }
+}
+
+#[test]
 fn frames_of_another_epoch_are_dropped() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
-    let body = Some(agent_frame::Body::Pong(link::Pong { sequence: 1 }));
+    let body = Some(agent_frame::Body::Pong(link::Pong { sequence: 1, disk_used_percent: None }));
     let frame = Box::new(link::AgentFrame { epoch: 6, link: 0, body });
     cluster.apply(Command::AgentFrame { link: LinkId(0), frame });
     assert_eq!(cluster.master.counters.dropped_messages, 1);

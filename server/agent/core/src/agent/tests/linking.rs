@@ -37,11 +37,12 @@ fn a_new_agent_registers_with_its_nonce_and_keeps_its_id() {
 }
 
 #[test]
-fn a_pong_echoes_the_pings_sequence_number() {
+fn a_pong_echoes_the_pings_sequence_number_and_says_how_full_the_disk_is() {
     let mut harness = Harness::admitted();
+    harness.apply(Command::DiskMeasured { used_percent: 93 });
     let effects = harness.answer(master_frame::Body::Ping(Ping { sequence: 42 }));
     let [agent_frame::Body::Pong(pong)] = &frames(&effects)[..] else { panic!("{effects:?}") };
-    assert_eq!(pong.sequence, 42);
+    assert_eq!((pong.sequence, pong.disk_used_percent), (42, Some(93)));
 }
 
 #[test]

@@ -95,7 +95,7 @@ async fn an_incomplete_re_registration_closes_the_link_without_a_reply() {
     let id = pb::AgentId { value: known.id.to_string() };
     let mut parts = link::split(reregistration(&id, (*known.description).clone()));
     parts.truncate(2);
-    let pong = agent_frame::Body::Pong(link::Pong { sequence: 1 });
+    let pong = agent_frame::Body::Pong(link::Pong { sequence: 1, disk_used_percent: None });
     parts.push(AgentFrame { epoch: 0, link: 0, body: Some(pong) });
     let mut agent = cluster.connect();
     for part in parts {

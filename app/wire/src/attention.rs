@@ -1,0 +1,344 @@
+//! What needs attention in a cluster: each concern with its typed cause, and what would mend it.
+//!
+//! Times are in milliseconds since the Unix epoch; memory and disk are in MiB.
+
+use serde::{Deserialize, Serialize};
+
+/// `GET` returns [`Attention`], on both ports. `app=ID` and `agent=ID` narrow it; the id of a group selects its apps.
+pub const PATH: &str = "/ekiden/v1/attention";
+
+/// From this share of a disk, in percent, it is nearly full.
+pub const NEARLY_FULL: u32 = 90;
+
+/// The concerns, the most urgent first.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Attention {
+    /// One for each cause, however many tasks it affects.
+    pub concerns: Vec<Concern>,
+    /// How many there are. A page gets only the first of them.
+    pub total: usize,
+    /// The leader that does not answer, so that its concerns are missing.
+    pub unanswered: Option<Leader>,
+}
+
+/// One of the two leaders, each of which knows a part of the concerns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Leader {
+    /// Knows agents.
+    Mesos,
+    /// Knows apps, balancers and certificates.
+    Marathon,
+}
+
+/// Something that is wrong now.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Concern {
+    /// How urgent it is.
+    pub severity: Severity,
+    /// What it is about.
+    pub subject: Subject,
+    /// Why.
+    pub cause: Cause,
+    /// When it began, or for a failed task when it last happened.
+    pub since_ms: Option<u64>,
+    /// What would mend it, the smallest step first.
+    pub fixes: Vec<Fix>,
+    /// The task that shows it.
+    pub task: Option<Witness>,
+    /// The message from which the cause was read.
+    pub raw: Option<String>,
+}
+
+impl Concern {
+    /// A concern without fixes or evidence.
+    pub fn new(severity: Severity, subject: Subject, cause: Cause) -> Self {
+        Self { severity, subject, cause, since_ms: None, fixes: Vec::new(), task: None, raw: None }
+    }
+}
+
+/// How urgent a concern is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Severity {
+    /// Something is down, or keeps failing.
+    Critical,
+    /// Something will be down unless somebody acts, or has just recovered.
+    Warning,
+    /// Nothing is wrong yet.
+    Notice,
+}
+
+/// What a concern is about.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Subject {
+    /// A master.
+    Master {
+        /// Its id.
+        id: u64,
+        /// Its host name or address.
+        host: String,
+    },
+    /// An agent.
+    Agent {
+        /// Its id.
+        id: String,
+        /// Its host name.
+        host: String,
+    },
+    /// An app.
+    App {
+        /// Its id.
+        id: String,
+        /// Instances that run.
+        running: u32,
+        /// Instances that should run.
+        wanted: u32,
+    },
+    /// A load balancer.
+    Balancer {
+        /// Its machine and port.
+        name: String,
+    },
+    /// The certificate of a virtual host.
+    Certificate {
+        /// The name under which it is stored.
+        name: String,
+    },
+}
+
+/// A task that shows a concern.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Witness {
+    /// Its id.
+    pub id: String,
+    /// The host name of its agent.
+    pub host: String,
+    /// Which run of its instance it is, from 1.
+    pub attempt: u64,
+    /// When the instance is started again, if that is delayed.
+    pub next_attempt_ms: Option<u64>,
+    /// The last lines that it wrote.
+    pub output: Option<String>,
+}
+
+/// Why something needs attention.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum Cause {
+    /// A task needed more memory than it may have.
+    OutOfMemory {
+        /// The limit in its definition, if that is still known.
+        limit: Option<f64>,
+    },
+    /// A task ended with a status other than 0.
+    ExitStatus {
+        /// The status.
+        status: i32,
+    },
+    /// A signal ended a task.
+    Signal {
+        /// Its name, such as `Segmentation fault`.
+        signal: String,
+    },
+    /// A task ended with status 0, although an app must keep running.
+    EndedWithZero,
+    /// The registry does not have the image, or does not admit to having it.
+    ImageNotFound {
+        /// The image.
+        image: String,
+    },
+    /// The image could not be pulled for another reason.
+    PullFailed {
+        /// The image.
+        image: String,
+    },
+    /// A file could not be fetched into the sandbox.
+    FetchFailed {
+        /// Its URI.
+        uri: String,
+    },
+    /// A task could not be started for another reason.
+    LaunchFailed,
+    /// A task failed in a way that has no kind of its own.
+    Failed,
+    /// A health check fails, or has had a task killed.
+    CheckFailing {
+        /// What the check does, such as `GET :31690/health`, if that is still known.
+        check: Option<String>,
+        /// What it found.
+        finding: String,
+        /// How many instances fail it now.
+        instances: u32,
+    },
+    /// A health check has not passed yet, and its failures do not count yet.
+    CheckInGrace {
+        /// What the check does.
+        check: String,
+        /// What it found. Agents do not report this for the checks that they run.
+        finding: Option<String>,
+        /// When failures begin to count.
+        until_ms: u64,
+    },
+    /// No agent takes the waiting instances.
+    NoPlace {
+        /// How many wait.
+        instances: u32,
+        /// Why.
+        why: Shortage,
+    },
+    /// Instances are on a lost agent.
+    Unreachable {
+        /// How many.
+        instances: u32,
+    },
+    /// An agent does not answer.
+    AgentLost {
+        /// How many tasks it had.
+        tasks: usize,
+        /// Those of its apps that still lack instances.
+        apps: Vec<String>,
+    },
+    /// A drain cannot move an agent's tasks.
+    DrainStuck {
+        /// When what is left is killed.
+        deadline_ms: u64,
+        /// The apps whose replacements do not come up.
+        apps: Vec<String>,
+        /// Why the first of them has no other place, if that is what holds it.
+        why: Option<Shortage>,
+    },
+    /// The app's latest change failed, and was rolled back automatically.
+    RolledBack {
+        /// What happened to the new instance; `None` if it was not ready in time.
+        because: Option<Box<Cause>>,
+    },
+    /// A balancer no longer reports.
+    BalancerSilent,
+    /// A balancer reports that it cannot do its work.
+    BalancerFailing,
+    /// A certificate is about to expire, or has expired.
+    CertificateExpiring {
+        /// When.
+        expires_ms: u64,
+    },
+    /// The disk with the work directory is nearly full.
+    DiskNearlyFull {
+        /// How much of it is in use.
+        used_percent: u32,
+    },
+    /// A master does not answer.
+    MasterDown {
+        /// How many masters are in service.
+        in_service: usize,
+        /// How many the cluster needs.
+        needed: usize,
+    },
+}
+
+/// Why no agent takes an instance.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum Shortage {
+    /// No agent that is otherwise suitable has enough of a resource.
+    TooLittle {
+        /// Which.
+        resource: Resource,
+        /// What one instance needs.
+        needed: f64,
+        /// The most that one of them has free.
+        most: f64,
+        /// That agent.
+        host: String,
+    },
+    /// No agent offers a port that the app insists on.
+    PortOutside {
+        /// The port.
+        port: u64,
+        /// The lowest and the highest port on offer.
+        offered: (u64, u64),
+    },
+    /// A port that the app insists on is taken on every agent.
+    PortTaken {
+        /// The port.
+        port: u64,
+    },
+    /// Too few ports are free.
+    Ports,
+    /// The app allows one instance on each host, and each has one.
+    OnEveryHost,
+    /// No agent meets the constraints.
+    Constraints {
+        /// All of the app's, such as `rack:LIKE:b`.
+        constraints: Vec<String>,
+    },
+    /// No agent has resources of a role that the app accepts.
+    Role,
+    /// The only suitable agents are being drained, or are due for maintenance.
+    Maintenance,
+    /// No agent offers anything that the app may use.
+    NoOffer,
+}
+
+/// An amount in an app's definition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Resource {
+    /// `cpus`.
+    Cpus,
+    /// `mem`.
+    Mem,
+    /// `disk`.
+    Disk,
+}
+
+/// A step that would mend a concern. It applies to the concern's subject.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "action", rename_all = "snake_case")]
+pub enum Fix {
+    /// Raise an amount, or its entry in `resourceLimits` if it has one.
+    Raise {
+        /// Which.
+        resource: Resource,
+        /// The new amount.
+        to: f64,
+    },
+    /// Lower an amount.
+    Lower {
+        /// Which.
+        resource: Resource,
+        /// The new amount.
+        to: f64,
+    },
+    /// Let the agents choose the host ports.
+    AnyPort,
+    /// Scale to the number of instances that have a place.
+    Scale {
+        /// That number.
+        to: u32,
+    },
+    /// Roll back the running upgrade.
+    RollBack {
+        /// Its deployment.
+        deployment: String,
+    },
+    /// Change the definition, in a way that only its owner knows.
+    Edit,
+    /// Look at the change that failed.
+    SeeChange {
+        /// Its version.
+        version: String,
+    },
+    /// Add an agent, or free resources.
+    AddAgent,
+    /// Declare that the agent will not come back.
+    MarkGone,
+    /// End the drain, and leave the tasks where they are.
+    CancelDrain,
+    /// Run a command.
+    Run {
+        /// The command line.
+        command: String,
+    },
+}
