@@ -118,6 +118,8 @@ pub struct Health {
     pub last_failure_cause: Option<String>,
     /// Failures since the last success.
     pub consecutive_failures: u32,
+    /// The cause of the latest failure that did not count.
+    pub excused_cause: Option<String>,
 }
 
 /// The failure message of a task that was killed because a health check failed.
@@ -171,7 +173,8 @@ impl Health {
         let is_ignored =
             uptime.is_none_or(|uptime| self.first_success.is_none() && uptime < check.grace_period);
         if is_ignored {
-            return unchanged();
+            let health = Self { excused_cause: Some(cause), ..self.clone() };
+            return Judgement { health, ..unchanged() };
         }
         let tolerated = check.max_consecutive_failures;
         Judgement {
@@ -263,6 +266,11 @@ impl Checks {
     /// Whether there are health checks.
     pub fn has_health_checks(&self) -> bool {
         !self.results.is_empty()
+    }
+
+    /// Whether a check has not passed yet, but none has had a failure that counts.
+    pub fn are_excused(&self) -> bool {
+        self.results.iter().flatten().any(|health| !health.is_alive) && self.failure().is_none()
     }
 
     /// Whether a deployment has to wait for the readiness check.

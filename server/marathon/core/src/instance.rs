@@ -253,6 +253,8 @@ pub struct Counts {
     pub healthy: u32,
     /// Instances that are failing a health check.
     pub unhealthy: u32,
+    /// Those of `unhealthy` whose failures so far fell into the grace period.
+    pub excused: u32,
 }
 
 impl Counts {
@@ -268,6 +270,7 @@ impl Counts {
             running: u32::from(state == Some(TaskState::Running)),
             healthy: u32::from(is_healthy),
             unhealthy: u32::from(is_unhealthy),
+            excused: u32::from(instance.checks.are_excused()),
         }
     }
 
@@ -276,6 +279,7 @@ impl Counts {
         self.running += other.running;
         self.healthy += other.healthy;
         self.unhealthy += other.unhealthy;
+        self.excused += other.excused;
     }
 
     pub(crate) fn sub(&mut self, other: Self) {
@@ -283,5 +287,6 @@ impl Counts {
         self.running -= other.running;
         self.healthy -= other.healthy;
         self.unhealthy -= other.unhealthy;
+        self.excused -= other.excused;
     }
 }

@@ -45,6 +45,7 @@ pub use effect::Effect;
 pub use entropy::Entropy;
 pub use identity::DeploymentId;
 pub use marathon::{Marathon, Start};
+pub use matching::ports::fixed_ports;
 pub use settings::{OLD_APP_FORM, Settings};
 pub use snapshot::Snapshot;
 pub use wall_clock::WallClock;

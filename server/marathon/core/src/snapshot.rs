@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use imbl::{OrdMap, OrdSet};
+use imbl::{OrdMap, OrdSet, Vector};
 use model::identity::instance_of;
 use model::{AppId, FrameworkId, InstanceId, Instant, TaskId, Timestamp};
 
@@ -72,6 +72,9 @@ pub struct App {
     pub counts: Counts,
     /// Its last failure, if there was one.
     pub last_failure: Option<Arc<TaskFailure>>,
+    /// The newest losses of a task that Mesos does not call a failure, newest first: it ended with status 0, was killed
+    /// for its health, or became unreachable. Kept in memory only.
+    pub setbacks: Vector<Arc<TaskFailure>>,
 }
 
 /// The last failure of an app's tasks.

@@ -67,7 +67,8 @@ fn a_task_is_killed_once_it_exceeds_max_consecutive_failures() {
 #[test]
 fn failures_are_ignored_while_the_task_is_not_running() {
     let judgement = Health::default().judge(&check(0, 1), None, finding(false), at(1));
-    assert_eq!(judgement.health, Health::default());
+    assert!(judgement.health.excused_cause.is_some());
+    assert_eq!(Health { excused_cause: None, ..judgement.health }, Health::default());
     assert!(!judgement.has_failed && !judgement.should_kill);
 }
 

@@ -147,10 +147,12 @@ impl Marathon {
         self.persist(records::put_pointer(&id, definition.version));
         let versions = self.state.versions.entry(id.clone()).or_default();
         versions.insert(definition.version, Arc::clone(definition));
+        let before = self.state.apps.get(&id);
         let app = App {
             definition: Arc::clone(definition),
             counts: self.counts_of(&id),
-            last_failure: self.state.apps.get(&id).and_then(|app| app.last_failure.clone()),
+            last_failure: before.and_then(|app| app.last_failure.clone()),
+            setbacks: before.map(|app| app.setbacks.clone()).unwrap_or_default(),
         };
         self.state.apps.insert(id.clone(), Arc::new(app));
         self.refresh_launchable(&id);

@@ -106,7 +106,8 @@ impl Marathon {
             let definition = core.stored_version(app, *version)?;
             core.state.tree.insert(Arc::clone(&definition));
             let last_failure = records.failures.remove(app).map(Arc::new);
-            let app_state = App { definition, counts: Default::default(), last_failure };
+            let (counts, setbacks) = Default::default();
+            let app_state = App { definition, counts, last_failure, setbacks };
             core.state.apps.insert(app.clone(), Arc::new(app_state));
         }
         for ((_, id), stored) in records.deployments {

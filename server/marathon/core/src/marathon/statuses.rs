@@ -15,6 +15,8 @@ use crate::records;
 use crate::snapshot::TaskFailure;
 use crate::timers::Timer;
 
+/// How many setbacks are kept for each app.
+const MAX_SETBACKS: usize = 30;
 /// Maximum length, in characters, of the progress message that is kept for a staging task.
 const MAX_PROGRESS_CHARS: usize = 500;
 
@@ -87,7 +89,12 @@ impl Marathon {
         match progress {
             TaskProgress::Ended(condition) => self.task_ended(instance, update, condition),
             // Handle repeated reports too, because the unreachable time-out may have expired since the previous report.
-            TaskProgress::Unreachable => self.became_unreachable(instance, update),
+            TaskProgress::Unreachable => {
+                if instance.goal == Goal::Running && !instance.condition.is_unreachable() {
+                    self.note_setback(&instance.app, self.failure_from(&instance, update));
+                }
+                self.became_unreachable(instance, update);
+            }
             TaskProgress::Alive(condition) if is_repeat && instance.condition == condition => {
                 if has_new_details {
                     self.put(instance, Write::Never);
@@ -178,25 +185,42 @@ impl Marathon {
             | TaskState::Killed
             | TaskState::Unreachable => health_failure.is_some(),
         };
-        if !is_failure || !self.state.apps.contains_key(&instance.app) {
-            return;
+        let mut failure = self.failure_from(instance, update);
+        if let Some(reason) = health_failure {
+            failure.message = crate::health::kill_message(&reason);
         }
-        let failure = TaskFailure {
+        if is_failure && self.state.apps.contains_key(&instance.app) {
+            self.store_failure(&instance.app, failure);
+        } else if update.state == TaskState::Finished && instance.goal == Goal::Running {
+            self.note_setback(&instance.app, failure);
+        }
+    }
+
+    fn failure_from(&self, instance: &Instance, update: &StatusUpdate) -> TaskFailure {
+        TaskFailure {
             task: update.task.clone(),
             state: update.state,
-            message: match health_failure {
-                Some(reason) => crate::health::kill_message(&reason),
-                None => update.message.clone().unwrap_or_default(),
-            },
+            message: update.message.clone().unwrap_or_default(),
             host: instance.host().unwrap_or_default().to_owned(),
             agent: update.agent.clone().or_else(|| instance.agent().cloned()),
             version: instance.version,
             timestamp: self.wall(),
-        };
-        self.store_failure(&instance.app, failure);
+        }
+    }
+
+    fn note_setback(&mut self, app: &AppId, setback: TaskFailure) {
+        self.change_app(app, |app| {
+            app.setbacks.push_front(Arc::new(setback));
+            if app.setbacks.len() > MAX_SETBACKS {
+                app.setbacks.pop_back();
+            }
+        });
     }
 
     pub(super) fn store_failure(&mut self, app: &AppId, failure: TaskFailure) {
+        if failure.state == TaskState::Killed {
+            self.note_setback(app, failure.clone());
+        }
         self.persist(records::put_failure(app, &failure));
         self.change_app(app, |app| app.last_failure = Some(Arc::new(failure)));
         self.pending.touch(app);

@@ -54,6 +54,14 @@ pub(super) fn choose(
     wanted.into_iter().map(choice).collect()
 }
 
+/// The host ports that an instance insists on.
+pub fn fixed_ports(networking: &Networking) -> impl Iterator<Item = u16> {
+    wanted(networking).into_iter().filter_map(|port| match port {
+        Wanted::Exactly(number) => Some(number),
+        Wanted::Nothing | Wanted::Any => None,
+    })
+}
+
 /// The host port wanted for each declared port.
 fn wanted(networking: &Networking) -> Vec<Wanted> {
     let numbered = |port| if port == 0 { Wanted::Any } else { Wanted::Exactly(port) };

@@ -82,7 +82,10 @@ fn scaling() -> Snapshot {
     let plan = DeploymentPlan::new(deployment.clone(), definition.version, steps, Vec::new());
     let by_id = instances.into_iter().map(|instance| (instance.id.clone(), instance)).collect();
     Snapshot {
-        apps: OrdMap::unit(id.clone(), Arc::new(App { definition, counts, last_failure: None })),
+        apps: OrdMap::unit(
+            id.clone(),
+            Arc::new(App { definition, counts, setbacks: Default::default(), last_failure: None }),
+        ),
         instances: OrdMap::unit(id.clone(), by_id),
         deployments: OrdMap::unit(deployment.clone(), Arc::new(Deployment::new(plan, 1))),
         locks: OrdMap::unit(id, deployment),
