@@ -429,6 +429,13 @@ impl Browser {
         Ok(file)
     }
 
+    /// Opens the target of a link, which may be in the other console, and waits until that page is interactive.
+    pub async fn follow(&self, link: &str) -> Result<()> {
+        let address =
+            self.find(link).await?.prop("href").await?.context("the link has no target")?;
+        self.go(&address).await
+    }
+
     /// Saves a screenshot as `file`.
     pub async fn picture(&self, file: &Path) -> Result<()> {
         Ok(self.driver.screenshot(file).await?)

@@ -49,6 +49,18 @@ impl SmallDisk {
         Ok(())
     }
 
+    /// Shrinks the disk until `percent` of it are in use.
+    pub fn shrink_to(&self, percent: u64) -> Result<()> {
+        let used =
+            Command::new("df").args(["--output=used", "-k"]).arg(&self.folder).output()?.stdout;
+        let used = String::from_utf8(used)?;
+        let used: u64 = used.split_whitespace().last().context("`df` said nothing")?.parse()?;
+        let size = format!("remount,size={}k", used * 100 / percent);
+        let status = Command::new("mount").args(["-o", &size]).arg(&self.folder).status()?;
+        ensure!(status.success(), "could not shrink the disk");
+        Ok(())
+    }
+
     /// Frees the space that [`Self::fill`] used up.
     pub fn free(&self) -> Result<()> {
         fs::remove_file(self.filler()).context("the disk was not filled")

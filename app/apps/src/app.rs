@@ -2,7 +2,7 @@
 
 use console_data::{AppDetail, AppPart, AppQuery, AppStatus, Tally, Topic};
 use kit::boot::Boot;
-use kit::components::{Crumb, Crumbs, Icon, Modal, PageTitle, Toasts};
+use kit::components::{Crumb, Crumbs, Icon, Modal, NeedsAttention, PageTitle, Toasts};
 use kit::live::{Live, live_page};
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
@@ -15,7 +15,7 @@ use super::debug::Debug;
 use super::deployments::Waits;
 use super::instances::{Instances, TaskPage};
 use super::new::EditApp;
-use super::state::{AppState, Headline};
+use super::state::AppState;
 use super::strategy::StrategyTab;
 use super::timeline::TimelineTab;
 use super::urls::{self, AppRoute, Tab};
@@ -38,7 +38,7 @@ pub fn AppPage() -> impl IntoView {
         let query = place.map(|place| location.search.with(|search| place.into_query(search)));
         query.or_else(|| last.cloned()).unwrap_or_default()
     });
-    let topics = &[Topic::App, Topic::Deployment, Topic::Queue, Topic::Task];
+    let topics = &[Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Attention];
     live_page(query, topics, api::app, move |live| page(live, query))
 }
 
@@ -96,7 +96,7 @@ pub(super) fn crumbs(id: &str, last: Vec<Crumb>) -> impl IntoView + use<> {
 #[component]
 fn AppView(detail: Memo<AppDetail>, query: Memo<AppQuery>) -> impl IntoView {
     let id = Memo::new(move |_| detail.with(|detail| detail.row.id.clone()));
-    let row = Memo::new(move |_| detail.with(|detail| detail.row.clone()));
+    let attention = Memo::new(move |_| detail.with(|detail| detail.attention.clone()));
     let title = move || id.get();
     let crumbs = move || {
         id.with(|id| crumbs(id, vec![Crumb::here(id.rsplit('/').next().unwrap_or_default())]))
@@ -117,7 +117,7 @@ fn AppView(detail: Memo<AppDetail>, query: Memo<AppQuery>) -> impl IntoView {
             <main class="main" id="main">
                 {crumbs}
                 <Head detail=detail id=id/>
-                <Headline row=row/>
+                <NeedsAttention attention=attention/>
                 <Bar detail=detail/>
                 <CurrentDeployment detail=detail/>
                 <Tabs detail=detail id=id query=query/>

@@ -1,24 +1,25 @@
 //! The "Debug" tab of an app: why its instances are waiting, when it last changed, and its last task failure.
 
-use console_data::AppDetail;
+use console_data::{AppDetail, Tally};
 use kit::boot::Boot;
-use kit::components::{Icon, Modal, TimeAgo, Tone};
-use kit::{format, viewer};
+use kit::components::{Icon, TimeAgo, Tone, fix_button};
+use kit::format;
+use kit::i18n::attention;
 use leptos::prelude::*;
+use wire::attention::Subject;
 use wire::marathon::QueueItem;
 
 use super::urls;
-use super::waiting::{Cause, Suggestion, blocking, cause, offered, suggestions};
-use crate::i18n::reasons::unplaced;
-use crate::i18n::{AppWords, FormWords, phrases};
+use super::waiting::{blocking, offered};
+use crate::i18n::{AppWords, phrases};
 
 /// The "Debug" tab.
 #[component]
 pub(super) fn Debug(detail: Memo<AppDetail>) -> impl IntoView {
-    let queue = Memo::new(move |_| detail.with(|detail| detail.queue.clone()));
-    let is_waiting = Memo::new(move |_| queue.with(Option::is_some));
+    let is_waiting = Memo::new(move |_| detail.with(|detail| detail.no_place.is_some()));
+    let is_placed = Memo::new(move |_| detail.with(|detail| detail.queue.is_none()));
     let item = Memo::new(move |last: Option<&QueueItem>| {
-        queue.get().or_else(|| last.cloned()).unwrap_or_default()
+        detail.with(|detail| detail.queue.clone()).or_else(|| last.cloned()).unwrap_or_default()
     });
     move || {
         if is_waiting.get() {
@@ -26,19 +27,21 @@ pub(super) fn Debug(detail: Memo<AppDetail>) -> impl IntoView {
                 <section class="panel" data-testid="explain"><Sentence item=item detail=detail/></section>
                 <div class="exp">
                     <div class="lcol"><Funnel item=item/><Changes detail=detail/><Failure detail=detail/></div>
-                    <section class="panel"><Agents item=item/><WhatHelps item=item detail=detail/></section>
+                    <section class="panel"><Agents item=item/><WhatHelps detail=detail/></section>
                 </div>
             }
             .into_any()
         } else {
             let words = AppWords::here();
-            view! {
+            let placed = move || {
+                is_placed.get().then(|| view! {
                 <section class="panel" data-testid="explain">
                     <div class="panel-head"><h2>{words.placement}</h2><span class="muted">{words.not_waiting}</span></div>
                 </section>
-                <div class="two-up"><Changes detail=detail/><Failure detail=detail/></div>
-            }
-            .into_any()
+            })
+            };
+            view! { <div class="two-up"><Failure detail=detail/><Changes detail=detail/></div>{placed} }
+                .into_any()
         }
     }
 }
@@ -48,21 +51,11 @@ pub(super) fn Debug(detail: Memo<AppDetail>) -> impl IntoView {
 fn Sentence(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
     let lang = Boot::here().lang;
     let explanation = move || {
-        let (running, wanted) =
-            detail.with(|detail| (detail.row.tally.running, detail.row.tally.wanted));
-        item.with(|item| {
-            let cause = cause(item);
-            let sentence = match cause {
-                Cause::BackOff(_) => phrases::delayed_sentence,
-                Cause::NoOffer | Cause::Stage(_) | Cause::Mixed => phrases::waiting_sentence,
-            };
-            let sentence = sentence(lang, running, wanted, item.count);
-            let reason = match cause {
-                Cause::BackOff(seconds) => phrases::retry_in(lang, seconds),
-                Cause::NoOffer => phrases::no_offer_yet(lang).to_owned(),
-                Cause::Stage(reason) => unplaced(lang, item, &reason),
-                Cause::Mixed => phrases::mixed_reasons(lang).to_owned(),
-            };
+        detail.with(|detail| {
+            let Tally { running, wanted, .. } = detail.row.tally;
+            let sentence =
+                phrases::waiting_sentence(lang, running, wanted, item.with(|it| it.count));
+            let reason = detail.no_place.as_ref().map(|(why, _)| attention::shortage(lang, why));
             view! { <b>{sentence}</b>" "{reason} }
         })
     };
@@ -184,37 +177,23 @@ fn Agents(item: Memo<QueueItem>) -> impl IntoView {
 
 /// Suggests ways to get the waiting instances launched, smallest change first.
 #[component]
-fn WhatHelps(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
-    let words = AppWords::here();
+fn WhatHelps(detail: Memo<AppDetail>) -> impl IntoView {
     let lang = Boot::here().lang;
-    let modal = Modal::here();
-    let running = Memo::new(move |_| detail.with(|detail| detail.row.tally.running));
-    let found = Memo::new(move |_| item.with(|item| suggestions(item, running.get())));
+    let found = Memo::new(move |_| {
+        detail.with(|it| (it.row.id.clone(), it.no_place.clone().map(|(_, fixes)| fixes)))
+    });
     let list = move || {
-        let suggestions = found.get().into_iter().enumerate().map(|(index, help)| {
-            let (title, text) = phrases::help(lang, &help);
-            let button = match &help {
-                Suggestion::ScaleTo(instances) => {
-                    Some((format!("{}&instances={instances}", modal.href("scale", "")), words.scale_app))
-                }
-                Suggestion::AskForLess { .. } | Suggestion::AnyPort | Suggestion::Constraint(_) => {
-                    Some((modal.href("edit", ""), FormWords::here().edit))
-                }
-                Suggestion::AddAgent | Suggestion::LastFailure => None,
-            };
-            let button = button.filter(|_| viewer::may_deploy_any());
-            let button = button.map(|(href, label)| view! { <a class="btn" href=href data-noscroll="">{label}</a> });
-            view! { <li><span class="k">{index + 1}</span><div>{title}<p>{text}</p></div>{button}</li> }
+        let (app, fixes) = found.get();
+        let subject = Subject::App { id: app, running: 0, wanted: 0 };
+        let steps = fixes.into_iter().flatten().enumerate().map(|(index, fix)| {
+            let effect = attention::effect(lang, &fix);
+            view! { <li><span class="k">{index + 1}</span><div>{effect}</div>{fix_button(&subject, &fix, "btn")}</li> }
         });
-        suggestions.collect_view()
+        steps.collect_view()
     };
-    move || {
-        (!found.with(Vec::is_empty)).then(|| {
-            view! {
-                <div class="panel-head ruled"><h2>{words.what_helps}</h2></div>
-                <ol class="fixes" data-testid="what-helps">{list}</ol>
-            }
-        })
+    view! {
+        <div class="panel-head ruled"><h2>{AppWords::here().what_helps}</h2></div>
+        <ol class="fixes" data-testid="what-helps">{list}</ol>
     }
 }
 

@@ -7,6 +7,7 @@
 mod compare;
 mod constraints;
 mod fields;
+mod fix;
 mod form;
 mod lists;
 mod network;
@@ -21,6 +22,7 @@ mod update;
 
 pub use compare::{Change, Line, changes, lines};
 pub use fields::{Field, Kind, MAX_INSTANCES};
+pub use fix::fixed;
 pub use form::{Form, Place};
 pub use lists::{Column, List};
 pub use problem::Problem;

@@ -42,7 +42,7 @@ pub fn DeploymentsPage() -> impl IntoView {
             location.pathname.with(|path| location.search.with(|search| read(path, search)));
         page_query.or_else(|| last.cloned()).unwrap_or_default()
     });
-    let topics = &[Topic::Deployment, Topic::App, Topic::Queue, Topic::Task];
+    let topics = &[Topic::Deployment, Topic::App, Topic::Queue, Topic::Task, Topic::Attention];
     live_page(page_query, topics, api::all_deployments, move |live| page(live, page_query))
 }
 

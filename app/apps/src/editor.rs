@@ -37,13 +37,22 @@ use summary_panel::SummaryPanel;
 pub(super) struct Running {
     /// The definition when the dialog was opened.
     pub(super) now: App,
-    /// The earlier version of the app that the user is restoring. `None` unless that version is being restored
-    /// unedited.
-    pub(super) applied: Option<App>,
+    pub(super) start: Start,
     /// Number of running instances.
     pub(super) instances: u32,
     /// The app's current definition, including any changes that other users have made since the dialog was opened.
     pub(super) latest: Memo<Option<String>>,
+}
+
+/// How the dialog for an existing app opens.
+#[derive(Debug, Clone)]
+pub(super) enum Start {
+    /// On the form.
+    Editing,
+    /// On the review of an earlier version.
+    Restoring(App),
+    /// On the review of a proposed fix.
+    Fixing(App),
 }
 
 /// The app that is being edited.
@@ -90,15 +99,20 @@ pub(super) fn Editor(
     let (purpose, existing, reviewed, instances) = match subject {
         Subject::New => (Purpose::Create, None, None, 0),
         Subject::Running(running) => {
-            let Running { now, applied, instances, latest } = *running;
+            let Running { now, start, instances, latest } = *running;
             let existing = ExistingApp { id: now.id.clone(), text: text(&now), latest };
-            let purpose = if applied.is_some() { Purpose::Apply } else { Purpose::Edit };
-            let reviewed = applied.map(|after| Review { before: now, after, running: Vec::new() });
+            let (purpose, after) = match start {
+                Start::Editing => (Purpose::Edit, None),
+                Start::Restoring(after) => (Purpose::Apply, Some(after)),
+                Start::Fixing(after) => (Purpose::Edit, Some(after)),
+            };
+            let reviewed = after.map(|after| Review { before: now, after, running: Vec::new() });
             (purpose, Some(existing), reviewed, instances)
         }
     };
+    let opens_on_review = reviewed.is_some();
     let editing = Editing::new(draft, existing, reviewed);
-    if purpose == Purpose::Apply {
+    if opens_on_review {
         Effect::new(move |_| untrack(|| editing.review_immediately()));
     }
     let is_asking = RwSignal::new(false);
@@ -147,9 +161,8 @@ pub(super) fn Editor(
         editing.change().map(|change| curl(&origin, &change)).unwrap_or_default()
     });
     let switch = move || view! { <Switch draft=draft is_hidden=is_reviewing/> };
-    // Without JavaScript the editor cannot handle input, so it is hidden. The exception is the dialog that restores a
-    // version: there the editor only shows a diff and takes no input, so it stays visible.
-    let takes_input = purpose != Purpose::Apply;
+    // Without JavaScript the editor cannot handle input, so it is hidden. A review only shows a diff, and stays visible.
+    let takes_input = !opens_on_review;
     view! {
         <Dialog title=purpose.title(words).to_owned() size="wide" on_close=request_close head=switch>
             <form class="dialog-form" method="post" action="/ui/do/create" novalidate on:submit=submit>

@@ -5,7 +5,6 @@ pub mod deployments;
 pub mod folders;
 pub mod instances;
 pub mod phrases;
-pub mod reasons;
 pub mod secrets;
 pub mod timeline;
 pub mod traffic;

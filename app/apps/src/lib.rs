@@ -40,4 +40,3 @@ pub use changes::{ChangePage, ChangesPage};
 pub use deployments::DeploymentsPage;
 pub use list::AppsPage;
 pub use secrets::SecretsPage;
-pub(crate) use waiting::Suggestion;

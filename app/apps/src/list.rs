@@ -10,7 +10,7 @@ mod table;
 use console_data::{AppList, AppRow, AppsQuery, Topic};
 use kit::boot::Boot;
 use kit::components::{
-    Crumb, Crumbs, Find, Icon, ListLinks, Masters, Modal, NoAuthNotice, PageTitle,
+    Crumb, Crumbs, Find, Icon, ListLinks, Masters, Modal, NeedsAttention, NoAuthNotice, PageTitle,
 };
 use kit::live::{Live, live_page};
 use kit::viewer::{self, ForDeployers};
@@ -29,7 +29,8 @@ use labels::LabelChips;
 use selection::Selection;
 use table::Table;
 
-const TOPICS: &[Topic] = &[Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Leader];
+const TOPICS: &[Topic] =
+    &[Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Leader, Topic::Attention];
 
 /// Parses the app list query from a URL. Also accepts the original Marathon's group paths, such as `/ui/group/prod`.
 fn read(path: &str, search: &str) -> AppsQuery {
@@ -140,6 +141,7 @@ fn list(live: Live<AppList>) -> impl IntoView {
                         </a>
                     </ForDeployers>
                 </div>
+                <NeedsAttention attention=live.pick(|list| list.attention.clone()) is_start=true/>
                 {move || (!is_empty.get()).then(|| view! { <StatusChips live=live/> })}
                 <LabelChips labels=live.pick(|list| list.labels.clone())/>
                 {move || {

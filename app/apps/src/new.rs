@@ -5,9 +5,9 @@ use kit::components::Modal;
 use kit::viewer;
 use leptos::prelude::*;
 
-use super::editor::{Editor, Running, Subject};
+use super::editor::{Editor, Running, Start, Subject};
 use crate::api::batch::is_id;
-use crate::definition::template;
+use crate::definition::{fixed, template};
 use crate::json;
 
 /// Renders the "New Application" dialog if the URL's `modal` parameter asks for it.
@@ -44,21 +44,26 @@ fn prefix_id_with_group(group: &str, template: &str) -> String {
 pub(super) fn EditApp(detail: Memo<AppDetail>) -> impl IntoView {
     let modal = Modal::here();
     let kind = modal.value("modal");
-    let version = modal.value("version");
+    let (version, fix) = (modal.value("version"), modal.value("fix"));
     // The app's current definition. It includes any changes that other users make while the dialog is open.
     let latest = Memo::new(move |_| {
         detail.with(|detail| detail.versions.first().map(|newest| text(&newest.definition)))
     });
     let request = Memo::new(move |_| match kind.get().as_str() {
-        "edit" => Some((false, version.get())),
-        "apply" => Some((true, version.get())),
+        "edit" => Some((false, version.get(), fix.get())),
+        "apply" => Some((true, version.get(), String::new())),
         _ => None,
     });
     move || {
-        let (is_applied, version) = request.get()?;
+        let (is_applied, version, fix) = request.get()?;
         let running =
             untrack(|| detail.with(|detail| running(detail, latest, &version, is_applied)));
-        let (initial, running) = running?;
+        let (mut initial, mut running) = running?;
+        let proposed = serde_json::from_str(&fix).ok().and_then(|fix| fixed(&running.now, &fix));
+        if let Some(proposed) = proposed.filter(|proposed| *proposed != running.now) {
+            initial = text(&proposed);
+            running.start = Start::Fixing(proposed);
+        }
         let subject = Subject::Running(Box::new(running));
         Some(
             view! { <Editor subject=subject initial=initial is_json=false close=modal.closing()/> },
@@ -78,7 +83,7 @@ fn running(
     let initial = if version.is_empty() { now } else { &named?.definition };
     let running = Running {
         now: now.clone(),
-        applied: is_applied.then(|| initial.clone()),
+        start: if is_applied { Start::Restoring(initial.clone()) } else { Start::Editing },
         instances: detail.row.tally.running,
         latest,
     };
@@ -125,7 +130,8 @@ mod tests {
         assert!(now.contains("\"mem\": 64.0"), "{now}");
         let (older, running) = initial("1", true).unwrap();
         assert!(older.contains("\"mem\": 32.0"), "{older}");
-        assert_eq!((running.now.mem, running.applied.unwrap().mem), (64.0, 32.0));
+        let Start::Restoring(restored) = running.start else { panic!("{:?}", running.start) };
+        assert_eq!((running.now.mem, restored.mem), (64.0, 32.0));
         assert!(initial("0", true).is_none());
     }
 }

@@ -1,14 +1,15 @@
-//! Renders an app's status and its current problem, if any. Both look the same in the app list and on the app's page.
+//! Renders an app's status, in the list and on its page, and the line in the list that says what is wrong with it.
 
-use console_data::{AppRow, AppStatus, Trouble};
-use kit::boot::{Boot, Now};
-use kit::components::{Icon, Status, TimeAgo};
+use console_data::{AppRow, AppStatus};
+use kit::boot::Boot;
+use kit::components::{Status, severity_class};
+use kit::i18n::attention;
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
 use super::urls::{self, Tab};
 use crate::app_status::{app_status_label, tone_of_app};
-use crate::i18n::{AppWords, InstanceWords, instances, phrases};
+use crate::i18n::{AppWords, phrases};
 
 /// The tab of the app's page that explains why the app has this status.
 fn explaining_tab(status: AppStatus) -> Tab {
@@ -90,69 +91,25 @@ fn RetryIn(row: Memo<AppRow>) -> impl IntoView {
     }
 }
 
-/// The app's problem, if it is still unresolved.
-fn current_trouble(row: Memo<AppRow>) -> Memo<Option<Trouble>> {
-    let now = Now::here();
-    Memo::new(move |_| {
-        let trouble = row.with(|row| row.trouble.clone())?;
-        trouble.over_ms.is_none_or(|end_ms| now.get() < end_ms).then_some(trouble)
-    })
-}
-
-/// The line below an app's name in the list. Shows the app's current problem, or `usual` if it has none.
+/// The line below an app's name in the list. Shows what is wrong with the app, or `usual` if nothing is.
 #[component]
 pub(super) fn Cause(row: Memo<AppRow>, usual: ViewFn) -> impl IntoView {
     let lang = Boot::here().lang;
-    let trouble = current_trouble(row);
-    move || match trouble.get() {
+    let concern = Memo::new(move |_| row.with(|row| row.concern.clone()));
+    move || match concern.get() {
         None => usual.run(),
-        Some(trouble) => {
-            let attempt = instances::attempt(lang, trouble.attempt);
-            let attempt = attempt.map(|text| view! { <span class="muted">{text}" · "</span> });
-            let text = instances::trouble(lang, &trouble);
+        Some(concern) => {
+            let text = attention::brief(lang, &concern.cause);
             // Show only the last line of output, which is usually the most informative.
-            let output = trouble.output.as_deref().unwrap_or_default();
+            let output = concern.task.and_then(|task| task.output).unwrap_or_default();
             let last =
                 output.lines().next_back().map(|line| view! { " "<code>{line.to_owned()}</code> });
-            let tooltip = [text.as_str(), output].join("\n");
-            view! { <span class="sub cause" title=tooltip.trim_end().to_owned() data-testid="cause">{attempt}{text}{last}</span> }
+            let tooltip = [text.as_str(), &output].join("\n");
+            let class = format!("sub cause {}", severity_class(concern.severity));
+            view! { <span class=class title=tooltip.trim_end().to_owned() data-testid="cause">{text}{last}</span> }
                 .into_any()
         }
     }
-}
-
-/// Shows the app's current problem at the top of its page: message, number of attempts, time, and last lines of output.
-#[component]
-pub(super) fn Headline(row: Memo<AppRow>) -> impl IntoView {
-    let words = InstanceWords::here();
-    let lang = Boot::here().lang;
-    let trouble = current_trouble(row);
-    let shown = move |trouble: Trouble| {
-        let href = row.with(|row| urls::task(&row.id, &trouble.task));
-        let attempt = instances::attempt(lang, trouble.attempt).map(|text| format!("{text} · "));
-        let output = trouble.output.clone().map(|text| {
-            view! { <pre class="code" aria-label=words.last_lines data-testid="output">{text}</pre> }
-        });
-        let log = |file: &'static str| {
-            view! { <a href=urls::view(&trouble.task, file) rel="external">{file}</a> }
-        };
-        view! {
-            <section class="banner danger trouble" data-testid="trouble">
-                <Icon name="bad"/>
-                <div class="grow">
-                    <b>{instances::trouble(lang, &trouble)}</b>
-                    <p class="row">
-                        <span>{attempt}<TimeAgo at=Some(trouble.at_ms)/></span>
-                        <a href=href>{words.task}</a>
-                        {log("stderr")}
-                        {log("stdout")}
-                    </p>
-                    {output}
-                </div>
-            </section>
-        }
-    };
-    move || trouble.get().map(shown)
 }
 
 #[cfg(test)]

@@ -33,6 +33,15 @@ pub fn step_states(deployment: &DeploymentRow) -> Vec<StepState> {
     deployment.steps.iter().enumerate().map(state).collect()
 }
 
+/// The steps that the bar shows. Creating an app takes no time and starts nothing, so it would only make an app that
+/// has never run look half done.
+fn segments(deployment: &DeploymentRow) -> Vec<StepState> {
+    let only_creates = |step: &[ActionRow]| step.iter().all(|it| it.action == "StartApplication");
+    let steps = step_states(deployment).into_iter().zip(&deployment.steps);
+    let shown = steps.filter(|(state, step)| *state != StepState::Done || !only_creates(step));
+    shown.map(|(state, _)| state).collect()
+}
+
 /// A step's progress in percent, based on how many instances have reached their target.
 fn percent(actions: &[ActionRow]) -> u32 {
     let (mut done, mut total) = (0, 0);
@@ -64,8 +73,7 @@ pub fn StepBar(deployment: Memo<DeploymentRow>) -> impl IntoView {
         })
     };
     let bar = move || {
-        let step_states = deployment.with(step_states);
-        let segments = step_states.into_iter().map(|state| {
+        let segments = deployment.with(segments).into_iter().map(|state| {
             let (class, percent) = match state {
                 StepState::Done => ("done", 100),
                 StepState::Current(percent) => ("cur", percent),
@@ -100,6 +108,17 @@ mod tests {
         );
         deployment.stuck = vec!["/a".to_owned()];
         assert_eq!(step_states(&deployment)[1], StepState::Stuck(50));
+    }
+
+    #[test]
+    fn an_app_that_has_never_started_has_an_empty_bar() {
+        let create = ActionRow { action: "StartApplication".to_owned(), ..ActionRow::default() };
+        let deployment = DeploymentRow {
+            steps: vec![vec![create], vec![action(0, 2, 0)]],
+            current_step: 2,
+            ..DeploymentRow::default()
+        };
+        assert_eq!(segments(&deployment), [StepState::Current(0)]);
     }
 
     #[test]

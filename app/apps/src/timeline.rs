@@ -2,7 +2,7 @@
 
 use console_data::{AppDetail, ChangeRow, ChangeState, FailureRow, TimelineEntry};
 use kit::boot::{Boot, Lang};
-use kit::components::{Status, TimeAgo, Tone, tone_of_task};
+use kit::components::{Status, TimeAgo, Tone, explained, tone_of_task};
 use kit::format;
 use leptos::prelude::*;
 
@@ -127,12 +127,16 @@ fn failure(app: &str, row: FailureRow) -> AnyView {
     });
     let logs = logs.collect_view();
     let (at, href) = (Some(row.at_ms), urls::task(app, &row.task));
-    let message = named_line(&row.host, row.message);
+    let message = match (&row.cause, has_failed) {
+        (None, false) => named_line(&row.host, words.agent_lost.to_owned()),
+        (cause, _) => explained(cause.as_ref(), Some(row.message)),
+    };
+    let host = has_failed.then(|| view! { <span class="dim">{row.host}</span> });
     view! {
         <li data-testid="failure">
             <TimeAgo at=at/>
             <div>
-                <p class="row"><a class="entry" href=href>{title}</a><Status tone=tone word=state/>{logs}</p>
+                <p class="row"><a class="entry" href=href>{title}</a><Status tone=tone word=state/>{host}{logs}</p>
                 {message}
             </div>
         </li>

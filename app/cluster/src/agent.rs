@@ -1,7 +1,7 @@
 //! The page of an agent, `/ui/agents/:id`.
 
 use console_data::{AgentDetail, FrameworkRow, TaskScope, Topic};
-use kit::components::{CopyButton, Crumb, Crumbs, PageTitle, Status, TimeAgo};
+use kit::components::{CopyButton, Crumb, Crumbs, NeedsAttention, PageTitle, Status, TimeAgo};
 use kit::format;
 use kit::live::{Live, live_page};
 use leptos::prelude::*;
@@ -22,7 +22,7 @@ use crate::i18n::ClusterWords;
 pub fn AgentPage() -> impl IntoView {
     let params = use_params_map();
     let id = Memo::new(move |_| params.with(|params| params.get("id").unwrap_or_default()));
-    live_page(id, &[Topic::Agent, Topic::Task], api::agent, agent)
+    live_page(id, &[Topic::Agent, Topic::Task, Topic::Attention], api::agent, agent)
 }
 
 fn agent(live: Live<AgentDetail>) -> impl IntoView {
@@ -51,6 +51,7 @@ fn agent(live: Live<AgentDetail>) -> impl IntoView {
                     <span class="grow"></span>
                     <div class="row">{agent_actions::action_links(row, "btn")}</div>
                 </div>
+                <NeedsAttention attention=live.pick(|detail| detail.attention.clone())/>
                 {agent_actions::notes(row, "banner warn")}
                 <ExecutorTable rows=live.pick(|detail| detail.executors.clone())/>
                 <PlainTaskTable scope=TaskScope::Active rows=live.pick(|detail| detail.tasks.clone())/>

@@ -2,7 +2,9 @@
 
 use console_data::{Amount, Home, Overview, TaskCounts, TaskScope, Topic};
 use kit::boot::Boot;
-use kit::components::{CopyButton, Icon, Masters, NoAuthNotice, PageTitle, TimeAgo, log_warning};
+use kit::components::{
+    CopyButton, Icon, Masters, NeedsAttention, NoAuthNotice, PageTitle, TimeAgo, log_warning,
+};
 use kit::format;
 use kit::i18n::{ShellWords, phrases};
 use kit::live::{Live, live_page};
@@ -21,7 +23,12 @@ pub fn HomePage() -> impl IntoView {
     let query = Memo::new(move |_| {
         search.with(|search| HomeQuery::from_query(search.trim_start_matches('?')))
     });
-    live_page(query, &[Topic::Task, Topic::Agent, Topic::Framework, Topic::Leader], api::home, home)
+    live_page(
+        query,
+        &[Topic::Task, Topic::Agent, Topic::Framework, Topic::Leader, Topic::Attention],
+        api::home,
+        home,
+    )
 }
 
 fn home(live: Live<Home>) -> impl IntoView {
@@ -41,6 +48,7 @@ fn home(live: Live<Home>) -> impl IntoView {
                     <h1>{words.master}</h1>
                     <span class="kid dim">{id}<CopyButton text=id/></span>
                 </div>
+                <NeedsAttention attention=live.pick(|home| home.attention.clone()) is_start=true/>
                 <Stats facts=overview/>
                 <Masters masters=live.pick(|home| home.overview.masters.clone()) leads=|master| master.leads_mesos/>
                 <TaskTable scope=TaskScope::Active prefix="" page=live.pick(|home| home.active.clone())/>
@@ -86,7 +94,7 @@ fn Facts(facts: Memo<Overview>) -> impl IntoView {
                 <dl class="facts num">
                     <Count label=words.activated count=move || facts.with(|facts| facts.agents.activated)/>
                     <Count label=words.deactivated count=move || facts.with(|facts| facts.agents.deactivated)/>
-                    <Count label=words.unreachable count=move || facts.with(|facts| facts.agents.unreachable)/>
+                    <Count label=words.unreachable count=move || facts.with(|facts| facts.agents.unreachable) is_alarm=true/>
                 </dl>
             </section>
             <TaskNumbers counts=Signal::derive(move || facts.with(|facts| facts.tasks))/>
@@ -135,14 +143,20 @@ fn Identity(facts: Memo<Overview>) -> impl IntoView {
 
 /// A number with its label. Zeros are greyed out but never hidden.
 #[component]
-fn Count<F>(label: &'static str, count: F) -> impl IntoView
+fn Count<F>(
+    label: &'static str,
+    count: F,
+    /// Whether any number but 0 is bad news.
+    #[prop(optional)]
+    is_alarm: bool,
+) -> impl IntoView
 where
     F: Fn() -> u64 + Clone + Send + Sync + 'static,
 {
     let (count_for_label, count_for_value) = (count.clone(), count.clone());
     view! {
         <dt class:z=move || count_for_label() == 0>{label}</dt>
-        <dd class:z=move || count_for_value() == 0>{move || format::count(count())}</dd>
+        <dd class=move || if count_for_value() == 0 { "z" } else if is_alarm { "is-danger" } else { "" }>{move || format::count(count())}</dd>
     }
 }
 

@@ -163,6 +163,18 @@ fn TaskRows(scope: TaskList, links: ListLinks, rows: Memo<Vec<TaskRow>>) -> impl
     }
 }
 
+/// A task's name, which for an instance of an app leads to its page in the application console.
+fn task_name(id: Memo<String>, name: Memo<String>) -> AnyView {
+    // A row is keyed by its task, so the id never changes.
+    let id = id.get_untracked();
+    let Some(app) = console_data::app_of_task(&id) else {
+        return view! { <span class="cut" title=name>{name}</span> }.into_any();
+    };
+    let app: Vec<_> = app.split('/').map(console_data::escape).collect();
+    let href = format!("{}{}", kit::boot::Boot::here().apps_url, app.join("/"));
+    view! { <a class="cut" title=name href=href rel="external">{name}</a> }.into_any()
+}
+
 #[component]
 fn TaskCells(scope: TaskList, row: Memo<TaskRow>) -> impl IntoView {
     let words = ClusterWords::here();
@@ -216,7 +228,7 @@ fn TaskCells(scope: TaskList, row: Memo<TaskRow>) -> impl IntoView {
                 {move || id.with(|id| format::short_task(id))}
             </a>
         </td>
-        <td data-l=words.task_name data-testid="cell-task-name"><span class="cut" title=name>{name}</span></td>
+        <td data-l=words.task_name data-testid="cell-task-name">{task_name(id, name)}</td>
         <td data-l=words.role data-testid="cell-role"><span class="cut" title=role>{role}</span></td>
         {has_state.then(|| {
             view! { <td data-l=words.state data-testid="cell-state"><TaskStatus state=state/>{news}</td> }

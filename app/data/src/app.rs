@@ -2,6 +2,7 @@
 //! data that it shows.
 
 use serde::{Deserialize, Serialize};
+use wire::attention::{Attention, Cause, Fix, Shortage};
 use wire::marathon::{App, HealthCheckResult, QueueItem, TaskFailure};
 use wire::strategy::Strategy;
 
@@ -171,6 +172,12 @@ pub struct TaskDetail {
     pub output: Option<String>,
     /// The latest failure among this instance's earlier attempts.
     pub earlier: Option<Trouble>,
+    /// The cause of `earlier`.
+    #[serde(default)]
+    pub earlier_cause: Option<Cause>,
+    /// Why the task failed, if it did.
+    #[serde(default)]
+    pub cause: Option<Cause>,
 }
 
 /// `GET /ui/api/v1/app?id=&show=`: the details of one app. `show` selects a part of the app's page, and fields that
@@ -208,6 +215,12 @@ pub struct AppDetail {
     pub last_config_change_ms: u64,
     /// The app's entry in the launch queue, if instances are waiting.
     pub queue: Option<QueueItem>,
+    /// Why no agent takes the waiting instances, and what would help; `None` unless they wait for a place.
+    #[serde(default)]
+    pub no_place: Option<(Shortage, Vec<Fix>)>,
+    /// What needs attention in the app, or in the requested task.
+    #[serde(default)]
+    pub attention: Attention,
     /// When the instances began to wait, in milliseconds since the Unix epoch.
     pub waiting_since_ms: Option<u64>,
     /// The latest failure of a task.

@@ -1,6 +1,7 @@
 //! The list of apps, as returned by `/ui/api/v1/apps` on port 8080.
 
 use serde::{Deserialize, Serialize};
+use wire::attention::{Attention, Concern};
 
 use super::list::{ListQuery, Page, PageNumbers, StateCount, escape, query_pairs, unescape};
 
@@ -351,6 +352,9 @@ pub struct AppRow {
     /// The app's current problem, if it has one.
     #[serde(default)]
     pub trouble: Option<Trouble>,
+    /// The most urgent of its concerns.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub concern: Option<Concern>,
 }
 
 impl AppRow {
@@ -435,6 +439,9 @@ pub struct AppList {
     /// Totals over the apps that match the request, on all pages.
     #[serde(default)]
     pub found: AppTotals,
+    /// What needs attention in the requested group; for the root group, in the whole cluster.
+    #[serde(default)]
+    pub attention: Attention,
     /// Whether Marathon is registered with a Mesos master.
     pub is_connected: bool,
     /// Whether the disk that holds the replicated log is full. If so, changes are rejected but reads still work.

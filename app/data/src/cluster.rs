@@ -294,6 +294,9 @@ pub struct AgentRow {
 pub struct AgentDetail {
     /// The same data as in the list of agents.
     pub agent: AgentRow,
+    /// What needs attention on this agent.
+    #[serde(default)]
+    pub attention: wire::attention::Attention,
     /// Version of the agent program.
     pub version: String,
     /// `host:port` of the leading master.
@@ -378,6 +381,9 @@ pub struct SandboxPath {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Home {
     pub overview: Overview,
+    /// "Needs attention".
+    #[serde(default)]
+    pub attention: wire::attention::Attention,
     /// "Active Tasks".
     pub active: Page<TaskRow>,
     /// "Unreachable Tasks".

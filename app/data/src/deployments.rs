@@ -63,7 +63,7 @@ pub struct ActionRow {
 }
 
 /// A deployment in progress.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct DeploymentRow {
     pub id: String,
     /// Ids of the apps that it changes, sorted.
@@ -77,6 +77,9 @@ pub struct DeploymentRow {
     /// The apps in this deployment that are waiting, either for a matching offer or for their launch back-off to
     /// expire.
     pub stuck: Vec<String>,
+    /// The first few concerns of the apps in the current step. Only set in the list of deployments.
+    #[serde(default)]
+    pub concerns: Vec<wire::attention::Concern>,
     /// The apps that this deployment created, and that a rollback would remove.
     #[serde(default)]
     pub created: Vec<String>,
@@ -216,7 +219,7 @@ pub struct EndedDeployment {
 }
 
 /// `GET /ui/api/v1/deployments?id=&ended=&before=&rollback=`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct DeploymentList {
     /// Deployments in progress, oldest first.
     pub rows: Vec<DeploymentRow>,

@@ -28,11 +28,13 @@ pub enum Topic {
     Leader,
     /// The ZooKeeper tree.
     ZooKeeper,
+    /// What needs attention.
+    Attention,
 }
 
 impl Topic {
     /// Every topic, in the order of the documentation.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::App,
         Self::Deployment,
         Self::Queue,
@@ -42,6 +44,7 @@ impl Topic {
         Self::Metrics,
         Self::Leader,
         Self::ZooKeeper,
+        Self::Attention,
     ];
 
     /// The text of the `event:` line.
@@ -56,6 +59,7 @@ impl Topic {
             Self::Metrics => "metrics",
             Self::Leader => "leader",
             Self::ZooKeeper => "zookeeper",
+            Self::Attention => "attention",
         }
     }
 }

@@ -8,6 +8,7 @@
 pub mod addresses;
 pub mod app;
 pub mod apps;
+pub mod attention;
 pub mod cluster;
 pub mod deployments;
 pub mod escapes;

@@ -146,7 +146,7 @@ pub struct DefinitionPair {
 }
 
 /// The timeline of an app's events.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Timeline {
     /// Newest first.
     pub entries: Vec<TimelineEntry>,
@@ -155,7 +155,7 @@ pub struct Timeline {
 }
 
 /// One event in a timeline.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum TimelineEntry {
     Change(ChangeRow),
@@ -169,7 +169,7 @@ pub enum TimelineEntry {
 }
 
 /// A task that failed or was lost.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FailureRow {
     pub task: String,
     /// Mesos task state, such as `TASK_FAILED`.
@@ -177,6 +177,9 @@ pub struct FailureRow {
     /// Host name of the agent, or the agent id if the host name is unknown.
     pub host: String,
     pub message: String,
+    /// Why it failed; `None` if it was lost with its agent.
+    #[serde(default)]
+    pub cause: Option<wire::attention::Cause>,
     pub at_ms: u64,
 }
 

@@ -1,6 +1,7 @@
 //! Components that more than one page uses. They take plain props and never load data.
 
 mod account;
+mod attention;
 mod bars;
 mod command;
 mod copy;
@@ -25,6 +26,7 @@ mod title;
 mod toast;
 
 pub use account::NoAuthNotice;
+pub use attention::{Concerns, NeedsAttention, explained, fix_button, severity_class};
 pub use bars::ResourceBar;
 pub use command::Command;
 pub use copy::CopyButton;

@@ -5,6 +5,7 @@
 //! and JSON keys stay in English.
 
 pub mod account;
+pub mod attention;
 pub mod masters;
 pub mod phrases;
 pub mod shell;

@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 /// `GET` returns [`Consumers`], on both ports. Below it, `PUT KIND/NAME` takes a [`Heartbeat`], and `DELETE` forgets.
 pub const PATH: &str = "/ekiden/v1/consumers";
 
+/// The [`Consumer::problem`] of one that has stopped reporting.
+pub const SILENT: &str = "the masters no longer hear from it; check that it runs, reaches them, and has valid credentials";
+
 /// All consumers, by kind and name.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Consumers {

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod agents;
+mod attention;
 mod browser;
 mod certificates;
 mod console_frame;

@@ -103,21 +103,21 @@ async fn the_console_shows_why_an_app_fails() -> Result<()> {
         browser.go(&cluster.marathon("/ui/apps")).await?;
         let cause = |app: &str| format!("{} {}", row(app), hook("cause"));
         let shows_cause = |text: &str| {
-            text.contains("exited with status 3") && text.contains("no such table: users")
+            text.contains("exits with status 3") && text.contains("no such table: users")
         };
         // The tooltip has the full text, because the column may be too narrow for it.
-        let tooltip = "Command exited with status 3\nno such table: users";
+        let tooltip = "Exit status 3\nno such table: users";
         browser.attribute(&cause("/broken"), "title", tooltip, TIMEOUT).await?;
         browser.text(&cause("/sick"), |text| text.contains("health check")).await?;
         browser.go(&cluster.marathon("/ui/apps/broken")).await?;
         browser
-            .text(&hook("trouble"), |text| shows_cause(text) && text.contains("Attempt "))
+            .text(&hook("attention"), |text| shows_cause(text) && text.contains("Attempt "))
             .await?;
         // The app's tasks keep getting killed for failing their health check. The debug page must show that failure
         // even while the next task is starting.
         browser.go(&cluster.marathon("/ui/apps/sick/-/debug")).await?;
         browser.text(&hook("last-failure"), |text| text.contains("health check failed")).await?;
-        browser.text(&hook("trouble"), |text| text.contains("Attempt ")).await?;
+        browser.text(&hook("attention"), |text| text.contains("Attempt ")).await?;
         Ok(())
     })
     .await

@@ -21,7 +21,7 @@ use super::etag;
 use super::files::{Download, DownloadRequest, MAX_READ};
 
 /// Converts a backend result into a JSON response or an error response.
-fn reply<T: Serialize>(result: Result<T, ConsoleError>) -> Response {
+pub(super) fn reply<T: Serialize>(result: Result<T, ConsoleError>) -> Response {
     match result {
         Ok(body) => Json(body).into_response(),
         Err(error) => refusal(&error),

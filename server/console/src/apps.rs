@@ -3,6 +3,7 @@
 
 mod access;
 mod addresses;
+mod attention;
 mod changes;
 mod deployments;
 mod detail;
@@ -26,19 +27,24 @@ use std::sync::Arc;
 
 use axum::response::Response;
 use console_data::{
-    AppDetail, AppList, AppPart, AppQuery, AppRow, AppsQuery, ChangeList, ChangesQuery,
-    DeploymentList, DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, ListQuery,
-    MAX_RESULTS, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail, TroubleKind,
+    AppDetail, AppList, AppPart, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
+    DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, ListQuery, MAX_RESULTS,
+    PartQuery, Review, SandboxPath, SearchQuery, TaskDetail,
 };
 use coordination::NoSpace;
 use kit::backend::{AppsBackend, BackendFuture, ConsoleError, FilesBackend, LogLocation};
 use marathon_core::access::Scope;
 use marathon_core::{Settings, Snapshot};
 use marathon_service::Handle;
-use model::{AppId, Instant, TaskId};
+use model::{AppId, Instant, PathId, TaskId};
 use store::{History, PageQuery, TaskFilter, TaskRecord};
+use wire::attention::Attention;
 use wire::marathon::ErrorBody;
 
+use super::attention::apps::Diagnosis;
+use super::attention::edge::Edge;
+use super::attention::masters::Masters;
+use super::attention::{About, Peer, Reader, failure};
 use super::files::{Download, DownloadRequest};
 
 pub use changes::mark_changes;
@@ -93,7 +99,9 @@ pub struct AppsConsole {
     marathon: Arc<dyn Marathon>,
     files: MasterFiles,
     history: Option<History>,
-    masters: Option<coordination::Cluster>,
+    masters: Option<Masters>,
+    mesos: Option<Peer>,
+    edge: Option<Edge>,
     output: output::LastLines,
     /// Set only if the caller has the deployer role.
     scope: Option<Scope>,
@@ -114,6 +122,8 @@ impl AppsConsole {
             files,
             history: None,
             masters: None,
+            mesos: None,
+            edge: None,
             output: output::LastLines::default(),
             scope: None,
             caller: Default::default(),
@@ -125,9 +135,9 @@ impl AppsConsole {
         Self { history: Some(history), ..self }
     }
 
-    /// Adds the coordination cluster, so that the console also lists the masters.
-    pub fn with_masters(self, cluster: coordination::Cluster) -> Self {
-        Self { masters: Some(cluster), ..self }
+    /// Adds what the console shows beside apps: the masters, what the leading Mesos master knows, and the balancers.
+    pub fn with_neighbours(self, masters: Masters, mesos: Peer, edge: Edge) -> Self {
+        Self { masters: Some(masters), mesos: Some(mesos), edge: Some(edge), ..self }
     }
 
     /// Returns the latest snapshot, filtered by the caller's permissions, and the current time.
@@ -137,26 +147,6 @@ impl AppsConsole {
         })?;
         let view = self.scope.as_ref().map(|scope| Arc::new(scope.view(&snapshot)));
         Ok((view.unwrap_or(snapshot), self.marathon.now()))
-    }
-
-    /// For each application whose row reports a failed task, adds that task's last output to the row.
-    async fn add_output(&self, snapshot: &Snapshot, rows: &mut [AppRow]) {
-        let mut places = Vec::new();
-        let mut troubles = Vec::new();
-        for row in rows {
-            let app = AppId::parse(&row.id).ok().and_then(|id| snapshot.apps.get(&id));
-            let failure = app.and_then(|app| app.last_failure.as_ref());
-            let trouble = row.trouble.as_mut().filter(|it| it.kind == TroubleKind::Failed);
-            let Some((trouble, failure)) = trouble.zip(failure) else { continue };
-            if let Some(place) = logs::location_of_failure(snapshot, failure) {
-                places.push(place);
-                troubles.push(trouble);
-            }
-        }
-        let output = self.output.of(&self.files, &places).await;
-        for (trouble, output) in troubles.into_iter().zip(output) {
-            trouble.output = output;
-        }
     }
 
     /// Looks up the history record of a task that has ended.
@@ -177,7 +167,8 @@ impl AppsConsole {
     /// Details of one run of an instance, whether it is still running or has ended.
     async fn task(&self, snapshot: &Snapshot, app: &AppId, task: &TaskId) -> Option<TaskDetail> {
         let app = snapshot.apps.get(app)?;
-        let failure = app.last_failure.as_ref().filter(|failure| failure.task == *task);
+        let mut failures = app.last_failure.iter().chain(&app.setbacks);
+        let failure = failures.find(|failure| failure.task == *task);
         let mut detail = match instances::present(snapshot, app, task) {
             Some(present) => present,
             None => match (self.ended_task_record(snapshot, task).await, failure) {
@@ -186,6 +177,15 @@ impl AppsConsole {
                 (None, None) => return None,
             },
         };
+        detail.cause = match failure {
+            Some(failure) => super::attention::apps::cause_of(snapshot, app, failure),
+            None => failure::cause(
+                &detail.row.state,
+                detail.message.as_deref().unwrap_or_default(),
+                None,
+            ),
+        };
+        let failure = failure.filter(|_| detail.cause.as_ref().is_some_and(failure::has_run));
         if let Some(place) = failure.and_then(|it| logs::location_of_failure(snapshot, it)) {
             detail.output = self.output.of(&self.files, &[place]).await.pop().flatten();
         }
@@ -212,11 +212,18 @@ impl AppsBackend for AppsConsole {
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
             let mut list = list::apps(&snapshot, now, &query);
-            self.add_output(&snapshot, &mut list.page.rows).await;
+            let group = query.group.as_deref().filter(|group| *group != "/");
+            let about =
+                group.and_then(|id| PathId::parse(id).ok()).map_or(About::Cluster, About::Apps);
+            let (attention, ()) = tokio::join!(
+                self.attention_in(&snapshot, now, about, Reader::Page),
+                self.diagnose_rows(&snapshot, now, &mut list.page.rows),
+            );
             Ok(AppList {
+                attention,
                 disk_full,
                 log_problem,
-                masters: super::masters(self.masters.as_ref()),
+                masters: super::masters(self.masters.as_ref().map(|it| &it.cluster)),
                 ..list
             })
         })
@@ -238,7 +245,10 @@ impl AppsBackend for AppsConsole {
             if matches!(query.part, AppPart::All | AppPart::Instances) {
                 detail.addresses = addresses::of(&snapshot, &id, &self.marathon.framework_name());
             }
-            self.add_output(&snapshot, std::slice::from_mut(&mut detail.row)).await;
+            (detail.attention, ()) = tokio::join!(
+                self.attention_in(&snapshot, now, About::Apps(id.clone()), Reader::Page),
+                self.diagnose_rows(&snapshot, now, std::slice::from_mut(&mut detail.row)),
+            );
             if query.part == AppPart::Timeline {
                 detail.timeline = timeline::of_app(&snapshot, self.history.as_ref(), &id).await;
             }
@@ -246,6 +256,11 @@ impl AppsBackend for AppsConsole {
                 && let Some(task) = TaskId::named(task)
             {
                 detail.task = self.task(&snapshot, &id, &task).await;
+                let found = snapshot.apps.get(&id).zip(snapshot.instance_of_task(&task));
+                let concern =
+                    found.and_then(|(app, it)| Diagnosis::new(&snapshot, now).of_instance(app, it));
+                let concerns = Vec::from_iter(concern);
+                detail.attention = Attention { total: concerns.len(), concerns, unanswered: None };
             }
             Ok(Some(detail))
         })
@@ -255,6 +270,7 @@ impl AppsBackend for AppsConsole {
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
             let mut list = deployments::running(&snapshot, now, &query);
+            self.diagnose_deployments(&snapshot, now, &mut list.rows).await;
             let wants_ended =
                 if query.id.is_empty() { query.with_ended } else { list.rows.is_empty() };
             if let Some(history) = self.history.as_ref().filter(|_| wants_ended) {

@@ -10,6 +10,7 @@ use axum::middleware::map_request;
 use web::auth::Caller;
 
 use super::Backend;
+use super::attention::Diagnose;
 use super::files::Download;
 
 /// A backend whose responses depend on the caller's permissions.
@@ -22,12 +23,13 @@ pub trait ForCaller {
 /// trait objects, so it is inserted once for each of those traits.
 pub(super) fn provide<B>(router: Router, shared: Arc<B>, erase: fn(Arc<B>) -> Backend) -> Router
 where
-    B: ForCaller + Download,
+    B: ForCaller + Download + Diagnose,
 {
     router.layer(map_request(move |mut request: Request| {
         let extensions = request.extensions_mut();
         let scoped = Arc::clone(&shared).for_caller(extensions.get_or_insert_default::<Caller>());
         extensions.insert(Arc::clone(&scoped) as Arc<dyn Download>);
+        extensions.insert(Arc::clone(&scoped) as Arc<dyn Diagnose>);
         let backend = erase(scoped);
         extensions.insert(backend.files());
         match backend.clone() {

@@ -4,6 +4,7 @@
 //! nothing to show.
 
 mod access;
+mod attention;
 mod executors;
 mod find;
 mod rows;
@@ -31,6 +32,8 @@ use super::ForCaller;
 use super::events::ChangeFeed;
 use super::files::{AgentHttp, Download, DownloadRequest};
 use super::lists::page_of;
+use crate::attention::masters::Masters;
+use crate::attention::{About, Diagnose as _, Peer, Reader};
 use crate::history::EarlierTasks;
 
 /// Snapshots that the master publishes; `None` while this process is not the leader.
@@ -69,6 +72,8 @@ pub struct ClusterConsole {
     facts: ProcessFacts,
     history_view: Option<HistoryView>,
     http: AgentHttp,
+    masters: Option<Masters>,
+    marathon: Option<Peer>,
 }
 
 /// The part of the history that the console shows.
@@ -84,7 +89,13 @@ impl ClusterConsole {
     /// Creates a console over the snapshots in `published`.
     pub fn new(published: Published, facts: ProcessFacts) -> Self {
         let http = AgentHttp::new().with_login(facts.login.clone());
-        Self { caller: Caller::default(), published, facts, history_view: None, http }
+        let (caller, history_view, masters, marathon) = Default::default();
+        Self { caller, published, facts, history_view, http, masters, marathon }
+    }
+
+    /// Adds what else needs attention: the masters, and what Marathon's leader knows.
+    pub fn with_neighbours(self, masters: Masters, marathon: Peer) -> Self {
+        Self { masters: Some(masters), marathon: Some(marathon), ..self }
     }
 
     /// Adds the history, so that the console also shows tasks from before this master was elected.
@@ -233,15 +244,22 @@ impl ClusterBackend for ClusterConsole {
         unreachable: ListQuery,
         completed: ListQuery,
     ) -> BackendFuture<'_, Home> {
-        self.read(|snapshot| {
+        let home = self.read(|snapshot| {
             Ok(Home {
                 overview: self.overview_of(snapshot),
+                attention: Default::default(),
                 active: page_of(rows::tasks(snapshot, TaskScope::Active), &active),
                 unreachable: page_of(rows::tasks(snapshot, TaskScope::Unreachable), &unreachable),
                 completed: page_of(
                     self.completed(snapshot),
                     &ordered(TaskScope::Completed, completed),
                 ),
+            })
+        });
+        Box::pin(async move {
+            Ok(Home {
+                attention: self.attention(About::Cluster, Reader::Page).await?,
+                ..home.await?
             })
         })
     }
@@ -255,7 +273,13 @@ impl ClusterBackend for ClusterConsole {
     }
 
     fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail> {
-        self.read(|snapshot| rows::agent(snapshot, &self.facts, &id).ok_or_else(|| no_agent(&id)))
+        let detail = self
+            .read(|snapshot| rows::agent(snapshot, &self.facts, &id).ok_or_else(|| no_agent(&id)));
+        Box::pin(async move {
+            let detail = detail.await?;
+            let attention = self.attention(About::Agent(id), Reader::Page).await?;
+            Ok(AgentDetail { attention, ..detail })
+        })
     }
 
     fn framework(&self, query: FrameworkQuery) -> BackendFuture<'_, FrameworkDetail> {

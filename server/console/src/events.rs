@@ -51,6 +51,11 @@ impl ChangeFeed {
         (Self(sender), receiver)
     }
 
+    /// Whether an event stream is open. The route itself holds one receiver.
+    pub(crate) fn is_followed(&self) -> bool {
+        self.0.receiver_count() > 1
+    }
+
     /// Marks these topics as changed.
     pub fn mark(&self, topics: &[Topic]) {
         if topics.is_empty() {
@@ -67,11 +72,14 @@ impl ChangeFeed {
 
 /// Route of the event stream.
 pub(super) fn routes(changes: Changes, stop: CancellationToken) -> Router {
+    let changes = std::sync::Arc::new(changes);
     let open = move |headers: HeaderMap| {
         let last = headers.get("last-event-id").and_then(|id| id.to_str().ok()?.parse().ok());
         let retry = stream::iter([Ok(Event::default().retry(RECONNECT))]);
-        let events =
-            futures_util::StreamExt::chain(retry, events(changes.clone(), last, stop.clone()));
+        let events = futures_util::StreamExt::chain(
+            retry,
+            events(Changes::clone(&changes), last, stop.clone()),
+        );
         async {
             Sse::new(events).keep_alive(
                 KeepAlive::new()

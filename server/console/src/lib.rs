@@ -7,6 +7,7 @@
 mod api;
 pub mod apps;
 pub mod assets;
+pub mod attention;
 mod caller;
 pub mod cluster;
 mod etag;
@@ -38,6 +39,7 @@ use kit::boot::ConsoleKind;
 use tokio_util::sync::CancellationToken;
 use tower_http::catch_panic::CatchPanicLayer;
 
+use attention::Diagnose;
 pub(crate) use caller::ForCaller;
 pub use events::{ChangeFeed, Changes};
 use files::Download;
@@ -119,7 +121,7 @@ struct Site {
 /// The cluster console, `/` and `/ui/…`, for port 5050.
 pub fn cluster_router<B>(backend: Arc<B>, changes: Changes, config: ConsoleConfig) -> Router
 where
-    B: ClusterBackend + Download + ForCaller,
+    B: ClusterBackend + Diagnose + Download + ForCaller,
 {
     let api = api::cluster_routes();
     let pages = Router::new().route("/", get(pages::page));
@@ -130,7 +132,7 @@ where
 /// The application console, `/` (a redirect) and `/ui/…`, for port 8080.
 pub fn apps_router<B>(backend: Arc<B>, changes: Changes, config: ConsoleConfig) -> Router
 where
-    B: AppsBackend + Download + ForCaller,
+    B: AppsBackend + Diagnose + Download + ForCaller,
 {
     let api = api::apps_routes();
     let logs = apps::log_routes();
@@ -172,6 +174,7 @@ fn router(
             "/ui/api/v1",
             api.merge(files).merge(events::routes(changes, stop)).fallback(api::unknown),
         )
+        .merge(attention::routes())
         .route("/ui/api/{*path}", axum::routing::any(api::unknown))
         .layer(CatchPanicLayer::new())
         .layer(middleware::map_response(security::harden))

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::attention::{About, Diagnose, Reader};
 use axum::response::IntoResponse;
 use console_data::{
     AgentCounts, AgentDetail, AgentMatch, AgentRow, AgentState, Amount, ClusterResources,
@@ -11,6 +12,7 @@ use console_data::{
     ZnodeLookup, ZnodeQuery,
 };
 use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
+use wire::attention::{Attention, Concern};
 
 use super::files::{Download, DownloadRequest, folder};
 use super::lists::page_of;
@@ -270,6 +272,7 @@ impl ClusterBackend for SampleCluster {
             return Box::pin(std::future::pending());
         }
         ready(Ok(Home {
+            attention: Attention::default(),
             overview: facts(),
             active: page_of(active(), &active_query),
             unreachable: page_of(Vec::new(), &unreachable),
@@ -332,6 +335,16 @@ impl ClusterBackend for SampleCluster {
     fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks> {
         let [active, completed] = [marathon(), spark()].map(|row| page_of(vec![row], &query));
         ready(Ok(Frameworks { active, completed, ..Frameworks::default() }))
+    }
+}
+
+impl Diagnose for SampleCluster {
+    fn attention(&self, _: About, _: Reader) -> BackendFuture<'_, Attention> {
+        Box::pin(async { Ok(Attention::default()) })
+    }
+
+    fn own_concerns(&self) -> BackendFuture<'_, Vec<Concern>> {
+        Box::pin(async { Ok(Vec::new()) })
     }
 }
 

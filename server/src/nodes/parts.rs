@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use axum::{Extension, Router};
 use console::apps::{AppsConsole, MasterFiles};
+use console::attention::edge::Edge;
+use console::attention::masters::Masters;
+use console::attention::{self, Peer};
 use console::cluster::{ClusterConsole, HistoryView, ProcessFacts};
 use console::history::{self, Bounds};
 use console::{ChangeFeed, Changes, ConsoleConfig};
@@ -29,6 +32,7 @@ use web::auth::{self, Accounts, Exposure, Gate, Login, Rules, SchedulerCheck, So
 use web::build_info::{Build, MESOS_VERSION};
 use web::consumers::Consumers;
 use web::{Access, Site};
+use wire::attention::Leader;
 
 use super::address::Address;
 use super::{Process, warn_when_open};
@@ -57,6 +61,7 @@ pub(super) struct Parts<'a> {
     key: Arc<ClusterSecret>,
     accounts: Accounts,
     consumers: Consumers,
+    masters: Masters,
     /// The authentication gate for each port, in port order.
     gates: Vec<Arc<Gate>>,
     exposure: Exposure,
@@ -86,7 +91,22 @@ impl<'a> Parts<'a> {
         let key = Arc::new(ClusterSecret::of_masters(secret, node.cluster().id()));
         let accounts = Accounts::new(node.session(), Arc::clone(&key));
         let (consumers, gates, exposure) = Default::default();
-        Self { work_dir, ports, accounts, consumers, node, process, history, key, gates, exposure }
+        let (measured, disk) = watch::channel(None);
+        process.spawn(host::disk::watch(work_dir.to_owned(), measured));
+        let masters = Masters { cluster: node.cluster(), disk };
+        Self {
+            work_dir,
+            ports,
+            accounts,
+            consumers,
+            masters,
+            node,
+            process,
+            history,
+            key,
+            gates,
+            exposure,
+        }
     }
 
     /// Creates an authentication gate for each port, using the matching entry in `rules`. The service on the first port
@@ -192,9 +212,11 @@ impl<'a> Parts<'a> {
         let (feed, changes) = self.change_feed();
         let history_view = self.record_tasks(&published, &feed);
         process.spawn(console::zookeeper::mark_changes(node.cluster(), feed.clone()));
-        process.spawn(console::cluster::mark_changes(published.clone(), feed));
+        process.spawn(console::cluster::mark_changes(published.clone(), feed.clone()));
+        let backend = ClusterConsole::new(published.clone(), facts).with_history_view(history_view);
         let backend =
-            Arc::new(ClusterConsole::new(published.clone(), facts).with_history_view(history_view));
+            Arc::new(backend.with_neighbours(self.masters.clone(), self.marathon_leader()));
+        process.spawn(attention::mark_changes(Arc::clone(&backend), feed));
         let pages = ConsoleConfig { master: Some(service.handle.clone()), ..self.consoles(None) };
         let console = console::cluster_router(backend, changes, pages);
         let is_ready = move || published.borrow().is_some();
@@ -207,6 +229,12 @@ impl<'a> Parts<'a> {
         service
             .router
             .merge(forwarder.before(console.layer(Extension(history.clone())).merge(accounts)))
+    }
+
+    fn marathon_leader(&self) -> Peer {
+        let leader = self.node.session().leader(Election::Marathon);
+        let address = move || Some(String::from_utf8_lossy(leader.borrow().as_ref()?).into_owned());
+        Peer::new(Leader::Marathon, Arc::new(address), Login::Master(self.accounts.clone()))
     }
 
     /// The routes at which agents ask about their callers.
@@ -254,6 +282,8 @@ impl<'a> Parts<'a> {
             config.login = login.clone();
         }
         config.webhooks.consumers = self.consumers.clone();
+        let origin = format!("{}://{address}", net::tls::marathon_scheme());
+        let edge = Edge::new(self.consumers.clone(), config.seal.clone(), origin);
         let backups = Backups::new(node.cluster(), self.work_dir);
         let marathon_service::Service { router, handle } = marathon_service::start(
             node.session(),
@@ -266,16 +296,17 @@ impl<'a> Parts<'a> {
         );
         process.spawn(history::follow_changes(handle.clone(), history.clone(), Clock));
         let (feed, changes) = self.change_feed();
-        process.spawn(console::apps::mark_changes(handle.leading(), feed));
+        process.spawn(console::apps::mark_changes(handle.leading(), feed.clone()));
         let subscribed = handle.clone();
-        let files = MasterFiles::new(Arc::new(move || {
-            subscribed.snapshot()?.master.as_ref().map(ToString::to_string)
-        }));
-        let apps = AppsConsole::new(Arc::new(handle.clone()), files.with_login(login))
+        let master =
+            Arc::new(move || subscribed.snapshot()?.master.as_ref().map(ToString::to_string));
+        let files = MasterFiles::new(master.clone()).with_login(login.clone());
+        let apps = AppsConsole::new(Arc::new(handle.clone()), files)
             .with_history(history.clone())
-            .with_masters(node.cluster());
-        let console =
-            console::apps_router(Arc::new(apps), changes, self.consoles(Some(router.clone())));
+            .with_neighbours(self.masters.clone(), Peer::new(Leader::Mesos, master, login), edge);
+        let apps = Arc::new(apps);
+        process.spawn(attention::mark_changes(Arc::clone(&apps), feed));
+        let console = console::apps_router(apps, changes, self.consoles(Some(router.clone())));
         let is_ready = move || handle.snapshot().is_some();
         self.announce(Election::Marathon, zk, is_ready.clone());
         self.forwarder(Election::Marathon, address, is_ready).before(

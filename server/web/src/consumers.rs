@@ -100,6 +100,17 @@ impl Consumers {
         (all().count(), all().filter(|it| it.problem.is_some()).count())
     }
 
+    /// The consumers of a kind that have a problem.
+    pub fn failing(&self, kind: Kind) -> Vec<Consumer> {
+        let lists = self.lock();
+        lists
+            .stored
+            .values()
+            .filter(|it| it.kind == kind && it.problem.is_some())
+            .cloned()
+            .collect()
+    }
+
     /// Follows the stored list, and keeps it up to date whenever this process leads `election`.
     pub async fn run(self, session: Session, election: Election) {
         let follow = async {

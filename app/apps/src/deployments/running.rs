@@ -2,7 +2,7 @@
 
 use console_data::{ActionRow, ChangeKind, DeploymentRow};
 use kit::boot::Boot;
-use kit::components::{CopyButton, Icon, Modal, TimeAgo};
+use kit::components::{Concerns, CopyButton, Icon, Modal, TimeAgo};
 use kit::viewer;
 use leptos::prelude::*;
 
@@ -48,17 +48,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
         });
         badges.collect_view()
     };
-    let stuck = Memo::new(move |_| row.with(|row| row.stuck.clone()));
-    let stuck = move || {
-        let stuck = stuck.get();
-        (!stuck.is_empty()).then(|| {
-            let links = stuck.into_iter().map(|app| {
-                let href = urls::tab(&app, urls::Tab::Debug);
-                view! { <p><b>{app}</b>" · "<a href=href>{words.why_waiting}</a></p> }
-            });
-            view! { <div class="banner warn"><Icon name="clock"/><div class="grow">{links.collect_view()}</div></div> }
-        })
-    };
+    let concerns = Memo::new(move |_| row.with(|row| row.concerns.clone()));
     let changes = Memo::new(move |_| row.with(|row| row.changes.clone()));
     let changes = move || {
         let descriptions =
@@ -97,7 +87,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
         <StepBar deployment=row/>
         <Steps row=row/>
         <Waits row=row/>
-        {stuck}
+        <Concerns concerns=concerns/>
     }
 }
 

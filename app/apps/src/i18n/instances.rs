@@ -1,6 +1,5 @@
 //! Strings for the instance list, the task page, the kill dialog and failure reasons.
 
-use console_data::{Trouble, TroubleKind};
 use kit::boot::Lang;
 use kit::words;
 
@@ -79,24 +78,6 @@ pub fn killing(lang: Lang, count: usize) -> String {
     }
 }
 
-/// Describes an app's problem in one sentence: "Command exited with status 3".
-pub fn trouble(lang: Lang, trouble: &Trouble) -> String {
-    let message = &trouble.message;
-    match (lang, trouble.kind) {
-        (_, TroubleKind::Failed) => message.clone(),
-        (Lang::En, TroubleKind::Unhealthy) => format!("The health check failed: {message}"),
-        (Lang::ZhCn, TroubleKind::Unhealthy) => format!("健康检查失败：{message}"),
-    }
-}
-
-/// "Attempt 8"; `None` for the first attempt.
-pub fn attempt(lang: Lang, attempt: u64) -> Option<String> {
-    (attempt > 1).then(|| match lang {
-        Lang::En => format!("Attempt {attempt}"),
-        Lang::ZhCn => format!("第 {attempt} 次启动"),
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -111,11 +92,5 @@ mod tests {
             kill_question(Lang::En, 1, None),
             "Kill this instance? A new one takes its place."
         );
-    }
-
-    #[test]
-    fn the_attempt_number_is_shown_only_after_the_first_attempt() {
-        assert_eq!(attempt(Lang::En, 1), None);
-        assert_eq!(attempt(Lang::En, 8).as_deref(), Some("Attempt 8"));
     }
 }

@@ -2,10 +2,8 @@
 
 use console_data::{ActionRow, CheckRow};
 use kit::boot::Lang;
-use kit::format;
 
 use super::timeline::TimelineWords;
-use crate::Suggestion;
 use crate::api::Control;
 
 /// Formats running versus desired instances: "1 of 2". Surplus instances are shown separately: "3 of 3 +2".
@@ -220,31 +218,16 @@ pub fn each(lang: Lang, instances: &str, cpus: &str, mem: &str) -> String {
     }
 }
 
-/// "3 of 4 instances are running. One cannot be placed yet:"
+/// "3 of 4 instances are running. One cannot be placed yet."
 pub fn waiting_sentence(lang: Lang, running: u32, wanted: u32, waiting: u32) -> String {
     match lang {
         Lang::En if waiting == 1 => {
-            format!("{running} of {wanted} instances are running. One cannot be placed yet:")
+            format!("{running} of {wanted} instances are running. One cannot be placed yet.")
         }
         Lang::En => {
-            format!("{running} of {wanted} instances are running. {waiting} cannot be placed yet:")
+            format!("{running} of {wanted} instances are running. {waiting} cannot be placed yet.")
         }
-        Lang::ZhCn => format!("{running} / {wanted} 个实例运行中，{waiting} 个暂时无法调度："),
-    }
-}
-
-/// "0 of 1 instances are running. One will retry after a failure:"
-pub fn delayed_sentence(lang: Lang, running: u32, wanted: u32, waiting: u32) -> String {
-    match lang {
-        Lang::En if waiting == 1 => {
-            format!("{running} of {wanted} instances are running. One will retry after a failure:")
-        }
-        Lang::En => {
-            format!(
-                "{running} of {wanted} instances are running. {waiting} will retry after a failure:"
-            )
-        }
-        Lang::ZhCn => format!("{running} / {wanted} 个实例运行中，{waiting} 个失败后等待重试："),
+        Lang::ZhCn => format!("{running} / {wanted} 个实例运行中，{waiting} 个暂时无法调度。"),
     }
 }
 
@@ -260,14 +243,14 @@ pub fn offers_seen(lang: Lang, seen: u64, declined: u64) -> String {
 pub fn reject_reason(lang: Lang, reason: &str) -> String {
     let (en, zh) = match reason {
         "UnfulfilledRole" => ("no resources of its role", "没有该角色的资源"),
-        "UnfulfilledConstraint" => ("no agent meets the constraint", "没有满足约束的 Agent"),
+        "UnfulfilledConstraint" => ("does not meet a constraint", "不满足约束"),
         "NoCorrespondingReservationFound" => ("no matching reservation", "没有匹配的预留"),
         "AgentMaintenance" => ("the agent is in maintenance", "Agent 正在维护"),
         "InsufficientCpus" => ("too few CPUs", "CPU 不足"),
         "InsufficientMemory" => ("too little memory", "内存不足"),
         "InsufficientDisk" => ("too little disk", "磁盘不足"),
         "InsufficientGpus" => ("too few GPUs", "GPU 不足"),
-        "InsufficientPorts" => ("too few ports are free", "空闲端口不足"),
+        "InsufficientPorts" => ("lacks the ports", "没有所需的端口"),
         "DeclinedScarceResources" => {
             ("its scarce resources are kept for tasks that need them", "稀缺资源需保留")
         }
@@ -302,14 +285,6 @@ pub fn funnel_stage(lang: Lang, reason: &str) -> String {
     .to_owned()
 }
 
-/// The explanation shown when different agents fail different requirements.
-pub fn mixed_reasons(lang: Lang) -> &'static str {
-    match lang {
-        Lang::En => "no single resource is missing everywhere; see below.",
-        Lang::ZhCn => "各个 Agent 缺少的资源不同，见下表。",
-    }
-}
-
 /// The amount of a resource that an instance requires, shown below a column header: "needs 64".
 pub fn needs(lang: Lang, amount: &str) -> String {
     match lang {
@@ -323,93 +298,6 @@ pub fn offered(lang: Lang, amount: &str) -> String {
     match lang {
         Lang::En => format!("{amount} offered"),
         Lang::ZhCn => format!("提供 {amount}"),
-    }
-}
-
-/// Returns the title and explanation of a suggested fix for an app that is waiting for offers.
-pub(crate) fn help(lang: Lang, help: &Suggestion) -> (String, String) {
-    let (title, text) = match (lang, help) {
-        (Lang::En, Suggestion::ScaleTo(1)) => (
-            "Scale to 1 instance".to_owned(),
-            "Matches the number of running instances. Nothing restarts.".to_owned(),
-        ),
-        (Lang::En, Suggestion::ScaleTo(n)) => (
-            format!("Scale to {n} instances"),
-            "Matches the number of running instances. Nothing restarts.".to_owned(),
-        ),
-        (Lang::ZhCn, Suggestion::ScaleTo(n)) => {
-            (format!("扩缩容到 {n} 个实例"), "与正在运行的数量一致，不会重启任何实例。".to_owned())
-        }
-        (_, Suggestion::AskForLess { resource, requested, largest_offer }) => {
-            ask_for_less(lang, resource, *requested, *largest_offer)
-        }
-        (Lang::En, Suggestion::AnyPort) => (
-            "Use host port 0".to_owned(),
-            "The agent then gives each instance a free port. Instances restart.".to_owned(),
-        ),
-        (Lang::ZhCn, Suggestion::AnyPort) => {
-            ("使用主机端口 0".to_owned(), "Agent 会为每个实例分配空闲端口。实例会重启。".to_owned())
-        }
-        (Lang::En, Suggestion::Constraint(all)) => {
-            (format!("Loosen {}", all.join(", ")), "Instances restart.".to_owned())
-        }
-        (Lang::ZhCn, Suggestion::Constraint(all)) => {
-            (format!("放宽约束 {}", all.join("，")), "实例会重启。".to_owned())
-        }
-        (Lang::En, Suggestion::AddAgent) => (
-            "Add an agent".to_owned(),
-            "Its first offer is used right away. You don't need to do anything else.".to_owned(),
-        ),
-        (Lang::ZhCn, Suggestion::AddAgent) => (
-            "添加 Agent".to_owned(),
-            "它的第一个 Offer 会立即被使用，此处无需任何操作。".to_owned(),
-        ),
-        (Lang::En, Suggestion::LastFailure) => (
-            "Read the last task failure".to_owned(),
-            "Instances fail after starting. The retry delay grows until an instance stays running."
-                .to_owned(),
-        ),
-        (Lang::ZhCn, Suggestion::LastFailure) => (
-            "查看最近的任务失败".to_owned(),
-            "实例启动后失败。在有实例稳定运行之前，重试间隔会不断延长。".to_owned(),
-        ),
-    };
-    (title, text)
-}
-
-fn ask_for_less(
-    lang: Lang,
-    resource: &str,
-    requested: f64,
-    largest_offer: f64,
-) -> (String, String) {
-    let number = |amount: f64| match resource {
-        "cpus" => format::number(amount),
-        _ => format::bytes_iec(amount * 1_048_576.0, 2),
-    };
-    let (requested, largest_offer) = (number(requested), number(largest_offer));
-    let (en, zh) = match resource {
-        "cpus" => ("Request fewer CPUs", "减少 CPU 需求"),
-        "mem" => ("Request less memory", "减少内存需求"),
-        _ => ("Request less disk", "减少磁盘需求"),
-    };
-    match lang {
-        Lang::En => (
-            en.to_owned(),
-            format!("One instance needs {requested}; the largest offer had {largest_offer}."),
-        ),
-        Lang::ZhCn => (
-            zh.to_owned(),
-            format!("每个实例需要 {requested}，最大的 Offer 只有 {largest_offer}。"),
-        ),
-    }
-}
-
-/// "no offers have arrived yet"
-pub fn no_offer_yet(lang: Lang) -> &'static str {
-    match lang {
-        Lang::En => "no offers have arrived yet.",
-        Lang::ZhCn => "尚未收到任何 Offer。",
     }
 }
 
@@ -460,7 +348,7 @@ mod tests {
     fn singular_and_plural_forms_follow_the_count() {
         assert_eq!(each(Lang::En, "1", "1", "32"), "1 × 1 CPU, 32 MiB");
         assert_eq!(each(Lang::En, "2", "0.5", "32"), "2 × 0.5 CPUs, 32 MiB");
-        assert!(delayed_sentence(Lang::En, 0, 1, 1).contains("One will retry after a failure"));
-        assert!(delayed_sentence(Lang::En, 0, 2, 2).contains("2 will retry after a failure"));
+        assert!(waiting_sentence(Lang::En, 0, 1, 1).contains("One cannot be placed yet"));
+        assert!(waiting_sentence(Lang::En, 0, 2, 2).contains("2 cannot be placed yet"));
     }
 }

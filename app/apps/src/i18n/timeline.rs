@@ -25,6 +25,7 @@ words! {
         instance_failed: "Instance failed", "实例失败";
         instance_lost: "Instance lost", "实例丢失";
         instance_moved: "Instance moved", "实例已迁移";
+        agent_lost: "was lost, and the instance with it.", "已失联，其上的实例随之丢失。";
         agent_vacated: "was being drained or due for maintenance.", "当时正在排空或即将维护。";
         running: "In progress", "进行中";
         paused: "Paused", "已暂停";

@@ -1,17 +1,19 @@
 //! The detail page of a running or ended task, `/ui/apps/<id>/-/tasks/<task>`.
 
 use console_data::{AppDetail, AppPart, TaskDetail, Trouble};
-use kit::boot::Boot;
-use kit::components::{Crumb, Health, Icon, Modal, PageTitle, TaskStatus, TimeAgo};
+use kit::components::{
+    Crumb, Health, Icon, Modal, NeedsAttention, PageTitle, TaskStatus, TimeAgo, explained,
+};
 use kit::{format, viewer};
 use leptos::prelude::*;
+use wire::attention::{Attention, Cause};
 use wire::marathon::HealthCheckResult;
 
 use super::super::actions::ActionDialogs;
 use super::super::app::{crumbs, facts_of};
 use super::super::urls;
 use super::endpoints;
-use crate::i18n::{InstanceWords, instances};
+use crate::i18n::InstanceWords;
 
 /// The page of a task.
 #[component]
@@ -31,8 +33,9 @@ pub(crate) fn TaskPage(detail: Memo<AppDetail>) -> impl IntoView {
         })
     };
     let task = Memo::new(move |_| detail.with(|detail| detail.task.clone()));
+    let attention = Memo::new(move |_| detail.with(|detail| detail.attention.clone()));
     let content = move || match task.get() {
-        Some(task) => view! { <TaskView app=app task=task/> }.into_any(),
+        Some(task) => view! { <TaskView app=app task=task attention=attention/> }.into_any(),
         None => view! { <UnknownTask app=app name=name/> }.into_any(),
     };
     view! {
@@ -69,7 +72,7 @@ fn text(text: &str) -> Option<AnyView> {
 }
 
 #[component]
-fn TaskView(app: Memo<String>, task: TaskDetail) -> impl IntoView {
+fn TaskView(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> impl IntoView {
     let words = InstanceWords::here();
     let modal = Modal::here();
     let row = task.row;
@@ -106,8 +109,9 @@ fn TaskView(app: Memo<String>, task: TaskDetail) -> impl IntoView {
             {kill("kill", words.kill, "btn-kill")}
             {kill("kill-scale", words.kill_and_scale, "btn-kill-scale")}
         </div>
-        <EndReason message=task.message output=task.output/>
-        <EarlierFailure app=app failure=task.earlier/>
+        <NeedsAttention attention=attention/>
+        <EndReason cause=task.cause message=task.message output=task.output/>
+        <EarlierFailure app=app failure=task.earlier cause=task.earlier_cause/>
         <section class="panel">
             <dl class="facts panel-body task-facts" data-testid="task-facts">
                 {fact(words.task, "task-id", Some(view! { <span class="mono">{id.clone()}</span> }.into_any()))}
@@ -130,15 +134,20 @@ fn TaskView(app: Memo<String>, task: TaskDetail) -> impl IntoView {
 
 /// Shows why the task ended.
 #[component]
-fn EndReason(message: Option<String>, output: Option<String>) -> impl IntoView {
+fn EndReason(
+    cause: Option<Cause>,
+    message: Option<String>,
+    output: Option<String>,
+) -> impl IntoView {
     let words = InstanceWords::here();
-    message.filter(|message| !message.is_empty()).map(|message| {
+    let message = message.filter(|message| !message.is_empty());
+    (cause.is_some() || message.is_some()).then(|| {
         let output =
             output.map(|text| view! { <pre class="code" aria-label=words.last_lines>{text}</pre> });
         view! {
             <section class="banner danger trouble" data-testid="task-failure">
                 <Icon name="bad"/>
-                <div class="grow"><b>{words.failure}</b><p>{message}</p>{output}</div>
+                <div class="grow"><b>{words.failure}</b>{explained(cause.as_ref(), message)}{output}</div>
             </section>
         }
     })
@@ -146,17 +155,20 @@ fn EndReason(message: Option<String>, output: Option<String>) -> impl IntoView {
 
 /// Shows the failure of an earlier attempt to run this instance, if there was one.
 #[component]
-fn EarlierFailure(app: Memo<String>, failure: Option<Trouble>) -> impl IntoView {
+fn EarlierFailure(
+    app: Memo<String>,
+    failure: Option<Trouble>,
+    cause: Option<Cause>,
+) -> impl IntoView {
     let words = InstanceWords::here();
-    let lang = Boot::here().lang;
     failure.map(|failure| {
         let page = app.with(|app| urls::task(app, &failure.task));
         view! {
             <section class="banner warn" data-testid="earlier-failure">
                 <Icon name="warn"/>
                 <div class="grow">
-                    <b>{words.earlier}</b>" "<TimeAgo at=Some(failure.at_ms)/>
-                    <p>{instances::trouble(lang, &failure)}" "<a href=page>{words.task}</a></p>
+                    <b>{words.earlier}</b>" "<TimeAgo at=Some(failure.at_ms)/>" "<a href=page>{words.task}</a>
+                    {explained(cause.as_ref(), Some(failure.message))}
                 </div>
             </section>
         }

@@ -95,6 +95,7 @@ pub(super) fn deployment_row(
     DeploymentRow {
         id: plan.id.to_string(),
         stuck: affected.iter().copied().filter(stuck).map(ToString::to_string).collect(),
+        concerns: Vec::new(),
         apps: affected.into_iter().map(ToString::to_string).collect(),
         started_ms: millis(plan.version),
         steps: steps.collect(),

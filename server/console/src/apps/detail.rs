@@ -7,6 +7,7 @@ use model::{AppId, Instant};
 use super::deployments::deployment_row;
 use super::instances;
 use super::rows::{app_row, millis};
+use crate::attention::apps::Diagnosis;
 
 /// The requested part of an application; `None` when the application does not exist.
 pub(super) fn app(
@@ -55,6 +56,8 @@ pub(super) fn app(
         last_scaling_ms: millis(app.definition.info.last_scaling_at),
         last_config_change_ms: millis(app.definition.info.last_config_change_at),
         queue: entry.map(|entry| render::queue_item(entry, app, now, true)),
+        no_place: entry.and_then(|_| Diagnosis::new(snapshot, now).shortage(app)),
+        attention: Default::default(),
         waiting_since_ms: entry.map(|entry| millis(entry.since)),
         last_failure: render::app_with_status(snapshot, app, failure).last_task_failure,
         deployment: running.map(|deployment| deployment_row(snapshot, now, deployment)),

@@ -13,6 +13,7 @@ use store::TaskRecord;
 
 use super::rows::{count, millis};
 use super::trouble::{failing_check, from_failure};
+use crate::attention::apps::cause_of;
 use crate::lists::{Listed, page_of};
 
 impl Listed for InstanceRow {
@@ -70,7 +71,7 @@ fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow>
         state: instance.task_state().map_or("TASK_STAGING", model::TaskState::name).to_owned(),
         condition: instance.condition.name().to_owned(),
         draining: snapshot.draining.contains(&task.id),
-        healthy: instance.healthy,
+        healthy: instance.healthy.filter(|_| !instance.checks.are_excused()),
         check: instance.checks.check_result.map(check_row),
         version: instance.version.to_rfc3339_millis(),
         version_ms: millis(instance.version),
@@ -98,6 +99,8 @@ pub(super) fn present(snapshot: &Snapshot, app: &App, task: &TaskId) -> Option<T
         instance_of(&failure.task).is_some_and(|(id, _)| id == instance.id)
     };
     let failure = app.last_failure.as_ref().filter(is_own);
+    let earlier_cause =
+        failure.filter(|it| it.task != *task).and_then(|it| cause_of(snapshot, app, it));
     let (own, earlier) = match failure {
         Some(failure) if failure.task == *task => (Some(failure.message.clone()), None),
         failure => (None, failure.map(|failure| from_failure(failure))),
@@ -112,6 +115,8 @@ pub(super) fn present(snapshot: &Snapshot, app: &App, task: &TaskId) -> Option<T
         message: own,
         output: None,
         earlier,
+        earlier_cause,
+        cause: None,
     })
 }
 

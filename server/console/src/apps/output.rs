@@ -12,6 +12,7 @@ use console_data::escapes::{Escapes, Role};
 use futures_util::future::join_all;
 use host::tasks::Tasks;
 use kit::backend::{ConsoleError, LogLocation};
+use tokio_util::sync::CancellationToken;
 
 use super::MasterFiles;
 
@@ -28,8 +29,8 @@ const MAX_LINE_LENGTH: usize = 240;
 /// Cached output of a task.
 #[derive(Debug, Clone)]
 enum Lines {
-    /// Being read.
-    Pending,
+    /// Being read, until the token is cancelled.
+    Pending(CancellationToken),
     /// The last lines; `None` if the task wrote nothing.
     Read(Option<String>),
 }
@@ -49,23 +50,31 @@ impl LastLines {
         files: &MasterFiles,
         tasks: &[LogLocation],
     ) -> Vec<Option<String>> {
-        let unread = tasks.iter().filter(|task| self.cached(&task.executor).is_none());
-        let reading = unread.map(|task| {
-            self.store(&task.executor, Some(Lines::Pending));
-            let (cache, files, task) = (self.clone(), files.clone(), task.clone());
-            // The read continues even if the page request is cancelled.
-            self.reads.spawn(async move {
-                let tail = read_tail(&files, &task).await;
-                cache.store(&task.executor, tail.ok().map(Lines::Read));
-            })
+        let reading = tasks.iter().filter_map(|task| match self.cached(&task.executor) {
+            None => Some(self.start_reading(files.clone(), task.clone())),
+            Some(Lines::Pending(done)) => Some(done),
+            Some(Lines::Read(_)) => None,
         });
-        let reading: Vec<_> = reading.collect();
+        let reading: Vec<_> = reading.map(CancellationToken::cancelled_owned).collect();
         let _ = tokio::time::timeout(READ_TIMEOUT, join_all(reading)).await;
         let lines = |task: &LogLocation| match self.cached(&task.executor) {
             Some(Lines::Read(lines)) => lines,
-            Some(Lines::Pending) | None => None,
+            Some(Lines::Pending(_)) | None => None,
         };
         tasks.iter().map(lines).collect()
+    }
+
+    /// The read continues even if the page request is cancelled.
+    fn start_reading(&self, files: MasterFiles, task: LogLocation) -> CancellationToken {
+        let (cache, done) = (self.clone(), CancellationToken::new());
+        self.store(&task.executor, Some(Lines::Pending(done.clone())));
+        let guard = done.clone().drop_guard();
+        self.reads.spawn(async move {
+            let tail = read_tail(&files, &task).await;
+            cache.store(&task.executor, tail.ok().map(Lines::Read));
+            drop(guard);
+        });
+        done
     }
 
     fn cached(&self, task: &str) -> Option<Lines> {

@@ -6,23 +6,19 @@ use console_data::{AppRow, AppStatus, Endpoint, Tally, shortened};
 use marathon_core::instance::Condition;
 use marathon_core::run_spec::{Command, RunSpec};
 use marathon_core::snapshot::{App, Snapshot};
-use model::{AppId, Instant, Timestamp};
+use model::{AppId, Instant};
 
 use super::trouble::trouble;
+pub(super) use crate::attention::millis;
 
-/// Milliseconds since the Unix epoch, as the browser expects them.
-pub(super) fn millis(time: Timestamp) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(0)
-}
-
-/// Instance counts of an application.
+/// Instance counts of an application. Unlike in Marathon's API, an instance in its grace period is not unhealthy.
 pub(super) fn tally(app: &App) -> Tally {
     Tally {
         wanted: app.definition.spec.instances(),
         running: app.counts.running,
         staged: app.counts.staged,
         healthy: app.counts.healthy,
-        unhealthy: app.counts.unhealthy,
+        unhealthy: app.counts.unhealthy - app.counts.excused,
     }
 }
 
@@ -95,6 +91,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
         endpoints: endpoints.take(AppRow::ENDPOINTS).collect(),
         version: app.definition.version.to_rfc3339_millis(),
         trouble: trouble(snapshot, now, app),
+        concern: None,
     }
 }
 

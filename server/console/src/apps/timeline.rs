@@ -11,6 +11,8 @@ use store::{History, ReadError, TaskRecord};
 
 use super::records;
 use super::rows::millis;
+use crate::attention::apps::cause_of;
+use crate::attention::failure;
 
 /// Maximum number of failures shown, so that a crash loop does not bury the changes.
 const MAX_FAILURES: u32 = 30;
@@ -64,6 +66,7 @@ async fn recorded(
             .is_some_and(|(instance, _)| app_of(&instance).as_ref() == Some(app))
     };
     let rows = records.into_iter().filter(is_ours).map(|record| FailureRow {
+        cause: failure::cause(&record.state, record.message.as_deref().unwrap_or_default(), None),
         task: record.task_id,
         state: record.state,
         host: record.host.unwrap_or(record.agent_id),
@@ -75,8 +78,9 @@ async fn recorded(
 
 /// Lists the app's failures that appear in the live snapshot but that the history query may miss:
 /// - Unreachable tasks. They have not ended, so they are not in the history.
-/// - The app's last failure. The history may not have recorded it yet. Also, if the task was killed for failing its
-///   health checks, the query misses it, because the query skips killed tasks.
+/// - The app's last failure. The history may not have recorded it yet.
+/// - Its setbacks. The query skips killed and finished tasks, and a task on an agent that comes back is recorded as
+///   killed there, not as lost.
 fn current(snapshot: &Snapshot, app: &AppId) -> Vec<FailureRow> {
     let unreachable = snapshot.instances_of(app).filter_map(|instance| {
         let task = instance.task.as_ref()?;
@@ -85,16 +89,18 @@ fn current(snapshot: &Snapshot, app: &AppId) -> Vec<FailureRow> {
             state: TaskState::Unreachable.name().to_owned(),
             host: task.host.to_string(),
             message: String::new(),
+            cause: None,
             at_ms: millis(instance.since),
         })
     });
-    let last = snapshot.apps.get(app).and_then(|app| app.last_failure.as_ref());
-    let last = last.map(|failure| FailureRow {
+    let Some(app) = snapshot.apps.get(app) else { return unreachable.collect() };
+    let known = app.last_failure.iter().chain(&app.setbacks).map(|failure| FailureRow {
+        cause: cause_of(snapshot, app, failure),
         task: failure.task.to_string(),
         state: failure.state.name().to_owned(),
         host: failure.host.clone(),
         message: failure.message.clone(),
         at_ms: millis(failure.timestamp),
     });
-    unreachable.chain(last).collect()
+    unreachable.chain(known).collect()
 }

@@ -1,4 +1,4 @@
-//! Explains why an application is not running properly, in one sentence with a timestamp.
+//! The `trouble` of an application's row: the raw message of its failure, for scripts. Pages show its concerns.
 //!
 //! A failure is shown while the failed instance is down, and for a few minutes after the instance is running again.
 //! Without those extra minutes, the explanation would disappear between two crashes.

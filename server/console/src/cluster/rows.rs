@@ -327,6 +327,7 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
     let moving = snapshot.frameworks.values().filter(|framework| framework.moves_tasks());
     Some(AgentDetail {
         agent: agent_row(snapshot, agent),
+        attention: Default::default(),
         version: agent.description.version.clone(),
         master: Some(leader(snapshot)),
         cluster: facts.cluster.clone(),

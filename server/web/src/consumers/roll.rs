@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use model::{Instant, Timestamp};
-use wire::consumers::{Consumer, Kind};
+use wire::consumers::{Consumer, Kind, SILENT};
 
 /// How long a balancer or name server may say nothing.
 pub(super) const SILENCE: Duration = Duration::from_secs(15);
-const SILENT: &str = "the masters no longer hear from it; check that it runs, reaches them, and has valid credentials";
 
 pub(super) type Key = (Kind, String);
 

@@ -10,22 +10,16 @@ async fn the_list_and_the_page_say_why_an_application_fails() {
         let task = core.run_on("S0").remove(0);
         core.fail("S0", &task, "Command exited with status 3");
         let list = get(core.router(), "/ui/apps", &[]).await;
-        assert_has(
-            &list,
-            &["data-status=\"delayed\"", "data-testid=\"cause\"", "Command exited with status 3"],
-        );
-        assert_eq!(list.body.contains(&format!("Attempt {attempt}")), attempt > 1, "{attempt}");
+        assert_has(&list, &["data-status=\"delayed\"", "data-testid=\"cause\"", "Exit status 3"]);
+        assert_has(&list, &[&format!("Attempt {attempt}; 0 of 1 running.")]);
         core.advance(60);
     }
     for tab in ["", "/-/configuration", "/-/debug"] {
         let page = get(core.router(), &format!("/ui/apps/broken{tab}"), &[]).await;
-        assert_has(
-            &page,
-            &["data-testid=\"trouble\"", "Command exited with status 3", "Attempt 3"],
-        );
+        assert_has(&page, &["exits with status 3", "Command exited with status 3", "Attempt 3"]);
     }
     let chinese = get(core.router(), "/ui/apps/broken", &[("accept-language", "zh-CN")]).await;
-    assert_has(&chinese, &["第 3 次启动", "Command exited with status 3"]);
+    assert_has(&chinese, &["以状态码 3 退出", "第 3 次启动", "Command exited with status 3"]);
 }
 
 #[tokio::test]

@@ -28,10 +28,10 @@ pub(super) async fn routes() -> Router {
 /// The OpenAPI document. The paths that separate routers serve are left out.
 pub(super) async fn document() -> Value {
     let mut document = get(&TestMarathon::standby(), "/ekiden/v1/openapi.json").await.json();
-    document["paths"]
-        .as_object_mut()
-        .unwrap()
-        .retain(|path, _| path != "/ekiden/v1/whoami" && !path.starts_with(wire::consumers::PATH));
+    document["paths"].as_object_mut().unwrap().retain(|path, _| {
+        !["/ekiden/v1/whoami", wire::attention::PATH].contains(&&**path)
+            && !path.starts_with(wire::consumers::PATH)
+    });
     document
 }
 

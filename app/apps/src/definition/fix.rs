@@ -1,0 +1,61 @@
+//! Applies the fix that "Needs attention" proposes to a definition.
+
+use serde_json::Value;
+use wire::attention::{Fix, Resource};
+use wire::marathon::App;
+
+/// `app` with `fix` applied; `None` if that is no change of a definition.
+pub fn fixed(app: &App, fix: &Fix) -> Option<App> {
+    let mut json = serde_json::to_value(app).ok()?;
+    let name = |resource: &Resource| match resource {
+        Resource::Cpus => "cpus",
+        Resource::Mem => "mem",
+        Resource::Disk => "disk",
+    };
+    match fix {
+        Fix::Raise { resource, to } if json["resourceLimits"][name(resource)].is_number() => {
+            json["resourceLimits"][name(resource)] = (*to).into();
+        }
+        Fix::Raise { resource, to } | Fix::Lower { resource, to } => {
+            json[name(resource)] = (*to).into()
+        }
+        Fix::AnyPort => {
+            json["requirePorts"] = false.into();
+            let mappings =
+                json.pointer_mut("/container/portMappings").and_then(Value::as_array_mut);
+            let ports = mappings.into_iter().flatten().filter_map(|it| it.get_mut("hostPort"));
+            ports.for_each(|port| *port = 0.into());
+        }
+        _ => return None,
+    }
+    serde_json::from_value(json).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn apply(more: Value, fix: &Fix) -> Value {
+        let mut app = serde_json::to_value(App { mem: 32.0, ..App::default() }).unwrap();
+        app.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+        serde_json::to_value(fixed(&serde_json::from_value(app).unwrap(), fix)).unwrap()
+    }
+
+    #[test]
+    fn the_limit_that_killed_the_task_is_the_one_that_rises() {
+        let raise = Fix::Raise { resource: Resource::Mem, to: 256.0 };
+        assert_eq!(apply(json!({}), &raise)["mem"], 256.0);
+        let limited = apply(json!({"resourceLimits": {"mem": 128}}), &raise);
+        assert_eq!(
+            (&limited["mem"], limited["resourceLimits"]["mem"].as_f64()),
+            (&json!(32.0), Some(256.0))
+        );
+    }
+
+    #[test]
+    fn any_port_frees_required_ports() {
+        assert_eq!(apply(json!({"requirePorts": true}), &Fix::AnyPort)["requirePorts"], false);
+    }
+}

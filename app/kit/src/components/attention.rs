@@ -1,0 +1,218 @@
+//! "Needs attention": one row for each cause, with a sentence, its evidence and a button. Both consoles use it.
+
+mod links;
+
+use console_data::attention::open_and_folded;
+use console_data::escape;
+use leptos::prelude::*;
+use wire::attention::{Attention, Cause, Concern, Fix, Severity, Subject};
+
+use self::links::Link;
+use super::{Command, Icon, TimeAgo};
+use crate::boot::{Boot, ConsoleKind, Now};
+use crate::i18n::attention::{self as say, AttentionWords};
+use crate::{format, viewer};
+
+/// The panel.
+#[component]
+pub fn NeedsAttention(
+    attention: Memo<Attention>,
+    /// On a start page it has a heading, and also says when all is well. Elsewhere it then takes no room.
+    #[prop(optional)]
+    is_start: bool,
+) -> impl IntoView {
+    let (words, lang) = (AttentionWords::here(), Boot::here().lang);
+    let total = Memo::new(move |_| attention.with(|it| it.total));
+    let unanswered = Memo::new(move |_| attention.with(|it| it.unanswered).filter(|_| is_start));
+    let is_calm = Memo::new(move |_| total.get() == 0 && unanswered.get().is_none());
+    let rows = Memo::new(move |_| open_and_folded(attention.with(|it| it.concerns.clone())));
+    let open = Memo::new(move |_| rows.with(|(open, _)| open.clone()));
+    let folded = Memo::new(move |_| rows.with(|(_, folded)| folded.clone()));
+    let has_more = Memo::new(move |_| !folded.with(Vec::is_empty));
+    let unlisted = move || {
+        let count = attention.with(|it| it.total - it.concerns.len());
+        (count > 0).then(|| view! { <p class="issue-note">{say::unlisted(lang, count)}</p> })
+    };
+    let more = move || {
+        has_more.get().then(|| view! {
+            <details class="issues-more">
+                <summary>{move || say::more(lang, total.get().saturating_sub(open.with(Vec::len)))}</summary>
+                <Concerns concerns=folded/>
+                {unlisted}
+            </details>
+        })
+    };
+    let missing = move || {
+        unanswered.get().map(|it| view! { <p class="issue-note" data-testid="unanswered">{say::unanswered(lang, it)}</p> })
+    };
+    move || {
+        if is_calm.get() {
+            let calm = || view! { <p class="calm status is-ok" data-testid="attention"><Icon name="ok"/>{words.nothing}</p> };
+            return is_start.then(calm).into_any();
+        }
+        view! {
+            <section class="panel attention" data-testid="attention" aria-label=words.title>
+                <div class=if is_start { "panel-head" } else { "sr" }>
+                    <h2>{words.title}<span class="n">{move || format::count(total.get() as u64)}</span></h2>
+                </div>
+                <Concerns concerns=open/>
+                {more}
+                {missing}
+            </section>
+        }
+        .into_any()
+    }
+}
+
+/// The rows alone. A row keeps its elements while its concern changes, so its focus and its open details survive.
+#[component]
+pub fn Concerns(concerns: Memo<Vec<Concern>>) -> impl IntoView {
+    let keys = move || concerns.with(|all| all.iter().map(key).collect::<Vec<_>>());
+    let children = move |wanted: String| {
+        let shown = wanted.clone();
+        let concern = Memo::new(move |_| {
+            concerns.with(|all| all.iter().find(|it| key(it) == wanted).cloned())
+        });
+        let now = Now::here();
+        view! { <li class="issue" data-testid="concern" data-concern=shown>{move || concern.get().map(|it| row(&it, now.get()))}</li> }
+    };
+    view! { <ol class="issues"><For each=keys key=Clone::clone children=children/></ol> }
+}
+
+/// Tells the concerns of a list apart. The causes of an app's failures follow each other, so they share a row.
+fn key(concern: &Concern) -> String {
+    let name = match &concern.subject {
+        Subject::App { id, .. } | Subject::Agent { id, .. } => id.clone(),
+        Subject::Master { id, .. } => format!("master-{id}"),
+        Subject::Balancer { name } => format!("balancer-{name}"),
+        Subject::Certificate { name } => format!("certificate-{name}"),
+    };
+    let aspect = match concern.cause {
+        Cause::NoPlace { .. } => " place",
+        Cause::Unreachable { .. } => " unreachable",
+        Cause::RolledBack { .. } => " rollback",
+        Cause::DrainStuck { .. } => " drain",
+        Cause::DiskNearlyFull { .. } => " disk",
+        _ => "",
+    };
+    name + aspect
+}
+
+/// The CSS class that colours by severity.
+pub fn severity_class(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Critical => "is-danger",
+        Severity::Warning => "is-warn",
+        Severity::Notice => "is-info",
+    }
+}
+
+fn icon(concern: &Concern) -> &'static str {
+    match (&concern.cause, concern.severity) {
+        (
+            Cause::AgentLost { .. }
+            | Cause::Unreachable { .. }
+            | Cause::MasterDown { .. }
+            | Cause::BalancerSilent,
+            _,
+        ) => "unlink",
+        (Cause::NoPlace { .. } | Cause::DrainStuck { .. }, _) => "clock",
+        (Cause::RolledBack { .. }, _) => "rollback",
+        (_, Severity::Critical) => "bad",
+        (_, Severity::Warning) => "warn",
+        (_, Severity::Notice) => "half",
+    }
+}
+
+fn anchor(link: Link, text: String) -> AnyView {
+    view! { <a href=link.href rel=link.rel>{text}</a> }.into_any()
+}
+
+fn row(concern: &Concern, now_ms: u64) -> AnyView {
+    let boot = Boot::here();
+    let (lang, words) = (boot.lang, AttentionWords::here());
+    // The page's clock moves in steps, and may be behind what the server has just reported.
+    let now_ms = now_ms.max(concern.since_ms.unwrap_or(0));
+    let name = say::subject(lang, &concern.subject);
+    let name = match Link::of_subject(&boot, &concern.subject) {
+        Some(link) => anchor(link, name),
+        None => view! { <b>{name}</b> }.into_any(),
+    };
+    let output = concern.task.as_ref().and_then(|task| task.output.clone());
+    let output = output.map(|text| view! { <pre class="code" aria-label=words.last_lines data-testid="output">{text}</pre> });
+    let links = further(&boot, concern).into_iter().map(|link| (" ", link));
+    let since = concern.since_ms.map(|at| view! { <TimeAgo at=Some(at)/> });
+    let (commands, buttons): (Vec<_>, Vec<_>) =
+        concern.fixes.iter().partition(|fix| matches!(fix, Fix::Run { .. }));
+    let command = commands.first().filter(|_| viewer::may_operate());
+    let command = command.map(|fix| view! { <Command text=say::label(lang, fix)/> });
+    let button = buttons.iter().find_map(|fix| fix_button(&concern.subject, fix, "btn sm"));
+    view! {
+        <span class=format!("sign {}", severity_class(concern.severity))><Icon name=icon(concern)/></span>
+        <div class="what">
+            <h3>{name}" "{say::predicate(lang, &concern.cause, now_ms)}</h3>
+            <p>{say::evidence(lang, concern, now_ms)}<span class="more">{links.collect_view()}</span></p>
+            {concern.raw.clone().map(folded)}
+            {output}
+            {command}
+        </div>
+        <span class="since">{since}</span>
+        <div class="do">{button}</div>
+    }
+    .into_any()
+}
+
+/// Links to where a concern can be looked into.
+fn further(boot: &Boot, concern: &Concern) -> Vec<AnyView> {
+    let Subject::App { id, .. } = &concern.subject else { return Vec::new() };
+    let words = AttentionWords::here();
+    let link = |path: String| Link::to(boot, ConsoleKind::Apps, &path);
+    let Some(task) = concern.task.as_ref().map(|task| escape(&task.id)) else {
+        let is_waiting = matches!(concern.cause, Cause::NoPlace { .. });
+        let reasons = || anchor(link(format!("/apps{id}/-/debug")), words.all_reasons.to_owned());
+        return is_waiting.then(reasons).into_iter().collect();
+    };
+    let mut links =
+        vec![anchor(link(format!("/apps{id}/-/tasks/{task}")), words.instance.to_owned())];
+    if !matches!(concern.cause, Cause::Unreachable { .. }) {
+        // The server redirects these addresses.
+        links.extend(["stderr", "stdout"].map(|file| {
+            let log = Link { rel: Some("external"), ..link(format!("/tasks/{task}/files/{file}")) };
+            anchor(log, file.to_owned())
+        }));
+    }
+    links
+}
+
+/// The button for a fix; `None` if it is a command, or if the user may not do it.
+pub fn fix_button(subject: &Subject, fix: &Fix, class: &'static str) -> Option<AnyView> {
+    let boot = Boot::here();
+    let is_allowed = match (fix, subject) {
+        (Fix::SeeChange { .. }, _) => true,
+        (Fix::AddAgent, _) => viewer::may_operate(),
+        (_, Subject::App { id, .. }) => viewer::may_deploy(id),
+        _ => viewer::may_operate(),
+    };
+    let link = Link::of_fix(&boot, subject, fix).filter(|_| is_allowed)?;
+    let label = say::label(boot.lang, fix);
+    Some(
+        view! { <a class=class href=link.href rel=link.rel data-testid="fix">{label}</a> }
+            .into_any(),
+    )
+}
+
+fn folded(raw: String) -> AnyView {
+    let summary = AttentionWords::here().details;
+    view! { <details class="raw"><summary>{summary}</summary><pre class="code" tabindex="0" data-testid="raw">{raw}</pre></details> }
+        .into_any()
+}
+
+/// Why a task ended: the cause with the message folded below, or the message if there is no cause.
+pub fn explained(cause: Option<&Cause>, message: Option<String>) -> AnyView {
+    let message = message.filter(|message| !message.is_empty());
+    let (text, raw) = match cause {
+        Some(cause) => (Some(say::brief(Boot::here().lang, cause)), message),
+        None => (message, None),
+    };
+    view! { {text.map(|text| view! { <p class="named">{text}</p> })}{raw.map(folded)} }.into_any()
+}

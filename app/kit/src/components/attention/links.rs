@@ -1,0 +1,95 @@
+//! Where a concern's subject and its fixes lead. Either console links into the other.
+
+use console_data::escape;
+use wire::attention::{Fix, Subject};
+
+use crate::boot::{Boot, ConsoleKind};
+
+/// An address in one of the consoles.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Link {
+    pub(super) href: String,
+    /// `external` if the router of this page must leave it alone.
+    pub(super) rel: Option<&'static str>,
+}
+
+impl Link {
+    /// `path` is below `/ui`.
+    pub(super) fn to(boot: &Boot, console: ConsoleKind, path: &str) -> Self {
+        let origin = match console {
+            ConsoleKind::Apps => boot.apps_url.trim_end_matches("/ui/apps"),
+            ConsoleKind::Cluster => boot.cluster_url.trim_end_matches('/'),
+        };
+        Self {
+            href: format!("{origin}/ui{path}"),
+            rel: (boot.kind != console).then_some("external"),
+        }
+    }
+
+    fn to_page(boot: &Boot, subject: &Subject, rest: &str) -> Option<Self> {
+        match subject {
+            Subject::App { id, .. } => {
+                Some(Self::to(boot, ConsoleKind::Apps, &format!("/apps{id}{rest}")))
+            }
+            Subject::Agent { id, .. } => {
+                Some(Self::to(boot, ConsoleKind::Cluster, &format!("/agents/{}{rest}", escape(id))))
+            }
+            Subject::Master { .. } | Subject::Balancer { .. } | Subject::Certificate { .. } => None,
+        }
+    }
+
+    pub(super) fn of_subject(boot: &Boot, subject: &Subject) -> Option<Self> {
+        Self::to_page(boot, subject, "")
+    }
+
+    /// The dialog or page for a fix; `None` for a command.
+    pub(super) fn of_fix(boot: &Boot, subject: &Subject, fix: &Fix) -> Option<Self> {
+        let dialog = |query: &str| Self::to_page(boot, subject, &format!("?modal={query}"));
+        match fix {
+            Fix::Raise { .. } | Fix::Lower { .. } | Fix::AnyPort => {
+                dialog(&format!("edit&fix={}", escape(&serde_json::to_string(fix).ok()?)))
+            }
+            Fix::Scale { to } => dialog(&format!("scale&instances={to}")),
+            Fix::Edit => dialog("edit"),
+            Fix::MarkGone => dialog("mark-gone"),
+            Fix::CancelDrain => dialog("cancel-drain"),
+            Fix::RollBack { deployment } => {
+                let path = format!("/deployments/{0}?modal=rollback&app={0}", escape(deployment));
+                Some(Self::to(boot, ConsoleKind::Apps, &path))
+            }
+            Fix::SeeChange { version } => {
+                let Subject::App { id, .. } = subject else { return None };
+                Some(Self::to(
+                    boot,
+                    ConsoleKind::Apps,
+                    &format!("/changes/{version}?scope={}", escape(id)),
+                ))
+            }
+            Fix::AddAgent => Some(Self::to(boot, ConsoleKind::Cluster, "/agents")),
+            Fix::Run { .. } => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fix_in_the_other_console_leaves_the_router() {
+        let (apps_url, cluster_url) = ("//h:8080/ui/apps".to_owned(), "/".to_owned());
+        let boot = Boot { apps_url, cluster_url, ..Boot::sample(ConsoleKind::Cluster) };
+        let link = |subject, fix| Link::of_fix(&boot, &subject, &fix).map(|it| (it.href, it.rel));
+        assert_eq!(
+            link(
+                Subject::App { id: "/a/b".to_owned(), running: 1, wanted: 2 },
+                Fix::Scale { to: 1 }
+            ),
+            Some(("//h:8080/ui/apps/a/b?modal=scale&instances=1".to_owned(), Some("external")))
+        );
+        assert_eq!(
+            link(Subject::Agent { id: "S1".to_owned(), host: String::new() }, Fix::MarkGone),
+            Some(("/ui/agents/S1?modal=mark-gone".to_owned(), None))
+        );
+    }
+}

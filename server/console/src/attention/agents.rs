@@ -1,0 +1,74 @@
+//! The concerns that the Mesos master knows: lost agents, drains, and agents' disks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use console_data::app_of_task;
+use master_core::{Agent, Snapshot};
+use model::{AgentId, TaskId};
+use wire::attention::{Cause, Concern, Fix, Severity, Subject};
+
+use super::masters::full_disk;
+use super::millis;
+
+/// Lists every running drain; the join keeps those that are stuck.
+pub(crate) fn concerns(snapshot: &Snapshot) -> Vec<Concern> {
+    let agents = snapshot.agents.values();
+    let disks = agents.filter_map(|it| Some(full_disk(subject(it), it.nearly_full_disk?)));
+    lost(snapshot).into_iter().chain(drains(snapshot)).chain(disks).collect()
+}
+
+fn subject(agent: &Agent) -> Subject {
+    Subject::Agent { id: agent.id.to_string(), host: agent.hostname().to_owned() }
+}
+
+fn apps<'a>(tasks: impl IntoIterator<Item = &'a TaskId>) -> Vec<String> {
+    let apps = tasks.into_iter().filter_map(|task| app_of_task(task.as_str()));
+    apps.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+fn lost(snapshot: &Snapshot) -> Vec<Concern> {
+    if snapshot.unreachable_agents.is_empty() {
+        return Vec::new();
+    }
+    let mut tasks: BTreeMap<&AgentId, Vec<&TaskId>> = BTreeMap::new();
+    for task in snapshot.frameworks.values().flat_map(|it| it.unreachable_tasks.values()) {
+        tasks.entry(&task.agent).or_default().push(&task.id);
+    }
+    // A machine that was set up anew registers under a new id, and nobody misses the old one.
+    let present: BTreeSet<_> =
+        snapshot.agents.values().map(|it| (it.hostname(), it.port())).collect();
+    let concerns = snapshot.unreachable_agents.iter().filter_map(|(id, agent)| {
+        let description = &agent.record.description;
+        let host = &description.info.hostname;
+        if present.contains(&(host.as_str(), description.address.port)) {
+            return None;
+        }
+        let tasks = tasks.remove(id).unwrap_or_default();
+        let subject = Subject::Agent { id: id.to_string(), host: host.clone() };
+        let cause = Cause::AgentLost { tasks: tasks.len(), apps: apps(tasks) };
+        Some(Concern {
+            since_ms: Some(millis(agent.since)),
+            fixes: vec![Fix::MarkGone],
+            ..Concern::new(Severity::Warning, subject, cause)
+        })
+    });
+    concerns.collect()
+}
+
+fn drains(snapshot: &Snapshot) -> impl Iterator<Item = Concern> {
+    let timeout = u64::try_from(snapshot.config.drain_timeout.as_millis()).unwrap_or(u64::MAX);
+    snapshot.switches.deactivated.iter().filter_map(move |(id, drain)| {
+        let since = millis(drain.as_ref().filter(|drain| !drain.is_drained)?.started_at);
+        let agent = snapshot.agents.get(id)?;
+        let cause = Cause::DrainStuck {
+            deadline_ms: since.saturating_add(timeout),
+            apps: apps(agent.tasks.iter().map(|(_, task)| task)),
+            why: None,
+        };
+        Some(Concern {
+            since_ms: Some(since),
+            fixes: vec![Fix::CancelDrain, Fix::AddAgent],
+            ..Concern::new(Severity::Warning, subject(agent), cause)
+        })
+    })
+}

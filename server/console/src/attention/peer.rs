@@ -1,0 +1,137 @@
+//! Asks the other leader for its concerns.
+//!
+//! However many pages ask, there is at most one request under way, and at most one a second. A page does not wait for
+//! a slow answer.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use axum::http::{Request, StatusCode};
+use bytes::Bytes;
+use host::tasks::Tasks;
+use http_body_util::{BodyExt as _, Limited};
+use net::tls::{self, Role};
+use tokio::time::{Instant, timeout};
+use web::auth::Login;
+use wire::attention::{Concern, Leader};
+
+use super::{OWN_PATH, Reader};
+
+/// How long an answer is used without asking again.
+const FRESH: Duration = Duration::from_secs(1);
+/// How long an answer is used while no newer one can be had. This outlasts a failover.
+const STALE: Duration = Duration::from_secs(10);
+const PAGE_PATIENCE: Duration = Duration::from_millis(100);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+const MAX_BODY: usize = 64 << 20;
+
+/// Returns the other leader's `host:port`, if there is one.
+type Address = Arc<dyn Fn() -> Option<String> + Send + Sync>;
+
+/// The other leader; clones share its answers.
+#[derive(Clone)]
+pub struct Peer {
+    leader: Leader,
+    address: Address,
+    login: Login,
+    known: Arc<Mutex<Known>>,
+    /// Held across a request, so that those who come meanwhile wait for its answer instead of sending their own.
+    turn: Arc<tokio::sync::Mutex<()>>,
+    requests: Tasks,
+}
+
+#[derive(Default)]
+struct Known {
+    asked: Option<Instant>,
+    answer: Option<(Instant, Arc<[Concern]>)>,
+    has_led: bool,
+}
+
+pub(super) enum Heard {
+    Concerns(Arc<[Concern]>),
+    Nothing,
+}
+
+impl std::fmt::Debug for Peer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("Peer").field(&self.leader).finish()
+    }
+}
+
+impl Peer {
+    pub fn new(leader: Leader, address: Address, login: Login) -> Self {
+        let (known, turn, requests) = Default::default();
+        Self { leader, address, login, known, turn, requests }
+    }
+
+    pub(super) fn leader(&self) -> Leader {
+        self.leader
+    }
+
+    pub(super) async fn ask(&self, reader: Reader) -> Heard {
+        if !self.is_fresh() {
+            let peer = self.clone();
+            let asking = self.requests.spawn(async move { peer.refresh().await });
+            let patience = if reader == Reader::Page { PAGE_PATIENCE } else { 2 * REQUEST_TIMEOUT };
+            let _ = timeout(patience, asking).await;
+        }
+        match &self.known().answer {
+            Some((at, concerns)) if at.elapsed() < STALE => Heard::Concerns(Arc::clone(concerns)),
+            Some(_) | None => Heard::Nothing,
+        }
+    }
+
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn is_fresh(&self) -> bool {
+        self.known().asked.is_some_and(|at| at.elapsed() < FRESH)
+    }
+
+    async fn refresh(&self) {
+        let _turn = self.turn.lock().await;
+        if self.is_fresh() {
+            return;
+        }
+        let address = (self.address)();
+        let answer = match &address {
+            Some(address) => match timeout(REQUEST_TIMEOUT, self.fetch(address)).await {
+                Ok(Ok(concerns)) => Some(concerns),
+                Ok(Err(error)) => {
+                    tracing::debug!("cannot ask {address} what needs attention: {error:#}");
+                    None
+                }
+                Err(_) => None,
+            },
+            // A cluster need not run Marathon, so only one that has been seen is missed.
+            None => (!self.known().has_led).then(Vec::new),
+        };
+        let mut known = self.known();
+        known.asked = Some(Instant::now());
+        known.has_led |= address.is_some();
+        if let Some(concerns) = answer {
+            known.answer = Some((Instant::now(), concerns.into()));
+        }
+    }
+
+    async fn fetch(&self, address: &str) -> anyhow::Result<Vec<Concern>> {
+        let endpoint = match self.leader {
+            Leader::Mesos => tls::cluster(),
+            Leader::Marathon => tls::marathon(),
+        };
+        let stream = tls::connect_with(endpoint, address, Role::Master).await?;
+        let request = self.login.sign(Request::get(OWN_PATH).body(Bytes::new())?);
+        let response = net::client::send(stream, request).await?;
+        match response.status() {
+            StatusCode::OK => {}
+            // A Marathon that runs alone may follow Apache Mesos, or a master that it may not administer.
+            StatusCode::NOT_FOUND | StatusCode::FORBIDDEN | StatusCode::UNAUTHORIZED => {
+                return Ok(Vec::new());
+            }
+            status => anyhow::bail!("it answered {status}"),
+        }
+        let body = Limited::new(response.into_body(), MAX_BODY).collect().await;
+        Ok(serde_json::from_slice(&body.map_err(anyhow::Error::from_boxed)?.to_bytes())?)
+    }
+}

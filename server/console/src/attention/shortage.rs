@@ -1,0 +1,93 @@
+//! Why no agent takes an app's instances, and what would help. Read from the latest offer of each agent.
+
+use marathon_core::queue::{QueueEntry, RejectReason, UnusedOffer};
+use marathon_core::run_spec::{Operator, RunSpec};
+use marathon_core::snapshot::App;
+use model::{Ranges, Resources, Scalar};
+use wire::attention::{Fix, Resource, Shortage};
+
+/// The requirement that stops the offers which come closest, and the steps that would help, the smallest first.
+pub(crate) fn of(app: &App, entry: &QueueEntry) -> (Shortage, Vec<Fix>) {
+    let spec = &app.definition.spec;
+    let offers = || entry.offers.last_unused.values().map(AsRef::as_ref);
+    let reason = offers().filter_map(|it: &UnusedOffer| it.reasons.first()).max();
+    let closest: Vec<_> = offers().filter(|it| it.reasons.first() == reason).collect();
+    let [cpus, mem, disk] = spec.footprint();
+    let too_little =
+        |resource, needed, own, free| too_little(&closest, resource, needed, own, free);
+    let (why, fix) = match reason {
+        Some(RejectReason::InsufficientCpus) => {
+            too_little(Resource::Cpus, cpus, spec.cpus(), Resources::cpus)
+        }
+        Some(RejectReason::InsufficientMemory) => {
+            too_little(Resource::Mem, mem, spec.mem(), Resources::mem)
+        }
+        Some(RejectReason::InsufficientDisk) => {
+            too_little(Resource::Disk, disk, spec.disk(), Resources::disk)
+        }
+        Some(RejectReason::InsufficientPorts) => ports(spec, &closest),
+        Some(RejectReason::UnfulfilledConstraint) => (constraints(spec), Some(Fix::Edit)),
+        Some(RejectReason::UnfulfilledRole) => (Shortage::Role, Some(Fix::Edit)),
+        Some(RejectReason::AgentMaintenance) => (Shortage::Maintenance, None),
+        Some(
+            RejectReason::NoCorrespondingReservationFound
+            | RejectReason::InsufficientGpus
+            | RejectReason::DeclinedScarceResources,
+        )
+        | None => (Shortage::NoOffer, None),
+    };
+    // With none running, scaling would suspend the app. With all running, only a replacement waits.
+    let running = app.counts.running;
+    let fewer = (1..spec.instances()).contains(&running).then_some(Fix::Scale { to: running });
+    let agent = (!matches!(why, Shortage::PortOutside { .. })).then_some(Fix::AddAgent);
+    (why, fewer.into_iter().chain(fix).chain(agent).collect())
+}
+
+/// `needed` includes the share of a custom executor, and `own` does not.
+fn too_little(
+    offers: &[&UnusedOffer],
+    resource: Resource,
+    needed: Scalar,
+    own: Scalar,
+    free: fn(&Resources) -> Scalar,
+) -> (Shortage, Option<Fix>) {
+    let Some(best) = offers.iter().map(|it| &it.offer).max_by_key(|it| free(&it.resources)) else {
+        return (Shortage::NoOffer, None);
+    };
+    let (needed, most) = (needed.to_f64(), free(&best.resources).to_f64());
+    let steps = if resource == Resource::Cpus { 100.0 } else { 1.0 };
+    let to = ((most - (needed - own.to_f64())) * steps + 1e-6).floor() / steps;
+    let fix = if to > 0.0 && most < needed { Fix::Lower { resource, to } } else { Fix::Edit };
+    (Shortage::TooLittle { resource, needed, most, host: best.host.to_string() }, Some(fix))
+}
+
+fn ports(spec: &RunSpec, offers: &[&UnusedOffer]) -> (Shortage, Option<Fix>) {
+    let free = offers.iter().map(|it| it.offer.resources.ports());
+    let free = Ranges::from_pairs(free.flat_map(|it| it.pairs().collect::<Vec<_>>()));
+    let mut fixed = marathon_core::fixed_ports(spec.networking()).map(u64::from).peekable();
+    let has_fixed = fixed.peek().is_some();
+    let Some(port) = fixed.find(|port| !free.contains(*port)) else {
+        return (Shortage::Ports, has_fixed.then_some(Fix::AnyPort));
+    };
+    let ends = free.pairs().next().zip(free.pairs().last()).map(|(low, high)| (low.0, high.1));
+    // The app's own instances may have taken the first or the last port of every agent's range.
+    let why = match ends {
+        Some((low, high)) if port + 1 < low || port > high + 1 => {
+            Shortage::PortOutside { port, offered: (low, high) }
+        }
+        Some(_) | None => Shortage::PortTaken { port },
+    };
+    (why, Some(Fix::AnyPort))
+}
+
+fn constraints(spec: &RunSpec) -> Shortage {
+    if matches!(spec.constraints(), [only] if only.field == "hostname" && only.operator == Operator::Unique)
+    {
+        return Shortage::OnEveryHost;
+    }
+    let all = spec.constraints().iter().map(|it| {
+        let value = it.operator.value().map(|value| format!(":{value}")).unwrap_or_default();
+        format!("{}:{}{value}", it.field, it.operator.name())
+    });
+    Shortage::Constraints { constraints: all.collect() }
+}
