@@ -231,6 +231,9 @@ async fn fix(browser: &Browser, cluster: &Cluster, [drained, lost]: [&str; 2]) -
     ] {
         browser.go(&cluster.master("/")).await?;
         browser.follow(&format!("{} {}", concern(&key), hook("fix"))).await?;
+        if key == lost {
+            browser.click("dialog [name=confirmed]").await?;
+        }
         browser.click(confirm).await?;
         // The third click: the deployment that is stuck has to give way.
         until("the dialog has closed", TIMEOUT, async || {
