@@ -26,7 +26,7 @@ use kit::backend::{BackendFuture, ConsoleError};
 use model::{PathId, Timestamp};
 use web::auth::Caller;
 use web::auth::policy::Action;
-use wire::attention::{Attention, Cause, Concern, Leader, PATH, Subject};
+use wire::attention::{Attention, Cause, Concern, PATH, Subject};
 
 use self::peer::Heard;
 pub use self::peer::Peer;
@@ -126,13 +126,18 @@ pub(crate) struct Request<'a> {
 
 impl Request<'_> {
     /// Completes `own` with what `peer` knows, and keeps what was asked for and may be seen.
-    pub(crate) async fn answer(&self, mut own: Vec<Concern>, peer: Option<&Peer>) -> Attention {
-        let mut unanswered: Option<Leader> = None;
-        if let Some(peer) = peer {
-            match peer.ask(self.reader).await {
-                Heard::Concerns(theirs) => own.extend(theirs.iter().cloned()),
-                Heard::Nothing => unanswered = Some(peer.leader()),
-            }
+    pub(crate) async fn answer(
+        &self,
+        own: impl Future<Output = Vec<Concern>>,
+        peer: Option<&Peer>,
+    ) -> Attention {
+        let asking = async { Some(peer?.ask(self.reader).await) };
+        let (mut own, heard) = tokio::join!(own, asking);
+        let mut unanswered = None;
+        match heard {
+            Some(Heard::Concerns(theirs)) => own.extend(theirs.iter().cloned()),
+            Some(Heard::Nothing) => unanswered = peer.map(Peer::leader),
+            None => {}
         }
         let all = join::joined(own, millis(self.now)).into_iter();
         let mut concerns: Vec<_> =

@@ -23,14 +23,16 @@ impl AppsConsole {
         about: About,
         reader: Reader,
     ) -> Attention {
-        let mut own = self.concerns(snapshot, now, &about).await;
-        if about == About::Cluster {
-            own.extend(self.masters.iter().flat_map(|masters| masters.concerns()));
-        }
-        let (caller, now) = (&self.caller, snapshot.wall(now));
-        Request { about, reader, caller, sees_apps: true, now }
-            .answer(own, self.mesos.as_ref())
-            .await
+        let caller = &self.caller;
+        let request = Request { about, reader, caller, sees_apps: true, now: snapshot.wall(now) };
+        let own = async {
+            let mut own = self.concerns(snapshot, now, &request.about).await;
+            if request.about == About::Cluster {
+                own.extend(self.masters.iter().flat_map(|masters| masters.concerns()));
+            }
+            own
+        };
+        request.answer(own, self.mesos.as_ref()).await
     }
 
     async fn concerns(&self, snapshot: &Snapshot, now: Instant, about: &About) -> Vec<Concern> {

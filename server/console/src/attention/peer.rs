@@ -126,7 +126,9 @@ impl Peer {
         match response.status() {
             StatusCode::OK => {}
             // A Marathon that runs alone may follow Apache Mesos, or a master that it may not administer.
-            StatusCode::NOT_FOUND | StatusCode::FORBIDDEN | StatusCode::UNAUTHORIZED => {
+            StatusCode::NOT_FOUND | StatusCode::FORBIDDEN | StatusCode::UNAUTHORIZED
+                if self.leader == Leader::Mesos =>
+            {
                 return Ok(Vec::new());
             }
             status => anyhow::bail!("it answered {status}"),

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use serde_json::{Value, json};
 use web::auth::policy::samples::{denied, deployer, user};
 use web::auth::{Login, Role};
-use wire::attention::{Severity, Shortage, Witness};
+use wire::attention::{Leader, Severity, Shortage, Witness};
 use wire::members::{self, Member, Status};
 
 use super::*;
@@ -157,7 +157,8 @@ async fn answer(
     reader: Reader,
 ) -> Attention {
     let now = Timestamp::from_millis(0);
-    Request { about: About::Cluster, reader, caller, sees_apps: true, now }.answer(own, peer).await
+    let request = Request { about: About::Cluster, reader, caller, sees_apps: true, now };
+    request.answer(std::future::ready(own), peer).await
 }
 
 #[tokio::test]
@@ -207,6 +208,20 @@ async fn many_readers_cause_one_request_to_the_other_leader() {
     let answers = futures_util::future::join_all(readers).await;
     assert!(answers.iter().all(|it| it.total == 1 && it.unanswered.is_none()));
     assert_eq!(asked.load(Ordering::Relaxed), 1);
+}
+
+#[tokio::test]
+async fn a_refusal_is_no_answer_unless_it_comes_from_a_foreign_master() {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let router = Router::new().fallback(async || axum::http::StatusCode::FORBIDDEN);
+    let _server = host::tasks::owned(async { axum::serve(listener, router).await });
+    for (leader, expected) in [(Leader::Marathon, Some(Leader::Marathon)), (Leader::Mesos, None)] {
+        let address = address.clone();
+        let peer = Peer::new(leader, Arc::new(move || Some(address.clone())), Login::None);
+        let found = answer(&Caller::default(), Vec::new(), Some(&peer), Reader::Script).await;
+        assert_eq!(found.unanswered, expected);
+    }
 }
 
 #[tokio::test]

@@ -17,7 +17,7 @@ impl Diagnose for ClusterConsole {
             let sees_apps =
                 caller.may_on_all(Action::ViewFramework) && caller.may_on_all(Action::ViewTask);
             let request = Request { about, reader, caller, sees_apps, now: Clock.wall() };
-            Ok(request.answer(own, self.marathon.as_ref()).await)
+            Ok(request.answer(std::future::ready(own), self.marathon.as_ref()).await)
         })
     }
 
