@@ -19,7 +19,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 7] = [
+const STYLES: [&str; 8] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -27,6 +27,7 @@ const STYLES: [&str; 7] = [
     include_str!("../../../style/apps.css"),
     include_str!("../../../style/running.css"),
     include_str!("../../../style/edit.css"),
+    include_str!("../../../style/attention.css"),
 ];
 const MARK: &str = include_str!("../../../app/public/mark.svg");
 
@@ -148,6 +149,8 @@ fn content_type(name: &str) -> &'static str {
         Some("css") => "text/css; charset=utf-8",
         Some("wasm") => "application/wasm",
         Some("svg") => "image/svg+xml",
+        Some("woff2") => "font/woff2",
+        Some("txt") => "text/plain; charset=utf-8",
         Some("json") => "application/json",
         _ => "application/octet-stream",
     }
@@ -220,6 +223,12 @@ mod tests {
         assert!(assets.bundle.styles[0].starts_with("/ui/assets/main-"));
         let name = assets.bundle.styles[0].trim_start_matches("/ui/assets/");
         assert!(assets.files[name].body.len() > 10_000);
+    }
+
+    #[test]
+    fn the_fallback_has_every_sheet_that_the_bundle_has() {
+        let main = include_str!("../../../style/main.css");
+        assert_eq!(STYLES.len(), main.matches("@import").count());
     }
 
     #[test]

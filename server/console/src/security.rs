@@ -34,8 +34,8 @@ pub(super) fn page_policy(nonce: &str, masters: &[String]) -> String {
     let masters: String = masters.flat_map(|origin| [" ", origin]).collect();
     format!(
         "default-src 'none'; script-src 'nonce-{nonce}' 'self' 'wasm-unsafe-eval'; style-src 'self'; \
-         style-src-attr 'unsafe-inline'; img-src 'self' data:; connect-src 'self'{masters}; form-action 'self'; \
-         base-uri 'none'; frame-ancestors 'none'"
+         style-src-attr 'unsafe-inline'; img-src 'self' data:; font-src 'self'; connect-src 'self'{masters}; \
+         form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
     )
 }
 

@@ -40,10 +40,13 @@ pub(super) fn text(workspace: &Workspace) -> Result<String> {
         let listed = capture(tree.args(["--format", "{p}|{l}"]).args(part))?;
         libraries.extend(listed.lines().filter_map(library));
     }
-    let own = workspace.root().join("LICENSE");
-    let own = fs::read_to_string(&own).map_err(|error| Failure::file("read", &own, &error))?;
-    let sources = sources()?;
-    let mut texts: BTreeMap<String, Vec<&Library>> = BTreeMap::new();
+    let read = |name: &str| {
+        let file = workspace.root().join(name);
+        fs::read_to_string(&file).map_err(|error| Failure::file("read", &file, &error))
+    };
+    let (own, sources) = (read("LICENSE")?, sources()?);
+    let font = Library { name: "Inter".to_owned(), licence: "OFL-1.1".to_owned() };
+    let mut texts = BTreeMap::from([(read("app/public/inter-licence.txt")?, vec![&font])]);
     let mut without = Vec::new();
     for library in &libraries {
         let found = sources.iter().map(|folder| folder.join(&library.name)).find(|it| it.is_dir());
