@@ -13,7 +13,7 @@ use super::new::text as json;
 use super::review::Comparison;
 use super::secrets::MoveToSecret;
 use crate::api::secrets::MOVE;
-use crate::i18n::{AppWords, FormWords, SecretWords};
+use crate::i18n::{AppWords, FormWords, SecretWords, phrases};
 use crate::json_editor::JsonLines;
 
 /// Constraints such as "hostname:UNIQUE", one per line.
@@ -78,11 +78,8 @@ fn facts(lang: Lang, app: &App) -> Vec<(&'static str, String)> {
         .map(|docker| docker.image.clone());
     let mappings = container.and_then(|container| container.port_mappings.as_ref());
     let mappings = mappings.into_iter().flatten().map(|mapping| {
-        let host = mapping.host_port.unwrap_or(0);
-        format!(
-            "{} → {host} (service {}) {}",
-            mapping.container_port, mapping.service_port, mapping.protocol
-        )
+        let ports = [mapping.container_port, mapping.host_port.unwrap_or(0), mapping.service_port];
+        phrases::port_mapping(lang, ports, &mapping.protocol)
     });
     let definitions = app.port_definitions.iter().flatten();
     let definitions = definitions.map(|port| format!("{} {}", port.port, port.protocol));
@@ -267,7 +264,7 @@ mod tests {
         let facts = facts(Lang::En, &app);
         let value_of = |name| &facts.iter().find(|(label, _)| *label == name).unwrap().1;
         assert_eq!(value_of("Constraints"), "hostname:UNIQUE");
-        assert_eq!(value_of("Ports"), "80 → 31030 (service 33180) tcp");
+        assert_eq!(value_of("Ports"), "container 80 ← host port 31030; service port 33180 (tcp)");
         assert_eq!(secrets(&app), "$DB ← /db");
         assert_eq!(value_of("Volumes"), "/data ← /srv RW");
         assert_eq!(value_of("Health Checks"), "HTTP $PORT0 /health");

@@ -2,8 +2,8 @@
 
 use console_data::{AppDetail, Tally};
 use kit::boot::Boot;
-use kit::components::{Icon, TimeAgo, Tone, fix_button};
-use kit::format;
+use kit::components::{Icon, TaskStatus, TimeAgo, Tone, fix_button};
+use kit::format::{self, mebibytes};
 use kit::i18n::attention;
 use leptos::prelude::*;
 use wire::attention::Subject;
@@ -127,7 +127,6 @@ fn Agents(item: Memo<QueueItem>) -> impl IntoView {
         let tone = if is_enough { Tone::OK } else { Tone::DANGER };
         view! { <span class=format!("status {}", tone.class)><Icon name=tone.icon/><span class:tx=is_enough>{text}</span></span> }
     };
-    let mebibytes = |mem: f64| format::bytes_iec(mem * 1_048_576.0, 2);
     let rows = move || {
         let (cpus, mem) = needs.get();
         let offers = item.with(|item| item.last_unused_offers.clone().unwrap_or_default());
@@ -241,7 +240,7 @@ fn Failure(detail: Memo<AppDetail>) -> impl IntoView {
             view! {
                 <dl class="facts panel-body" data-testid="last-failure">
                     <dt>{words.task_id}</dt><dd class="mono">{failure.task_id.clone()}</dd>
-                    <dt>{words.state}</dt><dd>{failure.state}</dd>
+                    <dt>{words.state}</dt><dd><TaskStatus state=failure.state/></dd>
                     <dt>{words.message}</dt><dd>{failure.message}</dd>
                     <dt>{words.host}</dt><dd>{failure.host}</dd>
                     <dt>{words.timestamp}</dt><dd>{failure.timestamp}</dd>

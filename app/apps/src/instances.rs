@@ -8,6 +8,7 @@ use console_data::{AppDetail, InstanceRow, escape};
 use kit::boot::Boot;
 use kit::components::{CopyButton, Find, Health, Icon, ListLinks, Modal, Pager, SortHead, TimeAgo};
 use kit::format;
+use kit::i18n::task_state;
 use kit::live::Rows;
 use kit::viewer::ForDeployers;
 use leptos::ev::MouseEvent;
@@ -30,11 +31,11 @@ fn status_label(row: &InstanceRow) -> String {
     match row.condition.as_str() {
         _ if row.draining => TrafficWords::here().draining.to_owned(),
         "Provisioned" | "Staging" | "Starting" => words.staged.to_owned(),
-        "Running" => words.started.to_owned(),
+        "Running" => words.running.to_owned(),
         "Killing" => words.killing.to_owned(),
         "Unreachable" | "UnreachableInactive" => words.unreachable.to_owned(),
         "Scheduled" => words.waiting.to_owned(),
-        _ => format::short_state(&row.state).to_owned(),
+        _ => task_state(Boot::here().lang, &row.state),
     }
 }
 

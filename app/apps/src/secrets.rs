@@ -61,7 +61,8 @@ fn Table(all: Memo<Vec<Summary>>) -> impl IntoView {
     let rows = Memo::new(move |_| page.with(|page| page.rows.clone()));
     let numbers = Memo::new(move |_| page.with(Page::numbers));
     let none = move || {
-        rows.with(Vec::is_empty).then(|| view! { <div class="empty" data-testid="empty"><h2>{words.none}</h2><p>{words.about}</p></div> })
+        let title = if all.with(Vec::is_empty) { words.none } else { words.none_found };
+        rows.with(Vec::is_empty).then(|| view! { <div class="empty" data-testid="empty"><h2>{title}</h2><p>{words.about}</p></div> })
     };
     view! {
         <section class="panel">

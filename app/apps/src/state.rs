@@ -63,7 +63,7 @@ pub(super) fn AppState(
     view! { {shown}{note} }
 }
 
-/// "retry in 24 s", counted down in the browser.
+/// "Next attempt in 24 s", counted down in the browser.
 #[component]
 fn RetryIn(row: Memo<AppRow>) -> impl IntoView {
     let lang = Boot::here().lang;

@@ -2,7 +2,7 @@
 
 use console_data::{AppDetail, ChangeRow, ChangeState, FailureRow, TimelineEntry};
 use kit::boot::{Boot, Lang};
-use kit::components::{Status, TimeAgo, Tone, explained, tone_of_task};
+use kit::components::{Status, TaskStatus, TimeAgo, Tone, explained};
 use kit::format;
 use leptos::prelude::*;
 
@@ -117,8 +117,8 @@ fn change(scope: &str, row: &ChangeRow) -> AnyView {
 
 fn failure(app: &str, row: FailureRow) -> AnyView {
     let words = TimelineWords::here();
-    let (tone, state) = (tone_of_task(&row.state), format::short_state(&row.state).to_owned());
-    let has_failed = matches!(state.as_str(), "FAILED" | "ERROR" | "KILLED" | "FINISHED");
+    let has_failed =
+        matches!(format::short_state(&row.state), "FAILED" | "ERROR" | "KILLED" | "FINISHED");
     let title = if has_failed { words.instance_failed } else { words.instance_lost };
     let logs = ["stderr", "stdout"].into_iter().map(|file| {
         let href = urls::view(&row.task, file);
@@ -136,7 +136,7 @@ fn failure(app: &str, row: FailureRow) -> AnyView {
         <li data-testid="failure">
             <TimeAgo at=at/>
             <div>
-                <p class="row"><a class="entry" href=href>{title}</a><Status tone=tone word=state/>{host}{logs}</p>
+                <p class="row"><a class="entry" href=href>{title}</a><TaskStatus state=row.state/>{host}{logs}</p>
                 {message}
             </div>
         </li>

@@ -138,6 +138,11 @@ fn dialog(action: Action, fields: AnyView, close: Callback<()>) -> AnyView {
     });
     let class = if action.is_dangerous() { "btn danger solid" } else { "btn primary" };
     let url = format!("/ui/do/{}", action.name());
+    // "Cancel" beside "Cancel drain" would be a riddle.
+    let leave = match action {
+        Action::CancelDrain | Action::CancelWindow => ShellWords::of(lang).close,
+        _ => ShellWords::of(lang).cancel,
+    };
     view! {
         <Dialog title=title.to_owned() size="small" on_close=close>
             <form class="dialog-form" method="post" action=url on:submit=submit>
@@ -145,7 +150,7 @@ fn dialog(action: Action, fields: AnyView, close: Callback<()>) -> AnyView {
                 <div class="body">{problem}<p>{effect}</p>{fields}{confirmation}</div>
                 <footer>
                     <span class="grow"></span>
-                    <button type="button" class="btn scripted" data-testid="dialog-cancel" on:click=move |_| close.run(())>{ShellWords::of(lang).close}</button>
+                    <button type="button" class="btn scripted" data-testid="dialog-cancel" on:click=move |_| close.run(())>{leave}</button>
                     <button type="submit" class=class autofocus=true data-testid="dialog-confirm" aria-disabled=move || is_busy.get().then_some("true")>{title}</button>
                 </footer>
             </form>

@@ -85,7 +85,7 @@ fn FrameworkFacts(live: Live<FrameworkDetail>) -> impl IntoView {
         <aside class="side" aria-label=words.framework>
             <section class="side-card" data-testid="sidebar-framework">
                 <dl class="facts">
-                    <dt>{words.server}</dt><dd>{text(|row| if row.host.is_empty() { "-".to_owned() } else { row.host.clone() })}</dd>
+                    <dt>{words.host_fact}</dt><dd>{text(|row| if row.host.is_empty() { "-".to_owned() } else { row.host.clone() })}</dd>
                     <dt>{words.user_fact}</dt><dd>{text(|row| row.user.clone())}</dd>
                     <dt>{words.roles_fact}</dt><dd>{text(|row| row.roles.join(", "))}</dd>
                     <dt>{words.principal_fact}</dt><dd>{text(|row| row.principal.clone().unwrap_or_else(|| "-".to_owned()))}</dd>

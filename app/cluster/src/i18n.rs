@@ -96,6 +96,7 @@ words! {
         agent: "Agent", "节点 Agent";
         agent_fact: "Agent:", "节点（Agent）：";
         master_fact: "Master:", "主节点（Master）：";
+        host_fact: "Host:", "主机：";
         address_fact: "Address:", "地址：";
         ports_fact: "Ports:", "端口：";
         attributes: "Attributes", "属性";

@@ -1,8 +1,10 @@
 //! Tables of tasks for the home page and for the pages of agents, frameworks and executors.
 
 use console_data::{Page, PageNumbers, StateCount, TaskRow, TaskScope};
+use kit::boot::Boot;
 use kit::components::{Find, Health, ListLinks, Pager, SortHead, StateChips, TaskStatus, TimeAgo};
 use kit::format;
+use kit::i18n::task_state;
 use kit::live::Rows;
 use leptos::prelude::*;
 
@@ -75,9 +77,9 @@ fn table_config(scope: TaskList) -> TableConfig {
     }
 }
 
-/// The label of a state filter button. States are spelled as in the Mesos API.
+/// The label of a state filter button.
 fn state_label(state: &str) -> String {
-    format::short_state(state).to_owned()
+    task_state(Boot::here().lang, state)
 }
 
 /// A task table with filtering, sorting and pagination.
@@ -171,7 +173,7 @@ fn task_name(id: Memo<String>, name: Memo<String>) -> AnyView {
         return view! { <span class="cut" title=name>{name}</span> }.into_any();
     };
     let app: Vec<_> = app.split('/').map(console_data::escape).collect();
-    let href = format!("{}{}", kit::boot::Boot::here().apps_url, app.join("/"));
+    let href = format!("{}{}", Boot::here().apps_url, app.join("/"));
     view! { <a class="cut" title=name href=href rel="external">{name}</a> }.into_any()
 }
 

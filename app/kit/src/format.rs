@@ -19,9 +19,9 @@ pub fn count(value: u64) -> String {
     group(&value.to_string())
 }
 
-/// A fraction as a percentage with at most 3 decimals: "12.5%".
+/// A fraction as a percentage: "21%", "2.5%".
 pub fn share(value: f64) -> String {
-    format!("{}%", decimals(value * 100.0, 3))
+    format!("{}%", percent(value, 1.0))
 }
 
 /// Formats `part` as a percentage of `whole`, without the `%` sign. Values below 10 get one decimal ("4.4"), and larger
@@ -40,26 +40,21 @@ pub fn bar(part: f64, whole: f64) -> String {
     format!("{}%", decimals(value, 2))
 }
 
-/// Formats bytes for the cluster console. The units are B, KB, MB, GB, TB and PB, in powers of 1024. Values in GB or a
-/// larger unit get one decimal: "512 MB", "1.0 GB".
+/// Formats bytes with three significant digits: "512 MiB", "1.25 GiB".
 pub fn bytes(value: f64) -> String {
-    const UNITS: [&str; 6] = ["B", "KB", "MB", "GB", "TB", "PB"];
-    let (value, step) = scaled(value, 1024.0, UNITS.len());
-    let places = if step < 3 { 0 } else { 1 };
-    format!("{value:.places$} {}", UNITS[step])
+    const UNITS: [&str; 6] = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+    let (mut value, mut step) = (value.max(0.0), 0);
+    while value >= 1024.0 && step + 1 < UNITS.len() {
+        value /= 1024.0;
+        step += 1;
+    }
+    let places = usize::from(value < 100.0) + usize::from(value < 10.0);
+    format!("{} {}", decimals(value, places), UNITS[step])
 }
 
-/// Formats a size given in MiB for the cluster console: "512 MB".
+/// Formats a size that is given in MiB.
 pub fn mebibytes(value: f64) -> String {
     bytes(value * 1_048_576.0)
-}
-
-/// Formats bytes for the application console as B, KiB, MiB, GiB, TiB or PiB. Values of 800 or more move up to the next
-/// unit: "512 MiB", "1 GiB".
-pub fn bytes_iec(value: f64, places: usize) -> String {
-    const UNITS: [&str; 6] = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
-    let (value, step) = scaled(value, 800.0, UNITS.len());
-    format!("{} {}", decimals(value, places), UNITS[step])
 }
 
 /// Shortens a Mesos id for the cluster console by keeping only the part after the fourth dash: "…7d3507a6f0ca-S9".
@@ -110,15 +105,6 @@ pub fn short_state(state: &str) -> &str {
     state.strip_prefix("TASK_").unwrap_or(state)
 }
 
-fn scaled(value: f64, limit: f64, units: usize) -> (f64, usize) {
-    let (mut value, mut step) = (value.max(0.0), 0);
-    while value >= limit && step + 1 < units {
-        value /= 1024.0;
-        step += 1;
-    }
-    (value, step)
-}
-
 fn decimals(value: f64, places: usize) -> String {
     let text = format!("{value:.places$}");
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
@@ -156,7 +142,7 @@ mod tests {
 
     #[test]
     fn fractions_are_formatted_as_percentages() {
-        assert_eq!(share(0.125), "12.5%");
+        assert_eq!([share(0.211_67), share(0.025)], ["21%", "2.5%"]);
         assert_eq!(percent(6.8, 12.0), "57");
         assert_eq!(percent(916.0, 20889.6), "4.4");
         assert_eq!(percent(1.0, 0.0), "0");
@@ -164,20 +150,13 @@ mod tests {
     }
 
     #[test]
-    fn the_cluster_console_formats_sizes_as_mb_gb_and_tb() {
+    fn sizes_have_binary_units_and_three_digits() {
         assert_eq!(bytes(0.0), "0 B");
-        assert_eq!(mebibytes(512.0), "512 MB");
-        assert_eq!(mebibytes(1024.0), "1.0 GB");
-        assert_eq!(bytes(366.7 * 1_073_741_824.0), "366.7 GB");
-        assert_eq!(mebibytes(2.5 * 1024.0 * 1024.0), "2.5 TB");
-    }
-
-    #[test]
-    fn the_application_console_formats_sizes_in_iec_units() {
-        assert_eq!(bytes_iec(512.0 * 1_048_576.0, 0), "512 MiB");
-        assert_eq!(bytes_iec(1024.0 * 1_048_576.0, 0), "1 GiB");
-        assert_eq!(bytes_iec(900.0 * 1_048_576.0, 0), "1 GiB");
-        assert_eq!(bytes_iec(0.0, 2), "0 B");
+        assert_eq!(mebibytes(900.0), "900 MiB");
+        assert_eq!(mebibytes(1024.0), "1 GiB");
+        assert_eq!(mebibytes(1280.0), "1.25 GiB");
+        assert_eq!(mebibytes(366.7 * 1024.0), "367 GiB");
+        assert_eq!(mebibytes(2.5 * 1024.0 * 1024.0), "2.5 TiB");
     }
 
     #[test]

@@ -9,9 +9,11 @@ pub mod attention;
 pub mod masters;
 pub mod phrases;
 pub mod shell;
+mod states;
 
 pub use account::AccountWords;
 pub use shell::ShellWords;
+pub use states::task_state;
 
 /// Defines a set of strings: `field: "English", "中文";`.
 #[macro_export]

@@ -214,7 +214,7 @@ async fn give_nginx_more_memory_and_a_variable(cluster: &Cluster, browser: &Brow
     browser.click(&hook("btn-back")).await?;
     wait_for_focus(browser, "field-cpus").await?;
     browser.click(&hook("btn-review")).await?;
-    browser.text(&hook("changes"), |text| text.contains("mem 32.0 → 48.0")).await?;
+    browser.text(&hook("changes"), |text| text.contains("memory 32 → 48 MiB")).await?;
     browser.text(&hook("effect"), |text| text.contains("1 instance restarts.")).await?;
     browser.text(&hook("ended"), |text| text.contains("nginx.")).await?;
     browser.click(&hook("btn-submit-app")).await?;

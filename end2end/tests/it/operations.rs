@@ -74,7 +74,7 @@ async fn instances_are_killed_and_the_deployment_appears_in_the_history() -> Res
         let page = cluster.marathon(&format!("/ui/apps/shop/web/-/tasks/{}", before[0]));
         browser.ensure_not_reloaded().await?;
         browser.go(&page).await?;
-        browser.text(&hook("task-state"), |text| text.contains("KILLED")).await?;
+        browser.text(&hook("task-state"), |text| text.contains("Killed")).await?;
         browser.click(&format!("{} a[href=\"/ui/apps/shop/web\"]", hook("breadcrumb"))).await?;
         let task = ids(&scaled).pop().context("no task is left")?;
         browser.click(&format!("{} {} .name", row(&task), hook("cell-id"))).await?;

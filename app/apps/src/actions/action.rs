@@ -85,7 +85,7 @@ impl Action {
             Self::Restart => words.restart_app,
             Self::Suspend => words.suspend_app,
             Self::Destroy => words.destroy_app,
-            Self::Rollback { .. } => words.rollback_title,
+            Self::Rollback { .. } => words.roll_back,
             Self::Restore(..) => TimelineWords::of(lang).restore,
             Self::Kill { scales_to: None, .. } => InstanceWords::of(lang).kill_title,
             Self::Kill { scales_to: Some(_), .. } => InstanceWords::of(lang).kill_scale_title,
@@ -99,7 +99,7 @@ impl Action {
             Self::Scale(_) | Self::Suspend => words.scale_force,
             Self::Restart => words.restart_force,
             Self::Destroy => words.destroy_force,
-            Self::Rollback { .. } => words.rollback_do,
+            Self::Rollback { .. } => words.roll_back,
             Self::Restore(..) => TimelineWords::of(lang).restore_force,
             Self::Kill { .. } => InstanceWords::of(lang).kill_force,
         }

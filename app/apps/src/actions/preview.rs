@@ -1,6 +1,6 @@
 //! The rollback dialog's preview of which instances would restart. It updates live while the dialog is open.
 
-use console_data::RollbackPreview;
+use console_data::{ChangeKind, InstanceCounts, RollbackPreview};
 use kit::boot::Boot;
 use leptos::prelude::*;
 
@@ -45,7 +45,11 @@ fn effects(preview: &RollbackPreview) -> AnyView {
             preview.locked_by.iter().map(String::as_str).map(deployment_link).collect();
         view! { <p class="banner warn">{words.locked}{links}</p> }
     });
-    let (total, more) =
-        (timeline::effect(lang, preview.total), timeline::more(lang, preview.unlisted));
-    view! { <p class="banner info">{total}</p>{locks}{lines}{more} }.into_any()
+    // That no instance restarts goes without saying if the apps are deleted.
+    let is_obvious = preview.total == InstanceCounts::default()
+        && preview.apps.iter().all(|(app, _)| app.kind == ChangeKind::Removed);
+    let total = (!is_obvious)
+        .then(|| view! { <p class="banner info">{timeline::effect(lang, preview.total)}</p> });
+    let more = timeline::more(lang, preview.unlisted);
+    view! { {total}{locks}{lines}{more} }.into_any()
 }

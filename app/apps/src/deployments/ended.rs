@@ -39,7 +39,9 @@ fn took(lang: Lang, deployment: &EndedDeployment) -> Option<String> {
 
 /// Lists the deployment's action types, as a fallback when details of its changes are unavailable.
 fn actions(deployment: &EndedDeployment) -> String {
-    deployment.actions.join(", ")
+    let lang = Boot::here().lang;
+    let names = deployment.actions.iter().map(|action| deployments::action(lang, action));
+    names.collect::<Vec<_>>().join(", ")
 }
 
 /// The table of ended deployments, with a link to older ones.
@@ -198,7 +200,9 @@ fn steps(deployment: &EndedDeployment) -> AnyView {
         }
         let lines: Vec<AnyView> = apps
             .into_iter()
-            .map(|(action, apps)| named_line(action, deployments::names(lang, &apps)))
+            .map(|(action, apps)| {
+                named_line(&deployments::action(lang, action), deployments::names(lang, &apps))
+            })
             .collect();
         view! { <li>{lines}</li> }.into_any()
     });

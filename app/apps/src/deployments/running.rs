@@ -44,7 +44,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
     let actions = Memo::new(move |_| row.with(current_actions));
     let badges = move || {
         let badges = actions.get().into_iter().map(|action| {
-            view! { <span class="badge warn"><Icon name="half"/>{action}</span>" " }
+            view! { <span class="badge warn"><Icon name="half"/>{deployments::action(lang, &action)}</span>" " }
         });
         badges.collect_view()
     };
@@ -79,7 +79,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
                 <Controls row=row/>
                 <a class="btn sm" href=move || modal.href("rollback", &id.get()) data-noscroll="" data-testid="btn-rollback">
                     <Icon name="rollback"/>
-                    {words.rollback}
+                    {words.roll_back}
                 </a>
             }.into_any())}
         </div>
@@ -111,8 +111,8 @@ fn Steps(row: Memo<DeploymentRow>) -> impl IntoView {
         let row = row.get();
         let step_states = step_states(&row);
         let steps = row.steps.iter().zip(step_states).map(|(actions, step_state)| {
-            let mut names: Vec<&str> =
-                actions.iter().map(|action| action.action.as_str()).collect();
+            let mut names: Vec<_> =
+                actions.iter().map(|action| deployments::action(lang, &action.action)).collect();
             names.dedup();
             let name = names.join(", ");
             let head = match step_state {

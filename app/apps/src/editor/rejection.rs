@@ -55,7 +55,7 @@ impl Refused {
         if self.refusal.violations.is_empty() {
             let text = match self.refusal.status {
                 0 => ShellWords::of(lang).offline.to_owned(),
-                _ => self.refusal.message.clone(),
+                _ => phrases::refusal(lang, &self.refusal.message),
             };
             let issue = Issue { place: None, path: "/".to_owned(), text };
             return if self.definition == current { vec![issue] } else { Vec::new() };

@@ -41,14 +41,14 @@ pub fn title(lang: Lang, short: &str) -> String {
     }
 }
 
-/// The effect of a deployment on one app: "created", "instances 1 → 3, mem 32 → 64".
+/// The effect of a deployment on one app: "created", "instances 1 → 3, memory 32 → 64 MiB".
 pub fn change(lang: Lang, change: &AppChange) -> String {
     let (en, zh) = match change.kind {
         ChangeKind::Created => ("created", "新建"),
         ChangeKind::Removed => ("removed", "已移除"),
         ChangeKind::Restarted => ("restarted", "重启"),
         ChangeKind::Changed => {
-            let fields: Vec<String> = change.fields.iter().map(field).collect();
+            let fields: Vec<String> = change.fields.iter().map(|it| field(lang, it)).collect();
             return fields.join(if lang == Lang::En { ", " } else { "，" });
         }
     };
@@ -59,10 +59,35 @@ pub fn change(lang: Lang, change: &AppChange) -> String {
     .to_owned()
 }
 
-/// Formats a changed field: "instances 1 → 3". A missing value is shown as "–".
-fn field(field: &FieldChange) -> String {
-    let value = |value: &Option<String>| value.clone().unwrap_or_else(|| "–".to_owned());
-    format!("{} {} → {}", field.path, value(&field.from), value(&field.to))
+/// Formats a changed field: "memory 32 → 64 MiB". Only amounts are translated; other fields keep their names in the
+/// JSON. A missing value is shown as "–".
+fn field(lang: Lang, field: &FieldChange) -> String {
+    let amount = match field.path.as_str() {
+        "instances" => Some(("instances", "实例数", "")),
+        "cpus" => Some(("CPUs", "CPU", "")),
+        "mem" => Some(("memory", "内存", " MiB")),
+        "disk" => Some(("disk", "磁盘", " MiB")),
+        _ => None,
+    };
+    let value = |value: &Option<String>| {
+        let text = value.as_deref().unwrap_or("–");
+        text.strip_suffix(".0").filter(|_| amount.is_some()).unwrap_or(text).to_owned()
+    };
+    let (en, zh, unit) = amount.unwrap_or((&field.path, &field.path, ""));
+    let name = if lang == Lang::En { en } else { zh };
+    format!("{name} {} → {}{unit}", value(&field.from), value(&field.to))
+}
+
+/// The name of an action in a deployment's step: "Scale" for `ScaleApplication`.
+pub fn action(lang: Lang, action: &str) -> String {
+    let (en, zh) = match action {
+        "StartApplication" => ("Create", "创建"),
+        "ScaleApplication" => ("Scale", "扩缩容"),
+        "RestartApplication" => ("Update", "更新"),
+        "StopApplication" => ("Remove", "移除"),
+        other => (other, other),
+    };
+    if lang == Lang::En { en } else { zh }.to_owned()
 }
 
 /// Explains what rolling back a deployment will do. If the deployment created apps, the text starts with a warning that
@@ -150,6 +175,9 @@ mod tests {
         let fields = vec![field("instances", "1", Some("3")), field("cmd", "a", None)];
         let change = AppChange { app: "/a".to_owned(), kind: ChangeKind::Changed, fields };
         assert_eq!(super::change(Lang::En, &change), "instances 1 → 3, cmd a → –");
+        let fields = vec![field("mem", "32.0", Some("64.5")), field("env.V", "1.0", Some("2.0"))];
+        let change = AppChange { fields, ..change };
+        assert_eq!(super::change(Lang::ZhCn, &change), "内存 32 → 64.5 MiB，env.V 1.0 → 2.0");
     }
 
     #[test]

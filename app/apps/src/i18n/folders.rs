@@ -12,8 +12,8 @@ words! {
         create_group: "Create Group", "创建应用组";
         create_group_text: "The new group will be created in:", "新应用组将创建在：";
         scale_group: "Scale Group", "扩缩容应用组";
-        scale_group_text: "Multiply the instances of every application in this group by a factor. Results are rounded up, and suspended applications stay at 0.", "将该应用组中每个应用的实例数乘以一个倍数。结果向上取整，已暂停的应用仍为 0。";
-        suspend_group: "Suspend Group", "暂停应用组";
+        scale_group_text: "Multiply the instances of every application in this group by a factor. Results are rounded up, and suspended applications stay at 0.", "将该应用组中每个应用的实例数乘以一个倍数。结果向上取整，已停用的应用仍为 0。";
+        suspend_group: "Suspend Group", "停用应用组";
         suspend_group_text: "Scale every application in this group to 0 instances?", "要将该应用组中的所有应用缩容到 0 个实例吗？";
         destroy_group: "Destroy Group", "销毁应用组";
         destroy_group_text: "Destroy this group and everything in it?", "要销毁该应用组及其全部内容吗？";
@@ -30,7 +30,7 @@ words! {
         restart_apps_text: "Replace all instances of these applications?", "要替换这些应用的所有实例吗？";
         scale_apps: "Scale Applications", "批量扩缩容应用";
         scale_apps_text: "How many instances should each of these applications have?", "要将这些应用各自扩缩容到多少个实例？";
-        suspend_apps: "Suspend Applications", "批量暂停应用";
+        suspend_apps: "Suspend Applications", "批量停用应用";
         suspend_apps_text: "Scale these applications to 0 instances?", "要将这些应用缩容到 0 个实例吗？";
         destroy_apps: "Destroy Applications", "批量销毁应用";
         destroy_apps_text: "Destroy these applications and stop all their instances?", "要销毁这些应用并停止其所有实例吗？";

@@ -2,6 +2,8 @@
 
 use console_data::{ActionRow, CheckRow};
 use kit::boot::Lang;
+use kit::format;
+use kit::i18n::phrases::duration;
 
 use super::timeline::TimelineWords;
 use crate::api::Control;
@@ -72,13 +74,30 @@ pub fn check_result(lang: Lang, found: CheckRow) -> String {
     }
 }
 
-/// "retry in 1 min 12 s".
+/// "Next attempt in 1 min 12 s".
 pub fn retry_in(lang: Lang, seconds: u64) -> String {
+    let time = duration(lang, seconds.saturating_mul(1_000));
     match lang {
-        Lang::En if seconds < 60 => format!("retry in {seconds} s"),
-        Lang::En => format!("retry in {} min {} s", seconds / 60, seconds % 60),
-        Lang::ZhCn if seconds < 60 => format!("{seconds} 秒后重试"),
-        Lang::ZhCn => format!("{} 分 {} 秒后重试", seconds / 60, seconds % 60),
+        Lang::En => format!("Next attempt in {time}"),
+        Lang::ZhCn => format!("{time}后重试"),
+    }
+}
+
+/// "container 80 ← any host port; service port 10001 (tcp)".
+pub fn port_mapping(lang: Lang, [container, host, service]: [u16; 3], protocol: &str) -> String {
+    match (lang, host) {
+        (Lang::En, 0) => {
+            format!("container {container} ← any host port; service port {service} ({protocol})")
+        }
+        (Lang::En, _) => {
+            format!("container {container} ← host port {host}; service port {service} ({protocol})")
+        }
+        (Lang::ZhCn, 0) => {
+            format!("容器 {container} ← 任意主机端口；服务端口 {service}（{protocol}）")
+        }
+        (Lang::ZhCn, _) => {
+            format!("容器 {container} ← 主机端口 {host}；服务端口 {service}（{protocol}）")
+        }
     }
 }
 
@@ -110,15 +129,17 @@ pub fn restart_question(lang: Lang, app: &str) -> String {
 pub fn suspend_question(lang: Lang, app: &str) -> String {
     match lang {
         Lang::En => format!("Are you sure you want to suspend {app} by scaling to 0 instances?"),
-        Lang::ZhCn => format!("确定要将 {app} 缩容到 0 个实例以暂停它吗？"),
+        Lang::ZhCn => format!("确定要将 {app} 缩容到 0 个实例以停用它吗？"),
     }
 }
 
-/// "Are you sure you want to destroy /nginx? This action is irreversible."
+/// Asks whether to destroy an app, and says what can be undone.
 pub fn destroy_question(lang: Lang, app: &str) -> String {
     match lang {
-        Lang::En => format!("Are you sure you want to destroy {app}? This action is irreversible."),
-        Lang::ZhCn => format!("确定要销毁 {app} 吗？此操作不可撤销。"),
+        Lang::En => format!(
+            "Destroy {app}? Its instances stop. The definition can be restored from Changes."
+        ),
+        Lang::ZhCn => format!("要销毁 {app} 吗？其实例将停止。定义可从“变更”中恢复。"),
     }
 }
 
@@ -337,7 +358,7 @@ pub fn progress_label(lang: Lang, step: u32, steps: u32, percent: u32) -> String
 }
 
 pub(super) fn counted(number: u64, word: &str) -> String {
-    if number == 1 { format!("1 {word}") } else { format!("{number} {word}s") }
+    if number == 1 { format!("1 {word}") } else { format!("{} {word}s", format::count(number)) }
 }
 
 #[cfg(test)]

@@ -9,7 +9,8 @@ words! {
         changed: "Changed", "更改时间";
         used_by: "Used by", "使用方";
         unused: "Not in use", "未使用";
-        none: "No secrets found", "没有找到密钥";
+        none: "No secrets yet", "还没有密钥";
+        none_found: "No secret matches the filter", "没有符合筛选条件的密钥";
         about: "A secret is a password or key that applications get as a variable or a file.", "密钥用于保存密码等敏感内容，以环境变量或文件的形式提供给应用。";
         set: "Set Secret", "设置密钥";
         replace: "Replace", "替换";

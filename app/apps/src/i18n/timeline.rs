@@ -37,14 +37,14 @@ words! {
         open_change: "Diff and rollback", "差异与回滚";
         before: "Before", "变更前";
         after: "After", "变更后";
-        restore: "Roll Back", "回滚";
-        restore_force: "Stop Deployments and Roll Back", "停止部署并回滚";
+        restore: "Roll back", "回滚";
+        restore_force: "Stop deployments and roll back", "停止部署并回滚";
         to_before: "To before this change", "到此变更之前";
         to_after: "To after this change", "到此变更之后";
         loading: "Loading the preview…", "正在加载预览…";
         nothing_to_do: "Nothing would change: these definitions are already in place.", "不会有任何变化：当前已是这些定义。";
         locked: "These deployments would have to be stopped:", "需要先停止以下部署：";
-        pause: "Pause", "暂停";
+        pause: "Pause", "暂停部署";
         resume: "Resume", "继续";
         promote: "Promote", "推进";
         paused_text: "Paused. The applications keep running, but the deployment waits until you resume it.", "已暂停。应用照常运行，部署在继续之前不会推进。";

@@ -31,7 +31,7 @@ pub(super) fn Table(
     let found = live.pick(|list| list.found);
     let sums = move || {
         let totals = found.get();
-        let mem = format::bytes_iec(totals.mem * 1_048_576.0, 2);
+        let mem = format::mebibytes(totals.mem);
         phrases::totals(lang, &format::number(totals.cpus), &mem, totals.running, totals.wanted)
     };
     // When a group is being viewed, app ids are shown relative to that group. In filtered results, ids are shown in
@@ -148,7 +148,7 @@ fn Cells(row: Memo<AppRow>, id_prefix: Memo<String>, selection: Selection) -> im
         </td>
         <td class="num" data-l=words.cpu data-testid="cell-cpu">{move || row.with(|row| format::number(row.cpus))}</td>
         <td class="num" data-l=words.memory data-testid="cell-memory" title=move || row.with(|row| format!("{} MiB", format::number(row.mem)))>
-            {move || row.with(|row| format::bytes_iec(row.mem * 1_048_576.0, 0))}
+            {move || row.with(|row| format::mebibytes(row.mem))}
         </td>
         <td data-l=words.status data-testid="app-status" data-status=move || row.with(|row| row.status.name())><AppState row=row is_link=true/></td>
         <td class="num" data-l=words.running_instances data-testid="app-instances">
@@ -188,7 +188,7 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
             </span>
         </td>
         <td class="num" data-l=words.cpu data-testid="cell-cpu">{move || row.with(|row| format::number(row.cpus))}</td>
-        <td class="num" data-l=words.memory data-testid="cell-memory">{move || row.with(|row| format::bytes_iec(row.mem * 1_048_576.0, 0))}</td>
+        <td class="num" data-l=words.memory data-testid="cell-memory">{move || row.with(|row| format::mebibytes(row.mem))}</td>
         <td data-l=words.status data-testid="app-status">{alarm}</td>
         <td class="num" data-l=words.running_instances data-testid="app-instances">
             {move || tally.with(|tally| phrases::of_instances(lang, tally.running, tally.wanted))}

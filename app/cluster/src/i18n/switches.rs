@@ -70,7 +70,7 @@ words! {
         set_weight_effect: "When roles compete, one with twice the weight is entitled to twice the share. Running tasks are not affected.", "多个角色竞争资源时，应得份额与权重成正比。运行中的任务不受影响。";
         set_weight_done: "The weight has been saved.", "权重已保存。";
         no_roles: "No roles are in use.", "没有正在使用的角色。";
-        settings: "Set when the master starts", "主节点启动参数";
+        settings: "Settings", "设置";
         allowed_roles: "Allowed roles", "允许的角色";
         any_role: "Any", "不限";
         offer_timeout: "Offer timeout", "Offer 答复时限";

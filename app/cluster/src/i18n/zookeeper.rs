@@ -8,11 +8,11 @@ words! {
     ZnodeWords {
         go_to_path: "Go to path", "跳转到路径";
         go: "Go", "跳转";
-        details: "Node details", "节点详情";
+        details: "Node details", "ZNode 详情";
         kind: "Kind", "类型";
-        persistent: "Persistent", "持久节点";
-        ephemeral: "Ephemeral", "临时节点";
-        container: "Container", "容器节点";
+        persistent: "Persistent", "持久";
+        ephemeral: "Ephemeral", "临时";
+        container: "Container", "容器";
         data: "Data", "数据";
         data_format: "Data format", "数据格式";
         text: "Text", "文本";
@@ -20,8 +20,8 @@ words! {
         null_data: "No data (null).", "没有数据（null）。";
         empty_data: "The data is empty (0 bytes).", "数据为空（0 字节）。";
         lossy: "Unprintable bytes are shown as �. Choose Hex to see their values.", "无法显示的字节以 � 代替，切换到十六进制可查看原值。";
-        children: "Children", "子节点";
-        no_children: "No children.", "没有子节点。";
+        children: "Children", "子 ZNode";
+        no_children: "No children.", "没有子 ZNode。";
         stat: "Stat", "状态信息 Stat";
         acl: "ACL", "访问控制 ACL";
         acl_legend: "c create, d delete, r read, w write, a admin", "c 创建，d 删除，r 读取，w 写入，a 管理";
@@ -32,11 +32,11 @@ words! {
         master_itself: "The master itself", "主节点自身";
         timeout: "Timeout", "超时时间";
         tree: "Whole tree", "整棵树";
-        nodes: "Nodes", "节点数";
-        protected_title: "This node is protected", "此节点受保护";
-        protected_text: "The console shows data and children only if world:anyone may read them. Use a ZooKeeper client that the ACL allows.", "控制台只显示 world:anyone 可读的数据和子节点。请使用具有相应权限的 ZooKeeper 客户端。";
-        missing_title: "This node does not exist", "此节点不存在";
-        missing_text: "It may have been deleted, or it was ephemeral and its session has ended. Paths are case-sensitive.", "它可能已被删除，或者是会话已结束的临时节点。路径区分大小写。";
+        nodes: "Nodes", "ZNode 数";
+        protected_title: "This node is protected", "此 ZNode 受保护";
+        protected_text: "The console shows data and children only if world:anyone may read them. Use a ZooKeeper client that the ACL allows.", "控制台只显示 world:anyone 可读的数据和子 ZNode。请使用具有相应权限的 ZooKeeper 客户端。";
+        missing_title: "This node does not exist", "此 ZNode 不存在";
+        missing_text: "It may have been deleted, or it was ephemeral and its session has ended. Paths are case-sensitive.", "它可能已被删除，或者是会话已结束的临时 ZNode。路径区分大小写。";
         invalid_title: "This is not a valid path", "路径无效";
         invalid_text: "A name in a path cannot be empty, “.” or “..”, and cannot contain control characters or emoji.", "路径中的名称不能为空，不能是“.”或“..”，也不能包含控制字符或表情符号。";
     }

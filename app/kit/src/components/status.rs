@@ -2,9 +2,10 @@
 
 use leptos::prelude::*;
 
+use crate::boot::Boot;
 use crate::components::Icon;
 use crate::format;
-use crate::i18n::ShellWords;
+use crate::i18n::{ShellWords, task_state};
 
 /// Colour class and icon of a state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,17 +59,18 @@ pub fn Status(
     }
 }
 
-/// Shows a Mesos task state without `TASK_`.
+/// Shows a Mesos task state.
 #[component]
 pub fn TaskStatus(
     /// The full name, such as `TASK_RUNNING`.
     #[prop(into)]
     state: Signal<String>,
 ) -> impl IntoView {
+    let lang = Boot::here().lang;
     view! {
         <Status
             tone=Signal::derive(move || state.with(|state| tone_of_task(state)))
-            word=Signal::derive(move || state.with(|state| format::short_state(state).to_owned()))
+            word=Signal::derive(move || state.with(|state| task_state(lang, state)))
         />
     }
 }

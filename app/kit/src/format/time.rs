@@ -113,7 +113,7 @@ pub fn local_iso(ms: u64, offset_minutes: i64) -> String {
 
 /// Formats a file's modification time. Dates in the current year show the time ("Nov 22 10:00"); others show the year
 /// ("Nov 22 2025").
-pub fn file_time(now_ms: u64, ms: u64) -> String {
+pub fn file_time(lang: Lang, now_ms: u64, ms: u64) -> String {
     const MONTHS: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let t = civil(ms);
@@ -122,10 +122,11 @@ pub fn file_time(now_ms: u64, ms: u64) -> String {
         .and_then(|month| MONTHS.get(month - 1))
         .copied()
         .unwrap_or("");
-    if civil(now_ms).year == t.year {
-        format!("{month} {:02} {:02}:{:02}", t.day, t.hour, t.minute)
-    } else {
-        format!("{month} {:02} {}", t.day, t.year)
+    match (lang, civil(now_ms).year == t.year) {
+        (Lang::En, true) => format!("{month} {:02} {:02}:{:02}", t.day, t.hour, t.minute),
+        (Lang::En, false) => format!("{month} {:02} {}", t.day, t.year),
+        (Lang::ZhCn, true) => format!("{}月{}日 {:02}:{:02}", t.month, t.day, t.hour, t.minute),
+        (Lang::ZhCn, false) => format!("{}年{}月{}日", t.year, t.month, t.day),
     }
 }
 
@@ -175,7 +176,8 @@ mod tests {
 
     #[test]
     fn file_times_show_the_year_only_if_it_is_not_the_current_year() {
-        assert_eq!(file_time(T, T), "Nov 22 14:02");
-        assert_eq!(file_time(T, T - 365 * DAY), "Nov 22 2025");
+        assert_eq!(file_time(Lang::En, T, T), "Nov 22 14:02");
+        assert_eq!(file_time(Lang::En, T, T - 365 * DAY), "Nov 22 2025");
+        assert_eq!(file_time(Lang::ZhCn, T, T), "11月22日 14:02");
     }
 }

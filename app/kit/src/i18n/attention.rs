@@ -4,7 +4,7 @@ use wire::attention::{Cause, Concern, Fix, Leader, Resource, Shortage, Subject};
 
 use super::phrases::duration;
 use crate::boot::Lang;
-use crate::format;
+use crate::format::{self, mebibytes};
 
 crate::words! {
     /// Strings for the panel "Needs attention".
@@ -35,10 +35,6 @@ fn amount(lang: Lang, resource: Resource, value: f64) -> String {
         Resource::Cpus => say!(lang, "{number} CPUs", "{number} 个 CPU"),
         Resource::Mem | Resource::Disk => mebibytes(value),
     }
-}
-
-fn mebibytes(value: f64) -> String {
-    format::bytes_iec(value * 1_048_576.0, 2)
 }
 
 fn instances(lang: Lang, count: u32) -> String {

@@ -15,9 +15,9 @@ crate::words! {
         member_leads: "Leads", "主导的服务";
         member_lag: "Log lag", "日志延迟";
         member_version: "Version", "版本";
-        role_leader: "Log leader", "日志 Leader";
-        role_follower: "Follower", "Follower";
-        role_observer: "Observer (no vote)", "Observer（不参与投票）";
+        role_leader: "Log leader", "日志领导者";
+        role_follower: "Log follower", "日志跟随者";
+        role_observer: "Observer (no vote)", "观察者（不参与投票）";
         role_learner: "Copying data", "正在同步数据";
         role_invited: "Not started yet", "尚未启动";
         member_disk_full: "Disk full", "磁盘已满";

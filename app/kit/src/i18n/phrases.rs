@@ -111,17 +111,20 @@ pub fn running_deployments(lang: Lang, count: u64) -> String {
     }
 }
 
-/// Formats a duration: "48 s", "2 min 5 s", "3 h 20 min".
+/// Formats a duration: "48 s", "2 min 5 s", "10 min", "3 h 20 min".
 pub fn duration(lang: Lang, ms: u64) -> String {
-    let seconds = ms.div_ceil(1_000);
-    let (minutes, hours) = (seconds / 60, seconds / 3_600);
-    match lang {
-        Lang::En if minutes == 0 => format!("{seconds} s"),
-        Lang::En if hours == 0 => format!("{minutes} min {} s", seconds % 60),
-        Lang::En => format!("{hours} h {} min", minutes % 60),
-        Lang::ZhCn if minutes == 0 => format!("{seconds} 秒"),
-        Lang::ZhCn if hours == 0 => format!("{minutes} 分 {} 秒", seconds % 60),
-        Lang::ZhCn => format!("{hours} 小时 {} 分", minutes % 60),
+    let all = ms.div_ceil(1_000);
+    match (lang, all / 3_600, all / 60 % 60, all % 60) {
+        (Lang::En, 0, 0, seconds) => format!("{seconds} s"),
+        (Lang::En, 0, minutes, 0) => format!("{minutes} min"),
+        (Lang::En, 0, minutes, seconds) => format!("{minutes} min {seconds} s"),
+        (Lang::En, hours, 0, _) => format!("{hours} h"),
+        (Lang::En, hours, minutes, _) => format!("{hours} h {minutes} min"),
+        (Lang::ZhCn, 0, 0, seconds) => format!("{seconds} 秒"),
+        (Lang::ZhCn, 0, minutes, 0) => format!("{minutes} 分钟"),
+        (Lang::ZhCn, 0, minutes, seconds) => format!("{minutes} 分 {seconds} 秒"),
+        (Lang::ZhCn, hours, 0, _) => format!("{hours} 小时"),
+        (Lang::ZhCn, hours, minutes, _) => format!("{hours} 小时 {minutes} 分"),
     }
 }
 
@@ -133,6 +136,7 @@ mod tests {
     fn durations_have_two_units_at_most() {
         assert_eq!(duration(Lang::En, 900), "1 s");
         assert_eq!(duration(Lang::En, 125_000), "2 min 5 s");
+        assert_eq!(duration(Lang::En, 600_000), "10 min");
         assert_eq!(duration(Lang::En, 12_000_000), "3 h 20 min");
     }
 }

@@ -74,6 +74,7 @@ words! {
         log_problem: "The master cannot store changes right now, so they are refused. Stored data is safe and can still be read.", "主节点目前无法保存更改，因此更改会被拒绝。已保存的数据是安全的，仍可读取。";
         loading: "Loading…", "加载中…";
         close: "Close", "关闭";
+        cancel: "Cancel", "取消";
         copy_command: "Copy command", "复制命令";
         healthy: "Healthy", "健康";
         unhealthy: "Unhealthy", "不健康";

@@ -150,7 +150,7 @@ mod tests {
         let first = &detail(&core, "/tomcat").await.versions[1].version;
         let address = format!("/ui/apps/tomcat/-/configuration?modal=apply&version={first}");
         let page = get(core.router(), &address, &[]).await;
-        assert_has(&page, &["mem 64.0 → ", "data-testid=\"diff\"", "curl -X PUT"]);
+        assert_has(&page, &["memory 64 → ", "data-testid=\"diff\"", "curl -X PUT"]);
     }
 
     #[tokio::test]

@@ -298,7 +298,7 @@ async fn a_configuration_without_ports_says_so() {
     const PORTLESS: &[u8] = br#"{"id": "portless", "cmd": "sleep 1", "portDefinitions": []}"#;
     let core = waiting_and_running();
     core.create(PORTLESS, 1);
-    for (app, expected) in [("portless", "Unspecified"), ("nginx", "80 → ")] {
+    for (app, expected) in [("portless", "Unspecified"), ("nginx", "container 80 ← ")] {
         let page = get(core.router(), &format!("/ui/apps/{app}/-/configuration"), &[]).await;
         let (_, ports) = page.body.split_once(">Ports<").unwrap();
         let (ports, _) = ports.split_once("</dd>").unwrap();
@@ -367,10 +367,7 @@ async fn running_deployments_show_their_steps() {
     let core = Core::new();
     core.create(NGINX, 2);
     let page = get(core.router(), "/ui/deployments", &[]).await;
-    assert_has(
-        &page,
-        &["data-testid=\"table-deployments\"", "ScaleApplication", "class=\"legs\"", "/nginx"],
-    );
+    assert_has(&page, &["data-testid=\"table-deployments\"", "Scale<", "class=\"legs\"", "/nginx"]);
     let list = get(core.router(), "/ui/api/v1/deployments", &[]).await;
     let list: DeploymentList = json(&list.body);
     assert_eq!(list.rows[0].apps, ["/nginx"]);

@@ -192,6 +192,16 @@ fn syntax(lang: Lang, message: &str) -> String {
     translate(lang, en, zh)
 }
 
+/// Rewords a refusal of the whole definition, for which the API has to keep Marathon's text.
+pub fn refusal(lang: Lang, message: &str) -> String {
+    let taken = message.strip_prefix("An app with id [");
+    match (lang, taken.and_then(|rest| rest.strip_suffix("] already exists."))) {
+        (_, None) => message.to_owned(),
+        (Lang::En, Some(id)) => format!("{id} exists. Edit it, or choose another id."),
+        (Lang::ZhCn, Some(id)) => format!("{id} 已存在。请编辑它，或换一个 ID。"),
+    }
+}
+
 /// Describes how many instances a change restarts, starts and stops.
 pub fn effect(lang: Lang, effect: Effect) -> String {
     let instances = |count: u32| {
@@ -251,6 +261,12 @@ mod tests {
         for code in ["min", "max", "pattern", "minLength", "expected.jsobject"] {
             assert!(!refused(Lang::ZhCn, None, &format!("error.{code}"), "").contains("error"));
         }
+    }
+
+    #[test]
+    fn a_taken_id_is_refused_with_a_way_out() {
+        let text = refusal(Lang::En, "An app with id [/nginx] already exists.");
+        assert_eq!(text, "/nginx exists. Edit it, or choose another id.");
     }
 
     #[test]

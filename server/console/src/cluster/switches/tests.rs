@@ -101,6 +101,6 @@ async fn roles_have_weights_and_allocations() {
     let mut master = master();
     let weight = pb::WeightInfo { weight: 2.5, role: Some("batch".into()) };
     operate(&mut master, Switch::UpdateWeights(vec![weight]));
-    let parts = ["value=\"2.5\"", "32 MB", "2.5%", "--offer_timeout"];
+    let parts = ["value=\"2.5\"", "32 MiB", "2.5%", "--offer_timeout"];
     assert_shows(&master, "/ui/roles?modal=weight&subject=batch", &parts).await;
 }
