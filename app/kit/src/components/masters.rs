@@ -20,7 +20,8 @@ pub fn Masters(masters: Memo<Vec<Member>>, leads: fn(&Member) -> bool) -> impl I
         }
         Some(leader.id)
     });
-    move || masters.with(|masters| (!masters.is_empty()).then(|| panel(words, masters, leads)))
+    let has_masters = Memo::new(move |_| masters.with(|all| !all.is_empty()));
+    move || has_masters.get().then(|| panel(words, masters, leads))
 }
 
 fn host(member: &Member) -> &str {
@@ -33,18 +34,35 @@ fn voters_in_service(masters: &[Member]) -> (usize, usize) {
     (serving, masters.iter().filter(|member| member.role != Role::Observer).count())
 }
 
-fn panel(words: &'static MasterWords, masters: &[Member], leads: fn(&Member) -> bool) -> AnyView {
-    let (serving, voters) = voters_in_service(masters);
-    let tone = if serving == voters { "ok" } else { "warn" };
-    let count = format!("{} {serving} / {voters}", words.in_service);
-    let rows: Vec<_> = masters.iter().map(|member| row(words, member, leads(member))).collect();
+/// One line while all is well. The element outlives updates, so that a table that the user has opened stays open.
+fn panel(
+    words: &'static MasterWords,
+    masters: Memo<Vec<Member>>,
+    leads: fn(&Member) -> bool,
+) -> AnyView {
+    let counts = Memo::new(move |_| masters.with(|all| voters_in_service(all)));
+    let is_short = Memo::new(move |_| counts.with(|(serving, voters)| serving < voters));
+    let badge = move || {
+        let ((serving, voters), tone) = (counts.get(), if is_short.get() { "warn" } else { "ok" });
+        let count = format!("{} {serving} / {voters}", words.in_service);
+        view! { <span class=format!("badge {tone}")><Icon name=tone/>{count}</span> }
+    };
+    let leader = move || {
+        let name = masters.with(|all| Some(host(all.iter().find(|it| leads(it))?).to_owned()));
+        name.map(|name| view! { <span class="sash">{name}</span> })
+    };
+    let rows = move || {
+        masters.with(|all| all.iter().map(|it| row(words, it, leads(it))).collect::<Vec<_>>())
+    };
     view! {
-        <section class="panel masters" data-testid="masters">
-            <div class="panel-head">
+        <details class="panel masters" open=move || is_short.get() data-testid="masters">
+            <summary class="panel-head">
+                <Icon name="right"/>
                 <h2>{words.masters}</h2>
+                {leader}
                 <span class="grow"></span>
-                <span class=format!("badge {tone}")><Icon name=tone/>{count}</span>
-            </div>
+                {badge}
+            </summary>
             <table class="tbl to-cards">
                 <caption class="sr">{words.masters}</caption>
                 <thead>
@@ -58,7 +76,7 @@ fn panel(words: &'static MasterWords, masters: &[Member], leads: fn(&Member) -> 
                 </thead>
                 <tbody>{rows}</tbody>
             </table>
-        </section>
+        </details>
     }
     .into_any()
 }
