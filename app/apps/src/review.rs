@@ -1,6 +1,6 @@
 //! Compares two definitions and shows what a change does to the instances.
 
-use console_data::{Effect, Review, RunningTask};
+use console_data::{Effect, FieldChange, Review, RunningTask};
 use kit::boot::Boot;
 use kit::components::Icon;
 use kit::format;
@@ -10,8 +10,8 @@ use wire::marathon::App;
 
 use super::new::text;
 use crate::definition::{Change, Line, changes, lines};
-use crate::i18n::FormWords;
 use crate::i18n::definition::phrases;
+use crate::i18n::{FormWords, deployments};
 
 /// Maximum number of changed values, or of tasks, to list by name.
 const MAX_LISTED: usize = 12;
@@ -50,7 +50,7 @@ pub(super) fn Comparison(
     let items = all
         .into_iter()
         .take(MAX_LISTED)
-        .map(|change| view! { <li><code>{describe(&change)}</code></li> });
+        .map(|change| view! { <li><code>{describe(lang, &change)}</code></li> });
     let ended = effect.restarted + effect.stopped;
     let is_harmless = ended == 0;
     let ended = (ended > 0).then(|| view! { <Ended tasks=tasks count=ended/> });
@@ -99,7 +99,7 @@ fn Ended(tasks: Vec<RunningTask>, count: u32) -> impl IntoView {
 }
 
 /// Describes a change in one line: `mem 32 → 64`. For arrays, objects and long strings, only the path is shown.
-fn describe(change: &Change) -> String {
+fn describe(lang: kit::boot::Lang, change: &Change) -> String {
     let short = |value: &Option<String>| match value {
         None => Some("–".to_owned()),
         // Show a secret reference in full: it is short and does not contain the secret's value.
@@ -108,7 +108,9 @@ fn describe(change: &Change) -> String {
         Some(text) => Some(text.clone()),
     };
     match (short(&change.before), short(&change.after)) {
-        (Some(before), Some(after)) => format!("{} {before} → {after}", change.path),
+        (from @ Some(_), to @ Some(_)) => {
+            deployments::field(lang, &FieldChange { path: change.path.clone(), from, to })
+        }
         _ => change.path.clone(),
     }
 }
@@ -143,7 +145,10 @@ mod tests {
     fn a_change_is_described_in_one_line() {
         let change = |before: Option<&str>, after: Option<&str>| {
             let text = |value: Option<&str>| value.map(str::to_owned);
-            describe(&Change { path: "a.b".to_owned(), before: text(before), after: text(after) })
+            describe(
+                kit::boot::Lang::En,
+                &Change { path: "a.b".to_owned(), before: text(before), after: text(after) },
+            )
         };
         assert_eq!(change(Some("32"), Some("64")), "a.b 32 → 64");
         assert_eq!(change(None, Some("\"x\"")), "a.b – → \"x\"");

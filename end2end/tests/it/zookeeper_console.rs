@@ -135,7 +135,7 @@ async fn keep_screenshots(browser: &Browser, page: &str, size: &str) -> Result<(
         return [...document.querySelectorAll('.shell, .panel, .scroll, .bottom')]
             .filter(it => it.scrollWidth > it.clientWidth + 1).map(it => it.className).join();";
     browser.go(&format!("{page}?path=/jobs&size=8&page=5000")).await?;
-    for (language, heading) in [("en", "Children"), ("zh-CN", "子节点")] {
+    for (language, heading) in [("en", "Children"), ("zh-CN", "子 ZNode")] {
         if language != "en" {
             browser.click(&hook("lang-toggle")).await?;
         }

@@ -61,7 +61,7 @@ pub fn change(lang: Lang, change: &AppChange) -> String {
 
 /// Formats a changed field: "memory 32 → 64 MiB". Only amounts are translated; other fields keep their names in the
 /// JSON. A missing value is shown as "–".
-fn field(lang: Lang, field: &FieldChange) -> String {
+pub fn field(lang: Lang, field: &FieldChange) -> String {
     let amount = match field.path.as_str() {
         "instances" => Some(("instances", "实例数", "")),
         "cpus" => Some(("CPUs", "CPU", "")),

@@ -255,7 +255,7 @@ async fn pages_are_in_chinese_if_the_browser_prefers_it() {
     assert_has(&page, &["lang=\"zh-CN\"", "创建应用", "等待资源", "运行中", "1 / 2"]);
     assert!(!page.body.contains("Applications"), "some text is still in English");
     let page = get(core.router(), "/ui/apps/nginx", &[("accept-language", "zh-CN")]).await;
-    assert_has(&page, &["实例", "已启动", "重启"]);
+    assert_has(&page, &["实例", "运行中", "重启"]);
 }
 
 #[tokio::test]
