@@ -83,6 +83,17 @@ impl Launches {
         Arc::make_mut(self.statistics.entry(app.clone()).or_default())
     }
 
+    /// Forgets what an agent that no longer takes tasks has offered to the apps that wait.
+    pub(super) fn forget_offers_of(&mut self, agent: &model::AgentId) {
+        for app in self.waiting.keys() {
+            let statistics = self.statistics.get_mut(app);
+            if let Some(statistics) = statistics.filter(|it| it.last_unused.contains_key(agent)) {
+                Arc::make_mut(statistics).last_unused.remove(agent);
+                self.stale.insert(app.clone());
+            }
+        }
+    }
+
     pub(super) fn forget_statistics(&mut self, app: &AppId) {
         self.statistics.remove(app);
     }

@@ -24,6 +24,11 @@ impl Marathon {
     /// Handles a task status update. The update is acknowledged only after the resulting changes have been stored.
     pub(super) fn status_update(&mut self, update: &StatusUpdate) {
         self.subscription.unconfirmed.remove(&update.task);
+        if let Some(agent) =
+            update.agent.as_ref().filter(|_| update.state == TaskState::Unreachable)
+        {
+            self.launches.forget_offers_of(agent);
+        }
         let owner = update.instance().and_then(|(id, _)| self.instance(&id)).cloned();
         match owner {
             Some(owner) if owner.task.as_ref().is_some_and(|task| task.id == update.task) => {

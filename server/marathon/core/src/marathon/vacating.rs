@@ -131,6 +131,7 @@ impl Marathon {
         if agents.is_empty() {
             return;
         }
+        agents.iter().for_each(|agent| self.launches.forget_offers_of(agent));
         let mut found: BTreeMap<AgentId, BTreeSet<AppId>> =
             agents.iter().map(|agent| (agent.clone(), BTreeSet::new())).collect();
         for instance in self.state.instances.values().flat_map(|instances| instances.values()) {
