@@ -101,6 +101,12 @@ fn list(live: Live<AppList>) -> impl IntoView {
         let found = found.get();
         (!is_empty.get()).then(|| phrases::apps_in_groups(lang, found.apps, found.groups))
     };
+    // Whoever filters wants to see the rows that are found, which name their causes themselves.
+    let is_filtered = Memo::new(move |_| query.with(AppsQuery::is_filtered));
+    let attention = live.pick(|list| list.attention.clone());
+    let attention = move || {
+        (!is_filtered.get()).then(|| view! { <NeedsAttention attention=attention is_start=true/> })
+    };
     let is_connected = live.pick(|list| list.is_connected);
     let notice = move || {
         (!is_connected.get()).then(|| {
@@ -141,7 +147,7 @@ fn list(live: Live<AppList>) -> impl IntoView {
                         </a>
                     </ForDeployers>
                 </div>
-                <NeedsAttention attention=live.pick(|list| list.attention.clone()) is_start=true/>
+                {attention}
                 {move || (!is_empty.get()).then(|| view! { <StatusChips live=live/> })}
                 <LabelChips labels=live.pick(|list| list.labels.clone())/>
                 {move || {

@@ -251,6 +251,9 @@ pub enum Shortage {
         most: f64,
         /// That agent.
         host: String,
+        /// The other resources of which that agent has too little.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        also: Vec<Resource>,
     },
     /// No agent offers a port that the app insists on.
     PortOutside {

@@ -245,8 +245,13 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                     "Its deadline has passed, and tasks are still there.",
                     "已超过期限，但仍有任务未结束。"
                 ),
-                (Some(_), Some(why)) => {
+                (Some(first), Some(why)) => {
                     let why = shortage(lang, why);
+                    let why = if apps.len() > 1 {
+                        say!(lang, "{first}: {why}", "{first}：{why}")
+                    } else {
+                        why
+                    };
                     say!(
                         lang,
                         "No other place for {all}. {why} What is left is killed in {left}.",
@@ -312,6 +317,14 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                 "正常的主节点有 {in_service} 个，集群至少需要 {needed} 个。请在该机器上重新启动它。"
             )
         }
+        // These sentences name no reason, so the beginning of the message has to.
+        Cause::LaunchFailed | Cause::Failed => {
+            let message =
+                concern.raw.as_deref().and_then(|raw| raw.lines().next()).unwrap_or_default();
+            let message = message.trim_start_matches("Failed to launch container: ");
+            let attempts = attempts(lang, concern, now_ms);
+            format!("{attempts} {}", format::clipped(message, 160)).trim_end().to_owned()
+        }
         _ => attempts(lang, concern, now_ms),
     }
 }
@@ -350,17 +363,23 @@ fn attempts(lang: Lang, concern: &Concern, now_ms: u64) -> String {
 /// Why no agent takes an instance.
 pub fn shortage(lang: Lang, why: &Shortage) -> String {
     match why {
-        Shortage::TooLittle { resource, needed, most, host } => {
+        Shortage::TooLittle { resource, needed, most, host, also } => {
             let (needed, most) = (amount(lang, *resource, *needed), amount(lang, *resource, *most));
             let of = match resource {
                 Resource::Cpus => String::new(),
                 Resource::Mem => say!(lang, " of memory", " 内存"),
                 Resource::Disk => say!(lang, " of disk", " 磁盘"),
             };
+            let also = also.iter().map(|other| match other {
+                Resource::Cpus => say!(lang, " CPUs are short too.", "CPU 也不足。"),
+                Resource::Mem => say!(lang, " Memory is short too.", "内存也不足。"),
+                Resource::Disk => say!(lang, " Disk is short too.", "磁盘也不足。"),
+            });
+            let also: String = also.collect();
             say!(
                 lang,
-                "It needs {needed}{of}. The most that is free is {most}, on {host}.",
-                "需要 {needed}{of}，而空闲最多的 {host} 只有 {most}。"
+                "It needs {needed}{of}. The most that is free is {most}, on {host}.{also}",
+                "需要 {needed}{of}，而空闲最多的 {host} 只有 {most}。{also}"
             )
         }
         Shortage::PortOutside { port, offered: (low, high) } => {
@@ -387,7 +406,7 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
         }
         Shortage::Constraints { constraints } => {
             let all = constraints.join(", ");
-            say!(lang, "No agent meets {all}.", "没有满足 {all} 的 Agent。")
+            say!(lang, "No available agent meets {all}.", "没有满足 {all} 的可用 Agent。")
         }
         Shortage::Role => {
             say!(lang, "No agent has resources of its role.", "没有 Agent 提供其角色的资源。")
@@ -474,8 +493,8 @@ pub fn unlisted(lang: Lang, count: usize) -> String {
     let count = format::count(count as u64);
     say!(
         lang,
-        "{count} more are not listed here. A group's page lists those of its apps.",
-        "另有 {count} 项未列出。在分组的页面中可以查看该组应用的问题。"
+        "{count} more are not listed here. The list of applications has them all, each with its cause.",
+        "另有 {count} 项未列出。应用列表中有全部应用及各自的原因。"
     )
 }
 

@@ -10,7 +10,7 @@ use super::{AppsConsole, logs};
 use crate::attention::apps::{Diagnosis, latest_failure};
 use crate::attention::{About, Diagnose, Reader, Request, failure, hide_output};
 
-/// For so many concerns of a list, the last lines of the failed task are read.
+/// For so many failed tasks of a list, the last lines are read.
 const WITH_OUTPUT: usize = 100;
 /// How many concerns are shown for one deployment.
 const PER_DEPLOYMENT: usize = 5;
@@ -52,7 +52,7 @@ impl AppsConsole {
             }
         };
         all.sort_by_key(|concern| concern.severity);
-        self.add_output(snapshot, all.iter_mut().take(WITH_OUTPUT).collect()).await;
+        self.add_output(snapshot, all.iter_mut().collect()).await;
         if *about == About::Cluster {
             all.extend(self.edge.iter().flat_map(|it| it.concerns(snapshot, snapshot.wall(now))));
             all.extend(self.masters.as_ref().and_then(|it| it.own_disk(Leader::Marathon)));
@@ -100,13 +100,13 @@ impl AppsConsole {
                 apps.flat_map(|app| diagnosis.of_app(app)).take(PER_DEPLOYMENT).collect();
         }
         let concerns = rows.iter_mut().flat_map(|row| &mut row.concerns);
-        self.add_output(snapshot, concerns.take(WITH_OUTPUT).collect()).await;
+        self.add_output(snapshot, concerns.collect()).await;
     }
 
     /// Adds the last lines of the failed tasks.
     async fn add_output(&self, snapshot: &Snapshot, concerns: Vec<&mut Concern>) {
         let located = concerns.into_iter().filter_map(|it| Some((location(snapshot, it)?, it)));
-        let (places, concerns): (Vec<_>, Vec<_>) = located.unzip();
+        let (places, concerns): (Vec<_>, Vec<_>) = located.take(WITH_OUTPUT).unzip();
         let outputs = self.output.of(&self.files, &places).await;
         for (concern, output) in concerns.into_iter().zip(outputs) {
             if let Some(task) = &mut concern.task {

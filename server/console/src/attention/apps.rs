@@ -153,9 +153,11 @@ impl<'a> Diagnosis<'a> {
     }
 
     fn of_failure(&self, app: &App, failure: &TaskFailure, severity: Severity) -> Option<Concern> {
-        let cause = cause_of(self.snapshot, app, failure)?;
-        let delay =
-            self.snapshot.queue.get(app.definition.spec.id()).and_then(|it| it.delayed_until);
+        let entry = self.snapshot.queue.get(app.definition.spec.id());
+        let delay = entry.and_then(|it| it.delayed_until);
+        // A task that went with its agent has no cause of its own, but the delay that follows keeps the app down.
+        let is_delayed = entry.is_some_and(|it| !it.is_overdue(self.now));
+        let cause = cause_of(self.snapshot, app, failure).or(is_delayed.then_some(Cause::Failed))?;
         let task = Witness {
             id: failure.task.to_string(),
             host: failure.host.clone(),

@@ -26,7 +26,10 @@ pub(crate) fn cause(state: &str, message: &str, limit: Option<f64>) -> Option<Ca
             instances: 0,
         });
     }
-    (is(TaskState::Failed) || is(TaskState::Error)).then(|| of_failure(message, limit))
+    if is(TaskState::Error) {
+        return Some(Cause::LaunchFailed);
+    }
+    is(TaskState::Failed).then(|| of_failure(message, limit))
 }
 
 fn of_failure(message: &str, limit: Option<f64>) -> Cause {

@@ -6,10 +6,20 @@ use marathon_core::snapshot::App;
 use model::{Ranges, Resources, Scalar};
 use wire::attention::{Fix, Resource, Shortage};
 
+/// An agent that has something to offer does so again within two minutes, by default. One that stays silent for this
+/// long while others go on offering is full or gone.
+const OUTDATED_MS: i64 = 150_000;
+
 /// The requirement that stops the offers which come closest, and the steps that would help, the smallest first.
 pub(crate) fn of(app: &App, entry: &QueueEntry) -> (Shortage, Vec<Fix>) {
     let spec = &app.definition.spec;
-    let offers = || entry.offers.last_unused.values().map(AsRef::as_ref);
+    let newest = entry.offers.last_unused_at.map_or(0, |at| at.as_millis());
+    let changed = app.definition.info.last_config_change_at.as_millis();
+    let since = changed.clamp(newest - OUTDATED_MS, newest);
+    let offers = || {
+        let all = entry.offers.last_unused.values().map(AsRef::as_ref);
+        all.filter(|it: &&UnusedOffer| it.timestamp.as_millis() >= since)
+    };
     let reason = offers().filter_map(|it: &UnusedOffer| it.reasons.first()).max();
     let closest: Vec<_> = offers().filter(|it| it.reasons.first() == reason).collect();
     let [cpus, mem, disk] = spec.footprint();
@@ -51,14 +61,23 @@ fn too_little(
     own: Scalar,
     free: fn(&Resources) -> Scalar,
 ) -> (Shortage, Option<Fix>) {
-    let Some(best) = offers.iter().map(|it| &it.offer).max_by_key(|it| free(&it.resources)) else {
+    let Some(best) = offers.iter().max_by_key(|it| free(&it.offer.resources)) else {
         return (Shortage::NoOffer, None);
     };
+    let others = [
+        (RejectReason::InsufficientMemory, Resource::Mem),
+        (RejectReason::InsufficientDisk, Resource::Disk),
+    ];
+    let is_short =
+        |(reason, other): &(_, Resource)| *other != resource && best.reasons.contains(reason);
+    let also: Vec<_> = others.into_iter().filter(is_short).map(|(_, other)| other).collect();
+    let best = &best.offer;
     let (needed, most) = (needed.to_f64(), free(&best.resources).to_f64());
     let steps = if resource == Resource::Cpus { 100.0 } else { 1.0 };
     let to = ((most - (needed - own.to_f64())) * steps + 1e-6).floor() / steps;
-    let fix = if to > 0.0 && most < needed { Fix::Lower { resource, to } } else { Fix::Edit };
-    (Shortage::TooLittle { resource, needed, most, host: best.host.to_string() }, Some(fix))
+    let is_enough = to > 0.0 && most < needed && also.is_empty();
+    let fix = if is_enough { Fix::Lower { resource, to } } else { Fix::Edit };
+    (Shortage::TooLittle { resource, needed, most, host: best.host.to_string(), also }, Some(fix))
 }
 
 fn ports(spec: &RunSpec, offers: &[&UnusedOffer]) -> (Shortage, Option<Fix>) {

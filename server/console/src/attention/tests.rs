@@ -54,6 +54,7 @@ fn the_cause_is_read_from_the_messages_of_ekiden_and_of_mesos() {
             "{message}"
         );
     }
+    assert_eq!(failure::cause("TASK_ERROR", "no Docker here", None), Some(Cause::LaunchFailed));
     for state in ["TASK_KILLED", "TASK_GONE_BY_OPERATOR", "TASK_UNREACHABLE"] {
         assert_eq!(failure::cause(state, "Container exited with status 137", None), None);
     }

@@ -170,6 +170,12 @@ async fn each_shortage_is_named_with_the_fix_that_fits_it() {
         ),
         (
             1,
+            json!({"cpus": 16, "mem": 5000}),
+            json!({"kind": "too_little", "resource": "cpus", "needed": 16.0, "most": 4.0, "host": "host-S0", "also": ["mem"]}),
+            json!([{"action": "edit"}, agent]),
+        ),
+        (
+            1,
             json!({"requirePorts": true, "portDefinitions": [{"port": 9}]}),
             json!({"kind": "port_outside", "port": 9, "offered": [31000, 32000]}),
             json!([{"action": "any_port"}]),
@@ -195,6 +201,37 @@ async fn each_shortage_is_named_with_the_fix_that_fits_it() {
         let concern = only(&core).await;
         assert_eq!((&concern["cause"]["why"], &concern["fixes"]), (&why, &fixes));
     }
+}
+
+#[tokio::test]
+async fn offers_of_agents_that_are_lost_or_silent_do_not_count_as_free() {
+    let core = Core::new();
+    create(&core, "/small", 1, json!({}));
+    let task = core.run_on("S2").remove(0);
+    create(&core, "/a", 1, json!({"mem": 5000}));
+    let host = async || concerns(&core).await[0]["cause"]["why"]["host"].clone();
+    for agent in ["S0", "S1", "S2"] {
+        core.run_on(agent);
+    }
+    assert_eq!(host().await, "host-S2");
+    core.apply(Command::StatusUpdate(update("S2", &task, TaskState::Unreachable)));
+    assert_eq!(host().await, "host-S1");
+    core.advance(200);
+    core.run_on("S0");
+    assert_eq!(host().await, "host-S0");
+}
+
+#[tokio::test]
+async fn an_app_stays_listed_during_the_delay_after_its_agent_has_gone() {
+    let core = Core::new();
+    create(&core, "/a", 1, json!({}));
+    let gone = update("S0", &core.run_on("S0")[0], TaskState::GoneByOperator);
+    let message = Some("Agent has been marked gone".to_owned());
+    core.apply(Command::StatusUpdate(StatusUpdate { message, ..gone }));
+    assert_eq!(only(&core).await["cause"]["kind"], "failed");
+    assert_has(&get(core.router(), "/ui/apps", &[]).await, &[". Agent has been marked gone"]);
+    let filtered = get(core.router(), "/ui/apps?q=a", &[]).await;
+    assert!(!filtered.body.contains(r#"data-testid="attention""#));
 }
 
 #[tokio::test]
