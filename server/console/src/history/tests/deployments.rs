@@ -158,7 +158,8 @@ async fn a_change_larger_than_the_write_queue_is_recorded_completely() {
     const APPS: usize = 300;
     let folder = tempfile::tempdir().unwrap();
     let now = Arc::new(|| Clock.wall().as_millis());
-    let settings = Settings { queue: 8, ..Settings::new(folder.path().join(FILE), now) };
+    // Half of the queue is kept for urgent records, and the two deployments make five.
+    let settings = Settings { queue: 16, ..Settings::new(folder.path().join(FILE), now) };
     let platform =
         Platform::start_with(folder.path(), Process::with_store(store::open(settings))).await;
     let apps = |label: &str| -> Value {
