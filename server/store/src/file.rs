@@ -1,4 +1,4 @@
-//! Opens the history database and migrates it to the current schema. An unusable file is set aside (renamed).
+//! Opens a database of the history and migrates it to the current schema. An unusable file is set aside (renamed).
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -12,10 +12,20 @@ use sqlx::sqlite::{
 use sqlx::{ConnectOptions as _, Connection as _, SqlStr, SqliteConnection};
 use tracing::{info, warn};
 
-/// The names and statements of the migrations from an empty file to the current schema, numbered from 1. The database
-/// keeps a checksum of each, so a released migration must never change.
-const MIGRATIONS: [(&str, &str); 1] =
-    [("history", include_str!("../../../migrations/sqlite/0001_history.sql"))];
+/// The tables of one database.
+pub(crate) struct Schema {
+    /// The names and statements of the migrations from an empty file, numbered from 1. The database keeps a checksum of
+    /// each, so a released migration must never change.
+    pub(crate) migrations: &'static [(&'static str, &'static str)],
+    /// Statements that run at every start, for tables that earlier versions need not know.
+    pub(crate) additions: &'static [&'static str],
+}
+
+pub(crate) const HISTORY: Schema = Schema {
+    migrations: &[("history", include_str!("../../../migrations/sqlite/0001_history.sql"))],
+    additions: &[crate::audit::SCHEMA],
+};
+
 /// SQLite's sidecar files. They must never be carried over from an old database to a new one.
 const SIDECAR_SUFFIXES: [&str; 2] = ["-wal", "-shm"];
 /// Suffix for a file that is set aside; a timestamp follows it.
@@ -107,8 +117,8 @@ impl Open {
     }
 }
 
-fn migrator() -> Migrator {
-    let migrations = (1..).zip(MIGRATIONS).map(|(number, (name, sql))| {
+fn migrator(schema: &Schema) -> Migrator {
+    let migrations = (1..).zip(schema.migrations).map(|(number, &(name, sql))| {
         Migration::new(number, name.into(), MigrationType::Simple, SqlStr::from_static(sql), false)
     });
     Migrator::with_migrations(migrations.collect())
@@ -129,19 +139,20 @@ pub(crate) const VFS: &str = "unix-excl";
 /// new file.
 pub(crate) async fn open(
     path: &Path,
+    schema: &Schema,
     busy_timeout: Duration,
     now_ms: i64,
 ) -> Result<Open, FileError> {
-    match try_open(path, busy_timeout).await {
+    match try_open(path, schema, busy_timeout).await {
         Err(error) if error.is_damage() => {
             set_aside(path, now_ms, &error.to_string()).await?;
-            try_open(path, busy_timeout).await
+            try_open(path, schema, busy_timeout).await
         }
         opened => opened,
     }
 }
 
-async fn try_open(path: &Path, busy_timeout: Duration) -> Result<Open, FileError> {
+async fn try_open(path: &Path, schema: &Schema, busy_timeout: Duration) -> Result<Open, FileError> {
     if !tokio::fs::try_exists(path).await.unwrap_or(false) {
         // The database was deleted. Remove any leftover WAL files so that they are not applied to the new database.
         for sidecar in sidecars(path) {
@@ -162,8 +173,10 @@ async fn try_open(path: &Path, busy_timeout: Duration) -> Result<Open, FileError
     let mut writer = SqliteConnection::connect_with(&writing).await?;
     // Use `run_direct` rather than `run`. The future that `run` returns cannot be spawned, because the compiler cannot
     // prove that it is `Send` for every lifetime of the connection.
-    migrator().run_direct(None, &mut writer, false).await?;
-    sqlx::query(crate::audit::SCHEMA).execute(&mut writer).await?;
+    migrator(schema).run_direct(None, &mut writer, false).await?;
+    for addition in schema.additions {
+        sqlx::query(*addition).execute(&mut writer).await?;
+    }
     let readers = PoolOptions::new()
         .max_connections(READERS)
         .acquire_timeout(READER_WAIT)

@@ -316,7 +316,8 @@ impl Writer {
         let open = match self.open.take() {
             Some(open) => open,
             None => {
-                let open = file::open(&path, self.settings.busy_timeout, now).await?;
+                let open =
+                    file::open(&path, &file::HISTORY, self.settings.busy_timeout, now).await?;
                 self.shared.readers.send_replace(Some(open.readers.clone()));
                 open
             }
