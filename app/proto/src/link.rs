@@ -30,5 +30,8 @@ pub const PROOF: &str = "ekiden-proof";
 /// Response header carrying the master's leadership epoch.
 pub const EPOCH: &str = "ekiden-epoch";
 
+/// Time between two [`UseReport`]s of an agent.
+pub const USE_INTERVAL: std::time::Duration = std::time::Duration::from_secs(15);
+
 /// Maximum size of a frame. The connection is closed if the other side announces a larger one.
 pub const MAX_FRAME: usize = 16 * 1024 * 1024;

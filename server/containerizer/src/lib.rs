@@ -35,7 +35,7 @@ pub use crate::noop::NoOp;
 pub use crate::process::{Process, ProcessConfig};
 pub use crate::session::{Output, Session, SessionControl, Signal, WaitStatus};
 pub use crate::task_access::{TaskAccess, TaskAccessByKind, TaskNetwork};
-pub use crate::usage::{Meter, Usage};
+pub use crate::usage::{Meter, Usage, machine_traffic};
 pub use executor::sandbox;
 
 /// What an engine reports about itself.

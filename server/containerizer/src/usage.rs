@@ -10,7 +10,7 @@ mod procfs;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use agent_core::container::{ContainerName, Kind};
@@ -40,6 +40,8 @@ pub struct Usage {
     pub pid: u32,
     /// The measurements, and the limits that the kernel enforces.
     pub statistics: ResourceStatistics,
+    /// Bytes of memory, without the cached files that the kernel would drop first. `docker stats` shows the same.
+    pub working_set: Option<u64>,
 }
 
 /// The process and cgroups from which a container's usage is read.
@@ -108,8 +110,10 @@ impl Meter {
                     procfs::add_traffic(&procfs::read(pid, "net/dev"), &mut statistics);
                 }
                 statistics.timestamp = now().as_secs_f64();
+                let working_set =
+                    cgroups::working_set(&location.cgroups).or(statistics.mem_rss_bytes);
                 // Check liveness after measuring: a container that ended meanwhile has incomplete statistics.
-                location.root.is_alive().then_some((name, Usage { pid, statistics }))
+                location.root.is_alive().then_some((name, Usage { pid, statistics, working_set }))
             };
             names.into_iter().filter_map(measure).collect::<BTreeMap<_, _>>()
         });
@@ -137,6 +141,12 @@ impl Meter {
             self.located.extend(answer);
         }
     }
+}
+
+/// The bytes that this machine has received and sent since it started.
+pub fn machine_traffic() -> Option<[u64; 2]> {
+    let is_card = |name: &str| Path::new("/sys/class/net").join(name).join("device").exists();
+    procfs::outside_traffic(&procfs::read(std::process::id(), "net/dev"), is_card)
 }
 
 fn locate_container(

@@ -14,7 +14,7 @@ pub struct AgentFrame {
     #[prost(uint64, required, tag = "2")]
     pub link: u64,
     /// The content of the frame.
-    #[prost(oneof = "agent_frame::Body", tags = "3, 4, 5, 6, 7, 8, 9")]
+    #[prost(oneof = "agent_frame::Body", tags = "3, 4, 5, 6, 7, 8, 9, 10")]
     pub body: ::core::option::Option<agent_frame::Body>,
 }
 /// Nested message and enum types in `AgentFrame`.
@@ -36,6 +36,8 @@ pub mod agent_frame {
         ExecutorEnded(super::ExecutorEnded),
         #[prost(message, tag = "9")]
         ExecutorMessage(super::ExecutorMessage),
+        #[prost(message, tag = "10")]
+        UseReport(super::UseReport),
     }
 }
 /// A message from the master to an agent.
@@ -242,6 +244,64 @@ pub struct Pong {
     /// How much of the disk with the work directory is in use.
     #[prost(uint32, optional, tag = "2")]
     pub disk_used_percent: ::core::option::Option<u32>,
+}
+/// What the containers of an agent really use. Sent every 15 seconds, and after each admission. It may be lost.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct UseReport {
+    /// The containers that run and could be measured.
+    #[prost(message, repeated, tag = "1")]
+    pub containers: ::prost::alloc::vec::Vec<ContainerUse>,
+    /// The traffic of the whole machine.
+    #[prost(message, optional, tag = "2")]
+    pub traffic: ::core::option::Option<Traffic>,
+}
+/// What the container of one executor uses.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ContainerUse {
+    /// The framework of the executor.
+    #[prost(message, required, tag = "1")]
+    pub framework_id: crate::mesos::v1::FrameworkId,
+    /// The executor.
+    #[prost(message, required, tag = "2")]
+    pub executor_id: crate::mesos::v1::ExecutorId,
+    /// One of its tasks.
+    #[prost(message, optional, tag = "3")]
+    pub task_id: ::core::option::Option<crate::mesos::v1::TaskId>,
+    /// The mean CPU since the last measurement, the working set of memory, and the size of the sandbox.
+    #[prost(message, required, tag = "4")]
+    pub used: Amounts,
+    /// What the master has booked.
+    #[prost(message, required, tag = "5")]
+    pub allocated: Amounts,
+    /// The same, except where a task has limits of its own.
+    #[prost(message, required, tag = "6")]
+    pub limit: Amounts,
+    /// Only for a container with a network of its own.
+    #[prost(message, optional, tag = "7")]
+    pub traffic: ::core::option::Option<Traffic>,
+}
+/// An amount is absent if it is unknown or unlimited.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Amounts {
+    /// Thousandths of a CPU.
+    #[prost(uint64, optional, tag = "1")]
+    pub millicpus: ::core::option::Option<u64>,
+    /// Memory.
+    #[prost(uint64, optional, tag = "2")]
+    pub mem_kib: ::core::option::Option<u64>,
+    /// Disk space.
+    #[prost(uint64, optional, tag = "3")]
+    pub disk_kib: ::core::option::Option<u64>,
+}
+/// Mean network traffic since the last measurement.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Traffic {
+    /// Bytes per second.
+    #[prost(uint64, required, tag = "1")]
+    pub received: u64,
+    /// Bytes per second.
+    #[prost(uint64, required, tag = "2")]
+    pub sent: u64,
 }
 /// How the master checks that the agent is alive.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -84,6 +84,8 @@ pub struct Agent {
     /// Whether the disk has too little free space for another task.
     is_disk_full: bool,
     disk_used_percent: Option<u32>,
+    /// The latest measurement. A new leader gets it at once, so that a failover leaves no gap in the charts.
+    use_report: Option<proto::link::UseReport>,
     counts: Counts,
     /// Wall-clock time of the command being applied.
     wall: Timestamp,
@@ -166,6 +168,10 @@ impl Agent {
             Command::DiskMeasured { used_percent } => {
                 self.disk_used_percent = Some(used_percent);
                 Vec::new()
+            }
+            Command::UseMeasured(report) => {
+                self.use_report = Some(report);
+                self.report_use().into_iter().collect()
             }
             Command::TimerFired(timer) => self.timer_fired(now, timer),
         }

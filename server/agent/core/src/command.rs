@@ -2,7 +2,7 @@
 //! container engine, from executors, and from timers.
 
 use model::{RequestId, Timestamp};
-use proto::link::MasterFrame;
+use proto::link::{MasterFrame, UseReport};
 
 use crate::check::{CheckKind, Outcome};
 use crate::container::{ContainerName, Exit, FoundContainer, Inspection, Kind};
@@ -71,6 +71,8 @@ pub enum Command {
         /// How much of it is in use.
         used_percent: u32,
     },
+    /// The containers have been measured.
+    UseMeasured(UseReport),
     /// A timer fired.
     TimerFired(Timer),
 }
@@ -99,6 +101,7 @@ impl Command {
             Self::ExitTimeFound(..) => "ExitTimeFound",
             Self::DiskChanged { .. } => "DiskChanged",
             Self::DiskMeasured { .. } => "DiskMeasured",
+            Self::UseMeasured(_) => "UseMeasured",
             Self::TimerFired(_) => "TimerFired",
         }
     }

@@ -8,11 +8,11 @@ mod access;
 mod calls;
 mod endpoint;
 pub(crate) mod executor_api;
-mod executors;
+pub(crate) mod executors;
 mod metrics;
 mod served;
 mod state;
-mod usage;
+pub(crate) mod usage;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -22,6 +22,7 @@ mod link;
 mod machine;
 mod prober;
 mod reconfiguration;
+mod sampling;
 mod sandbox_access;
 mod sandboxes;
 mod sessions;
@@ -156,13 +157,15 @@ async fn recover_and_start(
     }
     let task_access = task_access(&config, docker.clone(), process.clone());
     let sessions = Sessions::new(Arc::clone(&task_access), tracker.clone(), stop.clone());
-    let meter = Meter::new(docker, process.clone());
+    let [meter, sampling] = [docker.clone(), docker].map(|it| Meter::new(it, process.clone()));
     let engines = engines(&config, &work_dir, process, &tracker, stop.clone());
     let (inbox, commands) = mpsc::channel(INBOX);
     let (publisher, snapshot) = watch::channel(Arc::new(core.snapshot()));
     let link = Link::spawn(&config, inbox.clone(), &tracker, stop.clone());
     let disk = full_disk::report_use(work_dir.path().to_owned(), inbox.clone());
     tracker.spawn(until_stopped(disk, stop.clone()));
+    let sampling = sampling::run(sampling, snapshot.clone(), inbox.clone(), clock);
+    tracker.spawn(until_stopped(sampling, stop.clone()));
     let prober = Prober::new(task_access, inbox.clone(), tracker.clone(), stop.clone());
     let fetcher = Arc::new(fetcher(&config, &work_dir)?);
     let images = images(&config, &work_dir);

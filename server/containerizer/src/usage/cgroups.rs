@@ -124,3 +124,13 @@ pub(super) fn read(folders: &[PathBuf]) -> ResourceStatistics {
         ..ResourceStatistics::default()
     }
 }
+
+/// The memory of these cgroups, without inactive cached files.
+pub(super) fn working_set(folders: &[PathBuf]) -> Option<u64> {
+    let files = Files(folders);
+    let all = files.either("memory.current", "memory.usage_in_bytes")?;
+    let memory = files.text("memory.stat");
+    let inactive =
+        field(&memory, "total_inactive_file").or_else(|| field(&memory, "inactive_file"));
+    Some(all.saturating_sub(inactive?))
+}

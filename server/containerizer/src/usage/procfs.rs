@@ -107,13 +107,7 @@ impl Processes {
 /// Sums the traffic counters of all network interfaces except loopback, and stores the sums in `statistics`. `table` is
 /// the content of the `net/dev` file in procfs.
 pub(super) fn add_traffic(table: &str, statistics: &mut ResourceStatistics) {
-    let rows = table.lines().filter_map(|line| line.split_once(':'));
-    let rows: Vec<&str> =
-        rows.filter(|(name, _)| name.trim() != "lo").map(|(_, row)| row).collect();
-    let sum = |column: usize| {
-        let cells = rows.iter().filter_map(|row| row.split_ascii_whitespace().nth(column));
-        cells.filter_map(|cell| cell.parse::<u64>().ok()).reduce(u64::saturating_add)
-    };
+    let sum = |column| sum_of(table, column, |name| name != "lo");
     statistics.net_rx_bytes = sum(0);
     statistics.net_rx_packets = sum(1);
     statistics.net_rx_errors = sum(2);
@@ -122,4 +116,21 @@ pub(super) fn add_traffic(table: &str, statistics: &mut ResourceStatistics) {
     statistics.net_tx_packets = sum(9);
     statistics.net_tx_errors = sum(10);
     statistics.net_tx_dropped = sum(11);
+}
+
+/// The bytes received and sent by a machine's network cards. Bridges, bonds and tunnels would count them again. A
+/// machine that is itself a container has no cards, and its interfaces are known by their names.
+pub(super) fn outside_traffic(table: &str, is_card: impl Fn(&str) -> bool) -> Option<[u64; 2]> {
+    let sum = |column| {
+        sum_of(table, column, &is_card)
+            .or_else(|| sum_of(table, column, |name| name.starts_with("eth")))
+    };
+    Some([sum(0)?, sum(8)?])
+}
+
+fn sum_of(table: &str, column: usize, counts: impl Fn(&str) -> bool) -> Option<u64> {
+    let rows = table.lines().filter_map(|line| line.split_once(':'));
+    rows.filter(|(name, _)| counts(name.trim()))
+        .filter_map(|(_, row)| row.split_ascii_whitespace().nth(column)?.parse::<u64>().ok())
+        .reduce(u64::saturating_add)
 }

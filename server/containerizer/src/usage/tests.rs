@@ -78,6 +78,28 @@ fn traffic_on_the_loopback_does_not_count() {
     assert_eq!((found.net_rx_bytes, found.net_tx_packets), (Some(200), Some(8)));
 }
 
+#[test]
+fn a_machines_traffic_is_counted_once() {
+    let row = "100 2 0 0 0 0 0 0 300 4 0 0 0 0 0 0";
+    let table =
+        ["lo", "eno1", "eno2", "eth0", "docker0"].map(|name| format!("{name}: {row}\n")).concat();
+    assert_eq!(procfs::outside_traffic(&table, |name| name.starts_with("eno")), Some([200, 600]));
+    assert_eq!(procfs::outside_traffic(&table, |_| false), Some([100, 300]));
+}
+
+#[test]
+fn the_working_set_leaves_out_inactive_files() {
+    for (name, statistics) in [
+        ("memory.usage_in_bytes", "inactive_file 1\ntotal_inactive_file 30"),
+        ("memory.current", "inactive_file 30"),
+    ] {
+        let folder = TempDir::new().unwrap();
+        std::fs::write(folder.path().join(name), "80").unwrap();
+        std::fs::write(folder.path().join("memory.stat"), statistics).unwrap();
+        assert_eq!(cgroups::working_set(&[folder.path().to_owned()]), Some(50));
+    }
+}
+
 #[tokio::test]
 async fn known_containers_are_measured_while_the_engine_hangs() {
     let folder = TempDir::new().unwrap();

@@ -68,6 +68,7 @@ impl Master {
             | agent_frame::Body::UpdateStatus(_)
             | agent_frame::Body::ExecutorEnded(_)
             | agent_frame::Body::ExecutorMessage(_)
+            | agent_frame::Body::UseReport(_)
             | agent_frame::Body::Pong(_) => return false,
         };
         if id.is_some_and(|id| self.matches_stored_record(&id, description)) {

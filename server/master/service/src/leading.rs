@@ -17,6 +17,7 @@ use super::links::Links;
 use super::meters::TimedMaster;
 use super::state_cache::StateCache;
 use super::streams::Streams;
+use super::use_reports::UseReports;
 
 /// How long a call waits for space in the core's inbox.
 const INBOX_TIMEOUT: Duration = Duration::from_secs(5);
@@ -30,6 +31,7 @@ pub struct Leading {
     pub(crate) logins: Logins,
     pub(crate) sessions: Sessions,
     pub links: Links,
+    pub(crate) use_reports: UseReports,
     pub(crate) replies: Replies<Reply>,
     pub state_cache: Arc<StateCache>,
     pub tracker: TaskTracker,
@@ -51,6 +53,7 @@ impl Leading {
             logins: Logins::default(),
             sessions: Sessions::default(),
             links: Links::default(),
+            use_reports: UseReports::default(),
             replies: Replies::default(),
             state_cache: Arc::default(),
             tracker,

@@ -20,6 +20,7 @@ mod state_cache;
 mod streams;
 mod subscription;
 pub mod switches;
+mod use_reports;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,6 +37,7 @@ use tokio_util::task::TaskTracker;
 pub use self::config::MasterConfig;
 pub use self::http::visible;
 use self::leading::Leading;
+pub use self::use_reports::UseByLink;
 
 /// How long a request waits for a suspended leader to regain its lease.
 const LEASE_WAIT: Duration = Duration::from_secs(1);
@@ -64,6 +66,12 @@ impl MasterHandle {
     /// be skipped.
     pub fn subscribe(&self) -> watch::Receiver<Option<Arc<Snapshot>>> {
         self.published.clone()
+    }
+
+    /// The state, and what the agent on each link uses at present; `None` while this process does not lead.
+    pub fn use_reports(&self) -> Option<(Arc<Snapshot>, UseByLink)> {
+        let leading = self.shared.upgrade()?.leading()?;
+        Some((leading.snapshot(), leading.use_reports.current(tokio::time::Instant::now())))
     }
 }
 

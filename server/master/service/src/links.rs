@@ -199,6 +199,7 @@ where
         debug!(link = link.0, "agent link {} ended", link.0);
     }
     leading.links.close(link);
+    leading.use_reports.forget(link);
     // Ignore a failure to send. It can happen only after the leadership has ended, and by then the command no longer
     // matters.
     let _ = leading.send(Command::LinkClosed { link }).await;
@@ -211,6 +212,10 @@ async fn read(
 ) -> Result<(), LinkError> {
     let mut incoming = Incoming::new(reader, FIRST_FRAME_TIMEOUT);
     while let Some(frame) = incoming.next().await? {
+        if let Some(Body::UseReport(report)) = frame.body {
+            leading.use_reports.keep(link, report, Instant::now());
+            continue;
+        }
         let frame = Box::new(frame);
         if matches!(frame.body, Some(Body::Register(_) | Body::Reregister(_))) {
             leading.links.wait_for_permit(link).await;

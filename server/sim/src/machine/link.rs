@@ -141,6 +141,7 @@ impl World {
                 agent_frame::Body::UpdateStatus(_)
                 | agent_frame::Body::ExecutorEnded(_)
                 | agent_frame::Body::ExecutorMessage(_)
+                | agent_frame::Body::UseReport(_)
                 | agent_frame::Body::Pong(_),
             ) => {
                 let node = self.connections.get(&connection).map(|known| known.node);
@@ -197,6 +198,7 @@ fn summarize(frame: &AgentFrame) -> String {
         Some(agent_frame::Body::ExecutorMessage(message)) => {
             format!("a message from executor {}", message.executor_id.value)
         }
+        Some(agent_frame::Body::UseReport(_)) => "a report of use".to_owned(),
         Some(agent_frame::Body::Pong(_)) => "a pong".to_owned(),
         None => "nothing".to_owned(),
     }

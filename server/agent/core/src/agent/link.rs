@@ -349,7 +349,12 @@ impl Agent {
         effects.extend(self.send_all_heads(now));
         let ends = std::mem::take(&mut self.unreported_ends).into_iter();
         effects.extend(ends.filter_map(|end| self.send(agent_frame::Body::ExecutorEnded(end))));
+        effects.extend(self.report_use());
         effects
+    }
+
+    pub(super) fn report_use(&self) -> Option<Effect> {
+        self.send(agent_frame::Body::UseReport(self.use_report.clone()?))
     }
 
     fn refused(&mut self, now: Instant, connection: ConnectionId, refused: Refused) -> Vec<Effect> {

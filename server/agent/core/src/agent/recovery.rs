@@ -63,6 +63,7 @@ impl Agent {
             drain: proto::link::UpdateDrain::default(),
             is_disk_full: false,
             disk_used_percent: None,
+            use_report: None,
             counts: Default::default(),
             wall: Timestamp::default(),
         };

@@ -39,7 +39,7 @@ pub(super) fn info(snapshot: &Snapshot, executor: &Executor) -> v1::ExecutorInfo
 }
 
 /// What the master has booked for an executor and its live tasks.
-pub(super) fn allocated(snapshot: &Snapshot, executor: &Executor) -> Resources {
+pub(crate) fn allocated(snapshot: &Snapshot, executor: &Executor) -> Resources {
     let live = snapshot.tasks_of(executor).filter(|task| !task.state.is_terminal());
     let own = executor.custom.as_ref().map(|custom| &custom.info.resources);
     let all = own.into_iter().chain(live.map(|task| &task.info.resources));

@@ -61,7 +61,7 @@ pub(super) async fn sample(api: &Api) -> Arc<Sample> {
     sample
 }
 
-pub(super) fn running(snapshot: &Snapshot) -> impl Iterator<Item = &Executor> {
+pub(crate) fn running(snapshot: &Snapshot) -> impl Iterator<Item = &Executor> {
     snapshot.live_executors().filter(|executor| executor.phase == Phase::Running)
 }
 

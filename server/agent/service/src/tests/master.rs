@@ -93,9 +93,10 @@ impl Connection {
             loop {
                 if let Some(frame) = self.decoder.next_frame().unwrap() {
                     let frame = AgentFrame::decode(frame).unwrap();
-                    match self.joiner.take(frame).unwrap() {
-                        Some(whole) => return whole.body.unwrap(),
-                        None => continue,
+                    match self.joiner.take(frame).unwrap().map(|whole| whole.body.unwrap()) {
+                        // Reports come by the clock, at any point of a test.
+                        Some(agent_frame::Body::UseReport(_)) | None => continue,
+                        Some(body) => return body,
                     }
                 }
                 let mut bytes = BytesMut::with_capacity(64 << 10);

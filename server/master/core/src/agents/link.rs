@@ -45,8 +45,8 @@ impl Master {
             Some(agent_frame::Body::ExecutorMessage(message)) => {
                 self.message_framework(link, message);
             }
-            // Multi-part re-registrations are reassembled before they reach the core.
-            Some(agent_frame::Body::ReregisterPart(_)) | None => {
+            // The service joins the parts of re-registrations, and keeps the reports of use.
+            Some(agent_frame::Body::ReregisterPart(_) | agent_frame::Body::UseReport(_)) | None => {
                 self.counters.dropped_messages += 1
             }
         }
