@@ -3,6 +3,8 @@
 //! One [`Writer`] owns the file and takes records from a bounded queue. All other code uses a [`History`], which
 //! submits records without ever blocking, and uses separate read-only connections for reading.
 //!
+//! The series of use are larger and change faster, so they have a file of their own: [`Blocks`].
+//!
 //! Invariants:
 //! * Recording never blocks, whatever happens to the file or the disk.
 //! * Records that cannot be stored are skipped, counted and reported in [`Status`].
@@ -11,6 +13,7 @@
 #![forbid(unsafe_code)]
 
 mod audit;
+mod blocks;
 mod export;
 mod file;
 mod insert;
@@ -21,6 +24,7 @@ mod rows;
 mod writer;
 
 pub use audit::{AuditFilter, AuditRecord};
+pub use blocks::{Block, Blocks, BlocksError};
 pub use export::{Bookmark, Export};
 pub use read::{DeploymentFilter, Page, PageQuery, ReadError, TaskFilter, VersionFilter};
 pub use record::{Caller, DeploymentRecord, Outcome, Record, TaskRecord, VersionRecord};
