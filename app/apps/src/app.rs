@@ -1,9 +1,9 @@
 //! The page of an app, `/ui/apps/<id>`, including its tabs. Also contains the pages of the app's tasks.
 
-use console_data::{AppDetail, AppPart, AppQuery, AppStatus, Tally, Topic};
+use console_data::{AppDetail, AppPart, AppQuery, AppStatus, Tally, Topic, UseOf};
 use kit::boot::Boot;
-use kit::components::{Crumb, Crumbs, Icon, Modal, NeedsAttention, PageTitle, Toasts};
-use kit::live::{Live, live_page};
+use kit::components::{Crumb, Crumbs, Icon, Modal, NeedsAttention, PageTitle, Toasts, UsePanel};
+use kit::live::{Live, LiveCharts, live_page_with_charts};
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
@@ -38,13 +38,30 @@ pub fn AppPage() -> impl IntoView {
         let query = place.map(|place| location.search.with(|search| place.into_query(search)));
         query.or_else(|| last.cloned()).unwrap_or_default()
     });
-    let topics = &[Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Attention];
-    live_page(query, topics, api::app, move |live| page(live, query))
+    let topics = &[
+        Topic::App,
+        Topic::Deployment,
+        Topic::Queue,
+        Topic::Task,
+        Topic::Attention,
+        Topic::Metrics,
+    ];
+    let subject = Signal::derive(move || {
+        let AppQuery { id: app, part, .. } = query.get();
+        match part {
+            AppPart::Task(task) => Some(UseOf::Task { app, task }),
+            AppPart::All | AppPart::Instances => Some(UseOf::App(app)),
+            AppPart::Strategy | AppPart::Timeline | AppPart::Configuration | AppPart::Debug => None,
+        }
+    });
+    live_page_with_charts(query, topics, api::app, subject, move |live, charts| {
+        page(live, charts, query)
+    })
 }
 
 /// Renders the app page. The tab content is chosen from the loaded data rather than from the URL, so it switches only
 /// once the new tab's data has arrived.
-fn page(live: Live<Option<AppDetail>>, query: Memo<AppQuery>) -> impl IntoView {
+fn page(live: Live<Option<AppDetail>>, charts: LiveCharts, query: Memo<AppQuery>) -> impl IntoView {
     let found = live.pick(|detail| detail.clone().map(AppDetail::with_all_labels));
     let exists = Memo::new(move |_| found.with(Option::is_some));
     let detail = Memo::new(move |last: Option<&AppDetail>| {
@@ -60,9 +77,9 @@ fn page(live: Live<Option<AppDetail>>, query: Memo<AppQuery>) -> impl IntoView {
         if !exists.get() {
             view! { <Gone id=Memo::new(move |_| query.with(|query| query.id.clone()))/> }.into_any()
         } else if is_task.get() {
-            view! { <TaskPage detail=detail/> }.into_any()
+            view! { <TaskPage detail=detail charts=charts/> }.into_any()
         } else {
-            view! { <AppView detail=detail query=query/> }.into_any()
+            view! { <AppView detail=detail charts=charts query=query/> }.into_any()
         }
     }
 }
@@ -94,7 +111,7 @@ pub(super) fn crumbs(id: &str, last: Vec<Crumb>) -> impl IntoView + use<> {
 }
 
 #[component]
-fn AppView(detail: Memo<AppDetail>, query: Memo<AppQuery>) -> impl IntoView {
+fn AppView(detail: Memo<AppDetail>, charts: LiveCharts, query: Memo<AppQuery>) -> impl IntoView {
     let id = Memo::new(move |_| detail.with(|detail| detail.row.id.clone()));
     let attention = Memo::new(move |_| detail.with(|detail| detail.attention.clone()));
     let title = move || id.get();
@@ -102,14 +119,16 @@ fn AppView(detail: Memo<AppDetail>, query: Memo<AppQuery>) -> impl IntoView {
         id.with(|id| crumbs(id, vec![Crumb::here(id.rsplit('/').next().unwrap_or_default())]))
     };
     let part = Memo::new(move |_| detail.with(|detail| detail.part.clone()));
-    let content = move || match part.get() {
+    let content = move || {
+        match part.get() {
         AppPart::All | AppPart::Instances | AppPart::Task(_) => {
-            view! { <Instances detail=detail/><AddressPanel detail=detail/> }.into_any()
+            view! { <Instances detail=detail/><AddressPanel detail=detail/><UsePanel charts=charts/> }.into_any()
         }
         AppPart::Strategy => view! { <StrategyTab detail=detail id=id/> }.into_any(),
         AppPart::Timeline => view! { <TimelineTab detail=detail/> }.into_any(),
         AppPart::Configuration => view! { <Configuration detail=detail/> }.into_any(),
         AppPart::Debug => view! { <Debug detail=detail/> }.into_any(),
+    }
     };
     view! {
         <PageTitle text=title/>

@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 
 use console_data::{AppDetail, InstanceRow, escape};
 use kit::boot::Boot;
-use kit::components::{CopyButton, Find, Health, Icon, ListLinks, Modal, Pager, SortHead, TimeAgo};
+use kit::components::{
+    CopyButton, Find, Health, Icon, ListLinks, Modal, Pager, SortHead, TimeAgo, use_cell,
+};
 use kit::format;
 use kit::i18n::task_state;
 use kit::live::Rows;
@@ -95,12 +97,12 @@ pub(super) fn Instances(detail: Memo<AppDetail>) -> impl IntoView {
                             <th class="pick" scope="col">
                                 <ForDeployers><input type="checkbox" class="scripted" aria-label=instance_words.select_all data-testid="select-all" prop:checked=is_all_selected on:change=select_all/></ForDeployers>
                             </th>
-                            {sorted("id", words.id)} {sorted("host", words.host)} {sorted("health", words.health)} {sorted("status", words.status)}
+                            {sorted("id", words.id)} {sorted("host", words.host)} {sorted("health", words.health)} {sorted("status", words.status)} {links.use_head()}
                             {head(words.error_log)} {head(words.output_log)} {sorted("version", words.version)} {sorted("updated", words.updated)}
                         </tr>
                     </thead>
                     <tbody>
-                        <Rows rows=rows key=|row: &InstanceRow| row.task.clone() cells=move |row| view! { <Cells row=row detail=detail chosen=chosen/> }/>
+                        <Rows rows=rows key=|row: &InstanceRow| row.task.clone() steady=|row: &mut InstanceRow| row.used = None cells=move |row| view! { <Cells row=row detail=detail chosen=chosen/> }/>
                     </tbody>
                 </table>
             </form>
@@ -221,6 +223,7 @@ fn Cells(
             {move || row.with(status_label)}
             {move || note().map(|text| view! { <span class="sub" data-testid="news">{text}</span> })}
         </td>
+        {use_cell(Memo::new(move |_| row.with(|row| row.used.clone())))}
         <td data-l=words.error_log data-testid="cell-stderr">{log("stderr")}</td>
         <td data-l=words.output_log data-testid="cell-stdout">{log("stdout")}</td>
         <td data-l=words.version class="nowrap" data-testid="cell-version">

@@ -29,8 +29,15 @@ use labels::LabelChips;
 use selection::Selection;
 use table::Table;
 
-const TOPICS: &[Topic] =
-    &[Topic::App, Topic::Deployment, Topic::Queue, Topic::Task, Topic::Leader, Topic::Attention];
+const TOPICS: &[Topic] = &[
+    Topic::App,
+    Topic::Deployment,
+    Topic::Queue,
+    Topic::Task,
+    Topic::Leader,
+    Topic::Attention,
+    Topic::Metrics,
+];
 
 /// Parses the app list query from a URL. Also accepts the original Marathon's group paths, such as `/ui/group/prod`.
 fn read(path: &str, search: &str) -> AppsQuery {

@@ -1,9 +1,11 @@
 //! The page of an agent, `/ui/agents/:id`.
 
-use console_data::{AgentDetail, FrameworkRow, TaskScope, Topic};
-use kit::components::{CopyButton, Crumb, Crumbs, NeedsAttention, PageTitle, Status, TimeAgo};
+use console_data::{AgentDetail, FrameworkRow, TaskScope, Topic, UseOf};
+use kit::components::{
+    CopyButton, Crumb, Crumbs, NeedsAttention, PageTitle, Status, TimeAgo, UsePanel,
+};
 use kit::format;
-use kit::live::{Live, live_page};
+use kit::live::{Live, LiveCharts, live_page_with_charts};
 use leptos::prelude::*;
 use leptos_router::hooks::use_params_map;
 
@@ -22,10 +24,17 @@ use crate::i18n::ClusterWords;
 pub fn AgentPage() -> impl IntoView {
     let params = use_params_map();
     let id = Memo::new(move |_| params.with(|params| params.get("id").unwrap_or_default()));
-    live_page(id, &[Topic::Agent, Topic::Task, Topic::Attention], api::agent, agent)
+    let subject = Signal::derive(move || Some(UseOf::Agent(id.get())));
+    live_page_with_charts(
+        id,
+        &[Topic::Agent, Topic::Task, Topic::Attention],
+        api::agent,
+        subject,
+        agent,
+    )
 }
 
-fn agent(live: Live<AgentDetail>) -> impl IntoView {
+fn agent(live: Live<AgentDetail>, charts: LiveCharts) -> impl IntoView {
     let words = ClusterWords::here();
     let id = live.pick(|detail| detail.agent.id.clone());
     let host = live.pick(|detail| detail.agent.host.clone());
@@ -53,6 +62,7 @@ fn agent(live: Live<AgentDetail>) -> impl IntoView {
                 </div>
                 <NeedsAttention attention=live.pick(|detail| detail.attention.clone())/>
                 {agent_actions::notes(row, "banner warn")}
+                <UsePanel charts=charts/>
                 <ExecutorTable rows=live.pick(|detail| detail.executors.clone())/>
                 <PlainTaskTable scope=TaskScope::Active rows=live.pick(|detail| detail.tasks.clone())/>
                 <FrameworkTable

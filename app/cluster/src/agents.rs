@@ -3,7 +3,7 @@
 use console_data::{AgentRow, AgentState, Page, Topic};
 use kit::components::{
     CopyButton, Crumb, Crumbs, Find, ListLinks, PageTitle, Pager, ResourceBar, SortHead,
-    StateChips, Status, TimeAgo, Tone,
+    StateChips, Status, TimeAgo, Tone, use_cell,
 };
 use kit::format;
 use kit::live::{Live, Rows, live_page};
@@ -19,7 +19,7 @@ use crate::i18n::switches::SwitchWords;
 pub fn AgentsPage() -> impl IntoView {
     live_page(
         ListLinks::here("").query(),
-        &[Topic::Agent, Topic::Task, Topic::Framework],
+        &[Topic::Agent, Topic::Task, Topic::Framework, Topic::Metrics],
         api::agents,
         agents,
     )
@@ -97,7 +97,7 @@ fn AgentTable(links: ListLinks, rows: Memo<Vec<AgentRow>>) -> impl IntoView {
             <caption class="sr">{words.agents}</caption>
             <thead>
                 <tr>
-                    <SortHead links=links column="id" label=words.id default="id" is_key=true/> {head("host", words.host)} {head("state", words.state)}
+                    <SortHead links=links column="id" label=words.id default="id" is_key=true/> {head("host", words.host)} {head("state", words.state)} {links.use_head()}
                     {head("cpus", words.cpus_allocated_total)} {head("gpus", words.gpus_allocated_total)}
                     {head("mem", words.mem_allocated_total)} {head("disk", words.disk_allocated_total)}
                     <SortHead links=links column="tasks" label=words.tasks default="id" is_number=true/>
@@ -109,6 +109,7 @@ fn AgentTable(links: ListLinks, rows: Memo<Vec<AgentRow>>) -> impl IntoView {
                 <Rows
                     rows=rows
                     key=|row: &AgentRow| row.id.clone()
+                    steady=|row: &mut AgentRow| row.used = None
                     cells=|row| view! { <AgentCells row=row/> }
                 />
             </tbody>
@@ -143,6 +144,7 @@ fn AgentCells(row: Memo<AgentRow>) -> impl IntoView {
             />
             {agent_actions::notes(row, "agent-note")}
         </td>
+        {use_cell(Memo::new(move |_| row.with(|row| row.used.clone())))}
         <td data-l=words.cpus data-testid="cell-cpus">
             <ResourceBar
                 part=Signal::derive(move || row.with(|row| format::number(row.allocated.cpus)))

@@ -1,9 +1,9 @@
 //! The page of an executor, `/ui/agents/:id/frameworks/:framework/executors/:executor`.
 
-use console_data::{ExecutorDetail, ExecutorQuery, TaskScope, Topic, unescape};
-use kit::components::{CopyButton, Crumb, Crumbs, PageTitle};
+use console_data::{ExecutorDetail, ExecutorQuery, TaskScope, Topic, UseOf, unescape};
+use kit::components::{CopyButton, Crumb, Crumbs, PageTitle, UsePanel};
 use kit::format;
-use kit::live::{Live, live_page};
+use kit::live::{Live, LiveCharts, live_page_with_charts};
 use leptos::ev::MouseEvent;
 use leptos::prelude::*;
 use leptos_router::hooks::{use_location, use_params_map};
@@ -31,10 +31,14 @@ pub fn ExecutorPage() -> impl IntoView {
         executor: id.get(),
         lists: search.with(|search| search.trim_start_matches('?').to_owned()),
     });
-    live_page(query, &[Topic::Agent, Topic::Task], api::executor, executor)
+    let subject = Signal::derive(move || {
+        let ExecutorQuery { agent, framework, executor, .. } = query.get();
+        Some(UseOf::Executor { agent, framework, executor })
+    });
+    live_page_with_charts(query, &[Topic::Agent, Topic::Task], api::executor, subject, executor)
 }
 
-fn executor(live: Live<ExecutorDetail>) -> impl IntoView {
+fn executor(live: Live<ExecutorDetail>, charts: LiveCharts) -> impl IntoView {
     let words = ClusterWords::here();
     let row = live.pick(|detail| detail.executor.clone());
     let id = live.pick(|detail| detail.executor.id.clone());
@@ -89,6 +93,7 @@ fn executor(live: Live<ExecutorDetail>) -> impl IntoView {
                     <span class="grow"></span>
                     {executors::sandbox(row, Some("btn"))}
                 </div>
+                <UsePanel charts=charts/>
                 <TaskTable scope=TaskScope::Active prefix="" page=live.pick(|detail| detail.active.clone())/>
                 <TaskTable scope=TaskList::Queued prefix="q-" page=live.pick(|detail| detail.queued.clone())/>
                 <TaskTable scope=TaskScope::Completed prefix="c-" page=live.pick(|detail| detail.completed.clone())/>

@@ -1,13 +1,14 @@
 //! The cluster console's home page: a summary next to the task tables.
 
-use console_data::{Amount, Home, Overview, TaskCounts, TaskScope, Topic};
+use console_data::{Amount, Home, Overview, TaskCounts, TaskScope, Topic, UseOf};
 use kit::boot::Boot;
 use kit::components::{
-    CopyButton, Icon, Masters, NeedsAttention, NoAuthNotice, PageTitle, TimeAgo, log_warning,
+    CopyButton, Icon, Masters, NeedsAttention, NoAuthNotice, PageTitle, TimeAgo, UsePanel,
+    log_warning,
 };
 use kit::format;
 use kit::i18n::{ShellWords, phrases};
-use kit::live::{Live, live_page};
+use kit::live::{Live, LiveCharts, live_page_with_charts};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
@@ -23,15 +24,16 @@ pub fn HomePage() -> impl IntoView {
     let query = Memo::new(move |_| {
         search.with(|search| HomeQuery::from_query(search.trim_start_matches('?')))
     });
-    live_page(
+    live_page_with_charts(
         query,
         &[Topic::Task, Topic::Agent, Topic::Framework, Topic::Leader, Topic::Attention],
         api::home,
+        Signal::stored(Some(UseOf::Cluster)),
         home,
     )
 }
 
-fn home(live: Live<Home>) -> impl IntoView {
+fn home(live: Live<Home>, charts: LiveCharts) -> impl IntoView {
     let words = ClusterWords::here();
     let overview = live.pick(|home| home.overview.clone());
     let title = move || {
@@ -49,7 +51,7 @@ fn home(live: Live<Home>) -> impl IntoView {
                     <span class="kid dim">{id}<CopyButton text=id/></span>
                 </div>
                 <NeedsAttention attention=live.pick(|home| home.attention.clone()) is_start=true/>
-                <Stats facts=overview/>
+                <UsePanel charts=charts/>
                 <Masters masters=live.pick(|home| home.overview.masters.clone()) leads=|master| master.leads_mesos/>
                 <TaskTable scope=TaskScope::Active prefix="" page=live.pick(|home| home.active.clone())/>
                 <TaskTable scope=TaskScope::Unreachable prefix="u-" page=live.pick(|home| home.unreachable.clone())/>
@@ -225,41 +227,5 @@ fn ResourceTable(facts: Memo<Overview>) -> impl IntoView {
                 </tbody>
             </table>
         </section>
-    }
-}
-
-/// Large figures that show how much of each resource is allocated.
-#[component]
-fn Stats(facts: Memo<Overview>) -> impl IntoView {
-    let words = ClusterWords::here();
-    let lang = Boot::here().lang;
-    let stat = move |slug: &'static str,
-                     label: &'static str,
-                     pick: fn(Amount) -> f64,
-                     text: fn(f64) -> String| {
-        let values = Memo::new(move |_| {
-            facts.with(|facts| (pick(facts.resources.allocated), pick(facts.resources.total)))
-        });
-        let percent = move || values.with(|(part, whole)| format::percent(*part, *whole));
-        let detail = move || {
-            values.with(|(part, whole)| phrases::allocated_of(lang, &text(*part), &text(*whole)))
-        };
-        let width =
-            move || values.with(|(part, whole)| format!("--v:{}", format::bar(*part, *whole)));
-        view! {
-            <section class="panel stat" data-testid=slug>
-                <span class="k">{label}</span>
-                <span class="v">{percent}<small>"%"</small></span>
-                <span class="m">{detail}</span>
-                <div class="rb wide"><div class="bar"><i class="alloc" style=width></i></div></div>
-            </section>
-        }
-    };
-    view! {
-        <div class="cards stats">
-            {stat("stat-cpu", words.cpu, |amount| amount.cpus, format::number)}
-            {stat("stat-memory", words.memory, |amount| amount.mem, format::mebibytes)}
-            {stat("stat-disk", words.disk, |amount| amount.disk, format::mebibytes)}
-        </div>
     }
 }

@@ -51,7 +51,6 @@ words! {
         mem: "Mem", "内存";
         memory: "Memory", "内存";
         disk: "Disk", "磁盘";
-        cpu: "CPU", "CPU";
         active_tasks: "Active Tasks", "活动任务";
         unreachable_tasks: "Unreachable Tasks", "失联任务";
         completed_tasks: "Completed Tasks", "已完成任务";

@@ -128,7 +128,7 @@ pub(super) fn TaskTable(
         view! { {chips}<span class="grow"></span><Find links=links/> }.into_any()
     };
     view! {
-        <section class="panel">
+        <section class="panel" id=format!("{prefix}tasks")>
             <div class="panel-head">
                 <h2>{title}<span class="n">{move || format::count(total.get())}</span></h2>
                 {head}

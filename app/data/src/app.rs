@@ -11,6 +11,7 @@ use super::apps::{AppRow, Trouble};
 use super::deployments::DeploymentRow;
 use super::list::{ListQuery, PageNumbers, escape, query_pairs};
 use super::timeline::Timeline;
+use super::usage::Used;
 
 /// A part of an app's page.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -122,6 +123,9 @@ pub struct InstanceRow {
     /// The reason why the instance's health check is failing, if it is.
     #[serde(default)]
     pub sick: Option<String>,
+    /// What it uses. Only in the list.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub used: Option<Used>,
 }
 
 /// Result of an app's `check`. Unlike a health check, a `check` is informational only. The value is `None` if the check

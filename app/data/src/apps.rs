@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use wire::attention::{Attention, Concern};
 
 use super::list::{ListQuery, Page, PageNumbers, StateCount, escape, query_pairs, unescape};
+use super::usage::Used;
 
 /// Status of an app in a single word.
 ///
@@ -204,11 +205,15 @@ impl AppsQuery {
         Self { labels: toggled(&self.labels, label), list: self.list.at_page(0), ..self.clone() }
     }
 
-    /// The same request sorted by `column`, on page 1. Sorting by the same column again reverses the order.
+    /// The same request sorted by `column`, on page 1. Sorting by the same column again reverses the order. Sorting by
+    /// use begins with the busiest.
     #[must_use]
     pub fn sorted_by(&self, column: &str) -> Self {
         let sort = match self.order() {
             (current, false) if current == column => format!("-{column}"),
+            (current, _) if current != column && Used::COLUMNS.contains(&column) => {
+                format!("-{column}")
+            }
             _ => column.to_owned(),
         };
         Self { list: ListQuery { sort, page: 0, ..self.list.clone() }, ..self.clone() }
@@ -355,6 +360,9 @@ pub struct AppRow {
     /// The most urgent of its concerns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub concern: Option<Concern>,
+    /// What its instances use together. Only in the list.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub used: Option<Used>,
 }
 
 impl AppRow {
@@ -386,6 +394,9 @@ pub struct GroupRow {
     /// The most urgent status among the group's apps, and the number of apps that have it. `None` if all apps are
     /// running or suspended.
     pub alarm: Option<(AppStatus, u64)>,
+    /// What its apps use together, without curves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub used: Option<Used>,
 }
 
 /// An option of the label filter.

@@ -287,6 +287,9 @@ pub struct AgentRow {
     /// The agent's deactivation, drain and maintenance settings.
     #[serde(default)]
     pub switches: AgentSwitches,
+    /// What its containers use together. Only in the list.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub used: Option<super::usage::Used>,
 }
 
 /// `GET /ui/api/v1/agents/{id}`: the page of an agent.

@@ -22,7 +22,7 @@ pub enum Topic {
     Agent,
     /// Frameworks, their offers and resources.
     Framework,
-    /// Metrics.
+    /// What containers use.
     Metrics,
     /// The leading master or the leading Marathon.
     Leader,

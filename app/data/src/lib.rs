@@ -20,6 +20,7 @@ pub mod quorum;
 pub mod review;
 pub mod search;
 pub mod timeline;
+pub mod usage;
 pub mod zookeeper;
 
 pub use addresses::*;
@@ -34,5 +35,6 @@ pub use list::*;
 pub use quorum::*;
 pub use review::*;
 pub use timeline::*;
+pub use usage::*;
 pub use wire::mesos::v0::FileEntry;
 pub use zookeeper::*;

@@ -10,7 +10,7 @@ mod failed_change;
 #[cfg(feature = "hydrate")]
 pub mod fetch;
 
-use console_data::{DeploymentList, FindResults};
+use console_data::{Charts, DeploymentList, FindResults, UseQuery};
 use futures_util::future::BoxFuture;
 
 pub use self::failed_change::FailedChange;
@@ -29,6 +29,15 @@ pub fn find(text: &str) -> Pending<FindResults> {
         let _ = text;
         Box::pin(std::future::ready(Ok(FindResults::default())))
     }
+}
+
+/// Loads the charts of a page, if it has any.
+pub(crate) fn charts(query: Option<UseQuery>) -> Pending<Option<Charts>> {
+    let Some(query) = query else { return Box::pin(std::future::ready(Ok(None))) };
+    #[cfg(feature = "hydrate")]
+    return fetch::json(format!("/ui/api/v1/use?{}", query.to_query()));
+    #[cfg(not(feature = "hydrate"))]
+    ask::<dyn crate::backend::UseBackend, _, _>(move |backend| backend.charts(query))
 }
 
 /// Lists the deployments that are in progress. Only the browser asks; the server puts their number into the page.

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use console_data::{
     AgentDetail, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery,
-    DeploymentList, DeploymentsQuery, ExecutorDetail, ExecutorQuery, FileEntry, FilePart,
+    Charts, DeploymentList, DeploymentsQuery, ExecutorDetail, ExecutorQuery, FileEntry, FilePart,
     FindResults, Folder, Found, FrameworkDetail, FrameworkQuery, Frameworks, Home, ListQuery,
     MaintenancePlan, MaintenanceQuery, Overview, Page, PartQuery, Review, RoleList, SandboxPath,
-    SearchQuery, TaskRow, TaskScope, ZnodeLookup, ZnodeQuery,
+    SearchQuery, TaskRow, TaskScope, UseQuery, ZnodeLookup, ZnodeQuery,
 };
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -86,8 +86,14 @@ pub trait FilesBackend: Send + Sync + 'static {
     ) -> BackendFuture<'_, SandboxPath>;
 }
 
+/// Provides the charts of use, on both consoles.
+pub trait UseBackend: Send + Sync + 'static {
+    /// Returns `None` if this process keeps no series, or if the caller may not see these.
+    fn charts(&self, query: UseQuery) -> BackendFuture<'_, Option<Charts>>;
+}
+
 /// Provides the data for the cluster console (port 5050).
-pub trait ClusterBackend: FilesBackend {
+pub trait ClusterBackend: FilesBackend + UseBackend {
     /// Finds apps and agents whose names contain `text`.
     fn find(&self, text: String) -> BackendFuture<'_, FindResults>;
     /// Returns the cluster summary shown next to the tables.
@@ -120,7 +126,7 @@ pub trait ClusterBackend: FilesBackend {
 }
 
 /// Provides the data for the application console (port 8080).
-pub trait AppsBackend: FilesBackend {
+pub trait AppsBackend: FilesBackend + UseBackend {
     /// Finds apps and agents whose names contain `text`.
     fn find(&self, text: String) -> BackendFuture<'_, FindResults>;
     /// Lists apps.

@@ -24,6 +24,7 @@ mod status;
 mod time;
 mod title;
 mod toast;
+mod usage;
 
 pub use account::NoAuthNotice;
 pub use attention::{Concerns, NeedsAttention, explained, fix_button, severity_class};
@@ -48,3 +49,4 @@ pub use status::{Health, Status, TaskStatus, Tone, tone_of_task};
 pub use time::{TimeAgo, Times};
 pub use title::PageTitle;
 pub use toast::{ToastHost, Toasts};
+pub use usage::{UsePanel, use_cell, use_head};

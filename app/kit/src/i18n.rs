@@ -4,12 +4,23 @@
 //! string that contains numbers or names is a function in [`phrases`], and is never assembled from fragments. API terms
 //! and JSON keys stay in English.
 
+/// Formats the English or the Chinese text.
+macro_rules! say {
+    ($lang:expr, $en:literal, $zh:literal) => {
+        match $lang {
+            Lang::En => std::fmt::format(format_args!($en)),
+            Lang::ZhCn => std::fmt::format(format_args!($zh)),
+        }
+    };
+}
+
 pub mod account;
 pub mod attention;
 pub mod masters;
 pub mod phrases;
 pub mod shell;
 mod states;
+pub mod usage;
 
 pub use account::AccountWords;
 pub use shell::ShellWords;

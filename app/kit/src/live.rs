@@ -10,6 +10,7 @@ mod browser;
 mod contact;
 mod rows;
 mod stream;
+mod with_charts;
 
 use std::time::Duration;
 
@@ -18,6 +19,8 @@ use leptos::prelude::*;
 
 pub use rows::Rows;
 pub use stream::{Stream, StreamState};
+pub(crate) use with_charts::PERIOD_PARAMETER;
+pub use with_charts::{LiveCharts, live_page_with_charts};
 
 use crate::api::Pending;
 use crate::backend::ConsoleError;

@@ -54,6 +54,7 @@ mod switches_console;
 mod timeline;
 mod tls;
 mod toil;
+mod usage;
 mod xtask_up;
 mod zk_command;
 mod zookeeper;

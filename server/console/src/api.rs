@@ -12,7 +12,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use console_data::{
     AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ExecutorQuery, FrameworkQuery, ListQuery,
-    MaintenanceQuery, PartQuery, SearchQuery, TaskScope, ZnodeQuery, query_pairs_with,
+    MaintenanceQuery, PartQuery, SearchQuery, TaskScope, UseQuery, ZnodeQuery, query_pairs_with,
 };
 use kit::backend::{AppsBackend, ClusterBackend, ConsoleError, FilesBackend};
 use serde::Serialize;
@@ -57,6 +57,17 @@ fn value(query: Option<&str>, name: &str) -> String {
 
 fn list(query: Option<&str>, prefix: &str) -> ListQuery {
     ListQuery::from_query(query.unwrap_or_default(), prefix)
+}
+
+/// The charts of use, on both consoles.
+pub(super) async fn charts(
+    backend: Extension<super::Backend>,
+    RawQuery(query): RawQuery,
+) -> Response {
+    match UseQuery::from_query(query.as_deref().unwrap_or_default()) {
+        Ok(query) => reply(backend.usage().charts(query).await),
+        Err(message) => refusal(&ConsoleError::Refused { message }),
+    }
 }
 
 /// Endpoints that the cluster console reads.

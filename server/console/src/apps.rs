@@ -21,6 +21,7 @@ mod sandbox;
 mod tests;
 mod timeline;
 mod trouble;
+mod usage;
 mod waits;
 
 use std::sync::Arc;
@@ -46,6 +47,7 @@ use super::attention::edge::Edge;
 use super::attention::masters::Masters;
 use super::attention::{About, Peer, Reader, failure};
 use super::files::{Download, DownloadRequest};
+use super::usage::Usage;
 
 pub use changes::mark_changes;
 pub(super) use logs::routes as log_routes;
@@ -99,6 +101,7 @@ pub struct AppsConsole {
     marathon: Arc<dyn Marathon>,
     files: MasterFiles,
     history: Option<History>,
+    usage: Option<Usage>,
     masters: Option<Masters>,
     mesos: Option<Peer>,
     edge: Option<Edge>,
@@ -121,6 +124,7 @@ impl AppsConsole {
             marathon,
             files,
             history: None,
+            usage: None,
             masters: None,
             mesos: None,
             edge: None,
@@ -133,6 +137,11 @@ impl AppsConsole {
     /// Adds the history, so that the console also shows deployments and tasks that have ended.
     pub fn with_history(self, history: History) -> Self {
         Self { history: Some(history), ..self }
+    }
+
+    /// Adds the charts of use.
+    pub fn with_usage(self, usage: Option<Usage>) -> Self {
+        Self { usage, ..self }
     }
 
     /// Adds what the console shows beside apps: the masters, what the leading Mesos master knows, and the balancers.
@@ -199,7 +208,7 @@ impl AppsBackend for AppsConsole {
             let (snapshot, now) = self.state()?;
             let by_name = ListQuery { q: text.clone(), size: MAX_RESULTS, ..ListQuery::default() };
             let query = AppsQuery { list: by_name, ..AppsQuery::default() };
-            let found = list::apps(&snapshot, now, &query).page.rows;
+            let found = list::apps(&snapshot, now, &query, Default::default()).page.rows;
             let apps = found.into_iter().map(|app| app.id).collect();
             // If there is no Mesos leader, the search still finds applications, but it finds no agents.
             let agents = self.files.agents_named(&text).await.unwrap_or_default();
@@ -211,7 +220,7 @@ impl AppsBackend for AppsConsole {
         let (disk_full, log_problem) = super::storage_problem(self.marathon.no_space());
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
-            let mut list = list::apps(&snapshot, now, &query);
+            let mut list = list::apps(&snapshot, now, &query, self.row_use(&snapshot));
             let group = query.group.as_deref().filter(|group| *group != "/");
             let about =
                 group.and_then(|id| PathId::parse(id).ok()).map_or(About::Cluster, About::Apps);
@@ -233,7 +242,9 @@ impl AppsBackend for AppsConsole {
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
             let Ok(id) = AppId::parse(&query.id) else { return Ok(None) };
-            let Some(mut detail) = detail::app(&snapshot, now, &id, &query) else {
+            let Some(mut detail) =
+                detail::app(&snapshot, now, &id, &query, self.row_use(&snapshot))
+            else {
                 return Ok(None);
             };
             if self.caller.role().is_some_and(|role| !role.may_deploy(id.as_str())) {

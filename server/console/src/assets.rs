@@ -19,7 +19,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 8] = [
+const STYLES: [&str; 9] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -28,6 +28,7 @@ const STYLES: [&str; 8] = [
     include_str!("../../../style/running.css"),
     include_str!("../../../style/edit.css"),
     include_str!("../../../style/attention.css"),
+    include_str!("../../../style/use.css"),
 ];
 const MARK: &str = include_str!("../../../app/public/mark.svg");
 

@@ -11,6 +11,7 @@ mod rows;
 mod switches;
 #[cfg(test)]
 pub(crate) mod tests;
+mod usage;
 
 use std::sync::Arc;
 
@@ -35,6 +36,7 @@ use super::lists::page_of;
 use crate::attention::masters::Masters;
 use crate::attention::{About, Diagnose as _, Peer, Reader};
 use crate::history::EarlierTasks;
+use crate::usage::{Key, Usage};
 
 /// Snapshots that the master publishes; `None` while this process is not the leader.
 pub type Published = watch::Receiver<Option<Arc<Snapshot>>>;
@@ -74,6 +76,9 @@ pub struct ClusterConsole {
     http: AgentHttp,
     masters: Option<Masters>,
     marathon: Option<Peer>,
+    usage: Option<Usage>,
+    /// For the deployments that the charts mark.
+    history: Option<store::History>,
 }
 
 /// The part of the history that the console shows.
@@ -89,8 +94,13 @@ impl ClusterConsole {
     /// Creates a console over the snapshots in `published`.
     pub fn new(published: Published, facts: ProcessFacts) -> Self {
         let http = AgentHttp::new().with_login(facts.login.clone());
-        let (caller, history_view, masters, marathon) = Default::default();
-        Self { caller, published, facts, history_view, http, masters, marathon }
+        let (caller, history_view, masters, marathon, usage, history) = Default::default();
+        Self { caller, published, facts, history_view, http, masters, marathon, usage, history }
+    }
+
+    /// Adds the charts of use.
+    pub fn with_usage(self, usage: Option<Usage>, history: Option<store::History>) -> Self {
+        Self { usage, history, ..self }
     }
 
     /// Adds what else needs attention: the masters, and what Marathon's leader knows.
@@ -269,7 +279,13 @@ impl ClusterBackend for ClusterConsole {
     }
 
     fn agents(&self, query: ListQuery) -> BackendFuture<'_, Page<AgentRow>> {
-        self.read(|snapshot| Ok(page_of(rows::agents(snapshot), &query)))
+        self.read(|snapshot| {
+            let mut agents = rows::agents(snapshot);
+            if let Some(usage) = self.usage.as_ref().filter(|_| self.sees_all_tasks()) {
+                agents.iter_mut().for_each(|row| row.used = usage.used(Key::agent(&row.id)));
+            }
+            Ok(page_of(agents, &query))
+        })
     }
 
     fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail> {

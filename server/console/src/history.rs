@@ -37,6 +37,8 @@ const FILE: &str = "history.sqlite";
 pub struct Bounds {
     pub max_age: Duration,
     pub max_bytes: u64,
+    /// For the series of use; `None` in a process that has no master to get them from.
+    pub max_use_bytes: Option<u64>,
 }
 
 /// Opens the history in `folder`; the caller runs the writer.

@@ -24,6 +24,7 @@ mod samples;
 mod security;
 #[cfg(test)]
 mod tests;
+pub mod usage;
 pub mod zookeeper;
 
 use std::sync::Arc;
@@ -34,7 +35,7 @@ use axum::Router;
 use axum::middleware;
 use axum::response::Redirect;
 use axum::routing::get;
-use kit::backend::{AppsBackend, ClusterBackend, FilesBackend};
+use kit::backend::{AppsBackend, ClusterBackend, FilesBackend, UseBackend};
 use kit::boot::ConsoleKind;
 use tokio_util::sync::CancellationToken;
 use tower_http::catch_panic::CatchPanicLayer;
@@ -108,6 +109,13 @@ impl Backend {
             Self::Apps(backend) => Arc::clone(backend) as Arc<dyn FilesBackend>,
         }
     }
+
+    fn usage(&self) -> Arc<dyn UseBackend> {
+        match self {
+            Self::Cluster(backend) => Arc::clone(backend) as Arc<dyn UseBackend>,
+            Self::Apps(backend) => Arc::clone(backend) as Arc<dyn UseBackend>,
+        }
+    }
 }
 
 /// Everything that the pages of one console need.
@@ -167,6 +175,7 @@ fn router(
         )
         .route("/ui/do/{action}", get(pages::page).post(forms::post))
         .route("/ui/api/v1/quorum", get(masters::get))
+        .route("/ui/api/v1/use", get(api::charts))
         .route("/ui/preferences", get(request::preferences))
         .route("/ui/assets/{file}", get(assets::file))
         .with_state(site)

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 
 use console_data::{
     AgentRow, Amount, Direction, ExecutorRow, FrameworkRow, ListQuery, Page, StateCount, TaskRow,
+    Used,
 };
 
 /// A list row that can be filtered and sorted.
@@ -159,6 +160,9 @@ impl Listed for AgentRow {
             "tasks" => self.tasks.cmp(&other.tasks),
             "registered" => self.registered_ms.cmp(&other.registered_ms),
             "reregistered" => self.reregistered_ms.cmp(&other.reregistered_ms),
+            _ if Used::COLUMNS.contains(&column) => {
+                Used::compare(self.used.as_ref(), other.used.as_ref(), column)
+            }
             _ => by_amount(self.allocated, other.allocated, column),
         }
     }

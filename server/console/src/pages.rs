@@ -56,6 +56,7 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
         provide_context(Nonce::from_value(nonce.as_str()));
         provide_context(Deadline(Arc::new(move || Box::pin(tokio::time::sleep(deadline)))));
         provide_context::<Arc<dyn FilesBackend>>(backend.files());
+        provide_context(backend.usage());
         match &backend {
             Backend::Cluster(backend) => {
                 provide_context::<Arc<dyn ClusterBackend>>(Arc::clone(backend))

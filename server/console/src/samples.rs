@@ -348,6 +348,12 @@ impl Diagnose for SampleCluster {
     }
 }
 
+impl kit::backend::UseBackend for SampleCluster {
+    fn charts(&self, _: console_data::UseQuery) -> BackendFuture<'_, Option<console_data::Charts>> {
+        ready(Ok(None))
+    }
+}
+
 impl Download for SampleCluster {
     fn download(&self, _request: DownloadRequest) -> BackendFuture<'_, axum::response::Response> {
         ready(Ok(stdout().into_response()))

@@ -96,7 +96,7 @@ async fn the_home_page_is_complete_without_javascript() {
             "No unreachable tasks.",
             "nginx.instance-f1a121be…",
             "182.48.115.239",
-            "6.8 of 12 allocated",
+            "<td>6.8<",
             "3 days ago",
             "href=\"//127.0.0.1:8080/ui/apps\"",
         ],

@@ -156,6 +156,9 @@ flags! {
         history_max_days: u32 = "30";
         /// Maximum size of the history in the work directory, in MiB; the oldest records are removed first.
         history_max_mb: u32 = "256";
+        /// Maximum size of the series of use in the work directory, in MiB. If that is too little, the charts reach back
+        /// less far.
+        history_use_max_mb: u32 = "2048";
         /// Directory to use in place of `/` when looking for configuration files such as `/etc/mesos/zk`.
         config_root: Option<PathBuf> => variables(&["EKIDEN_CONFIG_ROOT"]);
         /// For crash recovery tests: exits with status 86 as soon as this many log batches are durable, before
@@ -209,6 +212,7 @@ impl MasterFlags {
         for (name, number) in [
             ("max_agent_ping_timeouts", self.max_agent_ping_timeouts),
             ("history_max_mb", self.history_max_mb),
+            ("history_use_max_mb", self.history_use_max_mb),
         ] {
             if number == 0 {
                 problems.push(format!("`--{name}=0`: must be at least 1"));
@@ -254,6 +258,7 @@ impl MasterFlags {
         Bounds {
             max_age: Duration::from_secs(u64::from(self.history_max_days) * 24 * 60 * 60),
             max_bytes: u64::from(self.history_max_mb) << 20,
+            max_use_bytes: Some(u64::from(self.history_use_max_mb) << 20),
         }
     }
 }

@@ -23,8 +23,11 @@ use super::{Process, joining};
 use crate::flags::{MarathonFlags, MarathonNode};
 
 /// Retention limits for the history, equal to a master's defaults.
-const HISTORY: Bounds =
-    Bounds { max_age: Duration::from_secs(30 * 24 * 60 * 60), max_bytes: 256 << 20 };
+const HISTORY: Bounds = Bounds {
+    max_age: Duration::from_secs(30 * 24 * 60 * 60),
+    max_bytes: 256 << 20,
+    max_use_bytes: None,
+};
 
 /// Runs Marathon until it is told to stop.
 pub(crate) async fn marathon(settings: MarathonNode) -> anyhow::Result<()> {

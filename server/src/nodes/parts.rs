@@ -12,6 +12,7 @@ use console::attention::masters::Masters;
 use console::attention::{self, Peer};
 use console::cluster::{ClusterConsole, HistoryView, ProcessFacts};
 use console::history::{self, Bounds};
+use console::usage::Usage;
 use console::{ChangeFeed, Changes, ConsoleConfig};
 use console_data::Topic;
 use coordination::{Election, Node};
@@ -57,6 +58,7 @@ pub(super) struct Parts<'a> {
     node: &'a Node,
     process: &'a Process,
     history: History,
+    usage: Option<Usage>,
     /// The key that only masters know.
     key: Arc<ClusterSecret>,
     accounts: Accounts,
@@ -87,7 +89,12 @@ impl<'a> Parts<'a> {
         // The process can keep running if the history writer fails. History records are then dropped, and the dropped
         // records are counted. Nothing else depends on the writer.
         process.tracker.spawn(writer.run(process.stop.clone().cancelled_owned()));
-        process.spawn(history::share(node.cluster(), history.clone()));
+        let usage =
+            bounds.max_use_bytes.map(|bytes| Usage::new(work_dir, bytes, Arc::new(wall_ms)));
+        process.spawn(history::share(node.cluster(), history.clone(), usage.clone()));
+        if let Some(usage) = &usage {
+            process.spawn(usage.clone().keep());
+        }
         let key = Arc::new(ClusterSecret::of_masters(secret, node.cluster().id()));
         let accounts = Accounts::new(node.session(), Arc::clone(&key));
         let (consumers, gates, exposure) = Default::default();
@@ -103,6 +110,7 @@ impl<'a> Parts<'a> {
             node,
             process,
             history,
+            usage,
             key,
             gates,
             exposure,
@@ -209,11 +217,16 @@ impl<'a> Parts<'a> {
             extra_routes,
         );
         let published = service.handle.subscribe();
+        if let Some(usage) = &self.usage {
+            process.spawn(usage.clone().record(service.handle.clone()));
+        }
         let (feed, changes) = self.change_feed();
         let history_view = self.record_tasks(&published, &feed);
         process.spawn(console::zookeeper::mark_changes(node.cluster(), feed.clone()));
         process.spawn(console::cluster::mark_changes(published.clone(), feed.clone()));
-        let backend = ClusterConsole::new(published.clone(), facts).with_history_view(history_view);
+        let backend = ClusterConsole::new(published.clone(), facts)
+            .with_history_view(history_view)
+            .with_usage(self.usage.clone(), Some(history.clone()));
         let backend =
             Arc::new(backend.with_neighbours(self.masters.clone(), self.marathon_leader()));
         process.spawn(attention::mark_changes(Arc::clone(&backend), feed));
@@ -303,6 +316,7 @@ impl<'a> Parts<'a> {
         let files = MasterFiles::new(master.clone()).with_login(login.clone());
         let apps = AppsConsole::new(Arc::new(handle.clone()), files)
             .with_history(history.clone())
+            .with_usage(self.usage.clone())
             .with_neighbours(self.masters.clone(), Peer::new(Leader::Mesos, master, login), edge);
         let apps = Arc::new(apps);
         process.spawn(attention::mark_changes(Arc::clone(&apps), feed));
@@ -363,10 +377,13 @@ impl<'a> Parts<'a> {
         }
     }
 
-    /// Creates a change feed for a console, and starts a task that notifies the feed whenever the free disk space or
-    /// the masters' status changes.
+    /// Creates a change feed for a console, and starts tasks that notify the feed whenever the use, the free disk space
+    /// or the masters' status changes.
     fn change_feed(&self) -> (ChangeFeed, Changes) {
         let (feed, changes) = ChangeFeed::new();
+        if let Some(usage) = &self.usage {
+            self.process.spawn(usage.clone().mark_changes(feed.clone()));
+        }
         let (mut storage, cluster, marker) =
             (self.node.session().storage().clone(), self.node.cluster(), feed.clone());
         self.process.spawn(async move {

@@ -2,8 +2,9 @@
 
 use console_data::{AppDetail, AppPart, TaskDetail, Trouble};
 use kit::components::{
-    Crumb, Health, Icon, Modal, NeedsAttention, PageTitle, TaskStatus, TimeAgo, explained,
+    Crumb, Health, Icon, Modal, NeedsAttention, PageTitle, TaskStatus, TimeAgo, UsePanel, explained,
 };
+use kit::live::LiveCharts;
 use kit::{format, viewer};
 use leptos::prelude::*;
 use wire::attention::{Attention, Cause};
@@ -17,7 +18,7 @@ use crate::i18n::InstanceWords;
 
 /// The page of a task.
 #[component]
-pub(crate) fn TaskPage(detail: Memo<AppDetail>) -> impl IntoView {
+pub(crate) fn TaskPage(detail: Memo<AppDetail>, charts: LiveCharts) -> impl IntoView {
     let app = Memo::new(move |_| detail.with(|detail| detail.row.id.clone()));
     let name = Memo::new(move |_| {
         detail.with(|detail| match &detail.part {
@@ -38,10 +39,12 @@ pub(crate) fn TaskPage(detail: Memo<AppDetail>) -> impl IntoView {
         Some(task) => view! { <TaskView app=app task=task attention=attention/> }.into_any(),
         None => view! { <UnknownTask app=app name=name/> }.into_any(),
     };
+    let is_known = Memo::new(move |_| task.with(Option::is_some));
+    let usage = move || is_known.get().then(|| view! { <UsePanel charts=charts/> });
     view! {
         <PageTitle text=move || name.with(|name| format::short_task(name))/>
         <div class="shell solo">
-            <main class="main" id="main">{crumbs}{content}</main>
+            <main class="main" id="main">{crumbs}{content}{usage}</main>
         </div>
         <ActionDialogs app=app facts=facts_of(detail)/>
     }

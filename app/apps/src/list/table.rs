@@ -2,7 +2,7 @@
 
 use console_data::{AppList, AppRow, GroupRow, Tally};
 use kit::boot::Boot;
-use kit::components::{Icon, ListLinks, Modal, Pager, Status};
+use kit::components::{Icon, ListLinks, Modal, Pager, Status, use_cell, use_head};
 use kit::format;
 use kit::live::{Live, Rows};
 use kit::viewer::ForDeployers;
@@ -43,6 +43,12 @@ pub(super) fn Table(
             _ => "/".to_owned(),
         })
     });
+    let by_use = Callback::new(move |column: &'static str| {
+        query.with(|query| {
+            let (current, is_descending) = query.order();
+            (list_url(&query.sorted_by(column)), (current == column).then_some(is_descending))
+        })
+    });
     let folder = live.pick(|list| list.folder.clone());
     let none = move || {
         (rows.with(Vec::is_empty) && groups.with(Vec::is_empty))
@@ -59,6 +65,7 @@ pub(super) fn Table(
                             <Head column="name" label=words.name is_key=true/>
                             <Head column="cpu" label=words.cpu is_number=true/>
                             <Head column="memory" label=words.memory is_number=true/>
+                            {use_head(by_use)}
                             <Head column="status" label=words.status/>
                             <Head column="instances" label=words.running_instances is_number=true/>
                             <Head column="health" label=words.health/>
@@ -67,8 +74,8 @@ pub(super) fn Table(
                         </tr>
                     </thead>
                     <tbody>
-                        <Rows rows=groups key=|row: &GroupRow| row.id.clone() cells=|row| view! { <GroupCells row=row/> }/>
-                        <Rows rows=rows key=|row: &AppRow| row.id.clone() cells=move |row| view! { <Cells row=row id_prefix=id_prefix selection=selection/> }/>
+                        <Rows rows=groups key=|row: &GroupRow| row.id.clone() steady=|row: &mut GroupRow| row.used = None cells=|row| view! { <GroupCells row=row/> }/>
+                        <Rows rows=rows key=|row: &AppRow| row.id.clone() steady=|row: &mut AppRow| row.used = None cells=move |row| view! { <Cells row=row id_prefix=id_prefix selection=selection/> }/>
                     </tbody>
                 </table>
             </div>
@@ -150,6 +157,7 @@ fn Cells(row: Memo<AppRow>, id_prefix: Memo<String>, selection: Selection) -> im
         <td class="num" data-l=words.memory data-testid="cell-memory" title=move || row.with(|row| format!("{} MiB", format::number(row.mem)))>
             {move || row.with(|row| format::mebibytes(row.mem))}
         </td>
+        {use_cell(Memo::new(move |_| row.with(|row| row.used.clone())))}
         <td data-l=words.status data-testid="app-status" data-status=move || row.with(|row| row.status.name())><AppState row=row is_link=true/></td>
         <td class="num" data-l=words.running_instances data-testid="app-instances">
             {move || tally.with(|tally| phrases::of_instances(lang, tally.running, tally.wanted))}
@@ -189,6 +197,7 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
         </td>
         <td class="num" data-l=words.cpu data-testid="cell-cpu">{move || row.with(|row| format::number(row.cpus))}</td>
         <td class="num" data-l=words.memory data-testid="cell-memory">{move || row.with(|row| format::mebibytes(row.mem))}</td>
+        {use_cell(Memo::new(move |_| row.with(|row| row.used.clone())))}
         <td data-l=words.status data-testid="app-status">{alarm}</td>
         <td class="num" data-l=words.running_instances data-testid="app-instances">
             {move || tally.with(|tally| phrases::of_instances(lang, tally.running, tally.wanted))}

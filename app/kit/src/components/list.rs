@@ -47,6 +47,17 @@ impl ListLinks {
         if search.is_empty() { path } else { format!("{path}?{search}") }
     }
 
+    /// The head of a column of use in this list.
+    pub fn use_head(self) -> AnyView {
+        let query = self.query();
+        super::use_head(Callback::new(move |column: &'static str| {
+            query.with(|query| {
+                let order = (query.sort == column).then_some(query.dir == Direction::Desc);
+                (self.href(&query.sorted_by(column, &query.sort)), order)
+            })
+        }))
+    }
+
     /// The URL's query parameters that do not belong to this list.
     fn others(self) -> Vec<(String, String)> {
         self.search.with(|search| {

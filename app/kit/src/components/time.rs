@@ -52,6 +52,14 @@ pub fn TimeAgo(#[prop(into)] at: Signal<Option<u64>>) -> impl IntoView {
     }
 }
 
+/// By how many minutes the user's time zone is east of UTC; `None` until the browser has taken over the page.
+pub(super) fn zone() -> Signal<Option<i64>> {
+    let minutes = RwSignal::new(None);
+    #[cfg(feature = "hydrate")]
+    Effect::new(move |_| minutes.set(Some(browser::minutes_east(crate::boot::browser_clock()))));
+    minutes.into()
+}
+
 /// The exact time in the user's time zone.
 #[cfg(feature = "hydrate")]
 fn exact_time(at: u64) -> String {

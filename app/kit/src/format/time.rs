@@ -111,9 +111,15 @@ pub fn local_iso(ms: u64, offset_minutes: i64) -> String {
     )
 }
 
-/// Formats a file's modification time. Dates in the current year show the time ("Nov 22 10:00"); others show the year
-/// ("Nov 22 2025").
-pub fn file_time(lang: Lang, now_ms: u64, ms: u64) -> String {
+/// The time of day: "14:02:11".
+pub(crate) fn clock_time(ms: u64, has_seconds: bool) -> String {
+    let t = civil(ms);
+    let seconds = if has_seconds { format!(":{:02}", t.second) } else { String::new() };
+    format!("{:02}:{:02}{seconds}", t.hour, t.minute)
+}
+
+/// A day without its year: "Nov 22".
+pub(crate) fn day(lang: Lang, ms: u64) -> String {
     const MONTHS: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let t = civil(ms);
@@ -122,11 +128,20 @@ pub fn file_time(lang: Lang, now_ms: u64, ms: u64) -> String {
         .and_then(|month| MONTHS.get(month - 1))
         .copied()
         .unwrap_or("");
-    match (lang, civil(now_ms).year == t.year) {
-        (Lang::En, true) => format!("{month} {:02} {:02}:{:02}", t.day, t.hour, t.minute),
-        (Lang::En, false) => format!("{month} {:02} {}", t.day, t.year),
-        (Lang::ZhCn, true) => format!("{}月{}日 {:02}:{:02}", t.month, t.day, t.hour, t.minute),
-        (Lang::ZhCn, false) => format!("{}年{}月{}日", t.year, t.month, t.day),
+    match lang {
+        Lang::En => format!("{month} {:02}", t.day),
+        Lang::ZhCn => format!("{}月{}日", t.month, t.day),
+    }
+}
+
+/// Formats a file's modification time. Dates in the current year show the time ("Nov 22 10:00"); others show the year
+/// ("Nov 22 2025").
+pub fn file_time(lang: Lang, now_ms: u64, ms: u64) -> String {
+    let (day, year) = (day(lang, ms), civil(ms).year);
+    match lang {
+        _ if civil(now_ms).year == year => format!("{day} {}", clock_time(ms, false)),
+        Lang::En => format!("{day} {year}"),
+        Lang::ZhCn => format!("{year}年{day}"),
     }
 }
 

@@ -18,17 +18,7 @@ crate::words! {
     }
 }
 
-/// Formats the English or the Chinese text.
-macro_rules! say {
-    ($lang:expr, $en:literal, $zh:literal) => {
-        match $lang {
-            Lang::En => std::fmt::format(format_args!($en)),
-            Lang::ZhCn => std::fmt::format(format_args!($zh)),
-        }
-    };
-}
-
-fn amount(lang: Lang, resource: Resource, value: f64) -> String {
+pub(super) fn amount(lang: Lang, resource: Resource, value: f64) -> String {
     let number = format::number(value);
     match resource {
         Resource::Cpus if number == "1" => say!(lang, "1 CPU", "1 个 CPU"),
@@ -46,7 +36,7 @@ fn instances(lang: Lang, count: u32) -> String {
 }
 
 /// A span of time in its largest unit: "40 s", "4 min", "12 days".
-fn roughly(lang: Lang, ms: u64) -> String {
+pub(super) fn roughly(lang: Lang, ms: u64) -> String {
     let (minutes, hours, days) = ((ms + 30_000) / 60_000, ms / 3_600_000, ms / 86_400_000);
     match ms {
         ..90_000 => {

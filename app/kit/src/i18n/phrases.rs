@@ -10,14 +10,6 @@ pub fn range_of(lang: Lang, first: u64, last: u64, total: u64) -> String {
     }
 }
 
-/// "6.8 of 12 allocated".
-pub fn allocated_of(lang: Lang, part: &str, whole: &str) -> String {
-    match lang {
-        Lang::En => format!("{part} of {whole} allocated"),
-        Lang::ZhCn => format!("已分配 {part} / {whole}"),
-    }
-}
-
 /// Names the user who built the program, shown after the build time: "by ci".
 pub fn built_by(lang: Lang, user: &str) -> String {
     match lang {

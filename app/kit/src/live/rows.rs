@@ -19,6 +19,9 @@ pub fn Rows<T, F, V>(
     /// omitted, the row's key is used.
     #[prop(optional)]
     hook: Option<fn(&T) -> String>,
+    /// Removes from a row what changes all the time, and so is no reason to highlight it.
+    #[prop(optional)]
+    steady: Option<fn(&mut T)>,
     /// Creates the cells of one row.
     cells: F,
 ) -> impl IntoView
@@ -44,7 +47,13 @@ where
                 .expect("rows are created only for existing keys")
         });
         let id = row.with_untracked(hook.unwrap_or(key));
-        let flash = flashing(row);
+        let flash = flashing(steady.map_or(row, |steady| {
+            Memo::new(move |_| {
+                let mut row = row.get();
+                steady(&mut row);
+                row
+            })
+        }));
         let cells = cells(row);
         view! { <tr data-testid="row" data-key=id class:flash=flash>{cells}</tr> }
     };

@@ -7,6 +7,7 @@ use model::{AppId, Instant};
 use super::deployments::deployment_row;
 use super::instances;
 use super::rows::{app_row, millis};
+use super::usage::RowUse;
 use crate::attention::apps::Diagnosis;
 
 /// The requested part of an application; `None` when the application does not exist.
@@ -15,13 +16,16 @@ pub(super) fn app(
     now: Instant,
     id: &AppId,
     query: &AppQuery,
+    uses: RowUse<'_>,
 ) -> Option<AppDetail> {
     let wants = |part| query.part == AppPart::All || query.part == part;
     let app = snapshot.apps.get(id)?;
     let instances = match query.part {
         // Scripts that request neither a part nor a page get every instance.
-        AppPart::All if query.instances == ListQuery::default() => instances::all(snapshot, app),
-        AppPart::All | AppPart::Instances => instances::page(snapshot, app, &query.instances),
+        AppPart::All if query.instances == ListQuery::default() => {
+            instances::all(snapshot, app, uses)
+        }
+        AppPart::All | AppPart::Instances => instances::page(snapshot, app, &query.instances, uses),
         AppPart::Timeline
         | AppPart::Configuration
         | AppPart::Strategy

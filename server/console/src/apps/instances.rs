@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use console_data::{CheckRow, InstanceRow, ListQuery, Page, TaskDetail};
+use console_data::{CheckRow, InstanceRow, ListQuery, Page, TaskDetail, Used};
 use marathon_core::health::CheckResult;
 use marathon_core::instance::Instance;
 use marathon_core::snapshot::{App, TaskFailure};
@@ -13,6 +13,7 @@ use store::TaskRecord;
 
 use super::rows::{count, millis};
 use super::trouble::{failing_check, from_failure};
+use super::usage::RowUse;
 use crate::attention::apps::cause_of;
 use crate::lists::{Listed, page_of};
 
@@ -37,6 +38,9 @@ impl Listed for InstanceRow {
             "status" => self.condition.cmp(&other.condition),
             "version" => self.version_ms.cmp(&other.version_ms),
             "updated" => updated(self).cmp(&updated(other)),
+            _ if Used::COLUMNS.contains(&column) => {
+                Used::compare(self.used.as_ref(), other.used.as_ref(), column)
+            }
             _ => Ordering::Equal,
         }
     }
@@ -47,15 +51,21 @@ impl Listed for InstanceRow {
 }
 
 /// The page of an application's instances that `query` requests.
-pub(super) fn page(snapshot: &Snapshot, app: &App, query: &ListQuery) -> Page<InstanceRow> {
-    let instances = snapshot.instances_of(app.definition.spec.id());
-    page_of(instances.filter_map(|instance| instance_row(snapshot, instance)).collect(), query)
+pub(super) fn page(
+    snapshot: &Snapshot,
+    app: &App,
+    query: &ListQuery,
+    uses: RowUse<'_>,
+) -> Page<InstanceRow> {
+    page_of(all(snapshot, app, uses).rows, query)
 }
 
 /// All instances of an application, on one page.
-pub(super) fn all(snapshot: &Snapshot, app: &App) -> Page<InstanceRow> {
+pub(super) fn all(snapshot: &Snapshot, app: &App, uses: RowUse<'_>) -> Page<InstanceRow> {
     let instances = snapshot.instances_of(app.definition.spec.id());
-    let rows: Vec<_> = instances.filter_map(|instance| instance_row(snapshot, instance)).collect();
+    let rows = instances.filter_map(|instance| instance_row(snapshot, instance));
+    let rows: Vec<_> =
+        rows.map(|row| InstanceRow { used: uses.of_task(&row.task), ..row }).collect();
     let (total, size) = (rows.len() as u64, count(rows.len()));
     Page { rows, total, matching: total, page: 1, size, states: Vec::new() }
 }
@@ -79,6 +89,7 @@ fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow>
         started_ms: task.started_at.map(millis),
         news: task.staging_progress.as_deref().map(str::to_owned),
         sick: failing_check(instance).and_then(|health| health.last_failure_cause.clone()),
+        used: None,
     })
 }
 

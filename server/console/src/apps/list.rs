@@ -10,13 +10,15 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use console_data::{
-    AppHealth, AppList, AppStatus, AppTotals, AppsQuery, GroupRow, Page, StateCount, Tally,
+    AppHealth, AppList, AppRow, AppStatus, AppTotals, AppsQuery, GroupRow, Page, StateCount, Tally,
+    Used,
 };
 use marathon_core::Snapshot;
 use marathon_core::snapshot::App;
 use model::{Instant, PathId};
 
 use super::rows::{app_row, command, count, label, status, tally};
+use super::usage::RowUse;
 
 /// An application, together with the values by which it is filtered and sorted.
 struct Entry<'a> {
@@ -26,6 +28,8 @@ struct Entry<'a> {
     tally: Tally,
     cpus: f64,
     mem: f64,
+    /// Looked up only for those that pass the filters.
+    used: Option<Used>,
 }
 
 impl<'a> Entry<'a> {
@@ -39,6 +43,7 @@ impl<'a> Entry<'a> {
             tally: tally(app),
             cpus,
             mem,
+            used: None,
         }
     }
 
@@ -77,6 +82,7 @@ struct Rank<'a> {
     tally: Tally,
     cpus: f64,
     mem: f64,
+    used: Option<&'a Used>,
 }
 
 impl Rank<'_> {
@@ -88,6 +94,7 @@ impl Rank<'_> {
             "status" => self.status.cmp(&other.status),
             "instances" => self.tally.running.cmp(&other.tally.running),
             "health" => weight(self.tally).cmp(&weight(other.tally)),
+            _ if Used::COLUMNS.contains(&column) => Used::compare(self.used, other.used, column),
             _ => Ordering::Equal,
         }
     }
@@ -107,7 +114,12 @@ fn weight(tally: Tally) -> u32 {
 }
 
 /// Applications that match `query`.
-pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppList {
+pub(super) fn apps(
+    snapshot: &Snapshot,
+    now: Instant,
+    query: &AppsQuery,
+    uses: RowUse<'_>,
+) -> AppList {
     let all: Vec<Entry<'_>> =
         snapshot.apps.values().map(|app| Entry::of(snapshot, now, app)).collect();
     let totals = totals(snapshot, &all);
@@ -134,6 +146,7 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
     });
     let health = health.collect();
     found.retain(|entry| entry.passes(query));
+    found.iter_mut().for_each(|entry| entry.used = uses.of_app(entry.id));
     let sums = self::totals(snapshot, &found);
     let mut groups = Vec::new();
     if let Some(id) = id.as_ref().filter(|_| !query.is_filtered()) {
@@ -146,6 +159,7 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
         tally: row.tally,
         cpus: row.cpus,
         mem: row.mem,
+        used: row.used.as_ref(),
     });
     sort(&mut found, query, |entry| Rank {
         id: entry.id,
@@ -153,6 +167,7 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
         tally: entry.tally,
         cpus: entry.cpus,
         mem: entry.mem,
+        used: entry.used.as_ref(),
     });
     // Groups come before applications, and both are paginated as one sequence.
     let matching = groups.len() + found.len();
@@ -162,7 +177,9 @@ pub(super) fn apps(snapshot: &Snapshot, now: Instant, query: &AppsQuery) -> AppL
     let apps_before = offset.saturating_sub(groups.len());
     let groups: Vec<GroupRow> = groups.into_iter().skip(offset).take(limit).collect();
     let shown = found.iter().skip(apps_before).take(limit - groups.len());
-    let rows = shown.map(|entry| app_row(snapshot, now, entry.app)).collect();
+    let rows = shown
+        .map(|it| AppRow { used: it.used.clone(), ..app_row(snapshot, now, it.app) })
+        .collect();
     AppList {
         page: Page { rows, total, matching: matching as u64, page, size, states },
         health,

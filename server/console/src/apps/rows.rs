@@ -92,6 +92,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
         version: app.definition.version.to_rfc3339_millis(),
         trouble: trouble(snapshot, now, app),
         concern: None,
+        used: None,
     }
 }
 

@@ -10,6 +10,7 @@ mod lists;
 mod roles;
 mod sign_in;
 mod timeline;
+mod usage;
 
 use std::sync::{Arc, Mutex};
 

@@ -261,6 +261,7 @@ fn agent_row(snapshot: &Snapshot, agent: &Agent) -> AgentRow {
         registered_ms: Some(ms(agent.registered_at)),
         reregistered_ms: agent.reregistered_at.map(ms),
         unreachable_ms: agent.disconnected_at.map(ms),
+        used: None,
     }
 }
 

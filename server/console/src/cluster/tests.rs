@@ -117,7 +117,7 @@ pub(crate) fn master_of(epoch: Epoch) -> Master {
     master
 }
 
-pub(super) fn console(
+pub(crate) fn console(
     master: Option<&Master>,
 ) -> (ClusterConsole, watch::Sender<Option<Arc<Snapshot>>>) {
     let (publish, published) = watch::channel(master.map(|master| Arc::new(master.snapshot())));

@@ -1,5 +1,5 @@
-//! Replicates the history to every master: each master pulls records from the others over the peer port, bypassing
-//! raft.
+//! Replicates the history and the series of use to every master: each master pulls them from the others over the peer
+//! port, bypassing raft.
 //!
 //! If the leader goes down, the other masters lack the records that it wrote in its last second. They get those records
 //! when it comes back.
@@ -13,32 +13,60 @@ use coordination::{Cluster, NodeId};
 use store::{Bookmark, Export, History};
 use tracing::debug;
 
+use crate::usage::{Usage, sharing::PREFIX};
+
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Serves history records to the other masters and copies their records to this master, until the future is dropped.
-pub async fn share(cluster: Cluster, history: History) {
-    let (runtime, source) = (tokio::runtime::Handle::current(), history.clone());
+pub async fn share(cluster: Cluster, history: History, usage: Option<Usage>) {
+    let (runtime, sources) = (tokio::runtime::Handle::current(), (history.clone(), usage.clone()));
     cluster.answer_queries(Arc::new(move |request| {
-        let answer = runtime.spawn(export(source.clone(), request));
+        let answer = runtime.spawn(export(sources.clone(), request));
         // The other master treats an empty response as an error and retries.
         Box::pin(async move { answer.await.ok().flatten().unwrap_or_default() })
     }));
+    // Side by side, because a new master copies the series for minutes.
+    tokio::join!(follow_history(&cluster, &history), follow_use(&cluster, usage));
+}
+
+fn others(cluster: &Cluster) -> Vec<NodeId> {
+    let members = cluster.members().borrow().clone();
+    let others = members.iter().filter(|it| it.node != cluster.node() && it.progress.is_some());
+    others.map(|it| it.node).collect()
+}
+
+async fn follow_history(cluster: &Cluster, history: &History) {
     let mut bookmarks = BTreeMap::new();
     loop {
-        let members = cluster.members().borrow().clone();
-        for other in members.iter().filter(|it| it.node != cluster.node() && it.progress.is_some())
-        {
+        for other in others(cluster) {
             if let Err(error) =
-                copy(&cluster, other.node, bookmarks.entry(other.node).or_default(), &history).await
+                copy(cluster, other, bookmarks.entry(other).or_default(), history).await
             {
-                debug!("could not copy the history of master {}: {error}", other.node);
+                debug!("could not copy the history of master {other}: {error}");
             }
         }
         tokio::time::sleep(INTERVAL).await;
     }
 }
 
-async fn export(history: History, request: Bytes) -> Option<Bytes> {
+async fn follow_use(cluster: &Cluster, usage: Option<Usage>) {
+    let Some(usage) = usage else { return };
+    loop {
+        for other in others(cluster) {
+            if let Err(error) =
+                usage.copy(|query| async move { Ok(cluster.query(other, query).await?) }).await
+            {
+                debug!("could not copy the series of master {other}: {error}");
+            }
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
+async fn export((history, usage): (History, Option<Usage>), request: Bytes) -> Option<Bytes> {
+    if let Some(query) = request.strip_prefix(PREFIX) {
+        return usage?.export(query).await;
+    }
     let export = history.export(serde_json::from_slice(&request).ok()?).await.ok()?;
     serde_json::to_vec(&export).ok().map(Bytes::from)
 }

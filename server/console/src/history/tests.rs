@@ -41,8 +41,11 @@ struct Process {
 
 impl Process {
     fn start(folder: &Path) -> Self {
-        let bounds =
-            Bounds { max_age: Duration::from_secs(365 * 24 * 60 * 60), max_bytes: 64 << 20 };
+        let bounds = Bounds {
+            max_use_bytes: None,
+            max_age: Duration::from_secs(365 * 24 * 60 * 60),
+            max_bytes: 64 << 20,
+        };
         Self::with_store(open(folder, bounds, Clock))
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use console_data::{AppStatus, GroupRow, Tally};
+use console_data::{AppStatus, GroupRow, Spark, Tally, Used};
 use marathon_core::tree::Tree;
 use model::PathId;
 
@@ -45,5 +45,15 @@ fn row(tree: &Tree, id: &PathId, members: &[&Entry<'_>]) -> GroupRow {
         mem: sum(members.iter().map(|entry| entry.mem)),
         tally: members.iter().fold(Tally::default(), |sum, entry| sum.plus(entry.tally)),
         alarm: alarms.find(|(_, count)| *count > 0),
+        used: used(members),
     }
+}
+
+fn used(members: &[&Entry<'_>]) -> Option<Used> {
+    let total = |pick: fn(&Used) -> Option<f64>| {
+        let all = members.iter().filter_map(|entry| pick(entry.used.as_ref()?));
+        Spark { now: all.reduce(|sum, more| sum + more), percents: Vec::new() }
+    };
+    let used = Used { cpus: total(|it| it.cpus.now), mem: total(|it| it.mem.now) };
+    used.mem.now.is_some().then_some(used)
 }

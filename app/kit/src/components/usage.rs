@@ -1,0 +1,104 @@
+//! The panel "Use": four charts that share a period and a cursor, and advice. Both consoles have it.
+
+mod cell;
+mod chart;
+mod geometry;
+
+use console_data::{Advice, Charts, UseOf, UsePeriod};
+use leptos::prelude::*;
+use leptos_router::hooks::use_location;
+use wire::attention::Subject;
+
+pub use self::cell::{use_cell, use_head};
+use self::chart::{Quantity, Shared};
+use super::{Icon, fix_button, time};
+use crate::boot::Boot;
+use crate::i18n::usage::{self as say, UseWords};
+use crate::live::{LiveCharts, PERIOD_PARAMETER};
+
+/// The panel, if the page has charts.
+#[component]
+pub fn UsePanel(charts: LiveCharts) -> impl IntoView {
+    let exists = Memo::new(move |_| charts.with(Option::is_some));
+    let charts = Memo::new(move |last: Option<&Charts>| {
+        charts.get().or_else(|| last.cloned()).unwrap_or_default()
+    });
+    move || exists.get().then(|| panel(charts))
+}
+
+fn panel(charts: Memo<Charts>) -> AnyView {
+    let (words, lang) = (UseWords::here(), Boot::here().lang);
+    let shared = Shared { charts, lang, cursor: RwSignal::new(None), zone: time::zone() };
+    let note = move || {
+        charts.with(|charts| match (&charts.query.of, charts.latest_ms) {
+            (_, Some(latest)) if charts.mem.now.is_none() => say::as_of(lang, &shared.time(latest)),
+            (UseOf::Cluster | UseOf::Agent(_), _) => words.of_sum.to_owned(),
+            (UseOf::App(_), _) => words.of_app.to_owned(),
+            (UseOf::Executor { .. } | UseOf::Task { .. }, _) => String::new(),
+        })
+    };
+    let problem = Memo::new(move |_| charts.with(|charts| charts.problem.clone()));
+    let problem = move || {
+        problem.get().map(|text| view! { <div class="advice is-warn"><Icon name="warn"/><p>{words.problem}" "{text}</p></div> })
+    };
+    let advice =
+        Memo::new(move |_| charts.with(|charts| (charts.query.of.clone(), charts.advice.clone())));
+    let advice = move || advice.with(|(of, all)| all.iter().map(|it| hint(of, it)).collect_view());
+    view! {
+        <section class="panel use" data-testid="use" data-period=move || charts.with(|it| it.query.period.name()) aria-label=words.title>
+            <div class="use-head">
+                <h2>{words.title}</h2>
+                <p data-testid="use-note">{note}</p>
+                <div class="periods" role="group" aria-label=words.period>{UsePeriod::ALL.map(|period| link(charts, period))}</div>
+            </div>
+            <div class="charts">{Quantity::ALL.map(|quantity| chart::chart(shared, quantity))}</div>
+            {problem}
+            {advice}
+        </section>
+    }
+    .into_any()
+}
+
+fn link(charts: Memo<Charts>, period: UsePeriod) -> AnyView {
+    let (words, location) = (UseWords::here(), use_location());
+    let href = move || {
+        location.search.with(|search| with_period(&location.pathname.get(), search, period))
+    };
+    let current = move || charts.with(|charts| charts.query.period == period).then_some("true");
+    let label = [words.hour, words.day, words.week][period as usize];
+    view! { <a href=href class:on=move || current().is_some() aria-current=current data-noscroll="" data-testid=format!("use-{}", period.name())>{label}</a> }.into_any()
+}
+
+fn with_period(path: &str, search: &str, period: UsePeriod) -> String {
+    let is_other =
+        |pair: &&str| !pair.is_empty() && pair.split('=').next() != Some(PERIOD_PARAMETER);
+    let others: String = search
+        .trim_start_matches('?')
+        .split('&')
+        .filter(is_other)
+        .flat_map(|it| [it, "&"])
+        .collect();
+    format!("{path}?{others}{PERIOD_PARAMETER}={}", period.name())
+}
+
+fn hint(of: &UseOf, advice: &Advice) -> Option<AnyView> {
+    let UseOf::App(id) = of else { return None };
+    let (finding, evidence) = say::advice(Boot::here().lang, advice);
+    let button =
+        fix_button(&Subject::App { id: id.clone(), running: 0, wanted: 0 }, &advice.fix, "btn sm");
+    Some(view! { <div class="advice" data-testid="advice"><Icon name="info"/><p><b>{finding}</b>" "{evidence}</p>{button}</div> }.into_any())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_of_period_keeps_the_lists_of_the_page_as_they_are() {
+        assert_eq!(with_period("/", "", UsePeriod::Day), "/?use=day");
+        assert_eq!(
+            with_period("/a", "?use=day&user=x&page=2", UsePeriod::Week),
+            "/a?user=x&page=2&use=week"
+        );
+    }
+}

@@ -1,0 +1,89 @@
+//! The charts of an app or an instance, and the use of the rows of the lists.
+
+use console_data::{Charts, MarkedEvent, TimelineEntry, UseOf, UseQuery, Used};
+use kit::backend::{BackendFuture, ConsoleError, UseBackend};
+use marathon_core::Snapshot;
+use marathon_core::run_spec::{Limit, RunSpec};
+use model::identity::{app_of, instance_of};
+use model::{AppId, TaskId};
+
+use super::{AppsConsole, timeline};
+use crate::usage::{Asked, Key, Request, Usage};
+
+/// Finds the use of rows. The default finds none.
+#[derive(Clone, Copy, Default)]
+pub(super) struct RowUse<'a>(Option<(&'a Usage, &'a str)>);
+
+impl RowUse<'_> {
+    pub(super) fn of_app(self, app: &str) -> Option<Used> {
+        let (usage, framework) = self.0?;
+        usage.used(Key::app_total(framework, app))
+    }
+
+    pub(super) fn of_task(self, task: &str) -> Option<Used> {
+        let (usage, framework) = self.0?;
+        usage.used(Key::instance(framework, task))
+    }
+}
+
+impl AppsConsole {
+    pub(super) fn row_use<'a>(&'a self, snapshot: &'a Snapshot) -> RowUse<'a> {
+        RowUse(self.usage.as_ref().zip(snapshot.framework.as_ref().map(|it| it.as_str())))
+    }
+}
+
+impl UseBackend for AppsConsole {
+    fn charts(&self, query: UseQuery) -> BackendFuture<'_, Option<Charts>> {
+        Box::pin(async move {
+            let (snapshot, _) = self.state()?;
+            let (name, task) = match &query.of {
+                UseOf::App(app) => (app, None),
+                UseOf::Task { app, task } => (app, Some(task.as_str())),
+                UseOf::Cluster | UseOf::Agent(_) | UseOf::Executor { .. } => {
+                    let message =
+                        "give `app`; the use of the cluster and its agents is on the master's port";
+                    return Err(ConsoleError::Refused { message: message.to_owned() });
+                }
+            };
+            let app = AppId::parse(name).ok().and_then(|id| snapshot.apps.get(&id));
+            let app =
+                app.ok_or_else(|| ConsoleError::NotFound { what: format!("app `{name}`") })?;
+            let spec = &app.definition.spec;
+            let owner = |task| app_of(&instance_of(&TaskId::named(task)?)?.0);
+            if let Some(task) = task.filter(|task| owner(task).as_ref() != Some(spec.id())) {
+                return Err(ConsoleError::NotFound { what: format!("task `{task}` of `{name}`") });
+            }
+            let Some((usage, framework)) = self.row_use(&snapshot).0 else { return Ok(None) };
+            let entries =
+                timeline::of_app(&snapshot, self.history.as_ref(), spec.id()).await.entries;
+            let events = entries.into_iter().filter_map(|entry| event(entry, task)).collect();
+            let (key, asked) = match task {
+                Some(task) => (Key::instance(framework, task), None),
+                None => (Key::app(framework, spec.id().as_str()), Some(asked(spec))),
+            };
+            Ok(Some(usage.charts(Request { query, key, events, asked }).await))
+        })
+    }
+}
+
+/// The charts of a task mark only its own failure.
+fn event(entry: TimelineEntry, task: Option<&str>) -> Option<(u64, MarkedEvent)> {
+    match entry {
+        TimelineEntry::Change(it) => {
+            Some((it.started_ms, MarkedEvent::Deployment(Some(it.operation))))
+        }
+        TimelineEntry::Failure(it) if task.is_none_or(|task| task == it.task) => {
+            Some((it.at_ms, MarkedEvent::Failure(it.cause)))
+        }
+        TimelineEntry::Failure(_) | TimelineEntry::Move { .. } => None,
+    }
+}
+
+fn asked(spec: &RunSpec) -> Asked {
+    let mem_limit = match spec.resource_limits().and_then(|limits| limits.mem) {
+        Some(Limit::At(limit)) => Some(limit.to_f64()),
+        Some(Limit::Unlimited) => None,
+        None => Some(spec.footprint()[1].to_f64()).filter(|mem| *mem > 0.0),
+    };
+    Asked { cpus: spec.cpus().to_f64(), mem: spec.mem().to_f64(), mem_limit }
+}

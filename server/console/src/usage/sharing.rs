@@ -1,0 +1,47 @@
+//! Copies blocks between masters. Each asks the others for what is newer than its own newest block of each tier, so it
+//! need not know who leads, and remembers nothing.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use console_data::UsePeriod;
+use store::Block;
+
+use super::{BATCH_BYTES, Usage, layout};
+
+/// Tells these queries from those for the history. Earlier versions answer them with nothing.
+pub(crate) const PREFIX: &[u8] = b"use 1\n";
+
+impl Usage {
+    /// Answers a query of another master, given without its prefix.
+    pub(crate) async fn export(&self, query: &[u8]) -> Option<Bytes> {
+        let mut blocks = Vec::new();
+        for ids in postcard::from_bytes::<[Range<i64>; 3]>(query).ok()? {
+            blocks.extend(self.0.blocks.first(ids, BATCH_BYTES).await.ok()?);
+        }
+        postcard::to_stdvec(&blocks).ok().map(Bytes::from)
+    }
+
+    /// Copies from the master that answers `ask`, until it has nothing newer.
+    pub(crate) async fn copy<F>(&self, ask: impl Fn(Bytes) -> F) -> anyhow::Result<()>
+    where
+        F: Future<Output = anyhow::Result<Bytes>>,
+    {
+        loop {
+            // Steps of the future are left out, or one master with a wrong clock would stop the copying.
+            let mut wanted =
+                UsePeriod::ALL.map(|tier| layout::ids(tier, layout::kept(tier, self.slot(tier))));
+            for ids in &mut wanted {
+                if let Some((_, newest)) = self.0.blocks.ends(ids.clone()).await? {
+                    ids.start = newest + 1;
+                }
+            }
+            let answer = ask(postcard::to_io(&wanted, PREFIX.to_vec())?.into()).await?;
+            let blocks: Vec<Block> = postcard::from_bytes(&answer)?;
+            if blocks.is_empty() {
+                return Ok(());
+            }
+            self.add(blocks).await?;
+        }
+    }
+}
