@@ -7,6 +7,7 @@
 
 mod client;
 mod commands;
+mod consoles;
 mod disk_latency;
 mod engine;
 mod executors;
@@ -55,6 +56,7 @@ enum Journey {
     Groups,
     Failover,
     Bundle,
+    Consoles,
     /// This benchmark runs only when it is named on the command line, because it needs an older build to upgrade from.
     Upgrade,
     /// The comparison with Apache ZooKeeper, which prints separate tables instead of adding rows to the main table.
@@ -62,7 +64,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 16] = [
+    const ALL: [Self; 17] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -78,6 +80,7 @@ impl Journey {
         Self::Groups,
         Self::Failover,
         Self::Bundle,
+        Self::Consoles,
         Self::ZooKeeper,
     ];
 
@@ -98,6 +101,7 @@ impl Journey {
             Self::Groups => "groups",
             Self::Failover => "failover",
             Self::Bundle => "bundle",
+            Self::Consoles => "consoles",
             Self::Upgrade => "upgrade",
             Self::ZooKeeper => "zookeeper",
         }
@@ -120,6 +124,7 @@ impl Journey {
             Self::Groups => groups::rows().await,
             Self::Failover => failover::rows().await,
             Self::Bundle => machine::bundle_bytes(),
+            Self::Consoles => consoles::rows().await,
             Self::Upgrade => upgrade::rows().await,
             Self::ZooKeeper => zookeeper::print_tables().await.map(|()| Vec::new()),
         }

@@ -9,7 +9,7 @@ mod idle;
 mod memory;
 mod packets;
 mod throughput;
-mod usage;
+pub(crate) mod usage;
 
 use anyhow::{Context, Result, bail};
 use end2end::zookeeper::{Kind, Servers};

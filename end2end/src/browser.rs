@@ -413,6 +413,17 @@ impl Browser {
         .await
     }
 
+    /// For how long the page's main thread has worked since the first call.
+    pub async fn busy(&self) -> Result<Duration> {
+        self.driver.cdp().send_raw("Performance.enable", json!({})).await?;
+        let all = self.driver.cdp().send_raw("Performance.getMetrics", json!({})).await?;
+        let metric =
+            all["metrics"].as_array().into_iter().flatten().find(|it| it["name"] == "TaskDuration");
+        Ok(Duration::from_secs_f64(
+            metric.and_then(|it| it["value"].as_f64()).context("there is no TaskDuration")?,
+        ))
+    }
+
     /// Errors in the browser's console, excluding those about requests that a network change aborted.
     pub async fn console_errors(&self) -> Result<Vec<String>> {
         let entries = self.driver.browser_log().await?;

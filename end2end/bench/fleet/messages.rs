@@ -7,7 +7,7 @@ use anyhow::Result;
 use model::{Resources, TaskState};
 use prost::Message as _;
 use proto::link::agent_frame::Body;
-use proto::link::{AgentDescription, AgentFrame, HeldTask, Reregister, UpdateStatus};
+use proto::link::{self, AgentDescription, AgentFrame, HeldTask, Reregister, UpdateStatus};
 use proto::mesos::v1 as pb;
 use proto::recordio;
 use serde_json::{from_value, json};
@@ -70,6 +70,32 @@ pub(crate) fn registrations(
 pub(crate) fn change(agent: usize, slot: usize, serial: usize) -> Body {
     let agent = format!("{agent:05}");
     running(framework_id(), agent_id(&agent), task_id(&agent, slot), serial)
+}
+
+/// A report of instances that each use half a CPU. Every ten of them are an app.
+pub(crate) fn use_report(agent: usize, instances: usize) -> Body {
+    let amounts = |cpus, mib: u64| link::Amounts {
+        millicpus: Some(cpus),
+        mem_kib: Some(mib << 10),
+        disk_kib: Some(mib << 10),
+    };
+    let traffic = Some(link::Traffic { received: 100_000, sent: 1_000_000 });
+    let container = |slot: usize| {
+        let task = format!("app-{agent}-{}.instance-{slot}._app.1", slot / 10);
+        link::ContainerUse {
+            framework_id: framework_id(),
+            executor_id: pb::ExecutorId { value: task.clone() },
+            task_id: Some(pb::TaskId { value: task }),
+            used: amounts(500, 300),
+            allocated: amounts(1_000, 512),
+            limit: amounts(1_000, 512),
+            traffic,
+        }
+    };
+    Body::UseReport(link::UseReport {
+        containers: (0..instances).map(container).collect(),
+        traffic,
+    })
 }
 
 /// A TASK_RUNNING update. Its time and uuid are derived from `serial`.

@@ -10,7 +10,7 @@ use rustix::time::{ClockId, clock_gettime};
 const TICK: Duration = Duration::from_millis(10);
 
 /// User and system time of each process, including its threads that have ended.
-pub(super) fn cpu(pids: &[u32]) -> Result<Vec<Duration>> {
+pub(crate) fn cpu(pids: &[u32]) -> Result<Vec<Duration>> {
     pids.iter().map(|pid| cpu_in(&fs::read_to_string(format!("/proc/{pid}/stat"))?)).collect()
 }
 
@@ -32,7 +32,7 @@ pub(super) fn compiler_cpu(pids: &[u32]) -> Result<Duration> {
 }
 
 /// CPU time that each process has used since the [`cpu`] reading in `before`.
-pub(super) fn cpu_since(pids: &[u32], before: &[Duration]) -> Result<Vec<Duration>> {
+pub(crate) fn cpu_since(pids: &[u32], before: &[Duration]) -> Result<Vec<Duration>> {
     Ok(cpu(pids)?.into_iter().zip(before).map(|(now, before)| now - *before).collect())
 }
 

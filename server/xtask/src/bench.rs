@@ -11,6 +11,8 @@ const ZOOKEEPER: &str = "zookeeper";
 const STATE: &str = "state";
 /// The benchmark that needs Java.
 const SPARK: &str = "spark";
+/// The benchmark that needs a browser.
+const CONSOLES: &str = "consoles";
 const WITHOUT_DOCKER: [&str; 5] = [ZOOKEEPER, STATE, SPARK, "reregister", "executors"];
 
 /// Runs the benchmarks named in `journeys`, or all benchmarks if `journeys` is empty. Prints the results as tables for
@@ -32,6 +34,12 @@ pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
         }
         if is_selected(journeys.iter().any(|journey| journey == SPARK)) {
             packages::ensure(&["python3-venv", "default-jdk-headless"], "Spark")?;
+        }
+        if is_selected(journeys.iter().any(|journey| journey == CONSOLES)) {
+            packages::ensure(
+                &["chromium-driver", "chromium-headless-shell", "python3"],
+                "the consoles",
+            )?;
         }
         let program = up::build(workspace, up::Profile::Release)?;
         let mut cargo = workspace.cargo();
