@@ -1,10 +1,13 @@
 //! Audit notes for the commands that HTTP handlers send to Marathon.
 
-use marathon_core::command::{AppChange, Control, GroupChange, TaskSelection};
+use std::collections::BTreeSet;
+
+use marathon_core::command::{AppChange, Control, GroupChange, KillTasks, TaskSelection};
 use marathon_core::document::Collection;
 use marathon_core::effect::Reply;
 use marathon_core::{Command, Snapshot};
-use model::RequestId;
+use model::identity::{app_of, instance_of};
+use model::{AppId, RequestId};
 use web::audit::{Note, note};
 
 use crate::{AskError, Handle};
@@ -16,12 +19,27 @@ pub(crate) async fn ask(
 ) -> Result<Reply, AskError> {
     let make_and_note = |request| {
         let command = make_command(request);
-        note(command_note(&command));
+        let apps = marathon.snapshot().map(|state| unnamed_apps(&command, &state));
+        note(command_note(&command).with_subjects(apps.unwrap_or_default()));
         command
     };
     let reply = marathon.ask(make_and_note).await?;
     note(marathon.snapshot().and_then(|state| change_note(&reply, &state)).unwrap_or_default());
     Ok(reply)
+}
+
+/// The apps that a command affects without naming them, so that it is found in their history.
+fn unnamed_apps(command: &Command, state: &Snapshot) -> BTreeSet<AppId> {
+    match command {
+        Command::ControlDeployment { deployment, .. }
+        | Command::CancelDeployment { deployment, .. } => {
+            state.deployments.get(deployment).iter().flat_map(|it| it.affected()).cloned().collect()
+        }
+        Command::KillTasks(KillTasks { tasks: TaskSelection::Named(tasks), .. }) => {
+            tasks.iter().filter_map(|task| app_of(&instance_of(task)?.0)).collect()
+        }
+        _ => BTreeSet::new(),
+    }
 }
 
 fn command_note(command: &Command) -> Note {
