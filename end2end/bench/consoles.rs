@@ -82,7 +82,7 @@ async fn agent_and_tab() -> Result<Vec<Row>> {
         let (busy, before) = (browser.busy().await?, bytes().await?);
         let sent = event_bytes(&authority(&cluster)?).await? + bytes().await? - before;
         rows.push(Row {
-            what: "an idle tab with an app's charts and 50 of its instances".to_owned(),
+            what: "an idle tab with an app's overview".to_owned(),
             ours: format!("{}, {} B/s", percent(browser.busy().await? - busy), sent / WINDOW.as_secs()),
             floor: "goal 2 %, 2,000 B/s".to_owned(),
         });

@@ -14,6 +14,9 @@ class Echo(BaseHTTPRequestHandler):
         sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         if self.path == "/slow":
             time.sleep(0.6)
+        is_broken = self.path == "/shaky" and os.environ["RELEASE"] == "broken"
+        if is_broken:
+            time.sleep(0.2)
         body = json.dumps({
             "task": os.environ["MESOS_TASK_ID"],
             "release": os.environ["RELEASE"],
@@ -21,7 +24,7 @@ class Echo(BaseHTTPRequestHandler):
             "client": self.headers.get_all("X-Forwarded-For"),
             "sent": sent.decode(),
         }).encode()
-        self.send_response(200)
+        self.send_response(500 if is_broken else 200)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

@@ -1,4 +1,4 @@
-//! Lists the addresses at which an app can be reached, and what each address requires in order to work.
+//! The addresses at which an app answers, the most lasting first, and what is missing for the others.
 
 use console_data::{Addresses, AppDetail, PortAddresses};
 use kit::boot::{Boot, Lang};
@@ -7,105 +7,149 @@ use leptos::prelude::*;
 
 use crate::i18n::traffic::{self, TrafficWords};
 
+/// How many addresses of one kind are listed.
+const LISTED: usize = 2;
+
 /// A row that lists one kind of address. Rows are keyed by their content, so an update does not recreate unchanged
 /// rows, and they keep the keyboard focus.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 struct Line {
     test_id: &'static str,
     title: &'static str,
     /// The heading that names the port; set only if the app has several ports.
     port: Option<String>,
     values: Vec<String>,
+    /// Whether the values are known to answer.
+    is_open: bool,
+    /// How many more there are.
+    more: usize,
     note: String,
 }
 
 impl Line {
-    fn new(
-        test_id: &'static str,
-        title: &'static str,
-        values: Vec<String>,
-        note: impl Into<String>,
-    ) -> Self {
-        Self { test_id, title, port: None, values, note: note.into() }
+    fn open(test_id: &'static str, title: &'static str, values: &[String]) -> Self {
+        let (listed, more) = (values.iter().take(LISTED), values.len().saturating_sub(LISTED));
+        Self {
+            test_id,
+            title,
+            values: listed.cloned().collect(),
+            is_open: true,
+            more,
+            ..Self::default()
+        }
+    }
+
+    fn closed(test_id: &'static str, title: &'static str, values: &[String], note: &str) -> Self {
+        Self { is_open: false, note: note.to_owned(), ..Self::open(test_id, title, values) }
     }
 }
 
-/// The panel of app addresses, shown below the instance table.
 #[component]
 pub(super) fn AddressPanel(detail: Memo<AppDetail>) -> impl IntoView {
     let lang = Boot::here().lang;
     let all =
         Memo::new(move |_| detail.with(|detail| detail.addresses.clone().unwrap_or_default()));
+    let newest = Memo::new(move |_| {
+        detail.with(|detail| detail.rollout.as_ref().and_then(|it| it.new.endpoint.clone()))
+    });
     let warnings = move || {
         let banners = all.get().warnings.into_iter().map(|text| {
             view! { <p class="banner warn"><Icon name="warn"/><span class="grow">{text}</span></p> }
         });
         banners.collect_view()
     };
-    let shown = move || all.with(|all| lines(lang, all));
+    let shown = move || all.with(|all| lines(lang, all, newest.get()));
     view! {
         <section class="panel addresses" data-testid="addresses">
             <div class="panel-head"><h2>{TrafficWords::of(lang).addresses}</h2></div>
             {warnings}
-            <dl><For each=shown key=Line::clone children=entry/></dl>
+            <dl class="panel-body"><For each=shown key=Line::clone children=entry/></dl>
         </section>
     }
 }
 
 fn entry(line: Line) -> AnyView {
-    let Line { test_id, title, port, values, note } = line;
-    let label = TrafficWords::here().copy_address;
+    let Line { test_id, title, port, values, is_open, more, note } = line;
+    let (lang, label) = (Boot::here().lang, TrafficWords::here().copy_address);
     let values = values.into_iter().map(|value| {
         let text = value.clone();
-        view! { <span class="address"><span class="mono">{value}</span><CopyButton text=text label=label/></span> }
+        let is_link =
+            is_open && value.starts_with("http") && value.contains("://") && !value.contains('*');
+        let shown = if is_link {
+            view! { <a href=text.clone() target="_blank" rel="external noopener">{value}</a> }
+                .into_any()
+        } else {
+            view! { <span>{value}</span> }.into_any()
+        };
+        view! { <span class="address mono">{shown}<CopyButton text=text label=label/></span> }
     });
     let port = port.map(|port| view! { " "<span class="label">{port}</span> });
+    let notes = (more > 0).then(|| traffic::more_addresses(lang, more)).into_iter().chain([note]);
+    let notes = notes.filter(|note| !note.is_empty()).map(|note| view! { <p>{note}</p> });
     view! {
         <div data-testid=format!("address-{test_id}")>
             <dt>{title}{port}</dt>
-            <dd>{values.collect_view()}<p class="muted">{note}</p></dd>
+            <dd>{values.collect_view()}{notes.collect_view()}</dd>
         </div>
     }
     .into_any()
 }
 
-fn lines(lang: Lang, all: &Addresses) -> Vec<Line> {
+fn url(endpoint: &String) -> String {
+    format!("http://{endpoint}/")
+}
+
+fn lines(lang: Lang, all: &Addresses, newest: Option<String>) -> Vec<Line> {
     let words = TrafficWords::of(lang);
     let mut lines = Vec::new();
     for (index, port) in all.ports.iter().enumerate() {
         let heading = || (all.ports.len() > 1).then(|| traffic::port(lang, index));
         lines.extend(
-            port_lines(lang, port).into_iter().map(|line| Line { port: heading(), ..line }),
+            port_lines(lang, all, port).into_iter().map(|line| Line { port: heading(), ..line }),
         );
     }
-    if all.ports.iter().any(|port| port.service_port.is_some()) {
-        let note = traffic::balancers(lang, all.balancers);
-        lines.push(Line::new("balancers", words.balancers, Vec::new(), note));
-    }
-    lines.push(Line::new("dns", words.dns_name, vec![all.dns_name.clone()], words.dns_help));
+    lines.extend(newest.map(|endpoint| Line::open("new", words.only_new, &[url(&endpoint)])));
+    let note = if all.name_servers > 0 { words.dns_help } else { words.no_name_server };
+    lines.push(Line::closed("dns", words.dns_name, std::slice::from_ref(&all.dns_name), note));
     lines
 }
 
-fn port_lines(lang: Lang, port: &PortAddresses) -> Vec<Line> {
+fn port_lines(lang: Lang, all: &Addresses, port: &PortAddresses) -> Vec<Line> {
     let words = TrafficWords::of(lang);
-    let direct = match port.endpoint_count.saturating_sub(port.endpoints.len()) {
-        0 if port.endpoints.is_empty() => words.no_endpoint.to_owned(),
-        0 => words.endpoint_help.to_owned(),
-        more => traffic::more_endpoints(lang, more),
-    };
-    let balanced = match (port.service_port, &port.groups) {
-        (None, _) => words.not_served.to_owned(),
-        (Some(_), None) => words.no_group.to_owned(),
-        (Some(_), Some(groups)) => traffic::needs_balancer(lang, groups),
-    };
-    let number = port.service_port.iter().map(u16::to_string).collect();
-    let mut lines = vec![
-        Line::new("endpoint", words.endpoint, port.endpoints.clone(), direct),
-        Line::new("service", words.service_port, number, balanced),
-    ];
-    if !port.virtual_hosts.is_empty() {
-        let urls = port.virtual_hosts.clone();
-        lines.push(Line::new("vhost", words.virtual_host, urls, words.virtual_host_help));
+    let mut lines = Vec::new();
+    if !port.served_ports.is_empty() {
+        let note = if port.is_blocked { words.blocked } else { "" }.to_owned();
+        lines.push(Line {
+            note,
+            ..Line::open("service", words.through_balancer, &port.served_ports)
+        });
+    }
+    if !port.served_hosts.is_empty() {
+        let note = words.virtual_host_help.to_owned();
+        lines.push(Line { note, ..Line::open("vhost", words.virtual_host, &port.served_hosts) });
+    }
+    let endpoints: Vec<String> = port.endpoints.iter().map(url).collect();
+    lines.push(Line {
+        more: port.endpoint_count.saturating_sub(LISTED),
+        note: if endpoints.is_empty() { words.no_endpoint } else { "" }.to_owned(),
+        ..Line::open("endpoint", words.endpoint, &endpoints)
+    });
+    if let Some(number) = port.service_port.filter(|_| port.served_ports.is_empty()) {
+        let note = match all.served_groups.as_slice() {
+            _ if port.is_blocked => words.blocked.to_owned(),
+            [] if all.balancers == 0 => words.no_balancer.to_owned(),
+            [] => words.unknown_balancer.to_owned(),
+            groups => traffic::needs_group(lang, groups),
+        };
+        lines.push(Line::closed("service", words.service_port, &[number.to_string()], &note));
+    }
+    if port.served_hosts.is_empty() && !port.virtual_hosts.is_empty() {
+        lines.push(Line::closed(
+            "vhost",
+            words.virtual_host,
+            &port.virtual_hosts,
+            words.virtual_host_help,
+        ));
     }
     lines
 }

@@ -42,25 +42,10 @@ pub fn changes(query: ChangesQuery) -> Pending<ChangeList> {
     kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.changes(query))
 }
 
-/// Lists deployments, including those that have ended.
-pub fn all_deployments(query: DeploymentsQuery) -> Pending<DeploymentList> {
+/// Lists the running deployments, or loads one that runs or has ended.
+pub fn deployments(query: DeploymentsQuery) -> Pending<DeploymentList> {
     #[cfg(feature = "hydrate")]
     return kit::api::fetch::json(format!("/ui/api/v1/deployments?{}", query.to_query()));
     #[cfg(not(feature = "hydrate"))]
-    {
-        let ask = |query| {
-            kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.deployments(query))
-        };
-        let (all, running) =
-            (ask(query.clone()), ask(DeploymentsQuery { with_ended: false, ..query.clone() }));
-        // The history is on disk. If it is late, what is in memory is shown, and the browser asks for the rest.
-        Box::pin(async move {
-            match all.await {
-                Err(kit::backend::ConsoleError::Late) if query.id.is_empty() => {
-                    Ok(DeploymentList { is_history_late: true, ..running.await? })
-                }
-                all => all,
-            }
-        })
-    }
+    kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.deployments(query))
 }

@@ -1,26 +1,27 @@
-//! Pages for change records. `/ui/changes?scope=<id>` lists the changes to an app, a group or all apps.
+//! `/ui/changes?scope=<id>` is the history of a group, of everything, or of an app that may no longer exist.
 //! `/ui/changes/<version>` shows a single change.
 
 mod detail;
 
-use console_data::{ChangeList, ChangesQuery, Side, TimelineEntry, Topic, query_pairs, unescape};
+use console_data::{ChangeList, ChangesQuery, HistoryQuery, Side, Topic, query_pairs, unescape};
 use kit::components::{Crumb, Crumbs, PageTitle};
 use kit::live::{Live, live_page};
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
-use super::timeline::Entries;
+use super::history::History;
 use super::urls;
 use crate::api;
-use crate::i18n::timeline::TimelineWords;
+use crate::i18n::history::HistoryWords;
 
 const PATH: &str = "/ui/changes";
 const TOPICS: &[Topic] = &[Topic::Deployment, Topic::App];
 
-/// The list of changes.
+/// The history.
 #[component]
 pub fn ChangesPage() -> impl IntoView {
-    live_page(query(false), TOPICS, api::changes, list)
+    let topics = &[Topic::Deployment, Topic::App, Topic::Attention];
+    live_page(query(false), topics, api::changes, list)
 }
 
 /// The page of one change.
@@ -51,38 +52,28 @@ fn read(path: &str, search: &str) -> Option<ChangesQuery> {
     };
     let side = value("modal").strip_prefix("restore-").and_then(Side::from_name);
     let restore = side.filter(|_| value("version") == version).map(|side| (side, value("app")));
-    Some(ChangesQuery { scope: value("scope").trim().to_owned(), version, restore })
+    let history =
+        version.is_empty().then(|| HistoryQuery::from_query(search.trim_start_matches('?')));
+    Some(ChangesQuery { scope: value("scope").trim().to_owned(), version, restore, history })
 }
 
 fn list(live: Live<ChangeList>) -> AnyView {
-    let words = TimelineWords::here();
+    let words = HistoryWords::here();
     let scope = live.pick(|list| list.scope.clone());
-    let entries =
-        live.pick(|list| list.rows.iter().cloned().map(TimelineEntry::Change).collect::<Vec<_>>());
+    let timeline = live.pick(|list| list.history.clone());
     let trail = move || scope.with(|scope| (scope != "/").then(|| crumbs(scope, None)));
+    let name = move || scope.with(|scope| (scope != "/").then(|| scope.clone()));
     view! {
-        <PageTitle text=words.changes/>
+        <PageTitle text=words.title/>
         <div class="shell solo">
             <main class="main" id="main">
                 {trail}
-                <div class="page-head"><h1>{words.changes}</h1><span class="grow"></span><ScopeForm scope=scope/></div>
-                <Entries scope=scope entries=entries/>
+                <div class="page-head"><h1>{words.title}</h1><span class="named">{name}</span></div>
+                <History scope=scope timeline=timeline/>
             </main>
         </div>
     }
     .into_any()
-}
-
-#[component]
-fn ScopeForm(scope: Memo<String>) -> impl IntoView {
-    let words = TimelineWords::here();
-    view! {
-        <form class="row scope-form" method="get" action=PATH>
-            <label for="scope">{words.scope}</label>
-            <input class="in" id="scope" name="scope" autocomplete="off" prop:value=scope value=scope.get_untracked()/>
-            <button type="submit" class="btn">{words.show}</button>
-        </form>
-    }
 }
 
 /// The root, the groups above `scope`, and `scope` itself.
@@ -97,7 +88,7 @@ fn enclosing(scope: &str) -> Vec<&str> {
 fn crumbs(scope: &str, version: Option<&str>) -> AnyView {
     let links = enclosing(scope).into_iter().map(|id| {
         let name = id.rsplit('/').next().filter(|name| !name.is_empty());
-        Crumb::link(name.unwrap_or(TimelineWords::here().changes), urls::changes(id))
+        Crumb::link(name.unwrap_or(HistoryWords::here().title), urls::changes(id))
     });
     let mut steps: Vec<Crumb> = links.chain(version.map(Crumb::here)).collect();
     if let Some(last) = steps.last_mut() {

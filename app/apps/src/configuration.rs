@@ -1,6 +1,6 @@
-//! The "Configuration" tab of an app: its definition and earlier versions.
+//! The definition of an app, on its "Configuration" tab.
 
-use console_data::{AppDetail, VersionRow, shortened};
+use console_data::{AppDetail, shortened};
 use kit::boot::{Boot, Lang};
 use kit::components::{CopyButton, Icon, Modal, TimeAgo};
 use kit::format;
@@ -10,9 +10,10 @@ use wire::hidden::{is_secret, masked};
 use wire::marathon::{App, HealthCheck};
 
 use super::new::text as json;
-use super::review::Comparison;
 use super::secrets::MoveToSecret;
+use super::urls::{self, Tab};
 use crate::api::secrets::MOVE;
+use crate::i18n::history::HistoryWords;
 use crate::i18n::{AppWords, FormWords, SecretWords, phrases};
 use crate::json_editor::JsonLines;
 
@@ -117,10 +118,8 @@ fn facts(lang: Lang, app: &App) -> Vec<(&'static str, String)> {
 pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
     let words = AppWords::here();
     let modal = Modal::here();
-    let running = Memo::new(move |_| detail.with(|detail| detail.row.tally.running));
-    let versions = Memo::new(move |_| detail.with(|detail| detail.versions.clone()));
     let current =
-        Memo::new(move |_| versions.with(|versions| versions.first().cloned().unwrap_or_default()));
+        Memo::new(move |_| detail.with(|it| it.versions.first().cloned().unwrap_or_default()));
     let (lang, real) = (Boot::here().lang, Memo::new(move |_| current.get().definition));
     let is_revealed = RwSignal::new(false);
     let shown = Memo::new(move |_| {
@@ -138,14 +137,14 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
         });
         facts.collect_view()
     };
+    let has_older = Memo::new(move |_| detail.with(|detail| detail.versions.len() > 1));
+    let history =
+        move || detail.with(|it| format!("{}?kind=changes", urls::tab(&it.row.id, Tab::History)));
     let older = move || {
-        let rows = versions.with(|versions| versions.iter().skip(1).cloned().collect::<Vec<_>>());
-        if rows.is_empty() {
-            return view! { <p class="panel-body muted">{words.no_older}</p> }.into_any();
-        }
-        let rows =
-            rows.into_iter().map(|row| view! { <Older row=row current=current running=running/> });
-        rows.collect_view().into_any()
+        match has_older.get() {
+        true => view! { <a href=history data-testid="older-versions">{HistoryWords::of(lang).older_versions}</a> }.into_any(),
+        false => words.no_older.into_any(),
+    }
     };
     view! {
         <div class="two-up conf">
@@ -158,6 +157,7 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
                 </div>
                 <dl class="facts panel-body" data-testid="configuration">{list}</dl>
                 <ForDeployers><Hidden app=real is_revealed=is_revealed/></ForDeployers>
+                <div class="panel-foot">{older}</div>
             </section>
             <section class="panel">
                 <div class="panel-head">
@@ -165,13 +165,9 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
                     <span class="grow"></span>
                     <span class="copy-as"><CopyButton text=copied label=words.copy_json/>{words.copy_json}</span>
                 </div>
-                <div class="code" data-testid="definition"><JsonLines text=text/></div>
+                <div class="code" tabindex="0" role="group" aria-label="JSON" data-testid="definition"><JsonLines text=text/></div>
             </section>
         </div>
-        <section class="panel">
-            <div class="panel-head"><h2>{words.older_versions}</h2></div>
-            {older}
-        </section>
         <ForDeployers><MoveToSecret app=real/></ForDeployers>
     }
 }
@@ -197,50 +193,6 @@ fn Hidden(app: Memo<App>, is_revealed: RwSignal<bool>) -> impl IntoView {
                 </p>
             }
         })
-    }
-}
-
-/// An earlier version: its date, its differences from the current version, and links to restore it.
-#[component]
-fn Older(row: VersionRow, current: Memo<VersionRow>, running: Memo<u32>) -> impl IntoView {
-    let words = FormWords::here();
-    let modal = Modal::here();
-    let when = row.version_ms;
-    let name = row.version.clone();
-    let version = StoredValue::new(row.version.clone());
-    let href = move |kind: &'static str| {
-        move || version.with_value(|version| modal.href_of_version(kind, version))
-    };
-    let is_open = RwSignal::new(false);
-    let definition = row.definition;
-    let comparison = move || {
-        // Render a version's diff only when it is expanded. Rendering all twenty versions would slow the page down.
-        is_open.get().then(|| {
-            let before = current.with(|current| current.definition.clone());
-            view! { <Comparison before=before after=definition.clone() running=running.get()/> }
-        })
-    };
-    view! {
-        <details
-            class="older"
-            data-testid="version-row"
-            data-key=row.version
-            on:toggle=move |_| is_open.update(|is_open| *is_open = !*is_open)
-        >
-            <summary>
-                <span class="mono">{name}</span>
-                " "
-                <span class="muted"><TimeAgo at=Some(when)/></span>
-            </summary>
-            <p class="row panel-body">
-                <ForDeployers>
-                    <a class="btn sm" href=href("apply") data-noscroll="" data-testid="btn-apply-version"><Icon name="ok"/>{words.apply}</a>
-                    <a class="btn sm" href=href("edit") data-noscroll="" data-testid="btn-edit-version"><Icon name="edit"/>{words.edit}</a>
-                </ForDeployers>
-                <span class="muted">{words.compared}</span>
-            </p>
-            {comparison}
-        </details>
     }
 }
 

@@ -1,27 +1,33 @@
-//! Pages for deployments. `/ui/deployments` lists both running and ended deployments. `/ui/deployments/<id>` shows a
-//! single deployment.
+//! Pages for deployments. `/ui/deployments` lists the running ones, and `/ui/deployments/<id>` shows one that runs or has
+//! ended.
 
 mod controls;
 mod ended;
 mod running;
 
-use console_data::{DeploymentList, DeploymentRow, DeploymentsQuery, Topic, query_pairs, unescape};
+use console_data::{
+    DeploymentList, DeploymentRow, DeploymentsQuery, Topic, escape, query_pairs, unescape,
+};
 use kit::boot::Boot;
 use kit::components::{Crumb, Crumbs, PageTitle};
 use kit::live::{Live, live_page};
 use leptos::prelude::*;
+use leptos_router::NavigateOptions;
+use leptos_router::components::Redirect;
 use leptos_router::hooks::use_location;
 
 use super::actions::{ActionDialogs, Facts};
 use super::urls;
 use crate::api;
+use crate::i18n::history::HistoryWords;
 use crate::i18n::{DeploymentWords, deployments};
-use ended::{EndedPage, EndedTable};
+use ended::EndedPage;
 use running::Running;
 
-pub(super) use controls::Waits;
+pub(super) use controls::{Controls, Waits};
 
 const PATH: &str = "/ui/deployments";
+const ENDED: &str = "/ui/changes?kind=changes";
 
 /// Parses the query from a URL; `None` if the URL belongs to another page.
 fn read(path: &str, search: &str) -> Option<DeploymentsQuery> {
@@ -31,7 +37,12 @@ fn read(path: &str, search: &str) -> Option<DeploymentsQuery> {
         found.map(|(_, value)| value).unwrap_or_default()
     };
     let rollback = if value("modal") == "rollback" { value("app") } else { String::new() };
-    Some(DeploymentsQuery { id: unescape(id), with_ended: true, before: value("before"), rollback })
+    Some(DeploymentsQuery {
+        id: unescape(id),
+        with_ended: false,
+        before: value("before"),
+        rollback,
+    })
 }
 
 #[component]
@@ -43,7 +54,13 @@ pub fn DeploymentsPage() -> impl IntoView {
         page_query.or_else(|| last.cloned()).unwrap_or_default()
     });
     let topics = &[Topic::Deployment, Topic::App, Topic::Queue, Topic::Task, Topic::Attention];
-    live_page(page_query, topics, api::all_deployments, move |live| page(live, page_query))
+    // Older pages of ended deployments are pages of the history.
+    let before = page_query.with_untracked(|query| query.before.clone());
+    if !before.is_empty() {
+        let options = NavigateOptions { replace: true, ..NavigateOptions::default() };
+        return view! { <Redirect path=format!("{ENDED}&before={}", escape(&before)) options=options/> }.into_any();
+    }
+    live_page(page_query, topics, api::deployments, move |live| page(live, page_query)).into_any()
 }
 
 fn page(live: Live<DeploymentList>, page_query: Memo<DeploymentsQuery>) -> impl IntoView {
@@ -60,7 +77,7 @@ fn page(live: Live<DeploymentList>, page_query: Memo<DeploymentsQuery>) -> impl 
     });
     let selected_id = Memo::new(move |_| page_query.with(|page_query| page_query.id.clone()));
     let content = move || match selected_id.get().as_str() {
-        "" => view! { <AllDeployments live=live rows=rows/> }.into_any(),
+        "" => view! { <AllDeployments rows=rows/> }.into_any(),
         id => view! { <SingleDeployment live=live rows=rows id=id.to_owned()/> }.into_any(),
     };
     view! {
@@ -69,9 +86,9 @@ fn page(live: Live<DeploymentList>, page_query: Memo<DeploymentsQuery>) -> impl 
     }
 }
 
-/// Lists running and past deployments.
+/// Lists the running deployments.
 #[component]
-fn AllDeployments(live: Live<DeploymentList>, rows: Memo<Vec<DeploymentRow>>) -> impl IntoView {
+fn AllDeployments(rows: Memo<Vec<DeploymentRow>>) -> impl IntoView {
     let words = DeploymentWords::here();
     let none = move || {
         rows.with(Vec::is_empty).then(|| {
@@ -87,8 +104,8 @@ fn AllDeployments(live: Live<DeploymentList>, rows: Memo<Vec<DeploymentRow>>) ->
         <section class="panel" data-testid="table-deployments">
             <Running rows=rows/>
             {none}
+            <div class="panel-foot"><a href=ENDED data-testid="ended-deployments">{HistoryWords::here().ended_deployments}</a></div>
         </section>
-        <EndedTable live=live/>
     }
 }
 

@@ -106,7 +106,7 @@ pub(super) fn Editor(
                 Start::Restoring(after) => (Purpose::Apply, Some(after)),
                 Start::Fixing(after) => (Purpose::Edit, Some(after)),
             };
-            let reviewed = after.map(|after| Review { before: now, after, running: Vec::new() });
+            let reviewed = after.map(|after| Review { before: now, after, ..Review::default() });
             (purpose, Some(existing), reviewed, instances)
         }
     };

@@ -3,7 +3,9 @@
 pub mod definition;
 pub mod deployments;
 pub mod folders;
+pub mod history;
 pub mod instances;
+pub mod overview;
 pub mod phrases;
 pub mod secrets;
 pub mod timeline;
@@ -58,7 +60,6 @@ words! {
 
         scale: "Scale", "扩缩容 Scale";
         scale_app: "Scale Application", "扩缩容应用";
-        scale_question: "How many instances would you like to scale to?", "要扩缩容到多少个实例？";
         scale_invalid: "Enter a whole number from 0 to 200000", "请输入 0 到 200000 之间的整数";
         scale_force: "Stop Current Deployment and Scale", "停止当前部署并扩缩容";
         restart: "Restart", "重启 Restart";
@@ -107,7 +108,6 @@ words! {
         gone_text: "It was destroyed or never existed.", "它已被销毁，或从未创建。";
         back_to_list: "Return to Applications", "返回应用列表";
         current_version: "Current Version", "当前版本";
-        older_versions: "Older versions", "旧版本";
         no_older: "There is no older version.", "没有旧版本。";
         copy_json: "Copy JSON", "复制 JSON";
         labels: "Labels", "标签";

@@ -1,4 +1,5 @@
-//! The "Instances" tab of an app. It has a filter, pagination, and checkboxes that select the instances to kill.
+//! The "Instances" tab of an app. It has a filter, pagination, and checkboxes that select the instances to kill. The
+//! overview has the newest rows without those.
 
 mod task;
 
@@ -11,6 +12,7 @@ use kit::components::{
 };
 use kit::format;
 use kit::i18n::task_state;
+use kit::i18n::usage::UseWords;
 use kit::live::Rows;
 use kit::viewer::ForDeployers;
 use leptos::ev::MouseEvent;
@@ -18,7 +20,8 @@ use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
-use super::urls;
+use super::urls::{self, Tab};
+use crate::i18n::overview::{self, OverviewWords};
 use crate::i18n::traffic::TrafficWords;
 use crate::i18n::{AppWords, InstanceWords, instances, phrases};
 
@@ -102,12 +105,46 @@ pub(super) fn Instances(detail: Memo<AppDetail>) -> impl IntoView {
                         </tr>
                     </thead>
                     <tbody>
-                        <Rows rows=rows key=|row: &InstanceRow| row.task.clone() steady=|row: &mut InstanceRow| row.used = None cells=move |row| view! { <Cells row=row detail=detail chosen=chosen/> }/>
+                        <Rows rows=rows key=|row: &InstanceRow| row.task.clone() steady=|row: &mut InstanceRow| row.used = None cells=move |row| view! { <Pick row=row chosen=chosen/><Cells row=row detail=detail/> }/>
                     </tbody>
                 </table>
             </form>
             {none}
             <div class="panel-foot"><span></span><Pager links=links numbers=numbers/></div>
+        </section>
+    }
+}
+
+/// The newest instances, with the links to their logs.
+#[component]
+pub(super) fn NewestInstances(detail: Memo<AppDetail>) -> impl IntoView {
+    let (words, lang) = (AppWords::here(), Boot::here().lang);
+    let rows = Memo::new(move |_| detail.with(|detail| detail.instances.clone()));
+    let href = move || detail.with(|detail| urls::tab(&detail.row.id, Tab::Instances));
+    let all = move || detail.with(|detail| overview::all_instances(lang, detail.instance_count));
+    let heads = [
+        words.id,
+        words.host,
+        words.health,
+        words.status,
+        UseWords::of(lang).title,
+        words.error_log,
+        words.output_log,
+        words.version,
+        words.updated,
+    ];
+    view! {
+        <section class="panel">
+            <div class="panel-head"><h2>{OverviewWords::of(lang).newest_instances}</h2><span class="grow"></span><a href=href data-testid="all-instances">{all}</a></div>
+            <div class="scroll">
+                <table class="tbl to-cards tall instances" data-testid="table-instances">
+                    <caption class="sr">{words.instances_tab}</caption>
+                    <thead><tr>{heads.map(|label| view! { <th scope="col">{label}</th> })}</tr></thead>
+                    <tbody>
+                        <Rows rows=rows key=|row: &InstanceRow| row.task.clone() steady=|row: &mut InstanceRow| row.used = None cells=move |row| view! { <Cells row=row detail=detail/> }/>
+                    </tbody>
+                </table>
+            </div>
         </section>
     }
 }
@@ -157,13 +194,30 @@ fn endpoints(host: &str, ports: &[u16]) -> impl IntoView + use<> {
 }
 
 #[component]
-fn Cells(
-    row: Memo<InstanceRow>,
-    detail: Memo<AppDetail>,
-    chosen: RwSignal<BTreeSet<String>>,
-) -> impl IntoView {
+fn Pick(row: Memo<InstanceRow>, chosen: RwSignal<BTreeSet<String>>) -> impl IntoView {
+    let task = Memo::new(move |_| row.with(|row| row.task.clone()));
+    let is_chosen = move || chosen.with(|chosen| task.with(|task| chosen.contains(task)));
+    let choose = move |event| {
+        let is_on = event_target_checked(&event);
+        chosen.update(|chosen| {
+            let task = task.get_untracked();
+            if is_on {
+                chosen.insert(task)
+            } else {
+                chosen.remove(&task)
+            };
+        });
+    };
+    view! {
+        <td class="pick">
+            <ForDeployers><input type="checkbox" name="task" value=task aria-label=InstanceWords::here().select data-testid="select" prop:checked=is_chosen on:change=choose/></ForDeployers>
+        </td>
+    }
+}
+
+#[component]
+fn Cells(row: Memo<InstanceRow>, detail: Memo<AppDetail>) -> impl IntoView {
     let words = AppWords::here();
-    let instance_words = InstanceWords::here();
     let lang = Boot::here().lang;
     let task = Memo::new(move |_| row.with(|row| row.task.clone()));
     let ports = Memo::new(move |_| row.with(|row| (row.host.clone(), row.ports.clone())));
@@ -193,26 +247,21 @@ fn Cells(
     let note = move || {
         row.with(|row| if row.draining { Some(draining.to_owned()) } else { row.news.clone() })
     };
-    let is_chosen = move || chosen.with(|chosen| task.with(|task| chosen.contains(task)));
-    let choose = move |event| {
-        let is_on = event_target_checked(&event);
-        chosen.update(|chosen| {
-            let task = task.get_untracked();
-            if is_on {
-                chosen.insert(task)
-            } else {
-                chosen.remove(&task)
-            };
-        });
+    let side = Memo::new(move |_| {
+        detail.with(|detail| {
+            let is_new = row.with(|row| row.version_ms) >= detail.last_config_change_ms;
+            detail.rollout.as_ref().filter(|_| is_new).map(|it| overview::side(lang, it, true))
+        })
+    });
+    let side = move || {
+        side.get().map(|side| view! { <span class="badge info" data-testid="side">{side}</span> })
     };
     let page = move || task.with(|task| detail.with(|detail| urls::task(&detail.row.id, task)));
     view! {
-        <td class="pick">
-            <ForDeployers><input type="checkbox" name="task" value=task aria-label=instance_words.select data-testid="select" prop:checked=is_chosen on:change=choose/></ForDeployers>
-        </td>
         <td class="head" data-testid="cell-id">
             <span class="kid" title=task>
                 <a class="name mono" href=page>{move || task.with(|task| format::short_task(task))}</a>
+                {side}
                 <CopyButton text=task/>
             </span>
             <span class="sub mono">{endpoints}</span>

@@ -11,33 +11,20 @@ use wire::marathon::App;
 use super::new::text;
 use crate::definition::{Change, Line, changes, lines};
 use crate::i18n::definition::phrases;
-use crate::i18n::{FormWords, deployments};
+use crate::i18n::{FormWords, deployments, overview};
 
 /// Maximum number of changed values, or of tasks, to list by name.
 const MAX_LISTED: usize = 12;
 
-/// The review step, which shows a change to the user before it is sent.
+/// The review step, which shows a change before it is sent: the changed values, their effect on the instances, and both
+/// definitions.
 #[component]
 pub(super) fn ReviewPanel(
     review: Review,
     /// Number of running instances.
     running: u32,
 ) -> impl IntoView {
-    let Review { before, after, running: tasks } = review;
-    view! { <div class="review" data-testid="review"><Comparison before=before after=after running=running tasks=tasks/></div> }
-}
-
-/// Lists the changed values and their effect on the instances, and compares the definitions.
-#[component]
-pub(super) fn Comparison(
-    before: App,
-    after: App,
-    /// Number of running instances.
-    running: u32,
-    /// The running tasks, if they are to be listed.
-    #[prop(optional)]
-    tasks: Vec<RunningTask>,
-) -> impl IntoView {
+    let Review { before, after, running: tasks, strategy } = review;
     let words = FormWords::here();
     let lang = Boot::here().lang;
     let effect = Effect::between(&before, &after, running);
@@ -55,20 +42,24 @@ pub(super) fn Comparison(
     let is_harmless = ended == 0;
     let ended = (ended > 0).then(|| view! { <Ended tasks=tasks count=ended/> });
     let compared = diff([words.before, words.after], &text(&before), &text(&after));
+    let staging = overview::staging(lang, &strategy.upgrade).filter(|_| effect.restarted > 0);
     view! {
-        <ul class="sumline" data-testid="changes">
-            {is_same.then_some(words.nothing_differs)}
-            {items.collect_view()}
-            {rest}
-        </ul>
-        <p class="sumline" data-testid="effect">
-            <span class="status" class:is-ok=is_harmless class:is-warn=!is_harmless>
-                <Icon name=if is_harmless { "ok" } else { "restart" }/>
-                {phrases::effect(lang, effect)}
-            </span>
-        </p>
-        {ended}
-        {compared}
+        <div class="review" data-testid="review">
+            <ul class="sumline" data-testid="changes">
+                {is_same.then_some(words.nothing_differs)}
+                {items.collect_view()}
+                {rest}
+            </ul>
+            <p class="sumline" data-testid="effect">
+                <span class="status" class:is-ok=is_harmless class:is-warn=!is_harmless>
+                    <Icon name=if is_harmless { "ok" } else { "restart" }/>
+                    {phrases::effect(lang, effect)}
+                </span>
+                {staging}
+            </p>
+            {ended}
+            {compared}
+        </div>
     }
 }
 

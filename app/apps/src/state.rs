@@ -18,7 +18,7 @@ fn explaining_tab(status: AppStatus) -> Tab {
         AppStatus::Running
         | AppStatus::Deploying
         | AppStatus::Suspended
-        | AppStatus::Unscheduled => Tab::Instances,
+        | AppStatus::Unscheduled => Tab::Overview,
     }
 }
 
@@ -35,7 +35,7 @@ pub(super) fn AppState(
     let status = Memo::new(move |_| row.with(|row| row.status));
     let path = use_location().pathname;
     let href = move || row.with(|row| urls::tab(&row.id, explaining_tab(row.status)));
-    let step = Memo::new(move |_| row.with(|row| row.step));
+    let activity = Memo::new(move |_| row.with(|row| row.activity));
     let note = move || match status.get() {
         // Omit the link if the user is already on the page that explains the status.
         AppStatus::Waiting if path.with(|path| *path == href()) => ().into_any(),
@@ -44,8 +44,8 @@ pub(super) fn AppState(
         }
         AppStatus::Delayed => view! { <span class="sub ind"><RetryIn row=row/></span> }.into_any(),
         AppStatus::Deploying => {
-            let step = move || step.get().map(|(step, steps)| phrases::step_of(lang, step, steps));
-            view! { <span class="sub ind">{step}</span> }.into_any()
+            let text = move || activity.get().map(|activity| phrases::activity(lang, activity));
+            view! { <span class="sub ind">{text}</span> }.into_any()
         }
         AppStatus::Running | AppStatus::Suspended | AppStatus::Unscheduled => ().into_any(),
     };
@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn a_status_links_to_the_tab_that_explains_it() {
-        assert_eq!(explaining_tab(AppStatus::Running), Tab::Instances);
+        assert_eq!(explaining_tab(AppStatus::Running), Tab::Overview);
         assert_eq!(explaining_tab(AppStatus::Delayed), Tab::Debug);
     }
 }

@@ -1,4 +1,4 @@
-//! The "Strategy" tab of an app: its upgrade, rebalancing and drain settings.
+//! The strategy of an app, on its "Configuration" tab: its upgrade, rebalancing and drain settings.
 //!
 //! All fields are always rendered, and the style sheet hides those that do not apply. This lets the form adapt to the
 //! user's choices without JavaScript, and avoids recreating fields while the user types.
@@ -18,9 +18,9 @@ use self::fields::{Kinds, Number, Rebalance, Steps};
 use crate::i18n::traffic::TrafficWords;
 use crate::strategy_form::Field;
 
-/// The "Strategy" tab. Unsaved input is discarded when the user switches to another app.
+/// The form. Unsaved input is discarded when the user switches to another app.
 #[component]
-pub(super) fn StrategyTab(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
+pub(super) fn StrategyPanel(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
     move || {
         let app = id.get();
         view! { <Sheet detail=detail app=app/> }
@@ -40,6 +40,7 @@ fn Sheet(detail: Memo<AppDetail>, app: String) -> impl IntoView {
     };
     view! {
         <form class="panel strategy" method="post" action="/ui/do/strategy" data-testid="strategy" on:submit=submit>
+            <h2>{words.strategy}</h2>
             <FormFields fields=hidden/>
             <fieldset class="all-fields" disabled=is_read_only>
                 <Kinds draft=draft/>

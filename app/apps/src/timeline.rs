@@ -1,53 +1,71 @@
-//! The "Timeline" tab of an app. The list component is also used for a group's changes.
+//! The entries of a history.
 
-use console_data::{AppDetail, ChangeRow, ChangeState, FailureRow, TimelineEntry};
+use console_data::{ChangeRow, ChangeState, FailureRow, MoveRow, TimelineEntry};
 use kit::boot::{Boot, Lang};
-use kit::components::{Status, TaskStatus, TimeAgo, Tone, explained};
+use kit::components::{Modal, Status, TaskStatus, TimeAgo, Tone, explained};
 use kit::format;
 use leptos::prelude::*;
+use wire::audit::{Entry, Outcome};
 
 use super::urls;
+use crate::i18n::history::{self, HistoryWords};
 use crate::i18n::timeline::{self, TimelineWords};
 use crate::i18n::{DeploymentWords, deployments};
 
+/// Lists the entries for the app or group `scope`.
 #[component]
-pub(super) fn TimelineTab(detail: Memo<AppDetail>) -> impl IntoView {
-    let words = TimelineWords::here();
-    let scope = Memo::new(move |_| detail.with(|detail| detail.row.id.clone()));
-    let entries = Memo::new(move |_| detail.with(|detail| detail.timeline.entries.clone()));
-    let problem = move || {
-        let reason = detail.with(|detail| detail.timeline.problem.clone())?;
-        Some(view! { <p class="banner warn" role="status">{words.history_problem}" "{reason}</p> })
-    };
-    view! { {problem}<Entries scope=scope entries=entries/> }
-}
-
-/// Lists the timeline entries for the app or group `scope`.
-#[component]
-pub(super) fn Entries(scope: Memo<String>, entries: Memo<Vec<TimelineEntry>>) -> impl IntoView {
-    let words = TimelineWords::here();
+pub(super) fn Entries(
+    scope: Memo<String>,
+    entries: Memo<Vec<TimelineEntry>>,
+    versions: Signal<Vec<String>>,
+) -> impl IntoView {
     let each =
         move || entries.get().into_iter().map(|entry| (scope.get(), entry)).collect::<Vec<_>>();
     // An entry is rebuilt only when its key changes, so the key includes the entry's state. All other entries stay in
     // place, so a link in one of them does not lose the keyboard focus.
     let key = |(scope, entry): &(String, TimelineEntry)| match entry {
-        TimelineEntry::Change(row) => format!("{scope} {} {:?}", row.version, row.state),
-        TimelineEntry::Failure(row) => format!("{} {}", row.task, row.state),
-        TimelineEntry::Move { task, .. } => task.clone(),
+        TimelineEntry::Change(row) => {
+            format!("{scope} {} {} {}", row.version, row.state as u8, row.is_archived)
+        }
+        TimelineEntry::Failure(row) => {
+            format!("{scope} {} {} {:?}", row.task, row.state, row.replaced_on)
+        }
+        TimelineEntry::Move(row) => format!("{scope} {} {:?}", row.task, row.replaced_on),
+        TimelineEntry::Version { version, .. } => version.clone(),
+        TimelineEntry::Request(request) => request.id.clone(),
     };
-    let item = |(scope, entry): (String, TimelineEntry)| match entry {
-        TimelineEntry::Change(row) => change(&scope, &row),
-        TimelineEntry::Failure(row) => failure(&scope, row),
-        TimelineEntry::Move { task, host, at_ms } => moved(&scope, &task, &host, at_ms),
+    let item = move |(scope, entry): (String, TimelineEntry)| {
+        let at = Some(entry.at_ms());
+        let (hook, content, version) = match entry {
+            TimelineEntry::Change(row) => ("change", change(&scope, &row), Some(row.version)),
+            TimelineEntry::Failure(row) => ("failure", failure(&scope, row), None),
+            TimelineEntry::Move(row) => ("move", moved(&scope, &row), None),
+            TimelineEntry::Version { version, .. } => {
+                ("version", stored(version.clone()), Some(version))
+            }
+            TimelineEntry::Request(entry) => ("request", request(entry), None),
+        };
+        let buttons = version.map(|version| version_buttons(version, versions));
+        view! { <li data-testid=hook><TimeAgo at=at/><div>{content}</div>{buttons}</li> }
     };
-    let none =
-        move || entries.with(Vec::is_empty).then(|| view! { <p class="empty sm">{words.none}</p> });
-    view! {
-        <section class="panel" data-testid="timeline">
-            <ol class="timeline"><For each=each key=key children=item/></ol>
-            {none}
-        </section>
-    }
+    view! { <ol class="timeline"><For each=each key=key children=item/></ol> }
+}
+
+fn version_buttons(version: String, versions: Signal<Vec<String>>) -> AnyView {
+    let (words, modal, version) = (HistoryWords::here(), Modal::here(), StoredValue::new(version));
+    let is_offered =
+        Memo::new(move |_| versions.with(|all| version.with_value(|it| all.contains(it))));
+    let href =
+        move |kind: &'static str| move || version.with_value(|it| modal.href_of_version(kind, it));
+    (move || {
+        is_offered.get().then(|| view! {
+            <p class="row">
+                <a class="btn sm" href=href("apply") data-noscroll="" data-testid="btn-apply-version">{words.apply}</a>
+                <a class="btn sm" href=href("edit") data-noscroll="" data-testid="btn-edit-version">{words.edit}</a>
+            </p>
+        })
+    })
+    .into_any()
 }
 
 /// Icon, colour and text of a change's state.
@@ -95,67 +113,86 @@ pub(super) fn named_line(id: &str, text: String) -> AnyView {
 
 fn change(scope: &str, row: &ChangeRow) -> AnyView {
     let lang = Boot::here().lang;
-    let (href, title) =
-        (urls::change(&row.version, scope), timeline::operation(lang, row.operation));
+    let href = match row.deployment.as_deref().filter(|_| row.is_archived) {
+        Some(deployment) => urls::deployment(deployment),
+        None => urls::change(&row.version, scope),
+    };
+    let title = timeline::operation(lang, row.operation);
     let apps = row.apps.iter().map(|app| named_line(&app.app, deployments::change(lang, app)));
     let groups = row.groups.iter().map(|group| named_line(&group.id, timeline::group(lang, group)));
     let lines: Vec<AnyView> = apps.chain(groups).collect();
-    let (at, summary, more) =
-        (Some(row.started_ms), summary(row), timeline::more(lang, row.unlisted));
-    view! {
-        <li data-testid="change">
-            <TimeAgo at=at/>
-            <div>
-                <p class="row"><a class="entry" href=href data-testid="open-change">{title}</a>{summary}</p>
-                {lines}
-                {more}
-            </div>
-        </li>
-    }
-    .into_any()
+    let (summary, more) = (summary(row), timeline::more(lang, row.unlisted));
+    view! { <p class="row"><a class="entry" href=href data-testid="open-change">{title}</a>{summary}</p>{lines}{more} }.into_any()
 }
 
-fn failure(app: &str, row: FailureRow) -> AnyView {
+/// Whether the task ended by itself, and was not lost with its agent.
+pub(super) fn has_failed(row: &FailureRow) -> bool {
+    matches!(format::short_state(&row.state), "FAILED" | "ERROR" | "KILLED" | "FINISHED")
+}
+
+pub(super) fn failure_title(row: &FailureRow) -> &'static str {
     let words = TimelineWords::here();
-    let has_failed =
-        matches!(format::short_state(&row.state), "FAILED" | "ERROR" | "KILLED" | "FINISHED");
-    let title = if has_failed { words.instance_failed } else { words.instance_lost };
+    if has_failed(row) { words.instance_failed } else { words.instance_lost }
+}
+
+/// A link to the app, unless the history is its own.
+fn app_link(scope: &str, app: &str) -> Option<AnyView> {
+    (scope != app).then(|| view! { <a href=urls::app(app)>{app.to_owned()}</a> }.into_any())
+}
+
+fn failure(scope: &str, row: FailureRow) -> AnyView {
+    let (lang, title, has_failed) = (Boot::here().lang, failure_title(&row), has_failed(&row));
     let logs = ["stderr", "stdout"].into_iter().map(|file| {
         let href = urls::view(&row.task, file);
         // The server redirects these URLs, so the client-side router must not intercept them.
         view! { <a href=href rel="external" data-testid=file>{file}</a> }
     });
     let logs = logs.collect_view();
-    let (at, href) = (Some(row.at_ms), urls::task(app, &row.task));
+    let (href, app) = (urls::task(&row.app, &row.task), app_link(scope, &row.app));
     let message = match (&row.cause, has_failed) {
-        (None, false) => named_line(&row.host, words.agent_lost.to_owned()),
+        (None, false) => explained(None, Some(history::lost(lang, &row.host))),
         (cause, _) => explained(cause.as_ref(), Some(row.message)),
     };
+    let replaced = explained(None, row.replaced_on.map(|host| history::replaced(lang, &host)));
     let host = has_failed.then(|| view! { <span class="dim">{row.host}</span> });
     view! {
-        <li data-testid="failure">
-            <TimeAgo at=at/>
-            <div>
-                <p class="row"><a class="entry" href=href>{title}</a><TaskStatus state=row.state/>{host}{logs}</p>
-                {message}
-            </div>
-        </li>
+        <p class="row"><a class="entry" href=href>{title}</a>{app}<TaskStatus state=row.state/>{host}{logs}</p>
+        {message}{replaced}
     }
     .into_any()
 }
 
-fn moved(app: &str, task: &str, host: &str, at_ms: u64) -> AnyView {
-    let words = TimelineWords::here();
-    let (at, href) = (Some(at_ms), urls::task(app, task));
-    let reason = named_line(host, words.agent_vacated.to_owned());
+fn moved(scope: &str, row: &MoveRow) -> AnyView {
+    let (href, app) = (urls::task(&row.app, &row.task), app_link(scope, &row.app));
+    let text = history::moved(Boot::here().lang, &row.host, row.replaced_on.as_deref());
     view! {
-        <li data-testid="move">
-            <TimeAgo at=at/>
-            <div>
-                <p class="row"><a class="entry" href=href>{words.instance_moved}</a></p>
-                {reason}
-            </div>
-        </li>
+        <p class="row"><a class="entry" href=href>{TimelineWords::here().instance_moved}</a>{app}</p>
+        <p class="named">{text}</p>
+    }
+    .into_any()
+}
+
+fn stored(version: String) -> AnyView {
+    view! { <p class="row"><span class="entry">{HistoryWords::here().version}</span><span class="mono dim">{version}</span></p> }.into_any()
+}
+
+fn request(entry: Entry) -> AnyView {
+    let lang = Boot::here().lang;
+    let tone = match entry.outcome {
+        Outcome::Done => Tone::OK,
+        Outcome::Refused | Outcome::Failed => Tone::DANGER,
+        Outcome::Unknown => Tone::NEUTRAL,
+    };
+    let (title, word) = (history::request(lang, &entry), history::outcome(lang, entry.outcome));
+    let client = match (entry.user, entry.client_ip) {
+        (Some(user), Some(ip)) => Some(format!("{user} ({ip})")),
+        (user, ip) => user.or(ip),
+    };
+    let by = client.map(|client| timeline::by(lang, &client));
+    let ids: Vec<String> = entry.subjects.into_iter().filter(|it| it.starts_with('/')).collect();
+    view! {
+        <p class="row"><span class="entry">{title}</span><Status tone=tone word=word/><span class="dim">{by}</span></p>
+        {named_line(&deployments::names(lang, &ids), String::new())}
     }
     .into_any()
 }

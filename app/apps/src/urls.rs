@@ -1,18 +1,20 @@
 //! URLs of the application console.
 
-use console_data::{AppPart, AppQuery, ListQuery, escape, unescape};
+use console_data::{AppPart, AppQuery, ListQuery, escape, query_pairs, unescape};
 
 /// A tab of an app's page.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Tab {
-    /// The app's instances.
+    /// How the app is.
     #[default]
+    Overview,
+    /// The app's instances.
     Instances,
-    /// The app's upgrade, rebalancing and drain settings.
+    /// The configuration, with the strategy first.
     Strategy,
-    /// The app's history: changes to the app, and instances that failed or were lost.
-    Timeline,
-    /// The definition and earlier versions.
+    /// Changes to the app, its earlier versions, and what happened to its instances.
+    History,
+    /// The definition and the strategy.
     Configuration,
     /// Why the app is waiting, what changed, and what failed.
     Debug,
@@ -21,9 +23,10 @@ pub(super) enum Tab {
 impl Tab {
     fn name(self) -> &'static str {
         match self {
+            Self::Overview => "overview",
             Self::Instances => "instances",
             Self::Strategy => "strategy",
-            Self::Timeline => "timeline",
+            Self::History => "history",
             Self::Configuration => "configuration",
             Self::Debug => "debug",
         }
@@ -48,7 +51,8 @@ impl AppRoute {
         let (id, suffix) = rest.split_once("/-/").unwrap_or((rest, ""));
         let tab = match suffix {
             "strategy" => Tab::Strategy,
-            "timeline" => Tab::Timeline,
+            "" | "overview" => Tab::Overview,
+            "history" | "timeline" => Tab::History,
             "configuration" => Tab::Configuration,
             "debug" => Tab::Debug,
             _ => Tab::Instances,
@@ -57,22 +61,25 @@ impl AppRoute {
         (!id.is_empty()).then(|| Self { id: id.to_owned(), tab, task })
     }
 
-    /// The query for the page's data. `search` holds the instance list's sort order and page number.
+    /// The query for the page's data. `search` holds the filters of the tab's list, and the open dialog.
     pub(super) fn into_query(self, search: &str) -> AppQuery {
+        let search = search.trim_start_matches('?');
+        let value =
+            |name: &str| query_pairs(search).find(|(key, _)| key == name).map(|(_, value)| value);
         let part = match (self.task, self.tab) {
             (Some(task), _) => AppPart::Task(task),
-            (None, Tab::Instances) => AppPart::Instances,
+            // Bookmarks of a filtered list of instances have no tab in their path.
+            (None, Tab::Overview) if ListQuery::from_query(search, "") == ListQuery::default() => {
+                AppPart::Overview
+            }
+            (None, Tab::Overview | Tab::Instances) => AppPart::Instances,
             (None, Tab::Strategy) => AppPart::Strategy,
-            (None, Tab::Timeline) => AppPart::Timeline,
+            (None, Tab::History) => AppPart::History,
             (None, Tab::Configuration) => AppPart::Configuration,
             (None, Tab::Debug) => AppPart::Debug,
         };
-        let instances = if part == AppPart::Instances {
-            ListQuery::from_query(search.trim_start_matches('?'), "")
-        } else {
-            ListQuery::default()
-        };
-        AppQuery { id: self.id, part, instances }
+        let rollback = value("app").filter(|_| value("modal").is_some_and(|it| it == "rollback"));
+        AppQuery { rollback: rollback.unwrap_or_default(), ..AppQuery::new(self.id, part, search) }
     }
 }
 
@@ -115,10 +122,8 @@ pub(super) fn app(id: &str) -> String {
 /// URL of a tab of an app's page.
 pub(super) fn tab(id: &str, tab: Tab) -> String {
     match tab {
-        Tab::Instances => app(id),
-        Tab::Timeline | Tab::Configuration | Tab::Strategy | Tab::Debug => {
-            format!("{}/-/{}", app(id), tab.name())
-        }
+        Tab::Overview => app(id),
+        _ => format!("{}/-/{}", app(id), tab.name()),
     }
 }
 
@@ -149,8 +154,9 @@ mod tests {
     #[test]
     fn the_app_id_and_tab_are_parsed_from_the_path() {
         for (path, id, expected_tab) in [
-            ("/ui/apps/nginx", "/nginx", Tab::Instances),
-            ("/ui/apps/prod/web/", "/prod/web", Tab::Instances),
+            ("/ui/apps/nginx", "/nginx", Tab::Overview),
+            ("/ui/apps/prod/web/-/instances/", "/prod/web", Tab::Instances),
+            ("/ui/apps/nginx/-/timeline", "/nginx", Tab::History),
             ("/ui/apps/prod/web/-/configuration", "/prod/web", Tab::Configuration),
             ("/ui/apps/a-b/-/debug", "/a-b", Tab::Debug),
         ] {
@@ -171,10 +177,11 @@ mod tests {
     }
 
     #[test]
-    fn only_the_instances_tab_is_paginated() {
+    fn the_page_of_a_list_belongs_to_the_instances_tab() {
         let query_for =
             |path: &str| AppRoute::from_path(path).unwrap().into_query("?page=2&modal=scale");
         assert_eq!(query_for("/ui/apps/a").instances.page, 2);
+        assert_eq!(query_for("/ui/apps/a"), query_for("/ui/apps/a/-/instances"));
         assert_eq!(query_for("/ui/apps/a/-/debug").instances, ListQuery::default());
     }
 

@@ -11,8 +11,21 @@ pub struct Addresses {
     pub dns_name: String,
     /// Number of registered load balancers, regardless of which groups they serve.
     pub balancers: usize,
+    /// The groups of the balancers that have described themselves.
+    #[serde(default)]
+    pub served_groups: Vec<String>,
+    /// Number of name servers that work.
+    #[serde(default)]
+    pub name_servers: usize,
     /// Problems in the app's labels that a load balancer would report.
     pub warnings: Vec<String>,
+}
+
+impl Addresses {
+    /// Whether requests can reach the app through a balancer.
+    pub fn is_balanced(&self) -> bool {
+        self.ports.iter().any(PortAddresses::is_balanced)
+    }
 }
 
 /// The addresses of one port.
@@ -29,9 +42,23 @@ pub struct PortAddresses {
     pub groups: Option<String>,
     /// URLs of the virtual hosts on a load balancer's default ports.
     pub virtual_hosts: Vec<String>,
+    /// URLs of the virtual hosts on the ports of a balancer that serves them.
+    #[serde(default)]
+    pub served_hosts: Vec<String>,
+    /// The service port on each balancer that serves it: a URL, or `host:port` if its mode is set to TCP.
+    #[serde(default)]
+    pub served_ports: Vec<String>,
+    /// Whether a balancer of its group cannot serve the service port.
+    #[serde(default)]
+    pub is_blocked: bool,
 }
 
 impl PortAddresses {
     /// Maximum number of endpoints in a response.
     pub const ENDPOINTS: usize = 6;
+
+    /// Whether requests can reach this port through a balancer.
+    pub fn is_balanced(&self) -> bool {
+        !self.served_hosts.is_empty() || !self.served_ports.is_empty()
+    }
 }

@@ -9,8 +9,10 @@ use wire::strategy::Strategy;
 use super::addresses::Addresses;
 use super::apps::{AppRow, Trouble};
 use super::deployments::DeploymentRow;
+use super::history::HistoryQuery;
 use super::list::{ListQuery, PageNumbers, escape, query_pairs};
-use super::timeline::Timeline;
+use super::rollout::Rollout;
+use super::timeline::{RollbackPreview, Timeline};
 use super::usage::Used;
 
 /// A part of an app's page.
@@ -20,11 +22,15 @@ pub enum AppPart {
     /// Everything except two parts: the timeline, and the details of individual tasks.
     #[default]
     All,
+    /// The newest instances, events and lines of output, and the addresses.
+    Overview,
     /// One page of the instances.
     Instances,
+    /// One page of the history, and the versions.
+    History,
     /// The app's upgrade, rebalancing and drain settings.
     Strategy,
-    /// The app's history: changes to the app, and instances that failed or were lost.
+    /// All recorded changes, and the newest instances that failed or were lost.
     Timeline,
     /// The definition and its versions.
     Configuration,
@@ -44,6 +50,10 @@ pub struct AppQuery {
     pub part: AppPart,
     /// Filter, sort order and page of the instances.
     pub instances: ListQuery,
+    /// The page of the history.
+    pub history: HistoryQuery,
+    /// Id of a running deployment whose rollback is to be previewed.
+    pub rollback: String,
 }
 
 impl AppQuery {
@@ -52,7 +62,9 @@ impl AppQuery {
         let value = |name: &str| query_pairs(query).find(|(key, _)| key == name);
         let value = |name: &str| value(name).map(|(_, value)| value).unwrap_or_default();
         let part = match value("show").as_str() {
+            "overview" => AppPart::Overview,
             "instances" => AppPart::Instances,
+            "history" => AppPart::History,
             "strategy" => AppPart::Strategy,
             "timeline" => AppPart::Timeline,
             "configuration" => AppPart::Configuration,
@@ -60,7 +72,20 @@ impl AppQuery {
             "task" => AppPart::Task(value("task")),
             _ => AppPart::All,
         };
-        Self { id: value("id"), part, instances: ListQuery::from_query(query, "") }
+        Self { rollback: value("rollback"), ..Self::new(value("id"), part, query) }
+    }
+
+    /// A request for `part`, with those parameters of `query` that it has a use for.
+    pub fn new(id: String, part: AppPart, query: &str) -> Self {
+        let mut request = Self { id, part, ..Self::default() };
+        match request.part {
+            AppPart::All | AppPart::Instances => {
+                request.instances = ListQuery::from_query(query, "")
+            }
+            AppPart::History => request.history = HistoryQuery::from_query(query),
+            _ => {}
+        }
+        request
     }
 
     /// Formats the request as a query string without `?`.
@@ -68,7 +93,9 @@ impl AppQuery {
         let mut query = format!("id={}", escape(&self.id));
         match &self.part {
             AppPart::All => {}
+            AppPart::Overview => query.push_str("&show=overview"),
             AppPart::Instances => query.push_str("&show=instances"),
+            AppPart::History => query.push_str("&show=history"),
             AppPart::Strategy => query.push_str("&show=strategy"),
             AppPart::Timeline => query.push_str("&show=timeline"),
             AppPart::Configuration => query.push_str("&show=configuration"),
@@ -80,7 +107,10 @@ impl AppQuery {
             query.push('&');
             query.push_str(&instances);
         }
-        query
+        if !self.rollback.is_empty() {
+            query.push_str(&format!("&rollback={}", escape(&self.rollback)));
+        }
+        query + &self.history.to_parameters()
     }
 }
 
@@ -139,6 +169,16 @@ pub enum CheckRow {
     Http(Option<u32>),
     /// Whether a TCP connection was accepted.
     Tcp(Option<bool>),
+}
+
+/// The last lines that a task has written.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LastOutput {
+    pub task: String,
+    /// Whether it runs the newest definition.
+    pub is_new: bool,
+    /// Those of `stdout`, then those of `stderr`; `None` while its agent has not answered.
+    pub lines: Option<[Vec<String>; 2]>,
 }
 
 /// A version of a definition.
@@ -201,7 +241,7 @@ pub struct AppDetail {
     /// Number of instances that have a task, before any filter is applied.
     #[serde(default)]
     pub instance_count: u64,
-    /// The app's addresses; included when the instances are requested.
+    /// The app's addresses; included with the instances and the overview.
     #[serde(default)]
     pub addresses: Option<Addresses>,
     /// The app's upgrade, rebalancing and drain settings; always included.
@@ -231,6 +271,16 @@ pub struct AppDetail {
     pub last_failure: Option<TaskFailure>,
     /// The deployment that is currently changing the app.
     pub deployment: Option<DeploymentRow>,
+    /// The upgrade that this deployment is carrying out.
+    #[serde(default)]
+    pub rollout: Option<Rollout>,
+    /// The requested preview of a rollback.
+    #[serde(default)]
+    pub preview: Option<RollbackPreview>,
+    /// The output of the newest instance and, during an upgrade, of an old one. Only in the overview, and `None` for
+    /// somebody who may not read sandboxes.
+    #[serde(default)]
+    pub output: Option<Vec<LastOutput>>,
     /// Marathon's framework id, which is part of sandbox links.
     pub framework: Option<String>,
     /// The requested task; `None` if it is unknown.
@@ -278,10 +328,10 @@ mod tests {
 
     #[test]
     fn an_app_query_round_trips_through_its_query_string() {
-        let parts = [AppPart::Instances, AppPart::Configuration, AppPart::Debug, AppPart::All];
+        let parts = [AppPart::Overview, AppPart::Instances, AppPart::History, AppPart::All];
         for part in parts.into_iter().chain([AppPart::Task("a.instance-1._app.2".to_owned())]) {
-            let instances = ListQuery { q: "host 1".to_owned(), page: 3, ..ListQuery::default() };
-            let request = AppQuery { id: "/prod/web".to_owned(), part, instances };
+            let request = AppQuery::new("/prod/web".to_owned(), part, "q=host+1&page=3&before=7");
+            let request = AppQuery { rollback: "97c136bf".to_owned(), ..request };
             assert_eq!(AppQuery::from_query(&request.to_query()), request);
         }
         assert_eq!(

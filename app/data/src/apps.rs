@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use wire::attention::{Attention, Concern};
 
+use super::deployments::Activity;
 use super::list::{ListQuery, Page, PageNumbers, StateCount, escape, query_pairs, unescape};
 use super::usage::Used;
 
@@ -346,6 +347,9 @@ pub struct AppRow {
     pub delay_seconds: Option<u64>,
     /// Current step of the deployment and number of steps, if there is a deployment.
     pub step: Option<(u32, u32)>,
+    /// What that deployment is doing to the app.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub activity: Option<Activity>,
     /// Instance counts.
     pub tally: Tally,
     /// Endpoints of the running instances, truncated to the first [`AppRow::ENDPOINTS`] entries.
@@ -394,6 +398,12 @@ pub struct GroupRow {
     /// The most urgent status among the group's apps, and the number of apps that have it. `None` if all apps are
     /// running or suspended.
     pub alarm: Option<(AppStatus, u64)>,
+    /// Each status that some of its apps have, the most urgent first, and how many have it.
+    #[serde(default)]
+    pub statuses: Vec<(AppStatus, u64)>,
+    /// How many of its apps have an unhealthy instance.
+    #[serde(default)]
+    pub unhealthy: u64,
     /// What its apps use together, without curves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub used: Option<Used>,

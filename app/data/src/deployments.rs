@@ -134,6 +134,22 @@ pub enum StageSplit {
     Green,
 }
 
+/// What a deployment is doing to one app.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Activity {
+    /// So many instances are not ready yet.
+    Starting(u32),
+    /// So many instances are still to go.
+    Stopping(u32),
+    /// So many old instances are left.
+    Replacing(u32),
+    AwaitingPromotion,
+    Paused,
+    /// The current step is about other apps.
+    WaitingForOthers,
+}
+
 /// The progress of a stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -232,9 +248,6 @@ pub struct DeploymentList {
     /// The error that prevents ended deployments from being loaded, if any.
     #[serde(default)]
     pub problem: Option<String>,
-    /// Whether a page was rendered without waiting any longer for the ended deployments.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_history_late: bool,
     /// The rollback preview, if the query asked for one.
     #[serde(default)]
     pub preview: Option<RollbackPreview>,

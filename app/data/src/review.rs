@@ -16,6 +16,9 @@ pub struct Review {
     pub after: App,
     /// All running tasks.
     pub running: Vec<RunningTask>,
+    /// The app's strategy, which says how instances are replaced.
+    #[serde(default)]
+    pub strategy: wire::strategy::Strategy,
 }
 
 /// A running task that may be killed by the update.

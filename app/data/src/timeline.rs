@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::deployments::{AppChange, ChangeKind};
+use super::history::HistoryQuery;
 use super::list::{escape, query_pairs};
 
 /// Whether a rollback restores the state before or after a change.
@@ -37,6 +38,8 @@ pub struct ChangesQuery {
     /// Requests a preview of a rollback: `before=ID` or `after=ID`. The rollback would restore that app or group to its
     /// state just before or just after `version`.
     pub restore: Option<(Side, String)>,
+    /// `show=history`: requests a page of the scope's history instead.
+    pub history: Option<HistoryQuery>,
 }
 
 impl ChangesQuery {
@@ -47,15 +50,27 @@ impl ChangesQuery {
             match (key.as_str(), Side::from_name(&key)) {
                 ("scope", _) => request.scope = value,
                 ("version", _) => request.version = value,
+                ("show", _) if value == "history" => {
+                    request.history = Some(HistoryQuery::from_query(query));
+                }
                 (_, Some(side)) => request.restore = Some((side, value)),
                 (_, None) => {}
             }
         }
+        // In a history, `before` is a time.
+        request.restore.take_if(|_| request.history.is_some());
         request
     }
 
     /// Formats the request as a query string without `?`.
     pub fn to_query(&self) -> String {
+        if let Some(history) = &self.history {
+            return format!(
+                "scope={}&show=history{}",
+                escape(&self.scope),
+                history.to_parameters()
+            );
+        }
         let restore = self.restore.as_ref().map(|(side, id)| (side.name(), id));
         let pairs = [("scope", &self.scope), ("version", &self.version)].into_iter().chain(restore);
         pairs.map(|(key, value)| format!("{key}={}", escape(value))).collect::<Vec<_>>().join("&")
@@ -63,7 +78,7 @@ impl ChangesQuery {
 }
 
 /// `GET /ui/api/v1/changes?scope=&version=`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct ChangeList {
     /// The absolute id of the requested app or group.
     pub scope: String,
@@ -74,6 +89,9 @@ pub struct ChangeList {
     pub definitions: Vec<DefinitionPair>,
     /// The requested preview.
     pub preview: Option<RollbackPreview>,
+    /// The requested page of the history.
+    #[serde(default)]
+    pub history: Timeline,
 }
 
 /// The overall kind of a change.
@@ -126,6 +144,9 @@ pub struct ChangeRow {
     pub groups: Vec<ChangedGroup>,
     /// Number of changed apps and groups that are not listed.
     pub unlisted: u32,
+    /// Whether its record has expired, so that only its deployment has a page.
+    #[serde(default)]
+    pub is_archived: bool,
 }
 
 /// A group that is created or removed, or whose dependencies change.
@@ -145,13 +166,19 @@ pub struct DefinitionPair {
     pub after: String,
 }
 
-/// The timeline of an app's events.
+/// The events of an app, a group or everything.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Timeline {
     /// Newest first.
     pub entries: Vec<TimelineEntry>,
-    /// The error message, if past task failures could not be loaded.
+    /// Why some entries are missing.
     pub problem: Option<String>,
+    /// The `before` of the next page; `None` on the last one.
+    #[serde(default)]
+    pub next: Option<u64>,
+    /// Whether older failures or requests are left out, so that they do not bury the changes.
+    #[serde(default)]
+    pub is_abridged: bool,
 }
 
 /// One event in a timeline.
@@ -161,16 +188,47 @@ pub enum TimelineEntry {
     Change(ChangeRow),
     Failure(FailureRow),
     /// A task was moved off an agent that is being drained or is due for maintenance.
-    Move {
-        task: String,
-        host: String,
+    Move(MoveRow),
+    /// A stored definition whose change is no longer known.
+    Version {
+        version: String,
         at_ms: u64,
     },
+    /// A request that changed no definition.
+    Request(wire::audit::Entry),
+}
+
+impl TimelineEntry {
+    /// When it happened.
+    pub fn at_ms(&self) -> u64 {
+        match self {
+            Self::Change(ChangeRow { started_ms: at_ms, .. })
+            | Self::Failure(FailureRow { at_ms, .. })
+            | Self::Move(MoveRow { at_ms, .. })
+            | Self::Version { at_ms, .. }
+            | Self::Request(wire::audit::Entry { at_ms, .. }) => *at_ms,
+        }
+    }
+}
+
+/// A task that was stopped to vacate its agent.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MoveRow {
+    #[serde(default)]
+    pub app: String,
+    pub task: String,
+    pub host: String,
+    pub at_ms: u64,
+    /// Where its replacement runs, if that is known.
+    #[serde(default)]
+    pub replaced_on: Option<String>,
 }
 
 /// A task that failed or was lost.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FailureRow {
+    #[serde(default)]
+    pub app: String,
     pub task: String,
     /// Mesos task state, such as `TASK_FAILED`.
     pub state: String,
@@ -181,6 +239,9 @@ pub struct FailureRow {
     #[serde(default)]
     pub cause: Option<wire::attention::Cause>,
     pub at_ms: u64,
+    /// Where its replacement runs, if that is known.
+    #[serde(default)]
+    pub replaced_on: Option<String>,
 }
 
 /// The effects that a rollback would have if it were started now.
@@ -229,8 +290,12 @@ mod tests {
             scope: "/a&b".to_owned(),
             version: "2026-01-02T03:04:05.006Z".to_owned(),
             restore: Some((Side::Before, "/".to_owned())),
+            history: None,
         };
-        for query in [request, ChangesQuery::default()] {
+        let history = Some(HistoryQuery::from_query("before=17"));
+        for query in
+            [request, ChangesQuery::default(), ChangesQuery { history, ..Default::default() }]
+        {
             assert_eq!(ChangesQuery::from_query(&query.to_query()), query);
         }
     }

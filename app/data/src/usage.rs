@@ -156,6 +156,16 @@ pub struct Chart {
     pub allocated: Curve,
     /// What is booked at present.
     pub allocated_now: Option<f64>,
+    /// The old and the new instances apart. Only for CPU and memory, while an app with few instances is upgraded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub versions: Option<[Busiest; 2]>,
+}
+
+/// The busiest of some instances.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Busiest {
+    pub now: Option<f64>,
+    pub high: Curve,
 }
 
 /// `GET /ui/api/v1/use`.

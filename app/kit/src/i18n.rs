@@ -5,11 +5,12 @@
 //! and JSON keys stay in English.
 
 /// Formats the English or the Chinese text.
+#[macro_export]
 macro_rules! say {
     ($lang:expr, $en:literal, $zh:literal) => {
         match $lang {
-            Lang::En => std::fmt::format(format_args!($en)),
-            Lang::ZhCn => std::fmt::format(format_args!($zh)),
+            $crate::boot::Lang::En => std::fmt::format(format_args!($en)),
+            $crate::boot::Lang::ZhCn => std::fmt::format(format_args!($zh)),
         }
     };
 }

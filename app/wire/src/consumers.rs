@@ -1,6 +1,8 @@
 //! The balancers, name servers and webhooks that follow a cluster, and whether they can do their work.
 
+use std::collections::BTreeSet;
 use std::fmt;
+use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
@@ -58,4 +60,87 @@ pub struct Consumer {
 pub struct Heartbeat {
     /// Why it cannot do its work.
     pub problem: Option<String>,
+    /// Only from a balancer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub balancer: Option<Balancer>,
+}
+
+/// Where a balancer listens, and what passes through it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Balancer {
+    /// The addresses on which it listens.
+    pub ips: Vec<IpAddr>,
+    /// The address from which it reaches Marathon, unless that is a loopback address.
+    pub own_ip: Option<IpAddr>,
+    /// The values of `HAPROXY_GROUP` that it serves; `*` stands for all.
+    pub groups: Vec<String>,
+    /// The port of the virtual hosts.
+    pub http_port: u16,
+    /// Their port for TLS.
+    pub https_port: u16,
+    /// Whether labels may hold HAProxy's own configuration.
+    pub allows_raw_labels: bool,
+    /// The backends whose service port it could not open.
+    pub closed: BTreeSet<String>,
+    /// The backends that HAProxy does not accept.
+    pub refused: BTreeSet<String>,
+    /// One entry for each app in a canary or blue/green upgrade that it serves as HTTP.
+    pub upgrades: Vec<UpgradeTraffic>,
+}
+
+impl Balancer {
+    /// The most entries in each of its lists.
+    pub const MAX_ENTRIES: usize = 1_000;
+
+    /// Whether its lists keep to [`Self::MAX_ENTRIES`].
+    pub fn is_within_limits(&self) -> bool {
+        [
+            self.ips.len(),
+            self.groups.len(),
+            self.closed.len(),
+            self.refused.len(),
+            self.upgrades.len(),
+        ]
+        .iter()
+        .all(|length| *length <= Self::MAX_ENTRIES)
+    }
+}
+
+/// The requests to both versions of an app.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UpgradeTraffic {
+    /// The app's id.
+    pub app: String,
+    /// As in [`crate::routes::Upgrade`].
+    pub version: String,
+    /// Those to the old instances.
+    pub old: Traffic,
+    /// Those to the new instances.
+    pub new: Traffic,
+}
+
+/// The HTTP requests to some instances.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Traffic {
+    /// The rate over the last half minute.
+    pub per_minute: u64,
+    /// The requests of the last five minutes.
+    pub requests: u64,
+    /// How many of those got a status of 5xx, or no answer.
+    pub errors: u64,
+    /// The sum of their response times.
+    pub total_ms: u64,
+}
+
+impl Traffic {
+    /// The requests of both.
+    #[must_use]
+    pub fn plus(self, more: Self) -> Self {
+        Self {
+            per_minute: self.per_minute.saturating_add(more.per_minute),
+            requests: self.requests.saturating_add(more.requests),
+            errors: self.errors.saturating_add(more.errors),
+            total_ms: self.total_ms.saturating_add(more.total_ms),
+        }
+    }
 }

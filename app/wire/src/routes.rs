@@ -31,6 +31,18 @@ pub struct App {
     pub labels: BTreeMap<String, String>,
     /// Its ports, in the order of the definition.
     pub ports: Vec<Port>,
+    /// Present during a canary or blue/green upgrade.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<Upgrade>,
+}
+
+/// An upgrade during which balancers count the requests to the old and the new tasks apart.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Upgrade {
+    /// When the new definition was made. It tells one upgrade from the next.
+    pub version: String,
+    /// Ids of the tasks that run the new definition.
+    pub new_tasks: Vec<String>,
 }
 
 /// A declared port of an app.

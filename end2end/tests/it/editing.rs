@@ -238,9 +238,9 @@ async fn wait_for_memory(cluster: &Cluster, mem: f64) -> Result<Value> {
 
 async fn roll_nginx_back_to_its_first_version(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps/nginx/-/configuration")).await?;
-    browser.click(&format!("{} summary", hook("version-row"))).await?;
-    browser.text(&hook("diff"), |text| text.contains("\"mem\": 32")).await?;
+    browser.click(&hook("older-versions")).await?;
     browser.click(&hook("btn-apply-version")).await?;
+    browser.text(&hook("diff"), |text| text.contains("\"mem\": 32")).await?;
     browser.text(&format!("dialog {}", hook("effect")), |text| text.contains("restarts")).await?;
     browser.text(&format!("dialog {}", hook("ended")), |text| text.contains("nginx.")).await?;
     browser.click(&hook("btn-submit-app")).await?;

@@ -35,6 +35,7 @@ mod master_killed;
 mod masters;
 mod operations;
 mod other_machine;
+mod overview;
 mod packages;
 mod placement;
 mod registries;

@@ -53,6 +53,7 @@ async fn instances_are_killed_and_the_deployment_appears_in_the_history() -> Res
         browser.mark().await?;
         browser.click(&format!("{} .name", row("/shop"))).await?;
         browser.click(&format!("{} {} a", row("/shop/web"), hook("app-status"))).await?;
+        browser.click(&hook("all-instances")).await?;
 
         kill(browser, &before[0], "btn-kill").await?;
         browser.gone(&row(&before[0]), TIMEOUT).await?;
@@ -67,8 +68,8 @@ async fn instances_are_killed_and_the_deployment_appears_in_the_history() -> Res
         let scaled = cluster.settled("shop/web", 2).await?;
         ensure!(scaled["instances"] == 2, "{scaled}");
         browser.click(&format!("{} a[href=\"/ui/deployments\"]", hook("breadcrumb"))).await?;
-        let listed = format!("{} {}", hook("table-ended"), hook("cell-changes"));
-        browser.text(&listed, |text| text.contains("instances 3 → 2")).await?;
+        browser.click(&hook("ended-deployments")).await?;
+        browser.text(&hook("change"), |text| text.contains("instances 3 → 2")).await?;
 
         // Check the page of a killed task, then the page and the sandbox of a running task.
         let page = cluster.marathon(&format!("/ui/apps/shop/web/-/tasks/{}", before[0]));
@@ -196,7 +197,7 @@ async fn long_instance_lists_are_paginated_and_unchanged_data_is_not_resent() ->
     post(&cluster, "/many", "sleep 1000", 60).await?;
     cluster.settled("many", 60).await?;
     Browser::run("many-instances", BrowserProfile::ENGLISH, async |browser| {
-        browser.go(&cluster.marathon("/ui/apps/many")).await?;
+        browser.go(&cluster.marathon("/ui/apps/many/-/instances")).await?;
         let rows = "return document.querySelectorAll('[data-testid=\"table-instances\"] [data-testid=\"row\"]').length;";
         let wait_for_rows = async |wanted: u32| {
             until(&format!("{wanted} rows are shown"), TIMEOUT, async || {

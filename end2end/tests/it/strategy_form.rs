@@ -47,7 +47,7 @@ async fn addresses_are_shown(cluster: &Cluster, browser: &Browser, picture: &str
         ("endpoint", host.as_str()),
         ("service", "10080"),
         ("vhost", "http://shop.test/"),
-        ("balancers", "ekiden lb"),
+        ("service", "ekiden lb"),
         ("dns", "web.marathon.mesos"),
     ] {
         browser.text(&hook(&format!("address-{kind}")), |text| text.contains(wanted)).await?;
@@ -57,7 +57,7 @@ async fn addresses_are_shown(cluster: &Cluster, browser: &Browser, picture: &str
 
 async fn a_canary_is_typed(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.text(&hook("live-dot"), |text| text == "Live").await?;
-    browser.click(&hook("tab-strategy")).await?;
+    browser.click(&hook("tab-configuration")).await?;
     browser.click(&field("blue_green")).await?;
     fill(browser, &[("wait", "15"), ("keep", "20")]).await?;
     browser.click(&field("canary")).await?;

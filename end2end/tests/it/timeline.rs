@@ -28,7 +28,7 @@ async fn failed_paused_and_canary_upgrades_stay_in_the_timeline_after_a_restart(
         "healthChecks": [check]});
     send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
     Browser::run("timeline-failed", BrowserProfile::ENGLISH, async |browser| {
-        open(browser, &cluster, "/ui/deployments").await?;
+        open(browser, &cluster, TIMELINE).await?;
         browser.mark().await?;
         Box::pin(roll_back_a_failing_upgrade(browser, &cluster)).await?;
         Box::pin(pause_a_canary(browser, &cluster)).await?;
@@ -59,7 +59,7 @@ async fn roll_back_a_failing_upgrade(browser: &Browser, cluster: &Cluster) -> Re
         Ok(())
     })
     .await?;
-    shows(browser, "table-deployments", &["exit 3"]).await?;
+    shows(browser, "change", &["exit 3"]).await?;
     browser.find(&hook("btn-pause")).await?.send_keys(Key::Enter).await?;
     shows(browser, "waits", &["Paused."]).await?;
     wait_for_focus(browser, "btn-resume").await?;
@@ -69,7 +69,7 @@ async fn roll_back_a_failing_upgrade(browser: &Browser, cluster: &Cluster) -> Re
     shows(browser, "preview", &["2 instances keep running.", "→ touch ready; sleep 1000"]).await?;
     browser.keep_screenshot("timeline-preview").await?;
     browser.click(&hook("dialog-confirm")).await?;
-    shows(browser, "table-ended", &["Rolled back"]).await
+    shows(browser, "timeline", &["Rolled back"]).await
 }
 
 /// Runs three canary upgrades: the first is promoted automatically, the second fails, and the third is paused while it
@@ -77,10 +77,10 @@ async fn roll_back_a_failing_upgrade(browser: &Browser, cluster: &Cluster) -> Re
 async fn pause_a_canary(browser: &Browser, cluster: &Cluster) -> Result<()> {
     set_canary(cluster, json!(1)).await?;
     upgrade(cluster, "touch ready; sleep 2000").await?;
-    shows(browser, "table-ended", &["→ touch ready; sleep 2000"]).await?;
+    shows(browser, "change", &["→ touch ready; sleep 2000", "Succeeded"]).await?;
     set_canary(cluster, Value::Null).await?;
     upgrade(cluster, BROKEN).await?;
-    shows(browser, "table-ended", &["Failed"]).await?;
+    shows(browser, "timeline", &["Automatic rollback"]).await?;
     upgrade(cluster, "touch ready; sleep 3000").await?;
     shows(browser, "waits", &["Canary at 50%", "Waiting for promotion."]).await?;
     browser.keep_screenshot("timeline-canary").await?;

@@ -92,7 +92,7 @@ async fn read(browser: &Browser, cluster: &Cluster) -> Result<()> {
     browser.click(&format!("{} [role=slider]", hook("use-disk"))).await?;
     browser.text(&memory, |text| text == "Used -").await?;
     browser.click(&format!("{} a", hook("mark"))).await?;
-    browser.attribute(&hook("tab-timeline"), "aria-current", "page", TIMEOUT).await?;
+    browser.attribute(&hook("tab-history"), "aria-current", "page", TIMEOUT).await?;
     browser.ensure_not_reloaded().await?;
     let errors = browser.console_errors().await?;
     ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");

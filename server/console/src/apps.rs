@@ -8,13 +8,17 @@ mod changes;
 mod deployments;
 mod detail;
 mod difference;
+mod history;
+mod incidents;
 mod instances;
 mod list;
 mod logs;
 mod output;
+mod overview;
 mod preview;
 mod records;
 mod review;
+mod rollout;
 mod rows;
 mod sandbox;
 #[cfg(test)]
@@ -106,6 +110,7 @@ pub struct AppsConsole {
     mesos: Option<Peer>,
     edge: Option<Edge>,
     output: output::LastLines,
+    live_output: output::LastLines,
     /// Set only if the caller has the deployer role.
     scope: Option<Scope>,
     caller: web::auth::Caller,
@@ -129,6 +134,7 @@ impl AppsConsole {
             mesos: None,
             edge: None,
             output: output::LastLines::default(),
+            live_output: output::LastLines::live(),
             scope: None,
             caller: Default::default(),
         }
@@ -171,6 +177,24 @@ impl AppsConsole {
         let page = PageQuery { limit: Some(1), cursor: None };
         // Ignore history read errors here; the deployment list reports them.
         self.history.as_ref()?.tasks(&filter, &page).await.ok()?.rows.pop()
+    }
+
+    /// Adds one task, and narrows what needs attention to it.
+    async fn add_task(
+        &self,
+        detail: &mut AppDetail,
+        snapshot: &Snapshot,
+        now: Instant,
+        app: &AppId,
+        task: &str,
+    ) {
+        let Some(task) = TaskId::named(task) else { return };
+        detail.task = self.task(snapshot, app, &task).await;
+        let found = snapshot.apps.get(app).zip(snapshot.instance_of_task(&task));
+        let concern =
+            found.and_then(|(app, it)| Diagnosis::new(snapshot, now).of_instance(app, it));
+        let concerns = Vec::from_iter(concern);
+        detail.attention = Attention { total: concerns.len(), concerns, unanswered: None };
     }
 
     /// Details of one run of an instance, whether it is still running or has ended.
@@ -250,28 +274,32 @@ impl AppsBackend for AppsConsole {
             if self.caller.role().is_some_and(|role| !role.may_deploy(id.as_str())) {
                 detail::hide_secrets(&mut detail.versions);
             }
-            if query.part == AppPart::Configuration {
+            if query.part != AppPart::All {
                 detail.share_long_labels();
             }
-            if matches!(query.part, AppPart::All | AppPart::Instances) {
-                detail.addresses = addresses::of(&snapshot, &id, &self.marathon.framework_name());
+            if matches!(query.part, AppPart::All | AppPart::Instances | AppPart::Overview) {
+                detail.addresses = self.addresses(&snapshot, &id);
             }
+            detail.rollout = self.rollout(&snapshot, now, &id);
             (detail.attention, ()) = tokio::join!(
                 self.attention_in(&snapshot, now, About::Apps(id.clone()), Reader::Page),
                 self.diagnose_rows(&snapshot, now, std::slice::from_mut(&mut detail.row)),
             );
-            if query.part == AppPart::Timeline {
-                detail.timeline = timeline::of_app(&snapshot, self.history.as_ref(), &id).await;
-            }
-            if let AppPart::Task(task) = &query.part
-                && let Some(task) = TaskId::named(task)
-            {
-                detail.task = self.task(&snapshot, &id, &task).await;
-                let found = snapshot.apps.get(&id).zip(snapshot.instance_of_task(&task));
-                let concern =
-                    found.and_then(|(app, it)| Diagnosis::new(&snapshot, now).of_instance(app, it));
-                let concerns = Vec::from_iter(concern);
-                detail.attention = Attention { total: concerns.len(), concerns, unanswered: None };
+            match &query.part {
+                AppPart::Overview => {
+                    (detail.timeline, detail.output) = tokio::join!(
+                        self.latest_events(&snapshot, &id),
+                        self.last_output(&snapshot, &id)
+                    );
+                }
+                AppPart::History => {
+                    detail.timeline = self.history_of(&snapshot, &id, &query.history).await?;
+                }
+                AppPart::Timeline => {
+                    detail.timeline = timeline::of_app(&snapshot, self.history.as_ref(), &id).await;
+                }
+                AppPart::Task(task) => self.add_task(&mut detail, &snapshot, now, &id, task).await,
+                _ => {}
             }
             Ok(Some(detail))
         })
@@ -293,7 +321,13 @@ impl AppsBackend for AppsConsole {
     }
 
     fn changes(&self, query: ChangesQuery) -> BackendFuture<'_, ChangeList> {
-        Box::pin(async move { records::changes(&self.state()?.0, &query) })
+        Box::pin(async move {
+            let (snapshot, _) = self.state()?;
+            let Some(page) = &query.history else { return records::changes(&snapshot, &query) };
+            let scope = records::parse_scope(&query.scope)?;
+            let history = self.history_of(&snapshot, &scope, page).await?;
+            Ok(ChangeList { scope: scope.to_string(), history, ..ChangeList::default() })
+        })
     }
 
     fn review(

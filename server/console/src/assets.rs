@@ -19,7 +19,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 9] = [
+const STYLES: [&str; 10] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -29,6 +29,7 @@ const STYLES: [&str; 9] = [
     include_str!("../../../style/edit.css"),
     include_str!("../../../style/attention.css"),
     include_str!("../../../style/use.css"),
+    include_str!("../../../style/overview.css"),
 ];
 const MARK: &str = include_str!("../../../app/public/mark.svg");
 

@@ -103,6 +103,12 @@ impl Fields {
         Some(format!("/ui/apps{}/-/strategy?{typed}", self.app().ok()?))
     }
 
+    /// URL of the app on whose page a deployment was controlled.
+    fn app_page(&self) -> Option<String> {
+        let app = AppId::parse(self.get("app")).ok().filter(|app| !app.is_root())?;
+        Some(format!("/ui/apps{app}"))
+    }
+
     fn instances(&self) -> Result<u32, ConsoleError> {
         let text = self.get("typed");
         text.trim().parse().map_err(|_| {
@@ -235,7 +241,10 @@ pub(super) async fn post(
     };
     let is_forced = fields.get("force") == "true";
     match submit(marathon, &change, is_forced, &head).await {
-        Ok(outcome) => Redirect::to(&redirect_target(&change, &outcome)).into_response(),
+        Ok(outcome) => {
+            let page = fields.app_page().unwrap_or_else(|| redirect_target(&change, &outcome));
+            Redirect::to(&page).into_response()
+        }
         Err(refusal) => {
             let status = StatusCode::from_u16(refusal.status).unwrap_or(StatusCode::BAD_GATEWAY);
             // If a deployment blocks the change, offer the user the option to force the change. Forcing it stops the

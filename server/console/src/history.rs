@@ -20,8 +20,8 @@ use std::time::Duration;
 use store::{History, Settings, Writer};
 
 pub use self::changes::follow as follow_changes;
-pub(crate) use self::http::audit::backend as audit_backend;
 pub use self::http::audit::routes as audit_routes;
+pub(crate) use self::http::audit::{backend as audit_backend, entry as audit_entry};
 pub use self::http::cluster_routes;
 pub use self::sharing::share;
 pub(crate) use self::tasks::EarlierTasks;

@@ -79,8 +79,9 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
 /// form.
 fn has_no_form(request: &Request) -> bool {
     let query = request.uri().query().unwrap_or_default();
+    let tab = request.uri().path().trim_end_matches('/').rsplit_once("/-/");
     request.method() == Method::GET
-        && !request.uri().path().trim_end_matches('/').ends_with("/-/strategy")
+        && !matches!(tab, Some((_, "strategy" | "configuration")))
         && !query_pairs(query).any(|(name, _)| name == "modal")
 }
 

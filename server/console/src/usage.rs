@@ -218,8 +218,13 @@ impl Usage {
         Ok(())
     }
 
-    /// The points of one key in each tier, by step. Steps that have not been thinned yet come from the tier before.
-    async fn series(&self, key: Key) -> Result<[BTreeMap<u64, Point>; 3], BlocksError> {
+    /// The points of one key in each tier, by step, from the step of `since_ms` on. Steps that have not been thinned yet
+    /// come from the tier before.
+    async fn series(
+        &self,
+        key: Key,
+        since_ms: u64,
+    ) -> Result<[BTreeMap<u64, Point>; 3], BlocksError> {
         let mut series: [BTreeMap<u64, Point>; 3] = Default::default();
         for (at, tier) in UsePeriod::ALL.into_iter().enumerate() {
             let mut points = BTreeMap::<u64, Point>::new();
@@ -229,7 +234,9 @@ impl Usage {
                     points.entry(slot / ratio).or_default().extend(point);
                 }
             }
-            let (ids, stride) = layout::ids_of(key, tier, layout::kept(tier, self.slot(tier)));
+            let kept = layout::kept(tier, self.slot(tier));
+            let first = (since_ms / tier.step_ms()).clamp(kept.start, kept.end);
+            let (ids, stride) = layout::ids_of(key, tier, first..kept.end);
             for block in self.0.blocks.every(ids, stride).await? {
                 points.extend(layout::find(&block, key).map(|it| (layout::slot_of(block.0), it)));
             }

@@ -1,31 +1,25 @@
-//! Computes the addresses at which a load balancer would serve an app, so that the console can show them. Does no I/O.
-//!
-//! Marathon does not know its balancers' flags, so this assumes a balancer that accepts every group, address and label.
+//! Computes the addresses at which load balancers serve an app, so that the console can show them. Does no I/O.
 
-use std::net::{Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use console_data::{Addresses, PortAddresses};
+use wire::consumers::Balancer;
 use wire::routes::{App, Target};
 
 use super::labels::Options;
-use super::plan::{self, Plan, Settings};
+use super::plan::{self, Plan, Service, Settings};
 
 /// How many URLs of a port are shown. Their number is that of its hosts times that of its paths.
 const MAX_URLS: usize = 100;
 
-/// The addresses of the app's ports, and the warnings about its labels.
-pub fn addresses(app: &App) -> Addresses {
-    let settings = Settings {
-        groups: Vec::new(),
+/// The addresses of the app's ports, and the warnings about its labels. Each balancer comes with its machine's name.
+pub fn addresses(app: &App, balancers: &[(&str, &Balancer)]) -> Addresses {
+    // What the labels ask for is what a balancer would do that accepts every address and label.
+    let settings = settings(&Balancer {
         ips: vec![Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()],
-        http_port: 0,
-        https_port: 0,
-        admin_port: 0,
-        app_id_port: 0,
         allows_raw_labels: true,
-        trusted_proxies: Vec::new(),
-        challenges: None,
-    };
+        ..Balancer::default()
+    });
     let (mut plan, mut ports) = (Plan::default(), Vec::new());
     plan.warn_about_stray_labels(app);
     for (index, port) in app.ports.iter().enumerate() {
@@ -37,19 +31,81 @@ pub fn addresses(app: &App) -> Addresses {
             }
             None
         });
-        ports.push(PortAddresses {
+        let mut addresses = PortAddresses {
             endpoints: port.targets.iter().take(PortAddresses::ENDPOINTS).map(endpoint).collect(),
             endpoint_count: port.targets.len(),
             service_port: service.as_ref().map(|service| service.port),
             groups: (!groups.is_empty()).then(|| groups.to_owned()),
-            virtual_hosts: service.map(|service| urls(&service.options)).unwrap_or_default(),
-        });
+            virtual_hosts: service.map(|it| urls(&it.options, (80, 443))).unwrap_or_default(),
+            ..PortAddresses::default()
+        };
+        for (machine, balancer) in balancers {
+            add_served(&mut addresses, (app, index), machine, balancer);
+        }
+        ports.push(addresses);
     }
     let warnings = plan.warnings.into_iter().map(|warning| warning.message).collect();
     Addresses { ports, warnings, ..Addresses::default() }
 }
 
+fn settings(balancer: &Balancer) -> Settings {
+    Settings {
+        groups: balancer.groups.clone(),
+        ips: balancer.ips.clone(),
+        http_port: balancer.http_port,
+        https_port: balancer.https_port,
+        admin_port: 0,
+        app_id_port: 0,
+        allows_raw_labels: balancer.allows_raw_labels,
+        trusted_proxies: Vec::new(),
+        challenges: None,
+    }
+}
+
+/// Adds what one balancer makes of a port of the app.
+fn add_served(
+    port: &mut PortAddresses,
+    (app, index): (&App, usize),
+    machine: &str,
+    balancer: &Balancer,
+) {
+    let settings = settings(balancer);
+    if !settings.serves(app, index) {
+        return;
+    }
+    let service = Plan::default().service(&settings, app, index).ok().flatten();
+    let Some(service) = service.filter(|it| !balancer.refused.contains(&it.backend)) else {
+        port.is_blocked = true;
+        return;
+    };
+    if port.served_hosts.is_empty() {
+        port.served_hosts = urls(&service.options, (balancer.http_port, balancer.https_port));
+    }
+    match service.binds.first().filter(|_| !balancer.closed.contains(&service.backend)) {
+        Some(bind) => {
+            let ip = Some(bind.ip()).filter(|ip| !ip.is_unspecified()).or(balancer.own_ip);
+            let host = ip.as_ref().map_or_else(|| machine.to_owned(), IpAddr::to_string);
+            port.served_ports.push(service_address(&service, &host));
+        }
+        None => port.is_blocked = true,
+    }
+}
+
+/// A URL, unless a label says that the port does not speak HTTP. A port that is balanced as TCP passes HTTP too.
+fn service_address(service: &Service, host: &str) -> String {
+    let address = with_port(host, service.port);
+    match service.options.is_http {
+        Some(false) => address,
+        _ if service.options.certificates.is_empty() => format!("http://{address}/"),
+        _ => format!("https://{address}/"),
+    }
+}
+
 fn endpoint(Target { host, port, .. }: &Target) -> String {
+    with_port(host, *port)
+}
+
+fn with_port(host: &str, port: u16) -> String {
     if host.parse::<Ipv6Addr>().is_ok() {
         format!("[{host}]:{port}")
     } else {
@@ -57,14 +113,19 @@ fn endpoint(Target { host, port, .. }: &Target) -> String {
     }
 }
 
-fn urls(options: &Options) -> Vec<String> {
-    let scheme = if options.redirects_to_https { "https" } else { "http" };
+fn urls(options: &Options, (http_port, https_port): (u16, u16)) -> Vec<String> {
+    let (scheme, port, usual) = if options.redirects_to_https {
+        ("https", https_port, 443)
+    } else {
+        ("http", http_port, 80)
+    };
     let paths = || options.patterns().map(|path| if path.is_empty() { "/" } else { path });
-    let hosts = options.vhosts.iter();
-    hosts
-        .flat_map(|host| paths().map(move |path| format!("{scheme}://{host}{path}")))
-        .take(MAX_URLS)
-        .collect()
+    let urls = options.vhosts.iter().flat_map(|host| {
+        let host =
+            if port == usual || host.contains(':') { host.clone() } else { with_port(host, port) };
+        paths().map(move |path| format!("{scheme}://{host}{path}"))
+    });
+    urls.take(MAX_URLS).collect()
 }
 
 #[cfg(test)]
@@ -74,13 +135,55 @@ mod tests {
     use super::*;
 
     fn labelled(labels: &[(&str, &str)]) -> Addresses {
+        through(&[], labels)
+    }
+
+    fn through(balancers: &[(&str, &Balancer)], labels: &[(&str, &str)]) -> Addresses {
         let target =
             Target { task: "t".to_owned(), host: "::1".to_owned(), port: 31000, weight: 1 };
         let port =
             Port { service_port: 10000, is_tcp: true, health_check: None, targets: vec![target] };
         let labels =
             labels.iter().map(|&(name, value)| (format!("HAPROXY_{name}"), value.to_owned()));
-        addresses(&App { id: "/web".to_owned(), labels: labels.collect(), ports: vec![port] })
+        let (id, labels) = ("/web".to_owned(), labels.collect());
+        addresses(&App { id, labels, ports: vec![port], upgrade: None }, balancers)
+    }
+
+    fn balancer(ip: &str, group: &str) -> Balancer {
+        let (ips, groups) = (vec![ip.parse().unwrap()], vec![group.to_owned()]);
+        Balancer { ips, groups, http_port: 8000, https_port: 443, ..Balancer::default() }
+    }
+
+    #[test]
+    fn each_balancer_of_the_apps_group_gives_an_address_that_works() {
+        let routed = Balancer { own_ip: "2001:db8::1".parse().ok(), ..balancer("::", "*") };
+        let balancers = [
+            ("a", &balancer("192.0.2.1", "external")),
+            ("b", &balancer("192.0.2.2", "internal")),
+            ("c", &routed),
+            ("d", &balancer("0.0.0.0", "*")),
+        ];
+        let port =
+            through(&balancers, &[("GROUP", "external"), ("0_VHOST", "a.test")]).ports.remove(0);
+        assert_eq!(
+            port.served_ports,
+            ["http://192.0.2.1:10000/", "http://[2001:db8::1]:10000/", "http://d:10000/"]
+        );
+        assert_eq!(port.served_hosts, ["http://a.test:8000/"]);
+        let plain = through(&balancers[3..], &[("0_MODE", "tcp")]).ports.remove(0);
+        assert_eq!(plain.served_ports, ["d:10000"]);
+    }
+
+    #[test]
+    fn a_port_that_a_balancer_has_closed_or_refused_is_not_offered() {
+        let backends = || ["web_10000".to_owned()].into();
+        let closed = Balancer { closed: backends(), ..balancer("192.0.2.1", "*") };
+        let refused = Balancer { refused: backends(), ..balancer("192.0.2.1", "*") };
+        for (balancer, hosts) in [(closed, 1), (refused, 0)] {
+            let port = through(&[("a", &balancer)], &[("0_VHOST", "a.test")]).ports.remove(0);
+            assert!(port.is_blocked && port.served_ports.is_empty(), "{port:?}");
+            assert_eq!(port.served_hosts.len(), hosts);
+        }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Sends requests to Marathon through any of several masters, starting with the master that responded most recently.
 
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -11,6 +12,7 @@ use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, Method, Request, StatusCode};
 use http_body_util::BodyExt as _;
 use net::tls::{self, Role, Stream};
+use tokio::net::{UdpSocket, lookup_host};
 use tokio::time::timeout;
 use web::auth::Login;
 
@@ -61,6 +63,21 @@ impl Client {
     /// Sends these credentials with every request.
     pub fn with_login(self, login: Login) -> Self {
         Self { login, ..self }
+    }
+
+    /// The address from which this machine reaches Marathon; `None` if that is a loopback address.
+    pub(crate) async fn own_ip(&self) -> Option<IpAddr> {
+        let master = &self.masters[self.preferred.load(Ordering::Relaxed)];
+        let master = timeout(CONNECT_TIMEOUT, lookup_host(master)).await.ok()?.ok()?.next()?;
+        let any: IpAddr = if master.is_ipv4() {
+            Ipv4Addr::UNSPECIFIED.into()
+        } else {
+            Ipv6Addr::UNSPECIFIED.into()
+        };
+        // Connecting a UDP socket chooses the route, and sends nothing.
+        let socket = UdpSocket::bind((any, 0)).await.ok()?;
+        socket.connect(master).await.ok()?;
+        Some(socket.local_addr().ok()?.ip()).filter(|ip| !ip.is_loopback())
     }
 
     /// Tries each master in turn until the request reaches the leader. If all fail, returns the last outcome.

@@ -126,6 +126,16 @@ impl Control {
         Ok(busy)
     }
 
+    /// The current worker's counters for the servers of one backend, as CSV.
+    pub(super) async fn servers_of(&self, backend: &str) -> Result<String> {
+        // A name that begins with a digit is still looked up as a name first.
+        let table =
+            self.exchange("worker.sock", &format!("show stat {backend} 4 -1\n"), false).await?;
+        let is_complete = table.starts_with("# pxname,") && table.ends_with("\n\n");
+        ensure!(is_complete, "HAProxy answered {:.200}", table.trim());
+        Ok(table)
+    }
+
     /// Fetches a page of HAProxy's statistics.
     pub(super) async fn statistics(&self, target: &str) -> Result<Response<client::Body>> {
         let request = Request::get(target).header(HOST, "localhost").body(Bytes::new())?;

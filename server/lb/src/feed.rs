@@ -16,11 +16,11 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
-use wire::consumers::Heartbeat;
 use wire::routes::{BALANCERS_PATH, ROUTES_PATH, Report, Routes};
 
 use super::admin::Status;
 use super::client::{Client, Unauthorized};
+use super::heartbeat::Pulse;
 
 /// Interval between reports to Marathon. A new leader does not know this balancer until the balancer's next report.
 const HEARTBEAT: Duration = Duration::from_secs(1);
@@ -58,19 +58,21 @@ impl Feed {
     /// the task deregisters the load balancer.
     pub(super) fn start(
         self,
+        pulse: Pulse,
         tracker: &TaskTracker,
         stop: &CancellationToken,
     ) -> (watch::Receiver<Latest>, watch::Sender<Report>) {
         let (publish, routes) = watch::channel(None);
         let (drained, reports) = watch::channel(Report::default());
-        let stop = stop.clone();
+        let (stop, measured) = (stop.clone(), routes.clone());
         tracker.spawn(async move {
             tokio::select! {
-                            () = stop.cancelled() => {}
-                            () = self.follow(publish) => {}
-                            () = self.keep_reporting(reports) => {}
-            () = self.keep_beating() => {}
-                        }
+                () = stop.cancelled() => {}
+                () = self.follow(publish) => {}
+                () = self.keep_reporting(reports) => {}
+                () = self.keep_beating(&pulse) => {}
+                () = pulse.keep_measuring(measured) => {}
+            }
             // If deregistering fails, Marathon expires this balancer shortly afterwards.
             let leave = |path| timeout(HEARTBEAT, self.request(Method::DELETE, path, None));
             let _ = tokio::join!(leave(&self.own_path), leave(&self.listed_at));
@@ -146,9 +148,9 @@ impl Feed {
         }
     }
 
-    async fn keep_beating(&self) {
+    async fn keep_beating(&self, pulse: &Pulse) {
         loop {
-            let json = serde_json::to_vec(&Heartbeat { problem: self.status.borrow().problem() });
+            let json = serde_json::to_vec(&pulse.heartbeat(self.client.own_ip().await));
             if let Err(error) =
                 self.request(Method::PUT, &self.listed_at, json.ok().map(Bytes::from)).await
             {

@@ -17,6 +17,7 @@ mod config;
 mod control;
 mod feed;
 mod haproxy;
+mod heartbeat;
 mod labels;
 mod machine;
 mod plan;
@@ -24,6 +25,7 @@ mod refusals;
 mod servers;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
@@ -44,6 +46,7 @@ use self::client::Client;
 use self::control::Control;
 use self::feed::Feed;
 use self::haproxy::Haproxy;
+use self::heartbeat::Pulse;
 pub use self::labels::is_network;
 pub use self::plan::Settings;
 use host::shutdown;
@@ -120,8 +123,9 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
         settings.ips[0],
         settings.admin_port,
     );
+    let pulse = Pulse::new(Arc::clone(&settings), control.clone(), status.subscribe());
     let (routes, drained) =
-        Feed::new(client, &folder, listed_at, status.clone()).start(&tracker, &stop);
+        Feed::new(client, &folder, listed_at, status.clone()).start(pulse, &tracker, &stop);
     let haproxy = Haproxy::new(std::path::absolute(&config.haproxy)?, folder, control);
     let mut balancer = Balancer::new(settings, haproxy, certificates);
     let outcome = tokio::select! {

@@ -106,6 +106,8 @@ pub(super) struct Plan {
     /// The certificates of the virtual hosts, with paths that are relative to the work directory.
     pub(super) certificates: Vec<Served>,
     pub(super) warnings: BTreeSet<Warning>,
+    /// The backends that were taken out because HAProxy does not accept them.
+    pub(super) refused: BTreeSet<String>,
 }
 
 impl Plan {

@@ -80,7 +80,11 @@ impl Refusals {
         for service in mem::take(&mut plan.services) {
             match self.services.get(&service.backend).and_then(|verdict| verdict.problem.as_ref()) {
                 Some(problem) => {
-                    plan.warn(&service.app, format!("{} is not served: {problem}", service.backend))
+                    plan.warn(
+                        &service.app,
+                        format!("{} is not served: {problem}", service.backend),
+                    );
+                    plan.refused.insert(service.backend);
                 }
                 None => plan.services.push(service),
             }
@@ -156,7 +160,7 @@ fn sample(settings: &Settings) -> Plan {
             health_check: Some(check.to_owned()),
             targets: vec![target],
         };
-        App { id: "/sample".to_owned(), labels: BTreeMap::new(), ports: vec![port] }
+        App { id: "/sample".to_owned(), labels: BTreeMap::new(), ports: vec![port], upgrade: None }
     };
     let routes = Routes { apps: vec![app(1, "HTTP"), app(2, "TCP")], ..Routes::default() };
     let hosts = BTreeMap::from([(String::new(), [127, 0, 0, 1].into())]);

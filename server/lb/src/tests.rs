@@ -39,6 +39,7 @@ fn app(id: &str, service_port: u16, labels: &[(&str, &str)]) -> App {
     let labels = [("GROUP", "external")].iter().chain(labels);
     App {
         id: id.to_owned(),
+        upgrade: None,
         labels: labels
             .map(|(name, value)| (format!("HAPROXY_{name}"), (*value).to_owned()))
             .collect(),

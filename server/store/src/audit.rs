@@ -50,6 +50,9 @@ pub struct AuditFilter {
     pub client_ip: Option<String>,
     /// Selects records whose request, action or subjects contain this text, ignoring ASCII case.
     pub text: Option<String>,
+    /// Selects the requests about this app or group that made no change record, except those that were refused for lack
+    /// of credentials. The root is the empty string.
+    pub without_change: Option<String>,
     /// Requests with this outcome.
     pub outcome: Option<String>,
     /// Requests that ended at this time or later.
@@ -75,6 +78,10 @@ impl History {
              AND ($5 IS NULL OR instr(lower(request || ' ' || coalesce(action, '') || subjects), lower($5))) \
              AND ($6 IS NULL OR outcome = $6) \
              AND ($7 IS NULL OR recorded_ms >= $7) AND ($8 IS NULL OR recorded_ms < $8) \
+             AND ($10 IS NULL OR (changes = '[]' AND (user IS NOT NULL OR outcome != 'refused') \
+                  AND (EXISTS (SELECT 1 FROM json_each(subjects) WHERE instr(value || '/', $10 || '/') = 1) \
+                  OR instr(replace(request, '//', '/') || '/', ' /v2/apps' || $10 || '/') \
+                  OR instr(replace(request, '//', '/') || '/', ' /v2/groups' || $10 || '/')))) \
              ORDER BY recorded_ms DESC, id DESC LIMIT $9",
         )
         .bind(recorded_ms)
@@ -86,6 +93,7 @@ impl History {
         .bind(filter.since_ms)
         .bind(filter.until_ms)
         .bind(page.limit() + 1)
+        .bind(&filter.without_change)
         .fetch_all(&self.readers()?)
         .await;
         self.page(rows, page, |last| format!("{}-{}", last.recorded_ms, last.id))

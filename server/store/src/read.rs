@@ -93,6 +93,8 @@ pub struct DeploymentFilter {
     pub id: Option<String>,
     /// Deployments that change this app.
     pub app: Option<String>,
+    /// Deployments that change this app, or an app in this group. The root is the empty string.
+    pub within: Option<String>,
     /// Deployments with this outcome.
     pub outcome: Option<Outcome>,
     /// Deployments requested at this time or later.
@@ -150,7 +152,7 @@ impl History {
     }
 
     /// The newest failed tasks of `framework`. A task counts as failed if it neither finished nor was killed. Matches
-    /// only task ids that start with `prefix` followed by a letter or a digit.
+    /// only task ids that start with `prefix`, and tasks that ended before `until_ms`.
     ///
     /// # Errors
     /// If the file cannot be read.
@@ -158,18 +160,20 @@ impl History {
         &self,
         framework: &str,
         prefix: &str,
+        until_ms: i64,
         limit: u32,
     ) -> Result<Vec<TaskRecord>, ReadError> {
         // Unlike LIKE, a range condition uses the index and gives no special meaning to underscores.
         sqlx::query_as::<_, TaskRecord>(
             "SELECT * FROM completed_tasks WHERE framework_id = $1 \
              AND task_id >= $2 AND task_id < $2 || '~' \
-             AND state NOT IN ('TASK_FINISHED', 'TASK_KILLED') \
+             AND state NOT IN ('TASK_FINISHED', 'TASK_KILLED') AND ended_ms < $4 \
              ORDER BY ended_ms DESC LIMIT $3",
         )
         .bind(framework)
         .bind(prefix)
         .bind(limit.min(MAX_LIMIT))
+        .bind(until_ms)
         .fetch_all(&self.readers()?)
         .await
         .map_err(|error| self.failed(error))
@@ -218,6 +222,7 @@ impl History {
              AND ($4 IS NULL OR outcome = $4) \
              AND ($5 IS NULL OR version_ms >= $5) AND ($6 IS NULL OR version_ms < $6) \
              AND ($7 IS NULL OR deployment_id = $7) \
+             AND ($9 IS NULL OR EXISTS (SELECT 1 FROM json_each(apps) WHERE instr(value || '/', $9 || '/') = 1)) \
              ORDER BY version_ms DESC, deployment_id LIMIT $8",
         )
         .bind(version)
@@ -228,6 +233,7 @@ impl History {
         .bind(filter.until_ms)
         .bind(&filter.id)
         .bind(page.limit() + 1)
+        .bind(&filter.within)
         .fetch_all(&self.readers()?)
         .await;
         self.page(rows, page, |last| format!("{}-{}", last.version_ms, last.deployment_id))

@@ -17,13 +17,13 @@ use axum::{Extension, Json, Router};
 use coordination::{Election, Namespace, Session};
 use host::clock::Clock;
 use http::StatusCode;
-use model::RecordWrite;
+use model::{Instant, RecordWrite};
 use tokio::sync::Notify;
 use tokio::time::timeout;
 use tracing::{debug, info, warn};
-use wire::consumers::{Consumer, Heartbeat, Kind, PATH};
+use wire::consumers::{Balancer, Consumer, Heartbeat, Kind, PATH};
 
-use self::roll::{Key, Roll, Word};
+use self::roll::{Key, Roll, SILENCE, Word};
 use crate::ApiError;
 use crate::auth::{Caller, Role, own_fence};
 
@@ -46,6 +46,8 @@ struct Shared {
 struct Lists {
     stored: BTreeMap<Key, Consumer>,
     heard: BTreeMap<Key, Word>,
+    /// What each balancer last said about itself, and when.
+    balancers: BTreeMap<String, (Instant, Arc<Balancer>)>,
 }
 
 /// The path at which the balancer or name server that listens on `ip` and `port` reports.
@@ -79,7 +81,22 @@ impl Consumers {
         }
     }
 
+    /// Notes where the balancer `name` listens, and what passes through it.
+    pub fn describe(&self, name: &str, balancer: Balancer) {
+        self.lock().balancers.insert(name.to_owned(), (Clock.now(), Arc::new(balancer)));
+    }
+
+    /// The balancers that are in contact with this process, with their names.
+    pub fn balancers(&self) -> Vec<(String, Arc<Balancer>)> {
+        let (now, all) = (Clock.now(), &mut self.lock().balancers);
+        all.retain(|_, (at, _)| now < *at + SILENCE);
+        all.iter().map(|(name, (_, balancer))| (name.clone(), Arc::clone(balancer))).collect()
+    }
+
     pub fn forget(&self, kind: Kind, name: &str) {
+        if kind == Kind::Balancer {
+            self.lock().balancers.remove(name);
+        }
         self.lock().heard.insert((kind, name.to_owned()), Word::Gone);
         self.0.has_news.notify_waiters();
     }
@@ -143,7 +160,7 @@ impl Consumers {
             leadership.take_if(|(epoch, _)| *epoch != fence.epoch);
             let (_, leads_since) = *leadership.get_or_insert((fence.epoch, Clock.now()));
             let mut changes = {
-                let Lists { stored, heard } = &mut *self.lock();
+                let Lists { stored, heard, .. } = &mut *self.lock();
                 heard.retain(|key, word| *word != Word::Gone || stored.contains_key(key));
                 Roll { kinds, leads_since, stored, heard }.changes(Clock.now(), Clock.wall())
             };
@@ -225,7 +242,7 @@ async fn heartbeat(
 ) -> Result<StatusCode, ApiError> {
     let kind = check(&caller, &kind, &name)?;
     let is_full = {
-        let Lists { stored, heard } = &*consumers.lock();
+        let Lists { stored, heard, .. } = &*consumers.lock();
         !stored.contains_key(&(kind, name.clone()))
             && stored.len().max(heard.len()) >= MAX_CONSUMERS
     };
@@ -234,7 +251,18 @@ async fn heartbeat(
     } else if is_full {
         format!("there can be at most {MAX_CONSUMERS} consumers; use `ekiden consumers forget`")
     } else {
-        consumers.report(kind, &name, body?.0.problem);
+        let Heartbeat { problem, balancer } = body?.0;
+        if let Some(balancer) = balancer {
+            if kind != Kind::Balancer || !balancer.is_within_limits() {
+                let message = format!(
+                    "only a balancer may send `balancer`, with at most {} entries in each list",
+                    Balancer::MAX_ENTRIES
+                );
+                return Err(ApiError { status: StatusCode::BAD_REQUEST, message });
+            }
+            consumers.describe(&name, balancer);
+        }
+        consumers.report(kind, &name, problem);
         return Ok(StatusCode::NO_CONTENT);
     };
     Err(ApiError { status: StatusCode::CONFLICT, message })

@@ -107,7 +107,7 @@ impl Action {
 
     pub(super) fn question(&self, lang: Lang, subject: &str) -> String {
         match self {
-            Self::Scale(_) => AppWords::of(lang).scale_question.to_owned(),
+            Self::Scale(_) => phrases::scale_question(lang, subject),
             Self::Restart => phrases::restart_question(lang, subject),
             Self::Suspend => phrases::suspend_question(lang, subject),
             Self::Destroy => phrases::destroy_question(lang, subject),

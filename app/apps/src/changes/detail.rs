@@ -12,10 +12,10 @@ use super::super::timeline::{named_line, summary};
 use super::super::{review, urls};
 use super::{PATH, crumbs, enclosing};
 use crate::i18n::deployments;
+use crate::i18n::history::HistoryWords;
 use crate::i18n::timeline::{self, TimelineWords};
 
 pub(super) fn page(live: Live<ChangeList>, page_query: Memo<ChangesQuery>) -> AnyView {
-    let words = TimelineWords::here();
     let scope = live.pick(|list| list.scope.clone());
     let row = live.pick(|list| list.rows.first().cloned());
     let target = live.pick(|list| {
@@ -34,7 +34,7 @@ pub(super) fn page(live: Live<ChangeList>, page_query: Memo<ChangesQuery>) -> An
     let changed = move || row.get().map(|row| diffs(&row, &definitions.get()));
     let facts = Callback::new(|_: String| Facts::default());
     view! {
-        <PageTitle text=words.changes/>
+        <PageTitle text=HistoryWords::here().title/>
         <div class="shell solo"><main class="main" id="main">{top}{buttons}{changed}</main></div>
         <ActionDialogs app=String::new() facts=facts preview=preview/>
     }
@@ -51,7 +51,7 @@ fn unknown() -> AnyView {
         <section class="panel empty" data-testid="error-row">
             <h1>{words.unknown}</h1>
             <p>{words.unknown_text}</p>
-            <a class="btn" href=PATH>{words.changes}</a>
+            <a class="btn" href=PATH>{HistoryWords::here().title}</a>
         </section>
     }
     .into_any()

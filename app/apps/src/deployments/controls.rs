@@ -1,32 +1,65 @@
-//! Shows what a running deployment is waiting for, and the buttons that pause, resume and promote it.
+//! Shows what a running deployment is waiting for, and the buttons that promote, pause, resume and roll it back.
 
 use console_data::{DeploymentRow, Wait};
 use kit::boot::Boot;
-use kit::components::{FormFields, Icon, Toasts};
+use kit::components::{FormFields, Icon, Modal, Toasts};
+use kit::viewer;
 use leptos::prelude::*;
 
 use super::super::actions::act;
 use crate::api::{Change, Control};
+use crate::i18n::AppWords;
 use crate::i18n::timeline::{self, TimelineWords};
 
+/// The buttons, for somebody who may deploy all apps of the deployment.
 #[component]
-pub(super) fn Controls(row: Memo<DeploymentRow>) -> impl IntoView {
-    let id = move || row.with_untracked(|row| row.id.clone());
+pub(crate) fn Controls(
+    row: Memo<DeploymentRow>,
+    /// The app on whose page they stand.
+    #[prop(optional)]
+    app: Option<String>,
+    /// Says what a promotion leads to.
+    #[prop(optional)]
+    promotion: Option<Signal<String>>,
+) -> impl IntoView {
+    let modal = Modal::here();
+    let id = Memo::new(move |_| row.with(|row| row.id.clone()));
     // Pause and Resume share one button, so that toggling keeps the keyboard focus.
     let toggle = Signal::derive(move || {
         if row.with(|row| row.is_paused) { Control::Resume } else { Control::Pause }
     });
     let is_promotable =
         Memo::new(move |_| row.with(|row| row.waits.iter().any(Wait::is_promotable)));
-    let promote =
-        move || is_promotable.get().then(|| button(id(), Signal::stored(Control::Promote)));
-    view! { {promote}{button(id(), toggle)} }
+    move || {
+        let (id, app) = (id.get(), app.clone());
+        let may_control = |row: &DeploymentRow| {
+            viewer::may_deploy_any() && row.apps.iter().all(|app| viewer::may_deploy(app))
+        };
+        row.with_untracked(may_control).then(|| {
+            let (pause, dialog) = (button(id.clone(), app.clone(), toggle, None), id.clone());
+            let promote = move || {
+                is_promotable.get().then(|| button(id.clone(), app.clone(), Signal::stored(Control::Promote), promotion))
+            };
+            view! {
+                {promote}{pause}
+                <a class="btn sm" href=move || modal.href("rollback", &dialog) data-noscroll="" data-testid="btn-rollback">
+                    <Icon name="rollback"/>{AppWords::here().roll_back}
+                </a>
+            }
+        })
+    }
 }
 
-fn button(deployment: String, control: Signal<Control>) -> AnyView {
+fn button(
+    deployment: String,
+    app: Option<String>,
+    control: Signal<Control>,
+    label: Option<Signal<String>>,
+) -> AnyView {
     let words = TimelineWords::here();
     let (lang, toasts) = (Boot::here().lang, Toasts::here());
-    let fields = vec![("subject".to_owned(), deployment.clone())];
+    let mut fields = vec![("subject".to_owned(), deployment.clone())];
+    fields.extend(app.map(|app| ("app".to_owned(), app)));
     let submit = move |event: leptos::ev::SubmitEvent| {
         event.prevent_default();
         act(
@@ -40,13 +73,14 @@ fn button(deployment: String, control: Signal<Control>) -> AnyView {
         Control::Resume => ("run", words.resume),
         Control::Promote => ("right", words.promote),
     };
-    let (icon, text) = (Signal::derive(move || icon_and_label().0), move || icon_and_label().1);
+    let icon = Signal::derive(move || icon_and_label().0);
+    let text = move || label.map_or_else(|| icon_and_label().1.to_owned(), |label| label.get());
     let url = move || format!("/ui/do/{}", control.get().name());
     let test_id = move || format!("btn-{}", control.get().name());
     view! {
         <form method="post" action=url on:submit=submit>
             <FormFields fields=fields/>
-            <button type="submit" class="btn sm" data-testid=test_id><Icon name=icon/>{text}</button>
+            <button type="submit" class="btn sm" class:primary=label.is_some() data-testid=test_id><Icon name=icon/>{text}</button>
         </form>
     }
     .into_any()
@@ -55,7 +89,12 @@ fn button(deployment: String, control: Signal<Control>) -> AnyView {
 /// Shows a deployment's status notes: whether it is paused, its upgrade stages, and any draining instances. For an
 /// automatic rollback, also shows the reason.
 #[component]
-pub(crate) fn Waits(row: Memo<DeploymentRow>) -> impl IntoView {
+pub(crate) fn Waits(
+    row: Memo<DeploymentRow>,
+    /// The only app whose notes are shown.
+    #[prop(optional)]
+    app: Option<String>,
+) -> impl IntoView {
     let words = TimelineWords::here();
     let lang = Boot::here().lang;
     let waits = Memo::new(move |_| row.with(|row| row.waits.clone()));
@@ -67,8 +106,12 @@ pub(crate) fn Waits(row: Memo<DeploymentRow>) -> impl IntoView {
             row.reason.as_deref().map(|reason| timeline::rollback_reason(lang, reason))
         });
         let paused = row.with(|row| row.is_paused).then(|| words.paused_text.to_owned());
-        let causes = waits.get().into_iter().map(|wait| {
-            format!("{} · {}", wait.app, timeline::wait(lang, &wait.cause, elapsed_ms.get()))
+        let causes = waits.get().into_iter().filter_map(|wait| {
+            let text = timeline::wait(lang, &wait.cause, elapsed_ms.get());
+            match &app {
+                Some(app) => (*app == wait.app).then_some(text),
+                None => Some(format!("{} · {text}", wait.app)),
+            }
         });
         let lines = reason.into_iter().chain(paused).chain(causes);
         let lines: Vec<AnyView> = lines.map(|text| view! { <p>{text}</p> }.into_any()).collect();

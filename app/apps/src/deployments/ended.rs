@@ -1,19 +1,16 @@
-//! Ended deployments: their result, duration and changes.
+//! The page of an ended deployment: its result, duration and changes.
 
 use std::collections::BTreeMap;
 
-use console_data::{AppChange, DeploymentList, EndedDeployment};
+use console_data::{AppChange, EndedDeployment};
 use kit::boot::{Boot, Lang};
 use kit::components::{Status, TimeAgo, Tone};
 use kit::format;
 use kit::i18n::phrases::duration;
-use kit::live::{Live, Rows};
 use leptos::prelude::*;
-use leptos_router::hooks::use_location;
 
 use super::super::timeline::{named_line, state_label};
 use super::super::urls;
-use super::PATH;
 use crate::i18n::timeline::{self, TimelineWords};
 use crate::i18n::{DeploymentWords, deployments};
 
@@ -35,93 +32,6 @@ fn outcome(lang: Lang, deployment: &EndedDeployment) -> (Tone, &'static str) {
 fn took(lang: Lang, deployment: &EndedDeployment) -> Option<String> {
     let took = deployment.ended_ms?.saturating_sub(deployment.started_ms);
     Some(duration(lang, took))
-}
-
-/// Lists the deployment's action types, as a fallback when details of its changes are unavailable.
-fn actions(deployment: &EndedDeployment) -> String {
-    let lang = Boot::here().lang;
-    let names = deployment.actions.iter().map(|action| deployments::action(lang, action));
-    names.collect::<Vec<_>>().join(", ")
-}
-
-/// The table of ended deployments, with a link to older ones.
-#[component]
-pub(super) fn EndedTable(live: Live<DeploymentList>) -> impl IntoView {
-    let words = DeploymentWords::here();
-    let rows = live.pick(|list| list.ended.clone());
-    let next = live.pick(|list| list.next.clone());
-    let problem = live.pick(|list| list.problem.clone());
-    let problem = move || {
-        problem.get().map(|explanation| {
-            view! { <p class="panel-body" role="status" data-testid="history-problem">{words.history_problem}" "{explanation}</p> }
-        })
-    };
-    let (is_late, late) =
-        (live.pick(|list| list.is_history_late), kit::i18n::ShellWords::here().late);
-    let none = move || {
-        let text = if is_late.get() { late } else { words.none_ended };
-        rows.with(Vec::is_empty).then(|| view! { <p class="empty sm">{text}</p> })
-    };
-    let older = move || {
-        next.get().map(|next| {
-            let href = format!("{PATH}?before={}", console_data::escape(&next));
-            view! { <a href=href data-testid="older">{words.older}</a> }
-        })
-    };
-    let search = use_location().search;
-    let newest = move || {
-        let is_past_first_page = search.with(|search| search.contains("before="));
-        is_past_first_page.then(|| view! { <a href=PATH>{words.newest}</a> })
-    };
-    let head = |label: &'static str| view! { <th scope="col">{label}</th> };
-    view! {
-        <section class="panel">
-            <div class="panel-head"><h2>{words.history}</h2></div>
-            {problem}
-            <div class="scroll">
-                <table class="tbl to-cards" data-testid="table-ended">
-                    <caption class="sr">{words.history}</caption>
-                    <thead>
-                        <tr>
-                            {head(words.applications)} {head(words.changes)} {head(words.result)} {head(words.took)} {head(words.ended)} {head(words.id)}
-                        </tr>
-                    </thead>
-                    <tbody><Rows rows=rows key=|row: &EndedDeployment| row.id.clone() cells=|row| view! { <Cells row=row/> }/></tbody>
-                </table>
-            </div>
-            {none}
-            <div class="panel-foot"><span class="pager">{newest}{older}</span></div>
-        </section>
-    }
-}
-
-#[component]
-fn Cells(row: Memo<EndedDeployment>) -> impl IntoView {
-    let words = DeploymentWords::here();
-    let lang = Boot::here().lang;
-    // Re-render all cells together, which is acceptable because updates are rare. A row changes only if the end of its
-    // deployment is recorded late.
-    move || {
-        let row = row.get();
-        let (tone, word) = outcome(lang, &row);
-        let only = row.changes.first().filter(|_| row.apps.len() == 1);
-        let changes =
-            only.map_or_else(|| actions(&row), |change| deployments::change(lang, change));
-        let full = changes.clone();
-        let name = match &row.apps[..] {
-            [app] => view! { <a class="name" href=urls::app(app)>{app.clone()}</a> }.into_any(),
-            apps => deployments::names(lang, apps).into_any(),
-        };
-        let page = urls::deployment(&row.id);
-        view! {
-            <td class="head" data-testid="cell-apps">{name}</td>
-            <td data-l=words.changes data-testid="cell-changes"><span class="changes" title=full>{changes}</span></td>
-            <td data-l=words.result data-testid="cell-result" title=row.reason.clone()><Status tone=tone word=word.to_owned()/></td>
-            <td data-l=words.took class="nowrap" data-testid="cell-took">{took(lang, &row)}</td>
-            <td data-l=words.ended class="nowrap" data-testid="cell-ended"><TimeAgo at=Some(row.ended_ms.unwrap_or(row.started_ms))/></td>
-            <td data-l=words.id class="mono" data-testid="cell-id"><a href=page title=row.id.clone()>{urls::short(&row.id).to_owned()}</a></td>
-        }
-    }
 }
 
 /// The page of an ended deployment.

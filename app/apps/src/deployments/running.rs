@@ -2,8 +2,7 @@
 
 use console_data::{ActionRow, ChangeKind, DeploymentRow};
 use kit::boot::Boot;
-use kit::components::{Concerns, CopyButton, Icon, Modal, TimeAgo};
-use kit::viewer;
+use kit::components::{Concerns, CopyButton, Icon, TimeAgo};
 use leptos::prelude::*;
 
 use super::super::urls;
@@ -29,9 +28,7 @@ pub(super) fn Running(rows: Memo<Vec<DeploymentRow>>) -> impl IntoView {
 
 #[component]
 fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
-    let words = AppWords::here();
     let lang = Boot::here().lang;
-    let modal = Modal::here();
     let id = Memo::new(move |_| row.with(|row| row.id.clone()));
     let apps = Memo::new(move |_| row.with(|row| row.apps.clone()));
     let apps = move || {
@@ -75,13 +72,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
             <span class="grow"></span>
             <span class="dim">{progress}</span>
             <span class="strong"><TimeAgo at=Signal::derive(move || row.with(|row| Some(row.started_ms)))/></span>
-            {row.with_untracked(may_control).then(|| view! {
-                <Controls row=row/>
-                <a class="btn sm" href=move || modal.href("rollback", &id.get()) data-noscroll="" data-testid="btn-rollback">
-                    <Icon name="rollback"/>
-                    {words.roll_back}
-                </a>
-            }.into_any())}
+            <Controls row=row/>
         </div>
         {changes}
         <StepBar deployment=row/>
@@ -141,8 +132,4 @@ fn Steps(row: Memo<DeploymentRow>) -> impl IntoView {
         steps.collect_view()
     };
     view! { <ol class="steps">{steps}</ol> }
-}
-
-fn may_control(row: &DeploymentRow) -> bool {
-    viewer::may_deploy_any() && row.apps.iter().all(|app| viewer::may_deploy(app))
 }

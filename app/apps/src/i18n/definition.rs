@@ -35,7 +35,6 @@ words! {
         after: "Afterwards", "更改后";
         difference: "Difference", "差异";
         will_run: "What will run", "将要运行";
-        compared: "Compared with the current version", "与当前版本比较";
         apply: "Apply…", "应用此版本…";
 
         general: "General", "常规";

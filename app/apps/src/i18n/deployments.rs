@@ -10,14 +10,8 @@ words! {
         title: "Deployments", "部署";
         none_running: "No Deployments", "没有部署";
         none_running_text: "Active deployments will be shown here.", "进行中的部署会显示在这里。";
-        history: "History", "历史记录";
-        none_ended: "No deployment has ended yet.", "还没有已结束的部署。";
-        history_problem: "Deployments that have ended cannot be shown:", "无法显示已结束的部署：";
-        older: "Older", "更早";
-        newest: "Newest", "最新";
         ended: "Ended", "结束";
         result: "Result", "结果";
-        applications: "Applications", "应用";
         changes: "What changed", "更改内容";
         took: "Took", "用时";
         id: "Deployment ID", "部署 ID";

@@ -19,7 +19,7 @@ words! {
         destroy_group_text: "Destroy this group and everything in it?", "要销毁该应用组及其全部内容吗？";
         factor: "Factor", "倍数";
         factor_invalid: "Enter a number, 0 or more, such as 2 or 0.5", "请输入 0 或更大的数字，例如 2 或 0.5";
-        changes: "Changes", "变更记录";
+        history: "History", "历史";
         empty: "This group is empty", "该应用组为空";
         empty_text: "Create an application or a group in it.", "可以在其中创建应用或应用组。";
         gone: "This group does not exist", "该应用组不存在";

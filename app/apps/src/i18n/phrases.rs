@@ -1,9 +1,11 @@
 //! Application console strings that contain numbers or names.
 
+use console_data::Activity;
 use console_data::{ActionRow, CheckRow};
 use kit::boot::Lang;
 use kit::format;
 use kit::i18n::phrases::duration;
+use kit::say;
 
 use super::timeline::TimelineWords;
 use crate::api::Control;
@@ -101,12 +103,32 @@ pub fn port_mapping(lang: Lang, [container, host, service]: [u16; 3], protocol: 
     }
 }
 
-/// "step 2 of 3".
-pub fn step_of(lang: Lang, step: u32, steps: u32) -> String {
-    match lang {
-        Lang::En => format!("step {step} of {steps}"),
-        Lang::ZhCn => format!("第 {step} 步，共 {steps} 步"),
+/// What a deployment is doing to an app: "starting 1 instance".
+pub fn activity(lang: Lang, activity: Activity) -> String {
+    let (Activity::Starting(count) | Activity::Stopping(count) | Activity::Replacing(count)) =
+        activity
+    else {
+        return match activity {
+            Activity::AwaitingPromotion => say!(lang, "waiting for promotion", "等待推进"),
+            Activity::Paused => say!(lang, "paused", "已暂停"),
+            _ => say!(lang, "waiting for other apps", "等待其他应用"),
+        };
+    };
+    let instances = counted(count.into(), "instance");
+    match activity {
+        Activity::Starting(_) => say!(lang, "starting {instances}", "正在启动 {count} 个实例"),
+        Activity::Stopping(_) => say!(lang, "stopping {instances}", "正在停止 {count} 个实例"),
+        _ => say!(lang, "replacing {instances}", "正在替换 {count} 个实例"),
     }
+}
+
+/// "How many instances would you like to scale /nginx to?"
+pub fn scale_question(lang: Lang, app: &str) -> String {
+    say!(
+        lang,
+        "How many instances would you like to scale {app} to?",
+        "要将 {app} 扩缩容到多少个实例？"
+    )
 }
 
 /// "Actions for nginx".
@@ -137,9 +159,9 @@ pub fn suspend_question(lang: Lang, app: &str) -> String {
 pub fn destroy_question(lang: Lang, app: &str) -> String {
     match lang {
         Lang::En => format!(
-            "Destroy {app}? Its instances stop. The definition can be restored from Changes."
+            "Destroy {app}? Its instances stop. The definition can be restored from History."
         ),
-        Lang::ZhCn => format!("要销毁 {app} 吗？其实例将停止。定义可从“变更”中恢复。"),
+        Lang::ZhCn => format!("要销毁 {app} 吗？其实例将停止。定义可从“历史”中恢复。"),
     }
 }
 

@@ -13,20 +13,12 @@ use crate::i18n::definition;
 words! {
     /// Strings about change records and about pausing, resuming and promoting deployments.
     TimelineWords {
-        timeline: "Timeline", "时间线";
-        changes: "Changes", "变更";
-        none: "No recent changes.", "没有近期的变更。";
         unknown: "There is no record of this change", "没有此变更的记录";
         unknown_text: "Only the newest changes are kept.", "只保留最近的变更。";
-        scope: "Application or group", "应用或应用组";
-        show: "Show", "显示";
         everything: "Everything", "全部";
-        history_problem: "Earlier failures cannot be shown:", "无法显示更早的故障：";
         instance_failed: "Instance failed", "实例失败";
         instance_lost: "Instance lost", "实例丢失";
         instance_moved: "Instance moved", "实例已迁移";
-        agent_lost: "was lost, and the instance with it.", "已失联，其上的实例随之丢失。";
-        agent_vacated: "was being drained or due for maintenance.", "当时正在排空或即将维护。";
         running: "In progress", "进行中";
         paused: "Paused", "已暂停";
         stopped: "Stopped", "已停止";

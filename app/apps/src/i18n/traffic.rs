@@ -1,7 +1,7 @@
 //! UI text for an app's addresses and for its strategy (upgrade, rebalancing and drain settings).
 
 use kit::boot::Lang;
-use kit::words;
+use kit::{say, words};
 use wire::strategy::MAX_SECONDS;
 
 use crate::strategy_form::Expected;
@@ -9,21 +9,21 @@ use crate::strategy_form::Expected;
 words! {
     /// Strings about an app's addresses and its strategy.
     TrafficWords {
-        addresses: "Addresses", "访问地址";
+        addresses: "Address", "访问地址";
         copy_address: "Copy address", "复制地址";
-        endpoint: "Host and port", "主机和端口";
-        endpoint_help: "Connects directly to one instance. The address changes when the instance is replaced.",
-            "直接访问单个实例，实例被替换后会改变。";
+        through_balancer: "Through the balancer", "经由负载均衡器";
+        endpoint: "Directly, until the instance is replaced", "直接访问（实例替换后会改变）";
+        only_new: "Only the new version", "仅访问新版本";
         no_endpoint: "No instance is ready for requests.", "尚无可接收请求的实例。";
         service_port: "Service port", "服务端口";
-        not_served: "Load balancers do not serve this port.", "负载均衡器不转发此端口。";
-        no_group: "Needs ekiden lb. Unless the balancer serves all groups, the app also needs the label HAPROXY_GROUP.", "需要 ekiden lb；除非它服务所有分组，否则还需要 HAPROXY_GROUP 标签。";
-        virtual_host: "Virtual host", "虚拟主机";
-        virtual_host_help: "The name must resolve to a load balancer that serves this app. Add the balancer's port if it is not 80 or 443.", "域名须指向上述负载均衡器；若其端口不是 80 或 443，请加上端口。";
-        balancers: "Load balancers", "负载均衡器";
-        no_balancer: "None is registered. Start ekiden lb to serve service ports and virtual hosts.", "尚未注册。请启动 ekiden lb 以启用服务端口和虚拟主机。";
-        dns_name: "DNS name", "DNS 名称";
-        dns_help: "Resolves only for clients that query ekiden dns. Shown with the default domain.", "仅对使用 ekiden dns 的客户端有效。此处显示的是默认域。";
+        virtual_host: "By name", "通过域名";
+        virtual_host_help: "The name must lead to a balancer that serves this app.", "域名须指向服务此应用的负载均衡器。";
+        no_balancer: "No balancer runs. Start ekiden lb to get an address that stays the same.", "没有运行中的负载均衡器。启动 ekiden lb 即可获得固定地址。";
+        unknown_balancer: "No balancer has said where it listens.", "还没有负载均衡器报告其地址。";
+        blocked: "A balancer cannot serve this port. Its log says why.", "有负载均衡器无法提供此端口，原因见其日志。";
+        dns_name: "Name in the cluster", "集群内域名";
+        dns_help: "For clients of ekiden dns, in its default domain.", "供 ekiden dns 的客户端使用，此处为默认域。";
+        no_name_server: "Resolves once ekiden dns runs.", "运行 ekiden dns 后即可解析。";
         draining: "Draining", "排空中";
         draining_help: "Stops once its open requests have finished", "请求处理完毕后停止";
         strategy: "Strategy", "策略";
@@ -67,30 +67,19 @@ pub fn port(lang: Lang, index: usize) -> String {
     }
 }
 
-/// Says how many further endpoints are not listed.
-pub fn more_endpoints(lang: Lang, count: usize) -> String {
-    match lang {
-        Lang::En => format!("And {count} more in the list of instances."),
-        Lang::ZhCn => format!("另有 {count} 个，见实例列表。"),
-    }
+/// Says how many further addresses are not listed.
+pub fn more_addresses(lang: Lang, count: usize) -> String {
+    say!(lang, "and {count} more", "另有 {count} 个")
 }
 
-/// Says how many load balancers are registered.
-pub fn balancers(lang: Lang, count: usize) -> String {
-    match (lang, count) {
-        (_, 0) => TrafficWords::of(lang).no_balancer.to_owned(),
-        (Lang::En, _) => format!("{count} registered across all groups."),
-        (Lang::ZhCn, _) => format!("已注册 {count} 个（含所有分组）。"),
-    }
-}
-
-/// Says that the service port is reachable only through a load balancer, and that this load balancer must serve one of
-/// the load balancer groups in `groups`.
-pub fn needs_balancer(lang: Lang, groups: &str) -> String {
-    match lang {
-        Lang::En => format!("Needs an ekiden lb that serves the group “{groups}”."),
-        Lang::ZhCn => format!("需要服务于分组“{groups}”的 ekiden lb。"),
-    }
+/// Says how to get one of the balancers, which serve `groups`, to serve the app.
+pub fn needs_group(lang: Lang, groups: &[String]) -> String {
+    let groups = groups.join(if lang == Lang::En { " or " } else { " 或 " });
+    say!(
+        lang,
+        "No balancer serves it. Set the label HAPROXY_GROUP to {groups}.",
+        "没有负载均衡器为其服务。请将标签 HAPROXY_GROUP 设为 {groups}。"
+    )
 }
 
 /// The heading of a canary step, counted from 1.

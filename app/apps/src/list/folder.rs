@@ -25,9 +25,10 @@ pub(super) fn FolderButtons(folder: Memo<Option<GroupRow>>) -> impl IntoView {
     let id = Memo::new(move |_| folder.get().map(|folder| folder.id));
     let wanted = Memo::new(move |_| folder.get().map_or(0, |folder| folder.tally.wanted));
     let history = move || {
-        let href = changes(&id.get()?);
+        // The history of everything is in the top bar.
+        let href = changes(&id.get().filter(|id| id != "/")?);
         Some(
-            view! { <a class="btn" href=href data-testid="btn-changes"><Icon name="clock"/>{words.changes}</a> },
+            view! { <a class="btn" href=href data-testid="btn-changes"><Icon name="clock"/>{words.history}</a> },
         )
     };
     let query = current_query();
@@ -86,7 +87,7 @@ pub(super) fn GroupMenu(
         <button type="button" class=class aria-label=name popovertarget=target style=anchor data-testid=test_id><Icon name="more"/></button>
         <div class="menu" popover="auto" id=menu style=position>
             {scaling}
-            <a href=history><Icon name="clock"/>{words.changes}</a>
+            <a href=history><Icon name="clock"/>{words.history}</a>
             <hr/>
             {item(Operation::DestroyGroup, "trash", words.destroy_group)}
         </div>

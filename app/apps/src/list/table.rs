@@ -1,8 +1,8 @@
 //! The table of groups and apps.
 
-use console_data::{AppList, AppRow, GroupRow, Tally};
+use console_data::{AppList, AppRow, AppStatus, GroupRow, Tally};
 use kit::boot::Boot;
-use kit::components::{Icon, ListLinks, Modal, Pager, Status, use_cell, use_head};
+use kit::components::{Icon, ListLinks, Modal, Pager, Status, Tone, use_cell, use_head};
 use kit::format;
 use kit::live::{Live, Rows};
 use kit::viewer::ForDeployers;
@@ -176,13 +176,13 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
     let tally = Memo::new(move |_| row.with(|row| row.tally));
     let id = row.with_untracked(|row| row.id.clone());
     let wanted = Memo::new(move |_| tally.get().wanted);
-    let alarm = Memo::new(move |_| row.with(|row| row.alarm));
-    let alarm = move || {
-        alarm.get().map(|(status, count)| {
-            let href = row.with(|row| format!("{}&status={}", urls::group(&row.id), status.name()));
-            let word = format!("{} {count}", app_status_label(status));
-            view! { <a class="state" href=href><Status tone=tone_of_app(status) word=word/></a> }
-        })
+    let statuses = Memo::new(move |_| row.with(group_statuses));
+    let statuses = move || {
+        let link = |(tone, word, filter): (Tone, String, String)| {
+            let href = row.with_untracked(|row| format!("{}&{filter}", urls::group(&row.id)));
+            view! { <a class="state" href=href><Status tone=tone word=word/></a>" " }
+        };
+        statuses.get().into_iter().map(link).collect_view()
     };
     let name = move || row.with(|row| row.id.rsplit('/').next().unwrap_or_default().to_owned());
     view! {
@@ -198,7 +198,7 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
         <td class="num" data-l=words.cpu data-testid="cell-cpu">{move || row.with(|row| format::number(row.cpus))}</td>
         <td class="num" data-l=words.memory data-testid="cell-memory">{move || row.with(|row| format::mebibytes(row.mem))}</td>
         {use_cell(Memo::new(move |_| row.with(|row| row.used.clone())))}
-        <td data-l=words.status data-testid="app-status">{alarm}</td>
+        <td data-l=words.status data-testid="app-status">{statuses}</td>
         <td class="num" data-l=words.running_instances data-testid="app-instances">
             {move || tally.with(|tally| phrases::of_instances(lang, tally.running, tally.wanted))}
         </td>
@@ -206,6 +206,27 @@ fn GroupCells(row: Memo<GroupRow>) -> impl IntoView {
         <td class="mono ep"></td>
         <td class="act"><GroupMenu id=id wanted=wanted/></td>
     }
+}
+
+/// All that is amiss in a group, or else how many of its apps run or are suspended. Each has the filter that lists those apps.
+fn group_statuses(row: &GroupRow) -> Vec<(Tone, String, String)> {
+    let is_calm = |status| {
+        matches!(status, AppStatus::Running | AppStatus::Suspended | AppStatus::Unscheduled)
+    };
+    let of = |&(status, count): &(AppStatus, u64)| {
+        let word = format!("{} {}", app_status_label(status), format::count(count));
+        (tone_of_app(status), word, format!("status={}", status.name()))
+    };
+    let mut all: Vec<_> =
+        row.statuses.iter().filter(|(status, _)| !is_calm(*status)).map(of).collect();
+    all.extend((row.unhealthy > 0).then(|| {
+        let word = format!("{} {}", AppWords::here().unhealthy, format::count(row.unhealthy));
+        (Tone::DANGER, word, "health=unhealthy".to_owned())
+    }));
+    if all.is_empty() {
+        all.extend(row.statuses.first().map(of));
+    }
+    all
 }
 
 /// A link to the first endpoint, and a count of the rest.

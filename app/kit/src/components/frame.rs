@@ -74,7 +74,7 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
                 has_badge: true,
                 ..Tab::new("/ui/deployments", "nav-deployments", words.deployments, "deploy")
             },
-            Tab::new("/ui/changes", "nav-changes", words.changes, "clock"),
+            Tab::new("/ui/changes", "nav-changes", words.history, "clock"),
             Tab::new("/ui/secrets", "nav-secrets", words.secrets, "role"),
         ],
     }
@@ -220,8 +220,8 @@ pub fn Frame(children: Children) -> impl IntoView {
         view! { <a href=boot.cluster_url.clone() rel="external"><Icon name="cluster"/><span>{words.cluster}</span></a> }
     };
     view! {
-        <a class="skip" href="#main">{words.skip}</a>
         <header class="nav" data-testid="navbar">
+            <a class="skip" href="#main">{words.skip}</a>
             <details class="drawer">
                 <summary class="nav-btn burger" aria-label=words.menu><Icon name="menu"/></summary>
                 <nav class="menu" aria-label=words.menu><ConsoleSwitch/><hr/><Tabs place=Placement::Menu/></nav>

@@ -12,8 +12,8 @@ use crate::components::Icon;
 use crate::format;
 use crate::i18n::{ShellWords, phrases};
 
-/// Query parameters of a list, without their prefix.
-const KEYS: [&str; 6] = ["q", "state", "sort", "dir", "page", "size"];
+/// Query parameters of a list, without their prefix. `before` is the page of a list that is ordered by time.
+const KEYS: [&str; 7] = ["q", "state", "sort", "dir", "page", "size", "before"];
 
 /// Reads one list's query from the page's URL, and builds links that change only that list.
 #[derive(Debug, Clone, Copy)]
@@ -250,7 +250,7 @@ pub fn Pager(
         })
     };
     view! {
-        <nav class="pager" aria-label=words.pages data-testid="pager"><span>{text}</span>{links_to_pages}</nav>
+        <nav class="pager" class:none=move || numbers.get().matching == 0 aria-label=words.pages data-testid="pager"><span>{text}</span>{links_to_pages}</nav>
     }
 }
 

@@ -33,6 +33,7 @@ fn panel(charts: Memo<Charts>) -> AnyView {
         charts.with(|charts| match (&charts.query.of, charts.latest_ms) {
             (_, Some(latest)) if charts.mem.now.is_none() => say::as_of(lang, &shared.time(latest)),
             (UseOf::Cluster | UseOf::Agent(_), _) => words.of_sum.to_owned(),
+            (UseOf::App(_), _) if charts.mem.versions.is_some() => words.of_versions.to_owned(),
             (UseOf::App(_), _) => words.of_app.to_owned(),
             (UseOf::Executor { .. } | UseOf::Task { .. }, _) => String::new(),
         })

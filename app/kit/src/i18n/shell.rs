@@ -17,7 +17,7 @@ words! {
         key_create: "Create Application", "创建应用";
         key_apps: "Applications", "应用";
         key_deployments: "Deployments", "部署";
-        changes: "Changes", "变更";
+        history: "History", "历史";
         secrets: "Secrets", "密钥";
         key_home: "Master", "主节点 Master";
         key_agents: "Agents", "节点 Agents";

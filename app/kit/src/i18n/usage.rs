@@ -12,6 +12,9 @@ crate::words! {
         title: "Use", "实际用量";
         of_sum: "All tasks together, against what the agents offer", "全部任务的合计，对比 Agent 提供的资源";
         of_app: "The line is the busiest instance; the band reaches to the quietest", "曲线为最忙的实例，色带延伸至最闲的实例";
+        of_versions: "Each line is the busiest instance of its version", "每条曲线为该版本中最忙的实例";
+        old: "Old", "旧";
+        new: "New", "新";
         period: "Period", "时间范围";
         hour: "Hour", "1 小时";
         day: "Day", "1 天";

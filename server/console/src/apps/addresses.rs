@@ -1,17 +1,41 @@
 //! The addresses at which `ekiden lb` and `ekiden dns` expose an application.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use console_data::Addresses;
 use marathon_core::document::Collection;
 use marathon_core::{Snapshot, render};
 use model::AppId;
+use wire::consumers::{Balancer, Kind};
 
-/// The addresses at which the application can be reached; `None` if it does not exist. `framework` is Marathon's
-/// `--framework_name`.
-pub(super) fn of(snapshot: &Snapshot, id: &AppId, framework: &str) -> Option<Addresses> {
-    let routes = render::app_routes(snapshot, id)?;
-    Some(Addresses {
-        dns_name: dns::app_name(id, framework),
-        balancers: snapshot.documents_in(Collection::Balancers).count(),
-        ..lb::addresses(&routes)
-    })
+use super::AppsConsole;
+
+impl AppsConsole {
+    /// The addresses at which the application can be reached; `None` if it does not exist.
+    pub(super) fn addresses(&self, snapshot: &Snapshot, id: &AppId) -> Option<Addresses> {
+        let routes = render::app_routes(snapshot, id)?;
+        let described = self.balancers();
+        // A balancer's name is that of its machine, and its admin port.
+        let balancers: Vec<_> = described
+            .iter()
+            .map(|(name, it)| {
+                (name.rsplit_once(':').map_or(name.as_str(), |(machine, _)| machine), &**it)
+            })
+            .collect();
+        let groups: BTreeSet<_> = described.iter().flat_map(|(_, it)| &it.groups).collect();
+        let (name_servers, failing) =
+            self.edge.as_ref().map(|it| it.consumers().count(Kind::NameServer)).unwrap_or_default();
+        Some(Addresses {
+            dns_name: dns::app_name(id, &self.marathon.framework_name()),
+            balancers: snapshot.documents_in(Collection::Balancers).count(),
+            served_groups: groups.into_iter().cloned().collect(),
+            name_servers: name_servers - failing,
+            ..lb::addresses(&routes, &balancers)
+        })
+    }
+
+    pub(super) fn balancers(&self) -> Vec<(String, Arc<Balancer>)> {
+        self.edge.as_ref().map(|edge| edge.consumers().balancers()).unwrap_or_default()
+    }
 }

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use console_data::{
-    ActionRow, AppChange, AppStatus, DeploymentList, DeploymentRow, DeploymentsQuery,
-    EndedDeployment,
+    ActionRow, AppChange, AppStatus, ChangeKind, ChangeRow, ChangeState, DeploymentList,
+    DeploymentRow, DeploymentsQuery, EndedDeployment, Operation,
 };
 use marathon_core::access::Scope;
 use marathon_core::deployment::{Action, ActionKind, Deployment, Intent};
 use marathon_core::instance::{Goal, Instance};
 use marathon_core::run_spec::VersionedRunSpec;
 use marathon_core::{DeploymentId, Snapshot};
-use model::{AppId, Instant, Timestamp};
+use model::{AppId, Instant, PathId, Timestamp};
 use serde_json::Value;
 use store::{
     DeploymentFilter, DeploymentRecord, History, Outcome, PageQuery, ReadError, VersionFilter,
@@ -180,7 +180,8 @@ async fn ended(
     for record in found.rows.into_iter().filter(is_listed) {
         let version = Timestamp::from_millis(record.version_ms);
         let steps = if query.id.is_empty() { Vec::new() } else { steps_of(&record) };
-        let row = EndedDeployment { steps, ..ended_row(snapshot, history, record).await? };
+        let row = ended_row(snapshot, history, record, &PathId::root()).await?;
+        let row = EndedDeployment { steps, ..row };
         rows.push(with_change_record(snapshot, version, row));
     }
     Ok((rows, found.next))
@@ -212,12 +213,59 @@ fn with_change_record(
     }
 }
 
+/// What a deployment did within `scope`, as a change. This is for one whose change record has expired.
+pub(super) async fn archived(
+    snapshot: &Snapshot,
+    history: &History,
+    record: DeploymentRecord,
+    scope: &PathId,
+) -> Result<ChangeRow, ReadError> {
+    let version = Timestamp::from_millis(record.version_ms).to_rfc3339_millis();
+    // Without the record, `Failed` may also mean stopped, replaced or rolled back.
+    let state = match record.outcome {
+        Outcome::Succeeded => ChangeState::Succeeded,
+        Outcome::Failed => ChangeState::Stopped,
+        Outcome::Running | Outcome::Unseen => ChangeState::Unknown,
+    };
+    let mut row = ended_row(snapshot, history, record, scope).await?;
+    let has_only = |kind| !row.changes.is_empty() && row.changes.iter().all(|it| it.kind == kind);
+    let only_counts = row.changes.iter().flat_map(|it| &it.fields).all(|it| it.path == "instances");
+    let operation = match row.actions.as_slice() {
+        _ if has_only(ChangeKind::Created) => Operation::Create,
+        _ if has_only(ChangeKind::Removed) => Operation::Delete,
+        _ if has_only(ChangeKind::Restarted) => Operation::Restart,
+        // An update of an app without instances is carried out as a scaling too.
+        [only] if only == ActionKind::Scale.name() && only_counts => Operation::Scale,
+        _ => Operation::Update,
+    };
+    if row.changes.is_empty() {
+        let named = |app: &String| AppChange { app: app.clone(), ..AppChange::default() };
+        row.changes = row.apps.iter().take(MAX_CHANGED_APPS).map(named).collect();
+    }
+    Ok(ChangeRow {
+        version,
+        deployment: Some(row.id),
+        operation,
+        state,
+        reason: None,
+        client: row.client,
+        started_ms: row.started_ms,
+        ended_ms: row.ended_ms,
+        unlisted: count(row.apps.len() - row.changes.len()),
+        apps: row.changes,
+        groups: Vec::new(),
+        is_archived: true,
+    })
+}
+
 async fn ended_row(
     snapshot: &Snapshot,
     history: &History,
     record: DeploymentRecord,
+    scope: &PathId,
 ) -> Result<EndedDeployment, ReadError> {
-    let apps: Vec<String> = serde_json::from_str(&record.apps).unwrap_or_default();
+    let mut apps: Vec<String> = serde_json::from_str(&record.apps).unwrap_or_default();
+    apps.retain(|app| AppId::parse(app).is_ok_and(|app| app.is_within(scope)));
     let steps: Vec<DeploymentStep> = serde_json::from_str(&record.steps).unwrap_or_default();
     let all_actions: Vec<_> = steps.into_iter().flat_map(|step| step.actions).collect();
     let mut actions: Vec<String> = Vec::new();

@@ -1,14 +1,17 @@
 //! Details of one application, limited to the requested part of its page.
 
 use console_data::{AppDetail, AppPart, AppQuery, ListQuery, Page, VersionRow};
-use marathon_core::{Snapshot, render};
+use marathon_core::{DeploymentId, Snapshot, render};
 use model::{AppId, Instant};
 
 use super::deployments::deployment_row;
-use super::instances;
 use super::rows::{app_row, millis};
 use super::usage::RowUse;
+use super::{instances, preview};
 use crate::attention::apps::Diagnosis;
+
+/// How many instances the overview lists.
+const NEWEST_INSTANCES: u32 = 5;
 
 /// The requested part of an application; `None` when the application does not exist.
 pub(super) fn app(
@@ -26,13 +29,24 @@ pub(super) fn app(
             instances::all(snapshot, app, uses)
         }
         AppPart::All | AppPart::Instances => instances::page(snapshot, app, &query.instances, uses),
+        AppPart::Overview => {
+            let newest = ListQuery {
+                sort: "updated".to_owned(),
+                size: NEWEST_INSTANCES,
+                ..ListQuery::default()
+            };
+            instances::page(snapshot, app, &newest, uses)
+        }
         AppPart::Timeline
+        | AppPart::History
         | AppPart::Configuration
         | AppPart::Strategy
         | AppPart::Debug
         | AppPart::Task(_) => Page::default(),
     };
-    let max_versions = if wants(AppPart::Configuration) { AppDetail::VERSIONS } else { 1 };
+    let lists_versions =
+        wants(AppPart::Configuration) || matches!(query.part, AppPart::History | AppPart::Strategy);
+    let max_versions = if lists_versions { AppDetail::VERSIONS } else { 1 };
     let entry = snapshot.queue.get(id).filter(|_| wants(AppPart::Debug));
     let failure = render::Embed { last_task_failure: wants(AppPart::Debug), ..Default::default() };
     let running = snapshot.locks.get(id).and_then(|id| snapshot.deployments.get(id));
@@ -65,6 +79,12 @@ pub(super) fn app(
         waiting_since_ms: entry.map(|entry| millis(entry.since)),
         last_failure: render::app_with_status(snapshot, app, failure).last_task_failure,
         deployment: running.map(|deployment| deployment_row(snapshot, now, deployment)),
+        rollout: None,
+        preview: (!query.rollback.is_empty()).then(|| {
+            let cancelled = snapshot.preview_cancel(&DeploymentId::new(query.rollback.as_str()));
+            preview::describe(query.to_query(), cancelled)
+        }),
+        output: None,
         framework: snapshot.framework.as_ref().map(ToString::to_string),
         task: None,
     })

@@ -30,7 +30,7 @@ pub(super) fn changes(
     let scope = parse_scope(&query.scope)?;
     let mut list = ChangeList { scope: scope.to_string(), ..ChangeList::default() };
     if query.version.is_empty() {
-        list.rows = rows(snapshot, &scope);
+        list.rows = rows(snapshot, &scope).collect();
         return Ok(list);
     }
     let version = Timestamp::parse(&query.version).map_err(|_| ConsoleError::Refused {
@@ -66,9 +66,14 @@ pub(super) fn changes(
 }
 
 /// The changes of an app or a group, newest first.
-pub(super) fn rows(snapshot: &Snapshot, scope: &PathId) -> Vec<ChangeRow> {
+pub(super) fn rows(snapshot: &Snapshot, scope: &PathId) -> impl Iterator<Item = ChangeRow> {
     let changes = snapshot.changes.values().rev().filter(|change| change.touches(scope));
-    changes.map(|change| row(snapshot, change, scope, NAMED_IN_LIST)).collect()
+    changes.map(|change| listed(snapshot, change, scope))
+}
+
+/// A change as a list of `scope` shows it.
+pub(super) fn listed(snapshot: &Snapshot, change: &Change, scope: &PathId) -> ChangeRow {
+    row(snapshot, change, scope, NAMED_IN_LIST)
 }
 
 /// The progress of the deployment for `change`, or its outcome if it has ended.
@@ -138,6 +143,7 @@ fn row(snapshot: &Snapshot, change: &Change, scope: &PathId, limit: usize) -> Ch
         apps: apps.collect(),
         groups: groups().take(limit).map(|(id, group)| changed_group(id, group)).collect(),
         unlisted: count(unlisted_apps + groups().count().saturating_sub(limit)),
+        is_archived: false,
     }
 }
 
@@ -165,7 +171,7 @@ fn definition(snapshot: &Snapshot, app: &AppId, version: Option<Timestamp>) -> O
     Some(difference::json(stored))
 }
 
-fn parse_scope(text: &str) -> Result<PathId, ConsoleError> {
+pub(super) fn parse_scope(text: &str) -> Result<PathId, ConsoleError> {
     if text.is_empty() {
         return Ok(PathId::root());
     }

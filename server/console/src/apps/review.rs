@@ -35,6 +35,7 @@ pub(super) fn review(
         before: render::definition(before),
         after: render::definition(&after),
         running: tasks.collect(),
+        strategy: snapshot.strategy_of(before.id()).json().clone(),
     })
 }
 

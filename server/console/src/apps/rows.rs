@@ -9,6 +9,7 @@ use marathon_core::snapshot::{App, Snapshot};
 use model::{AppId, Instant};
 
 use super::trouble::trouble;
+use super::waits::activity;
 pub(super) use crate::attention::millis;
 
 /// Instance counts of an application. Unlike in Marathon's API, an instance in its grace period is not unhealthy.
@@ -85,6 +86,9 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
         step: running
             .filter(|_| status == AppStatus::Deploying)
             .map(|deployment| (count(deployment.current_step), count(deployment.plan.steps.len()))),
+        activity: running
+            .filter(|_| status == AppStatus::Deploying)
+            .and_then(|deployment| activity(snapshot, deployment, &app.definition)),
         status,
         tally: tally(app),
         endpoint_count: count(tasks().map(|task| task.ports.len()).sum()),

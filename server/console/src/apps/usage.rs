@@ -4,11 +4,16 @@ use console_data::{Charts, MarkedEvent, TimelineEntry, UseOf, UseQuery, Used};
 use kit::backend::{BackendFuture, ConsoleError, UseBackend};
 use marathon_core::Snapshot;
 use marathon_core::run_spec::{Limit, RunSpec};
+use marathon_core::snapshot::App;
 use model::identity::{app_of, instance_of};
 use model::{AppId, TaskId};
 
+use super::rows::millis;
 use super::{AppsConsole, timeline};
 use crate::usage::{Asked, Key, Request, Usage};
+
+/// Each instance's series is read on its own, so versions get curves of their own only up to so many instances.
+const MAX_COMPARED: usize = 24;
 
 /// Finds the use of rows. The default finds none.
 #[derive(Clone, Copy, Default)]
@@ -61,9 +66,30 @@ impl UseBackend for AppsConsole {
                 Some(task) => (Key::instance(framework, task), None),
                 None => (Key::app(framework, spec.id().as_str()), Some(asked(spec))),
             };
-            Ok(Some(usage.charts(Request { query, key, events, asked }).await))
+            let sides = sides(&snapshot, app, framework).filter(|_| task.is_none());
+            let mut charts = usage.charts(Request { query, key, events, asked }).await;
+            if let Some(sides) = sides {
+                usage
+                    .compare(&mut charts, millis(app.definition.info.last_config_change_at), sides)
+                    .await;
+            }
+            Ok(Some(charts))
         })
     }
+}
+
+/// The series of the old and of the new instances during a canary or blue/green upgrade.
+fn sides(snapshot: &Snapshot, app: &App, framework: &str) -> Option<[Vec<Key>; 2]> {
+    let id = app.definition.spec.id();
+    snapshot.deployment_of(id)?.staged.get(id)?;
+    let mut sides = [Vec::new(), Vec::new()];
+    for instance in snapshot.instances_of(id) {
+        let is_new = instance.version >= app.definition.info.last_config_change_at;
+        sides[usize::from(is_new)]
+            .extend(instance.task.as_ref().map(|it| Key::instance(framework, it.id.as_str())));
+    }
+    let [old, new] = sides.each_ref().map(Vec::len);
+    (old > 0 && new > 0 && old + new <= MAX_COMPARED).then_some(sides)
 }
 
 /// The charts of a task mark only its own failure.
@@ -75,7 +101,10 @@ fn event(entry: TimelineEntry, task: Option<&str>) -> Option<(u64, MarkedEvent)>
         TimelineEntry::Failure(it) if task.is_none_or(|task| task == it.task) => {
             Some((it.at_ms, MarkedEvent::Failure(it.cause)))
         }
-        TimelineEntry::Failure(_) | TimelineEntry::Move { .. } => None,
+        TimelineEntry::Failure(_)
+        | TimelineEntry::Move(_)
+        | TimelineEntry::Version { .. }
+        | TimelineEntry::Request(_) => None,
     }
 }
 

@@ -1,8 +1,9 @@
 //! Works out what the current step of a deployment is waiting for: either a stage of an upgrade, or the load balancers.
 
-use console_data::{StagePhase, StageSplit, Wait, WaitCause};
+use console_data::{Activity, StagePhase, StageSplit, Wait, WaitCause};
 use marathon_core::Snapshot;
-use marathon_core::deployment::Deployment;
+use marathon_core::deployment::{ActionKind, Deployment};
+use marathon_core::run_spec::VersionedRunSpec;
 use marathon_core::strategy::{Phase, Split, StagedUpgrade};
 use model::Instant;
 
@@ -28,16 +29,42 @@ fn stage(upgrade: &StagedUpgrade, now: Instant) -> WaitCause {
     WaitCause::Stage {
         number: count(upgrade.index + 1),
         of: count(upgrade.strategy.stages().len()),
-        split: match upgrade.stage.split {
-            Split::Share(share) => StageSplit::Canary(kit::format::share(share)),
-            Split::Blue => StageSplit::Blue,
-            Split::Green => StageSplit::Green,
-        },
+        split: split(upgrade.stage.split),
         phase: match upgrade.phase {
             Phase::Pending => StagePhase::Pending,
             Phase::Starting { deadline } => StagePhase::Starting { left_ms: left(deadline) },
             Phase::Holding { until: Some(until) } => StagePhase::Holding { left_ms: left(until) },
             Phase::Holding { until: None } => StagePhase::AwaitingPromotion,
         },
+    }
+}
+
+pub(super) fn split(split: Split) -> StageSplit {
+    match split {
+        Split::Share(share) => StageSplit::Canary(kit::format::share(share)),
+        Split::Blue => StageSplit::Blue,
+        Split::Green => StageSplit::Green,
+    }
+}
+
+/// What `deployment` is doing to the app whose definition is `target`.
+pub(super) fn activity(
+    snapshot: &Snapshot,
+    deployment: &Deployment,
+    target: &VersionedRunSpec,
+) -> Option<Activity> {
+    let (id, wanted) = (target.spec.id(), target.spec.instances());
+    let (step, kind) = deployment.plan.action_of(id)?;
+    let all = || snapshot.instances_of(id);
+    let old = count(all().filter(|it| it.version < target.info.last_config_change_at).count());
+    let missing = wanted.saturating_sub(count(all().filter(|it| it.has_settled()).count()));
+    let surplus = count(all().count()).saturating_sub(wanted);
+    match deployment.staged.get(id).map(|upgrade| upgrade.phase) {
+        _ if deployment.is_paused => Some(Activity::Paused),
+        _ if step != deployment.current_step => Some(Activity::WaitingForOthers),
+        Some(Phase::Holding { until: None }) => Some(Activity::AwaitingPromotion),
+        _ if kind == ActionKind::Restart && old > 0 => Some(Activity::Replacing(old)),
+        _ if missing > 0 => Some(Activity::Starting(missing)),
+        _ => (surplus > 0).then_some(Activity::Stopping(surplus)),
     }
 }

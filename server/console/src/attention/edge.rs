@@ -53,6 +53,10 @@ impl Edge {
         Self { consumers, seal, origin, opened: Arc::default() }
     }
 
+    pub(crate) fn consumers(&self) -> &Consumers {
+        &self.consumers
+    }
+
     pub(crate) fn concerns(&self, snapshot: &Snapshot, now: Timestamp) -> Vec<Concern> {
         let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(seal) = &self.seal

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use console_data::{Chart, Charts, Curve, Mark, MarkedEvent, UsePeriod, UseQuery};
+use console_data::{Busiest, Chart, Charts, Curve, Mark, MarkedEvent, UsePeriod, UseQuery};
 
 use super::advice::{self, Asked};
 use super::point::{Key, Metric, Point};
@@ -24,11 +24,57 @@ pub(crate) struct Request {
 
 impl Usage {
     pub(crate) async fn charts(&self, request: Request) -> Charts {
-        let (series, problem) = match self.series(request.key).await {
+        let (series, problem) = match self.series(request.key, 0).await {
             Ok(series) => (series, locked(&self.0.problem).clone()),
             Err(error) => (Default::default(), Some(error.to_string())),
         };
         Charts { problem, ..charts(request, &series, self.now_ms()) }
+    }
+
+    /// Adds the curves of an app's old and new `instances` to its charts. The upgrade began at `since_ms`.
+    pub(crate) async fn compare(
+        &self,
+        whole: &mut Charts,
+        since_ms: u64,
+        instances: [Vec<Key>; 2],
+    ) {
+        let (mut cpus, mut mem) = <([Busiest; 2], [Busiest; 2])>::default();
+        for (side, keys) in instances.into_iter().enumerate() {
+            let mut merged: [BTreeMap<u64, Point>; 3] = Default::default();
+            for key in keys {
+                // Reading the whole app's series has met the same error, and reports it.
+                let Ok(series) = self.series(key, since_ms).await else { return };
+                for (tier, points) in merged.iter_mut().zip(series) {
+                    points
+                        .iter()
+                        .for_each(|(slot, point)| tier.entry(*slot).or_default().extend(point));
+                }
+            }
+            let request = Request {
+                query: whole.query.clone(),
+                key: Key::cluster(),
+                events: Vec::new(),
+                asked: None,
+            };
+            // The clock may have reached another step since `whole` was drawn.
+            let now_ms = whole.start_ms + whole.step_ms * (whole.query.period.steps() - 1);
+            let part = charts(request, &merged, self.now_ms().min(now_ms + whole.step_ms - 1));
+            cpus[side] = Busiest { now: part.cpus.now, high: part.cpus.high };
+            mem[side] = Busiest { now: part.mem.now, high: part.mem.high };
+        }
+        // Until the upgrade began, all instances were old ones, also those that have ended since.
+        let earlier =
+            usize::try_from(since_ms.saturating_sub(whole.start_ms) / whole.step_ms).unwrap_or(0);
+        for (chart, mut versions) in [(&mut whole.cpus, cpus), (&mut whole.mem, mem)] {
+            versions[0].high.resize(chart.high.len(), None);
+            versions[0]
+                .high
+                .iter_mut()
+                .zip(&chart.high)
+                .take(earlier)
+                .for_each(|(old, all)| *old = *all);
+            chart.versions = Some(versions);
+        }
     }
 }
 
@@ -77,6 +123,7 @@ fn chart(metric: Metric, points: &[Option<&Point>], present: Option<&Point>) -> 
         allocated_now: present.and_then(allocated).map(|amount| metric.shown(amount)),
         high,
         limit,
+        versions: None,
     }
 }
 

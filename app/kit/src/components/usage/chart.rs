@@ -1,6 +1,6 @@
 //! One chart. Only its curves stretch; text and marks are placed in percent, so they keep their size at any width.
 
-use console_data::{Chart, Charts, Mark, MarkedEvent, UseOf, UsePeriod, escape};
+use console_data::{Busiest, Chart, Charts, Mark, MarkedEvent, UseOf, UsePeriod, escape};
 use leptos::ev::KeyboardEvent;
 use leptos::prelude::*;
 use wire::attention::Resource;
@@ -135,7 +135,11 @@ struct Drawing {
 fn draw(charts: &Charts, quantity: Quantity, lang: Lang) -> Drawing {
     let (chart, words) = (quantity.of(charts), UseWords::of(lang));
     let is_network = quantity == Quantity::Network;
-    let second = if is_network { &charts.sent.high } else { &chart.allocated };
+    let (line, second, low) = match &chart.versions {
+        Some([old, new]) => (&new.high, &old.high, &[][..]),
+        None if is_network => (&chart.high, &charts.sent.high, &chart.low[..]),
+        None => (&chart.high, &chart.allocated, &chart.low[..]),
+    };
     let least = [0.1, 1.0, 1.0, 1_024.0][quantity as usize];
     let peak = highest(&chart.high).max(highest(second));
     let top = geometry::top(highest(&chart.limit), peak, least, quantity != Quantity::Cpu);
@@ -156,11 +160,11 @@ fn draw(charts: &Charts, quantity: Quantity, lang: Lang) -> Drawing {
     };
     Drawing {
         paths: [
-            geometry::band(&chart.high, &chart.low, top),
+            geometry::band(line, low, top),
             geometry::steps(&chart.limit, top),
             geometry::line(second, top),
-            geometry::line(&chart.high, top),
-            geometry::end(&chart.high, top),
+            geometry::line(line, top),
+            geometry::end(line, top),
         ],
         axis: [top, top / 2.0].map(|value| quantity.text(value)),
         limit: geometry::last(&chart.limit)
@@ -190,6 +194,10 @@ fn readings(
             ("line", words.received, used(chart)),
             ("second", words.sent, used(&charts.sent)),
         ];
+    }
+    if let Some([old, new]) = &chart.versions {
+        let busiest = |of: &Busiest| text(cursor.map_or(of.now, |step| value_at(&of.high, step)));
+        return vec![("second", words.old, busiest(old)), ("line", words.new, busiest(new))];
     }
     let allocated = cursor.map_or(chart.allocated_now, |step| value_at(&chart.allocated, step));
     let allocated =
@@ -300,7 +308,7 @@ fn target(of: &UseOf, mark: &Mark) -> (String, Option<&'static str>) {
     let failed = |text: &str| (format!("/?c-state=TASK_FAILED&c-q={}#c-tasks", escape(text)), None);
     match (of, &mark.event) {
         (UseOf::App(app) | UseOf::Task { app, .. }, _) => {
-            (format!("/ui/apps{app}/-/timeline"), None)
+            (format!("/ui/apps{app}/-/history?before={}", mark.at_ms + 1), None)
         }
         (_, MarkedEvent::Deployment(_)) => (
             format!("{}/changes", Boot::here().apps_url.trim_end_matches("/apps")),

@@ -11,6 +11,9 @@ use super::{Entry, below, sum};
 /// Application statuses that are shown as a warning on the enclosing group, most urgent first.
 const ALARMS: [AppStatus; 3] = [AppStatus::Delayed, AppStatus::Waiting, AppStatus::Deploying];
 
+/// The other statuses.
+const CALM: [AppStatus; 3] = [AppStatus::Running, AppStatus::Suspended, AppStatus::Unscheduled];
+
 /// The group `id`, if it exists. `entries` are the applications below it.
 pub(super) fn folder(tree: &Tree, id: &PathId, entries: &[Entry<'_>]) -> Option<GroupRow> {
     tree.group(id).map(|_| row(tree, id, &entries.iter().collect::<Vec<_>>()))
@@ -36,7 +39,8 @@ pub(super) fn children(tree: &Tree, parent: &PathId, entries: &[Entry<'_>]) -> V
 
 fn row(tree: &Tree, id: &PathId, members: &[&Entry<'_>]) -> GroupRow {
     let count_with = |status| members.iter().filter(|entry| entry.status == status).count() as u64;
-    let mut alarms = ALARMS.into_iter().map(|status| (status, count_with(status)));
+    let statuses = ALARMS.into_iter().chain(CALM).map(|status| (status, count_with(status)));
+    let statuses: Vec<_> = statuses.filter(|(_, count)| *count > 0).collect();
     GroupRow {
         id: id.to_string(),
         apps: members.len() as u64,
@@ -44,7 +48,9 @@ fn row(tree: &Tree, id: &PathId, members: &[&Entry<'_>]) -> GroupRow {
         cpus: sum(members.iter().map(|entry| entry.cpus)),
         mem: sum(members.iter().map(|entry| entry.mem)),
         tally: members.iter().fold(Tally::default(), |sum, entry| sum.plus(entry.tally)),
-        alarm: alarms.find(|(_, count)| *count > 0),
+        alarm: statuses.first().copied().filter(|(status, _)| ALARMS.contains(status)),
+        statuses,
+        unhealthy: members.iter().filter(|entry| entry.tally.unhealthy > 0).count() as u64,
         used: used(members),
     }
 }

@@ -17,7 +17,12 @@ pub(super) fn max_bytes(selected: &[String]) -> usize {
     selected.iter().map(String::len).fold(MAX_BYTES, usize::max)
 }
 
-/// The labels that occur most often in `labels`, sorted by name. Selected labels are always included, so that they can
+/// Whether a label configures the balancer, and is seldom a way to find apps.
+fn is_setting(option: &LabelCount) -> bool {
+    option.label.starts_with("HAPROXY_")
+}
+
+/// The labels that occur most often in `labels`, sorted by name, with the balancer's last. Selected labels are always included, so that they can
 /// be deselected.
 pub(super) fn options(
     labels: impl Iterator<Item = String>,
@@ -30,16 +35,22 @@ pub(super) fn options(
     }
     let mut options: Vec<_> =
         counts.into_iter().map(|(label, count)| LabelCount { label, count }).collect();
-    options.sort_by_key(|option| Reverse(option.count));
+    options.sort_by_key(|option| (is_setting(option), Reverse(option.count)));
     let rare = options.split_off(MAX_OPTIONS.min(options.len()));
     options.extend(rare.into_iter().filter(|option| selected.contains(&option.label)));
-    options.sort_by(|a, b| a.label.cmp(&b.label));
+    options.sort_by(|a, b| (is_setting(a), &a.label).cmp(&(is_setting(b), &b.label)));
     options
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_balancers_labels_come_last_however_common() {
+        let labels = ["HAPROXY_GROUP:a", "HAPROXY_GROUP:a", "team:web"].map(str::to_owned);
+        assert_eq!(options(labels.into_iter(), &[])[0].label, "team:web");
+    }
 
     #[test]
     fn common_and_selected_labels_are_offered() {

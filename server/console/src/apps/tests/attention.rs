@@ -277,7 +277,10 @@ async fn a_lost_agent_stays_in_the_timeline_after_its_instance_is_replaced() {
     core.run_on("S1");
     assert_eq!(concerns(&core).await, [] as [Value; 0]);
     let page = get(core.router(), "/ui/apps/a/-/timeline", &[]).await;
-    assert_has(&page, &["host-S0", "was lost, and the instance with it."]);
+    assert_has(
+        &page,
+        &["Agent host-S0 was lost, and the instance with it.", "Replaced on host-S1."],
+    );
 }
 
 #[tokio::test]

@@ -27,10 +27,13 @@ pub(super) async fn history(
     }
     history.opened().await;
     let all = async || {
-        let page = store::PageQuery::default();
+        let page = store::PageQuery { limit: Some(1_000), cursor: None };
+        let requests = history.audit(&store::AuditFilter::default(), &page).await;
         let deployments = history.deployments(&store::DeploymentFilter::default(), &page).await;
         let tasks = history.tasks(&store::TaskFilter::default(), &page).await;
-        deployments.map_or(0, |page| page.rows.len()) + tasks.map_or(0, |page| page.rows.len())
+        deployments.map_or(0, |page| page.rows.len())
+            + tasks.map_or(0, |page| page.rows.len())
+            + requests.map_or(0, |page| page.rows.len())
     };
     while all().await < count {
         tokio::time::sleep(Duration::from_millis(5)).await;
@@ -42,7 +45,7 @@ pub(super) fn router_for(console: AppsConsole) -> Router {
     apps_router(Arc::new(console), ChangeFeed::new().1, config())
 }
 
-fn deployment(id: &str, version_ms: i64, action: &str, outcome: Outcome) -> Record {
+pub(super) fn deployment(id: &str, version_ms: i64, action: &str, outcome: Outcome) -> Record {
     let steps = serde_json::json!([{"actions": [{"action": action, "app": "/web"}]}]);
     Record::Deployment(Box::new(DeploymentRecord {
         version_ms,
@@ -58,48 +61,35 @@ fn deployment(id: &str, version_ms: i64, action: &str, outcome: Outcome) -> Reco
 }
 
 #[tokio::test]
-async fn running_deployments_are_shown_though_the_history_is_late() {
-    let (core, folder) = (waiting_and_running(), tempfile::tempdir().unwrap());
-    // The console asks again and again for the end of such a record, which takes longer than the deadline.
-    let records = vec![deployment("just-ended", 1, "StartApplication", Outcome::Running)];
-    let (history, _stop) = history(folder.path(), records).await;
-    let config = crate::ConsoleConfig { deadline: Duration::from_millis(1), ..config() };
-    let router =
-        apps_router(Arc::new(core.console().with_history(history)), ChangeFeed::new().1, config);
-    let page = get(router, "/ui/deployments", &[]).await;
-    assert_has(&page, &["table-deployments", "btn-rollback", "/nginx"]);
-    assert!(!page.body.contains("No deployment has ended yet."));
-}
-
-#[tokio::test]
 async fn ended_deployments_are_shown_from_the_history() {
     let core = Core::new();
     core.create(&command("/web"), 1);
     core.run_on("S0");
-    let scaled = core.scale("/web", 3);
+    core.scale("/web", 3);
     core.run_on("S0");
     assert_eq!(core.snapshot().unwrap().deployments.len(), 0);
     let folder = tempfile::tempdir().unwrap();
-    let records = vec![
-        deployment("first-1", 1, "StartApplication", Outcome::Failed),
-        deployment("second-2", scaled, "ScaleApplication", Outcome::Succeeded),
-    ];
+    let records = vec![deployment("first-1", 1, "StartApplication", Outcome::Failed)];
     let (history, stop) = history(folder.path(), records).await;
     let console = core.console().with_history(history);
     let router = router_for(console);
-    let list = get(router.clone(), "/ui/deployments", &[]).await;
+    let list = get(router.clone(), "/ui/changes?kind=changes", &[]).await;
     assert_has(
         &list,
         &[
-            "data-key=\"first-1\"",
-            "Cancelled",
+            "href=\"/ui/deployments/first-1\"",
+            "Stopped",
             "created",
-            "data-key=\"second-2\"",
+            "48 s",
             "Succeeded",
             "instances 1 → 3",
-            "48 s",
         ],
     );
+    let for_scripts = get(router.clone(), "/ui/api/v1/deployments?ended=true", &[]).await;
+    assert_eq!(json::<DeploymentList>(&for_scripts.body).ended[0].id, "first-1");
+    let bookmark =
+        get(router.clone(), "/ui/deployments?before=2-x", &[("accept", "text/html")]).await;
+    assert_eq!(bookmark.headers["location"], "/ui/changes?kind=changes&before=2-x");
     let page = get(router.clone(), "/ui/deployments/first-1", &[]).await;
     assert_has(&page, &["Deployment first", "no room", "data-testid=\"ended-deployment\""]);
     let unknown = get(router, "/ui/deployments/nowhere", &[]).await;

@@ -92,3 +92,17 @@ async fn a_form_reports_partial_failure_and_offers_to_force_only_what_was_blocke
     }
     assert!(!page.contains("value=\"/web\"") && !page.contains("value=\"/gone\""), "{page}");
 }
+
+#[tokio::test]
+async fn a_folder_names_all_that_is_amiss_in_it_or_else_that_it_runs() {
+    let core = Core::new();
+    core.create(&command("/bad/fine"), 1);
+    core.create(&command("/good/web"), 1);
+    core.run_on("S0");
+    core.create(br#"{"id": "/bad/large", "cmd": "x", "cpus": 99}"#, 1);
+    core.create(br#"{"id": "/bad/slow", "cmd": "x", "backoffSeconds": 99}"#, 1);
+    core.fail("S0", &core.run_on("S0")[0], "no");
+    let page = get(core.router(), "/ui/apps", &[]).await;
+    assert_has(&page, &["Delayed 1", "Waiting 1", "group=/good&amp;status=running"]);
+    assert!(!page.body.contains("group=/bad&amp;status=running"));
+}

@@ -9,11 +9,11 @@ async fn a_thousand_instances_are_paginated() {
     while core.snapshot().unwrap().apps.values().any(|app| app.counts.running < 1_000) {
         core.run_on("S0");
     }
-    let page = get(core.router(), "/ui/apps/many", &[]).await;
+    let page = get(core.router(), "/ui/apps/many/-/instances", &[]).await;
     assert_eq!(page.body.matches("data-testid=\"row\"").count(), 50);
     assert_has(
         &page,
-        &["1-50 of 1000", "href=\"/ui/apps/many?page=2\"", "(1000 of 1000 instances)"],
+        &["1-50 of 1000", "href=\"/ui/apps/many/-/instances?page=2\"", "(1000 of 1000 instances)"],
     );
     assert!(page.body.len() < 400_000, "{} bytes", page.body.len());
     let detail = async |query: &str| {
@@ -117,7 +117,7 @@ async fn the_kill_dialog_lists_the_selected_instances() {
     let core = Core::new();
     core.create(&command("/web"), 3);
     let tasks = core.run_on("S0");
-    let page = get(core.router(), "/ui/apps/web", &[]).await;
+    let page = get(core.router(), "/ui/apps/web/-/instances", &[]).await;
     assert_has(&page, &["name=\"task\"", "form=\"instances\"", "value=\"kill-scale\""]);
     // The URL that the browser requests when JavaScript is disabled.
     let address = format!("/ui/apps/web?task={}&task={}&modal=kill-scale", tasks[0], tasks[1]);

@@ -10,7 +10,7 @@ use super::ended::{NOW_MS, history, router_for};
 use super::*;
 
 /// Creates the app `/shop/web` with two instances, then the app `/other` with one instance.
-fn shop() -> Arc<Core> {
+pub(super) fn shop() -> Arc<Core> {
     let core = Core::new();
     core.create(&command("/shop/web"), 2);
     core.create(&command("/other"), 1);
@@ -18,12 +18,12 @@ fn shop() -> Arc<Core> {
     core
 }
 
-fn web() -> AppId {
+pub(super) fn web() -> AppId {
     AppId::parse("/shop/web").unwrap()
 }
 
 /// Starts an upgrade of `/shop/web`, and returns its version.
-fn upgrade(core: &Core) -> String {
+pub(super) fn upgrade(core: &Core) -> String {
     let update = json(r#"{"cmd": "sleep 2", "env": {"DB_PASSWORD": "sesame"}}"#);
     let spec = core.snapshot().unwrap().apps[&web()].definition.spec.merged(update).unwrap();
     core.apply(Command::ChangeApps(ChangeApps {
@@ -40,15 +40,19 @@ fn upgrade(core: &Core) -> String {
 }
 
 fn canary(wait_seconds: Option<u32>) -> Arc<Core> {
+    canary_of(0.5, wait_seconds)
+}
+
+pub(super) fn canary_of(share: f64, wait_seconds: Option<u32>) -> Arc<Core> {
     let core = shop();
-    let posted = serde_json::json!({"upgrade": {"type": "canary", "steps": [{"share": 0.5, "wait_seconds": wait_seconds}]}});
+    let posted = serde_json::json!({"upgrade": {"type": "canary", "steps": [{"share": share, "wait_seconds": wait_seconds}]}});
     let strategy = Strategy::parse(serde_json::from_value(posted).unwrap()).unwrap();
     core.apply(Command::SetStrategy { request: RequestId(4), app: web(), strategy });
     upgrade(&core);
     core
 }
 
-async fn assert_shows(core: &Arc<Core>, path: &str, parts: &[&str]) {
+pub(super) async fn assert_shows(core: &Arc<Core>, path: &str, parts: &[&str]) {
     let page = get(router_for(core.console()), path, &[]).await;
     assert_has(&page, parts);
     assert!(!page.body.contains("sesame"), "{path} shows a secret");
@@ -190,8 +194,8 @@ async fn a_timeline_has_the_changes_and_failures_of_its_app_only() {
         json(&get(router.clone(), "/ui/api/v1/app?id=/shop/web&show=timeline", &[]).await.body);
     let entries = detail.timeline.entries.iter().map(|entry| match entry {
         TimelineEntry::Change(_) => "change",
-        TimelineEntry::Move { .. } => "move",
         TimelineEntry::Failure(failure) => failure.state.as_str(),
+        other => panic!("{other:?}"),
     });
     assert_eq!(entries.collect::<Vec<_>>(), ["TASK_GONE", "TASK_FAILED", "change"]);
     let page = get(router, "/ui/apps/shop/web/-/timeline", &[]).await;

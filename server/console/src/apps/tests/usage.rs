@@ -75,3 +75,30 @@ async fn lists_sort_by_use_and_a_deployer_sees_only_that_of_its_apps() {
     assert!(of("/shop/web").await.unwrap().is_some());
     assert!(matches!(of("/idle").await, Err(ConsoleError::NotFound { .. })));
 }
+
+#[tokio::test]
+async fn a_canary_has_a_curve_of_its_own_beside_that_of_the_old_instances() {
+    let core = timeline::canary_of(0.1, None);
+    let canary = core.run_on("S1").remove(0);
+    let (snapshot, bench) = (core.snapshot().unwrap(), Bench::new());
+    let tasks = || {
+        snapshot
+            .instances_of(&timeline::web())
+            .map(|it| &it.task.as_ref().unwrap().id)
+            .collect::<Vec<_>>()
+    };
+    for _ in 0..4 {
+        let load = |task: &TaskId| {
+            container("F-0000", task.as_str(), 100, if *task == canary { 90 } else { 20 })
+        };
+        bench.step(tasks().into_iter().map(load).collect()).await;
+    }
+    let console = Arc::new(core.console().with_usage(Some(bench.usage.clone())));
+    let query = UseQuery { of: UseOf::App("/shop/web".to_owned()), ..UseQuery::default() };
+    let mem = console.charts(query).await.unwrap().unwrap().mem;
+    let versions = mem.versions.unwrap().map(|it| (it.now, it.high[239]));
+    assert_eq!(versions, [(Some(20.0), Some(20.0)), (Some(90.0), Some(90.0))]);
+    let page =
+        get(apps_router(console, ChangeFeed::new().1, config()), "/ui/apps/shop/web", &[]).await;
+    assert_has(&page, &["now, Old 20 MiB, New 90 MiB"]);
+}

@@ -105,7 +105,7 @@ async fn select(history: &History, query: Option<&str>) -> Result<Page<AuditReco
     Ok(history.audit(&filter, &page).await?)
 }
 
-fn entry(record: AuditRecord) -> Entry {
+pub(crate) fn entry(record: AuditRecord) -> Entry {
     Entry {
         id: record.id.to_string(),
         at_ms: ms(record.recorded_ms),

@@ -1,7 +1,7 @@
 //! Renders the routes for load balancers: each app's service ports, and the task addresses behind them.
 
 use model::AppId;
-use wire::routes::{App, Port, Routes, Target};
+use wire::routes::{App, Port, Routes, Target, Upgrade};
 
 use crate::endpoint;
 use crate::run_spec::{CheckPort, Networking, Protocol, RunSpec};
@@ -34,6 +34,17 @@ pub fn app_routes(snapshot: &Snapshot, app: &AppId) -> Option<App> {
         id: spec.id().to_string(),
         labels: labels.map(|(name, value)| (name.clone(), value.clone())).collect(),
         ports: ports.collect(),
+        upgrade: upgrade(snapshot, app),
+    })
+}
+
+fn upgrade(snapshot: &Snapshot, app: &AppId) -> Option<Upgrade> {
+    snapshot.deployment_of(app)?.staged.get(app)?;
+    let since = snapshot.apps.get(app)?.definition.info.last_config_change_at;
+    let new = snapshot.instances_of(app).filter(|instance| instance.version >= since);
+    Some(Upgrade {
+        version: since.to_rfc3339_millis(),
+        new_tasks: new.filter_map(|it| Some(it.task.as_ref()?.id.to_string())).collect(),
     })
 }
 

@@ -1,0 +1,136 @@
+//! What stands above the tabs of an app: its name, its status, its buttons and its health.
+
+use console_data::{AppDetail, AppRow, AppStatus, Tally};
+use kit::boot::Boot;
+use kit::components::{Icon, Modal, Toasts};
+use kit::viewer::ForDeployers;
+use leptos::prelude::*;
+
+use crate::actions::act;
+use crate::api::Change;
+use crate::health_bar::{HealthBar, segment_label, segments};
+use crate::i18n::{AppWords, FormWords, overview, phrases};
+use crate::state::AppState;
+
+#[component]
+pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
+    let words = AppWords::here();
+    let lang = Boot::here().lang;
+    let modal = Modal::here();
+    let toasts = Toasts::here();
+    // During an upgrade, the numbers of old and new instances say what is going on.
+    let row = Memo::new(move |_| {
+        detail.with(|it| AppRow {
+            activity: it.row.activity.filter(|_| it.rollout.is_none()),
+            ..it.row.clone()
+        })
+    });
+    let tally = Memo::new(move |_| row.with(|row| row.tally));
+    let status = Memo::new(move |_| row.with(|row| row.status));
+    let reset = move || {
+        (status.get() == AppStatus::Delayed).then(|| {
+            let reset = move |_| act(lang, toasts, Change::ResetDelay { app: id.get_untracked() });
+            view! { <button type="button" class="btn scripted" data-testid="btn-reset-delay" on:click=reset><Icon name="refresh"/>{words.reset_delay}</button> }
+        })
+    };
+    let instances = move || {
+        detail.with(|detail| match &detail.rollout {
+            Some(rollout) => overview::cohorts(lang, rollout),
+            None => phrases::instances_in_brackets(
+                lang,
+                detail.row.tally.running,
+                detail.row.tally.wanted,
+            ),
+        })
+    };
+    let has_instances = Memo::new(move |_| tally.with(|tally| tally.wanted > 0));
+    // An app with 0 instances can be neither restarted nor suspended.
+    let restart = move || {
+        has_instances.get().then(|| {
+            view! { <a class="btn" href=move || modal.href("restart", "") data-noscroll="" data-testid="btn-restart"><Icon name="restart"/>{words.restart}</a> }
+        })
+    };
+    let suspend = move || {
+        has_instances.get().then(|| {
+            view! { <a href=move || modal.href("suspend", "") data-noscroll="" data-testid="btn-suspend"><Icon name="pause"/>{words.suspend}</a> }
+        })
+    };
+    view! {
+        <div class="page-head ah">
+            <span class="hex"><Icon name="app"/></span>
+            <div class="who">
+                <h1>{move || id.with(|id| id.rsplit('/').next().unwrap_or_default().to_owned())}</h1>
+                <span class="row" data-testid="app-status" data-status=move || status.get().name()>
+                    <AppState row=row/>
+                    " "
+                    <span class="dim" data-testid="app-instances">{instances}</span>
+                </span>
+            </div>
+            <ForDeployers>
+                <a class="btn" href=move || modal.href("edit", "") data-noscroll="" data-testid="btn-edit-app"><Icon name="edit"/>{FormWords::of(lang).edit}</a>
+                <a class="btn" href=move || modal.href("scale", "") data-noscroll="" data-testid="btn-scale"><Icon name="scale"/>{words.scale_app}</a>
+                {restart}
+                {reset}
+                <button type="button" class="btn icon" aria-label=words.more_actions title=words.more_actions popovertarget="app-menu" style="anchor-name:--app-menu" data-testid="btn-gear">
+                    <Icon name="more"/>
+                </button>
+                <div class="menu" popover="auto" id="app-menu" style="position-anchor:--app-menu">
+                    {suspend}
+                    <a class="danger" href=move || modal.href("destroy", "") data-noscroll="" data-testid="btn-destroy"><Icon name="trash"/>{words.destroy}</a>
+                </div>
+            </ForDeployers>
+        </div>
+    }
+}
+
+/// The health bar and its instance counts, plus the app's labels and endpoints.
+#[component]
+pub(super) fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
+    let tally = Memo::new(move |_| detail.with(shown_tally));
+    let has_checks = Memo::new(move |_| {
+        detail.with(|it| {
+            it.versions.first().is_some_and(|it| !it.definition.health_checks.is_empty())
+        })
+    });
+    let labels = Memo::new(move |_| detail.with(|detail| detail.row.labels.clone()));
+    let labels = move || labels.with(|all| kit::components::labels(all));
+    view! {
+        <div class="hline">
+            <HealthBar tally=tally is_large=true/>
+            <span class="row gap-4 cnt">{move || numbers(tally.get(), has_checks.get())}</span>
+            <span class="grow"></span>
+            <span class="row">{labels}</span>
+        </div>
+    }
+}
+
+/// The instances that an upgrade runs beside the old ones are wanted, and not over capacity.
+fn shown_tally(detail: &AppDetail) -> Tally {
+    let tally = detail.row.tally;
+    match detail.rollout {
+        Some(_) => Tally { wanted: tally.wanted.max(tally.running + tally.staged), ..tally },
+        None => tally,
+    }
+}
+
+/// Counts of healthy, unhealthy and unknown instances, plus any other non-zero counts.
+fn numbers(tally: Tally, has_checks: bool) -> impl IntoView {
+    let is_unchecked = !has_checks && tally.unknown() == tally.running;
+    let unchecked = is_unchecked.then(|| {
+        view! { <span><i class="dot unk"></i>{overview::unchecked(Boot::here().lang, tally.running)}</span> }
+    });
+    let always = [("ok", tally.healthy), ("bad", tally.unhealthy), ("unk", tally.unknown())];
+    let always = always.into_iter().filter(|_| !is_unchecked);
+    let others =
+        segments(tally).into_iter().filter(|part| !["ok", "bad", "unk"].contains(&part.class));
+    let others = others.map(|part| (part.class, part.number));
+    let numbers = always.chain(others).map(|(class, number)| {
+        let percent = (number > 0 && tally.wanted > 0).then(|| {
+            let percent = (100 * number + tally.wanted / 2) / tally.wanted;
+            view! { " "<span class="muted">{format!("({percent}%)")}</span> }
+        });
+        let dot_class = format!("dot {}", class.trim_end_matches(" go"));
+        view! { <span class:muted=number == 0><i class=dot_class></i>{format!("{number} {}", segment_label(class))}{percent}</span> }
+    });
+    view! { {unchecked}{numbers.collect_view()} }
+}

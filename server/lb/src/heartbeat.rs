@@ -1,0 +1,85 @@
+//! Tells Marathon how this balancer is, where it listens, and how the apps that are being upgraded answer.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use host::clock::Clock;
+use tokio::sync::watch;
+use tokio::time::sleep;
+use tracing::debug;
+use web::consumers::HEARTBEAT;
+use wire::consumers::{Balancer, Heartbeat, UpgradeTraffic};
+
+use super::admin::Status;
+use super::control::Control;
+use super::feed::Latest;
+use super::plan::{Plan, Settings};
+use super::traffic::Meter;
+
+/// The source of the heartbeats.
+pub(super) struct Pulse {
+    settings: Arc<Settings>,
+    control: Control,
+    status: watch::Receiver<Status>,
+    upgrades: watch::Sender<Vec<UpgradeTraffic>>,
+}
+
+impl Pulse {
+    pub(super) fn new(
+        settings: Arc<Settings>,
+        control: Control,
+        status: watch::Receiver<Status>,
+    ) -> Self {
+        Self { settings, control, status, upgrades: watch::Sender::default() }
+    }
+
+    pub(super) fn heartbeat(&self, own_ip: Option<std::net::IpAddr>) -> Heartbeat {
+        let (status, settings) = (self.status.borrow(), &self.settings);
+        let closed = status.plan.services.iter().filter(|service| service.binds.is_empty());
+        let balancer = Balancer {
+            ips: settings.ips.iter().copied().take(Balancer::MAX_ENTRIES).collect(),
+            own_ip,
+            groups: settings.groups.iter().take(Balancer::MAX_ENTRIES).cloned().collect(),
+            http_port: settings.http_port,
+            https_port: settings.https_port,
+            allows_raw_labels: settings.allows_raw_labels,
+            closed: closed.take(Balancer::MAX_ENTRIES).map(|it| it.backend.clone()).collect(),
+            refused: status.plan.refused.iter().take(Balancer::MAX_ENTRIES).cloned().collect(),
+            upgrades: self.upgrades.borrow().clone(),
+        };
+        Heartbeat { problem: status.problem(), balancer: Some(balancer) }
+    }
+
+    /// Never returns. It runs beside the heartbeats, so that a slow HAProxy does not make the balancer look dead.
+    pub(super) async fn keep_measuring(&self, routes: watch::Receiver<Latest>) {
+        let mut meters = BTreeMap::<(String, String), Meter>::new();
+        loop {
+            let latest = routes.borrow().clone().unwrap_or_default();
+            let plan = Arc::clone(&self.status.borrow().plan);
+            let (mut earlier, mut measured) = (std::mem::take(&mut meters), Vec::new());
+            let upgrades = latest.apps.iter().filter_map(|app| Some((app, app.upgrade.as_ref()?)));
+            for (app, upgrade) in upgrades.take(Balancer::MAX_ENTRIES).collect::<Vec<_>>() {
+                let key = (app.id.clone(), upgrade.version.clone());
+                let mut meter = earlier.remove(&key).unwrap_or_default();
+                match self.tables(&plan, &app.id).await {
+                    Ok(tables) if tables.is_empty() => {}
+                    Ok(tables) => measured.push(meter.read(Clock.now(), &app.id, upgrade, &tables)),
+                    Err(error) => debug!("could not count the requests to {}: {error:#}", app.id),
+                }
+                meters.insert(key, meter);
+            }
+            self.upgrades.send_replace(measured);
+            sleep(HEARTBEAT).await;
+        }
+    }
+
+    async fn tables(&self, plan: &Plan, app: &str) -> anyhow::Result<Vec<String>> {
+        let mut tables = Vec::new();
+        for service in &plan.services {
+            if service.is_http && service.app == app {
+                tables.push(self.control.servers_of(&service.backend).await?);
+            }
+        }
+        Ok(tables)
+    }
+}
