@@ -11,6 +11,7 @@
     reason = "the component macro generates `pub` items even for private components"
 )]
 
+pub mod ansi;
 pub mod api;
 pub mod backend;
 pub mod boot;

@@ -9,7 +9,6 @@
     reason = "the component macro generates `pub` items even for private components"
 )]
 
-mod ansi;
 pub mod api;
 mod file_scan;
 mod files;

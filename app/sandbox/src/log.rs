@@ -4,8 +4,7 @@
 //! length of each line.
 
 use console_data::{FilePart, SUBSTITUTE};
-
-use super::ansi::{Span, open_escape, read};
+use kit::ansi::{Level, Span, level_of, open_escape, read};
 
 /// Maximum number of lines to keep.
 const MAX_LINES: usize = 2_000;
@@ -16,25 +15,6 @@ const MAX_LINE: usize = 8_192;
 /// A chunk of the file may start in the middle of a UTF-8 character. Such a chunk begins with at most this many
 /// continuation bytes.
 const MAX_CONTINUATION_BYTES: usize = 3;
-
-/// Severity of a line.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Level {
-    Plain,
-    Warning,
-    Error,
-}
-
-impl Level {
-    /// CSS class of the line.
-    pub(super) fn class(self) -> &'static str {
-        match self {
-            Self::Plain => "",
-            Self::Warning => "w",
-            Self::Error => "e",
-        }
-    }
-}
 
 /// How a line ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -280,23 +260,6 @@ impl Log {
         // mistaken for a partial line and dropped.
         let after = open.map_or(self.end, |line| line.offset).saturating_sub(1);
         (before, (self.end < size).then_some(after))
-    }
-}
-
-/// Guesses the severity of a line from words that servers commonly use.
-fn level_of(text: &str) -> Level {
-    let has = |words: &[&str]| {
-        text.split(|c: char| !c.is_ascii_alphabetic()).any(|word| words.contains(&word))
-    };
-    let bracketed = |words: &[&str]| words.iter().any(|word| text.contains(&format!("[{word}]")));
-    if has(&["ERROR", "FATAL", "SEVERE", "PANIC", "CRITICAL"])
-        || bracketed(&["error", "crit", "alert", "emerg"])
-    {
-        Level::Error
-    } else if has(&["WARN", "WARNING"]) || bracketed(&["warn"]) {
-        Level::Warning
-    } else {
-        Level::Plain
     }
 }
 

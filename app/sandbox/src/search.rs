@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use console_data::SearchQuery;
+use kit::ansi::hits;
 use kit::backend::ConsoleError;
 use kit::boot::Boot;
 use kit::components::{Icon, reason};
 use kit::i18n::phrases;
 use leptos::prelude::*;
 
-use super::ansi::hits;
 use super::file_scan::{FileScan, Step};
 use super::follow::FollowedFile;
 use super::log::Log;

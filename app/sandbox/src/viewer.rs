@@ -1,11 +1,11 @@
 //! Shows the open file and follows it as it grows.
 
+use kit::ansi::styled;
 use kit::components::Icon;
 use kit::format;
 use kit::i18n::ShellWords;
 use leptos::{ev, prelude::*};
 
-use super::ansi::pieces;
 use super::file_address;
 use super::files::size;
 use super::follow::{FollowedFile, follow_file};
@@ -100,16 +100,7 @@ fn Lines(file: FollowedFile, wrap: RwSignal<bool>, search: Search) -> impl IntoV
         let class = line.level().class();
         let is_latest = move || follow.get() && last.get() == Some(key);
         let is_selected = move || search.at.get() == Some(line.offset);
-        let text = move || {
-            let pieces = search.needle.with(|needle| pieces(&line.text, &line.spans, needle));
-            let pieces =
-                pieces.into_iter().map(|piece| match (piece.is_hit, piece.class.as_str()) {
-                    (true, _) => view! { <mark class=piece.class>{piece.text}</mark> }.into_any(),
-                    (false, "") => piece.text.into_any(),
-                    (false, _) => view! { <span class=piece.class>{piece.text}</span> }.into_any(),
-                });
-            pieces.collect_view()
-        };
+        let text = move || search.needle.with(|needle| styled(&line.text, &line.spans, needle));
         view! {
             <p class=class class:now=is_latest class:at=is_selected id=anchor><a href=href rel="external">{label}</a><span>{text}</span></p>
         }

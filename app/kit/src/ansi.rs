@@ -4,28 +4,31 @@
 //! Styles reset at the start of every line, even if the program did not reset them. Rendering and search both use
 //! `console_data::escapes` to recognise sequences.
 
+mod level;
 mod style;
 
 use std::ops::Range;
 
 use console_data::SUBSTITUTE;
 use console_data::escapes::{Escapes, Role};
+use leptos::prelude::*;
 
-pub(super) use self::style::Style;
+pub use self::level::{Level, level_of};
+pub use self::style::Style;
 
 const ESCAPE: char = '\u{1b}';
 
 /// A styled part of a line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Span {
+pub struct Span {
     /// Byte range in the line.
-    pub(super) range: Range<usize>,
-    pub(super) style: Style,
+    pub range: Range<usize>,
+    pub style: Style,
 }
 
 /// Returns a line's visible text, and a list of its styled parts in order. The line break, escape sequences and other
 /// control characters are removed.
-pub(super) fn read(raw: &str) -> (String, Vec<Span>) {
+pub fn read(raw: &str) -> (String, Vec<Span>) {
     let mut text = String::with_capacity(raw.len());
     let mut spans: Vec<Span> = Vec::new();
     let (mut style, mut begin) = (Style::default(), 0);
@@ -73,7 +76,7 @@ fn role(escapes: &mut Escapes, c: char) -> Role {
 
 /// Length in bytes of the incomplete escape sequence at the end of `text`, if any. A line must not be split inside such
 /// a sequence.
-pub(super) fn open_escape(text: &str) -> usize {
+pub fn open_escape(text: &str) -> usize {
     let Some(begin) = text.rfind(ESCAPE) else { return 0 };
     let mut escapes = Escapes::default();
     for byte in text[begin..].bytes() {
@@ -89,7 +92,7 @@ fn push_span(spans: &mut Vec<Span>, range: Range<usize>, style: Style) {
 }
 
 /// Non-overlapping matches of `needle` in `text`, ignoring ASCII case as `console_data::search` does.
-pub(super) fn hits(text: &str, needle: &str) -> Vec<Range<usize>> {
+pub fn hits(text: &str, needle: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     if needle.is_empty() {
         return found;
@@ -108,18 +111,28 @@ pub(super) fn hits(text: &str, needle: &str) -> Vec<Range<usize>> {
     found
 }
 
+/// Renders a line in its colours, with the matches of `needle` marked.
+pub fn styled(text: &str, spans: &[Span], needle: &str) -> Vec<AnyView> {
+    let render = |piece: Piece| match (piece.is_hit, piece.class.as_str()) {
+        (true, _) => view! { <mark class=piece.class>{piece.text}</mark> }.into_any(),
+        (false, "") => piece.text.into_any(),
+        (false, _) => view! { <span class=piece.class>{piece.text}</span> }.into_any(),
+    };
+    pieces(text, spans, needle).into_iter().map(render).collect()
+}
+
 /// A part of a line with a single style.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Piece {
-    pub(super) text: String,
+struct Piece {
+    text: String,
     /// CSS classes; empty for plain text.
-    pub(super) class: String,
+    class: String,
     /// Whether this part is a search match.
-    pub(super) is_hit: bool,
+    is_hit: bool,
 }
 
 /// Splits a line wherever its style changes or a match starts or ends.
-pub(super) fn pieces(text: &str, spans: &[Span], needle: &str) -> Vec<Piece> {
+fn pieces(text: &str, spans: &[Span], needle: &str) -> Vec<Piece> {
     let hits = hits(text, needle);
     let edges = spans.iter().map(|span| &span.range).chain(&hits);
     let mut cuts: Vec<usize> = edges.flat_map(|range| [range.start, range.end]).collect();

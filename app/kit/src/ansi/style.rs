@@ -6,7 +6,7 @@
 
 /// The style of a part of a line.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Style {
+pub struct Style {
     bold: bool,
     dim: bool,
     italic: bool,
