@@ -16,6 +16,8 @@ const GREGORIAN_OFFSET: u64 = 0x01b2_1dd2_1381_4000;
 pub struct Entropy {
     state: Seeded,
     node: u64,
+    /// The part of the last uuid's time below a millisecond.
+    fraction: u64,
 }
 
 impl Entropy {
@@ -28,6 +30,7 @@ impl Entropy {
         Self {
             state: Seeded::new(seed as u64),
             node: ((seed >> 64) as u64 & 0xffff_ffff_ffff) | 0x0100_0000_0000,
+            fraction: (seed % 10_000) as u64,
         }
     }
 
@@ -50,13 +53,16 @@ impl Entropy {
     /// A time-based uuid (version 1). Instances use these, because the timestamps show the order in which the instances
     /// were created.
     ///
-    /// Uniqueness comes from randomizing the 14-bit clock sequence and the sub-millisecond part of the timestamp.
+    /// People tell instances apart by the first eight digits, so those differ among 10,000 uuids of one millisecond. The
+    /// 14-bit clock sequence is random.
     pub fn time_uuid(&mut self, wall: Timestamp) -> String {
         let random = self.next_u64();
+        // A large step that is coprime to 10,000 visits every value, and makes neighbours look different.
+        self.fraction = (self.fraction + 6_181) % 10_000;
         let ticks = u64::try_from(wall.as_millis())
             .unwrap_or(0)
             .wrapping_mul(10_000)
-            .wrapping_add(random % 10_000)
+            .wrapping_add(self.fraction)
             .wrapping_add(GREGORIAN_OFFSET);
         let (low, mid, high) =
             (ticks & 0xffff_ffff, (ticks >> 32) & 0xffff, (ticks >> 48) & 0x0fff);
@@ -106,12 +112,12 @@ mod tests {
     }
 
     #[test]
-    fn uuids_differ_within_one_millisecond() {
+    fn the_first_digits_of_uuids_differ_within_one_millisecond() {
         let mut entropy = Entropy::new(1);
         let wall = Timestamp::from_millis(1_700_000_000_000);
         let all: std::collections::BTreeSet<_> =
-            (0..1_000).map(|_| entropy.time_uuid(wall)).collect();
-        assert_eq!(all.len(), 1_000);
+            (0..10_000).map(|_| entropy.time_uuid(wall)[..8].to_owned()).collect();
+        assert_eq!(all.len(), 10_000);
         assert_eq!(&entropy.random_uuid()[14..15], "4");
     }
 
