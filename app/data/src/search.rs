@@ -61,6 +61,16 @@ impl Needle {
         Ok(Self { bytes, borders })
     }
 
+    /// The text, with ASCII letters in lower case.
+    pub fn text(&self) -> String {
+        String::from_utf8_lossy(&self.bytes).into_owned()
+    }
+
+    /// Whether a line has a match.
+    pub fn is_in(&self, line: &[u8]) -> bool {
+        self.find(line, &(0..line.len()), false).is_some()
+    }
+
     /// Searches `window` for matches that start within `starts`. Returns the first match, or the last if `is_backward`
     /// is set.
     fn find(&self, window: &[u8], starts: &Range<usize>, is_backward: bool) -> Option<usize> {

@@ -5,6 +5,7 @@
 //! * [`changes`], [`progress`], [`strategy`]: the JSON of our additions to that API.
 //! * [`directory`]: the JSON that the master streams to name servers.
 //! * [`history`]: the JSON of the history API on both ports.
+//! * [`logs`]: the JSON of an app's log lines.
 //! * [`accounts`]: the roles of users.
 //! * [`members`]: the JSON about the masters of a cluster.
 //! * [`routes`]: the JSON that load balancers exchange with Marathon.
@@ -25,6 +26,7 @@ pub mod directory;
 pub mod hidden;
 pub mod history;
 pub mod json_text;
+pub mod logs;
 pub mod marathon;
 pub mod members;
 pub mod mesos;

@@ -45,7 +45,7 @@ pub use self::credentials::CredentialFiles;
 pub use self::images::{LocalImage, Removal};
 use self::inspect::CreatedContainer;
 use self::live::Live;
-pub use self::rotation::OutputLimit;
+pub use self::rotation::{KeptOutput, OutputLimit};
 use self::stagger::Stagger;
 use self::start::Facts;
 use self::version::ApiVersion;

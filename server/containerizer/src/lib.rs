@@ -27,7 +27,9 @@ use agent_core::container::{ContainerSpec, Exit, FoundContainer, Inspection, Lim
 use futures_util::future::BoxFuture;
 use model::Timestamp;
 
-pub use crate::docker::{CredentialFiles, Docker, DockerConfig, LocalImage, OutputLimit, Removal};
+pub use crate::docker::{
+    CredentialFiles, Docker, DockerConfig, KeptOutput, LocalImage, OutputLimit, Removal,
+};
 pub use crate::engines::Engines;
 pub use crate::error::Error;
 pub use crate::fetcher::{FetchError, Fetcher, FetcherConfig, Owner};

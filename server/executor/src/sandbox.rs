@@ -4,7 +4,7 @@
 //! If there is a symlink, pipe or socket at an output file's path, it is replaced with a new file, so that the output
 //! is not lost. A folder at that path causes an error instead, because the folder may contain the task's data.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, ErrorKind, Read as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Component, Path};
@@ -51,15 +51,7 @@ pub fn append(path: &Path) -> io::Result<File> {
 /// # Errors
 /// If it is not a regular file, has more than `max_bytes` bytes, or cannot be read.
 pub fn read(sandbox: &Path, relative: &Path, max_bytes: u64) -> io::Result<Option<Vec<u8>>> {
-    let file = match open(sandbox, relative) {
-        Ok(file) => file,
-        Err(Errno::NOENT) => return Ok(None),
-        Err(Errno::LOOP | Errno::NOTDIR | Errno::NXIO) => return Err(not_a_regular_file()),
-        Err(error) => return Err(error.into()),
-    };
-    if !file.metadata()?.is_file() {
-        return Err(not_a_regular_file());
-    }
+    let Some((file, _)) = open_regular(sandbox, relative)? else { return Ok(None) };
     let mut bytes = Vec::new();
     file.take(max_bytes.saturating_add(1)).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > max_bytes {
@@ -67,6 +59,21 @@ pub fn read(sandbox: &Path, relative: &Path, max_bytes: u64) -> io::Result<Optio
         return Err(io::Error::new(ErrorKind::InvalidData, text));
     }
     Ok(Some(bytes))
+}
+
+/// Opens a file as [`read`] does.
+///
+/// # Errors
+/// `InvalidInput` if it is not a regular file; others if it cannot be opened.
+pub fn open_regular(sandbox: &Path, relative: &Path) -> io::Result<Option<(File, Metadata)>> {
+    let file = match open(sandbox, relative) {
+        Ok(file) => file,
+        Err(Errno::NOENT) => return Ok(None),
+        Err(Errno::LOOP | Errno::NOTDIR | Errno::NXIO) => return Err(not_a_regular_file()),
+        Err(error) => return Err(error.into()),
+    };
+    let metadata = file.metadata()?;
+    if metadata.is_file() { Ok(Some((file, metadata))) } else { Err(not_a_regular_file()) }
 }
 
 /// Opens the file for reading, one path component at a time.

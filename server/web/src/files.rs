@@ -4,6 +4,7 @@
 //! `sandbox_file` validates and opens paths; all reads use the handles it returns.
 
 mod download;
+mod lines_request;
 mod listing;
 pub mod names;
 mod sandbox_file;
@@ -22,6 +23,7 @@ use tokio::io::{AsyncReadExt, AsyncSeekExt, SeekFrom};
 use tokio::sync::Semaphore;
 use wire::mesos::v0::FileChunk;
 
+pub use self::lines_request::LinesRequest;
 use self::listing::PageRequest;
 use self::sandbox_file::SandboxFile;
 use super::json;

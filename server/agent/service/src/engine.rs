@@ -22,6 +22,7 @@ use tracing::{debug, warn};
 pub(super) use self::secret_files::SecretFolder;
 use super::activity::Activity;
 use super::images::Images;
+use super::line_times::LineTimes;
 use super::sandbox_access::SandboxAccess;
 use super::tokens::Tokens;
 use super::work_dir;
@@ -48,6 +49,7 @@ pub(super) struct Containers {
     secrets: SecretFolder,
     access: SandboxAccess,
     tokens: Tokens,
+    line_times: LineTimes,
     inbox: mpsc::Sender<Command>,
     ends: Arc<Semaphore>,
     preparations: Arc<Mutex<steps::Preparations>>,
@@ -69,6 +71,8 @@ pub(super) struct LaunchServices {
     pub(super) access: SandboxAccess,
     /// Issues the tokens of custom executors.
     pub(super) tokens: Tokens,
+    /// Notes when output is written.
+    pub(super) line_times: LineTimes,
 }
 
 impl Containers {
@@ -87,6 +91,7 @@ impl Containers {
             secrets: services.secrets,
             access: services.access,
             tokens: services.tokens,
+            line_times: services.line_times,
             inbox,
             ends: Arc::new(Semaphore::new(MAX_CONCURRENT_END_QUERIES)),
             preparations: Arc::default(),
@@ -117,12 +122,14 @@ impl Containers {
     pub(super) fn watch(&self, name: ContainerName, sandbox: String) {
         let this = self.clone();
         self.spawn(async move {
+            this.line_times.watch(&sandbox).await;
             let copy = this.spawn(this.clone().copy_output(name.clone(), sandbox.clone()));
             let exit = this.engine(&name).wait(name.as_str()).await;
             this.secrets.remove(name.as_str()).await;
             if tokio::time::timeout(LAST_OUTPUT_TIMEOUT, copy).await.is_err() {
                 debug!("reporting the exit of container `{name}` although its output is not fully copied yet");
             }
+            this.line_times.finish(&sandbox).await;
             let path = sandbox.clone();
             let touched = tokio::task::spawn_blocking(move || work_dir::touch_sandbox(Path::new(&path)));
             if let Ok(Err(error)) = touched.await {

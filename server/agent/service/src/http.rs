@@ -9,6 +9,7 @@ mod calls;
 mod endpoint;
 pub(crate) mod executor_api;
 pub(crate) mod executors;
+mod lines;
 mod metrics;
 mod served;
 mod state;
@@ -43,6 +44,7 @@ use self::usage::Sampler;
 use super::activity::Activity;
 use super::config::{AgentConfig, Retention};
 use super::libprocess::Adapter;
+use super::line_times::LineTimes;
 use super::sessions::Sessions;
 
 /// Maximum number of clients that may wait for a container or follow its output; further clients are refused.
@@ -56,6 +58,7 @@ pub(super) struct Instruments {
     pub(super) meter: Meter,
     pub(super) fetcher: Arc<Fetcher>,
     pub(super) activity: Activity,
+    pub(super) line_times: LineTimes,
 }
 
 /// The state that the handlers read.
@@ -77,6 +80,8 @@ struct Shared {
     started: Timestamp,
     clock: Clock,
     file_limits: files::Limits,
+    line_times: LineTimes,
+    scanning: Arc<Semaphore>,
     /// Limits how many clients can follow containers at the same time.
     following: Arc<Semaphore>,
     /// Measures the containers' resource usage, and stays locked during each measurement. Measuring is done in the
@@ -110,6 +115,8 @@ impl Api {
             started,
             clock,
             file_limits: files::Limits::default(),
+            line_times: instruments.line_times,
+            scanning: Arc::new(Semaphore::new(lines::MAX_SCANNING)),
             following: Arc::new(Semaphore::new(MAX_FOLLOWING)),
             sampler: Mutex::new(Sampler { meter: instruments.meter, latest: None }),
             activity: instruments.activity,
@@ -197,6 +204,9 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
             files::list(&api, &query, request.uri().query().unwrap_or_default()).await
         }
         Endpoint::Read => files::read(&api, &query).await,
+        Endpoint::Lines => {
+            lines::read(&api, &query).await.map(|it| json(&query, &it)).into_response()
+        }
         Endpoint::Search => files::search(&api, &query).await,
         Endpoint::Download => files::download(&api, &query, request.headers()).await,
         Endpoint::Help => help::AGENT.answer(&path["/help".len()..], &query, request.headers()),

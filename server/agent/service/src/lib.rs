@@ -18,6 +18,7 @@ mod images;
 mod java_library;
 mod journal;
 mod libprocess;
+mod line_times;
 mod link;
 mod machine;
 mod prober;
@@ -59,6 +60,7 @@ use self::executor_calls::ExecutorCalls;
 use self::http::{Api, ExecutorApi, Instruments};
 use self::images::Images;
 use self::libprocess::{Adapter, Roster};
+use self::line_times::LineTimes;
 use self::link::Link;
 use self::prober::Prober;
 use self::reconfiguration::Offered;
@@ -181,7 +183,10 @@ async fn recover_and_start(
         requires_tokens: config.executors.requires_tokens,
         callers: config.callers.clone(),
     };
+    let (line_times, noting) = LineTimes::new(clock);
+    tracker.spawn(until_stopped(noting, stop.clone()));
     let services = LaunchServices {
+        line_times: line_times.clone(),
         tokens: executors.tokens.clone(),
         fetcher: Arc::clone(&fetcher),
         images,
@@ -220,7 +225,8 @@ async fn recover_and_start(
         snapshot: snapshot.clone(),
         tracker: tracker.clone(),
     });
-    let instruments = Instruments { executors, messages, sessions, meter, fetcher, activity };
+    let instruments =
+        Instruments { executors, messages, sessions, meter, fetcher, activity, line_times };
     let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot, instruments);
     let mut driver = Driver {
         pipeline: runtime::Pipeline::new(core),

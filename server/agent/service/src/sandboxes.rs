@@ -20,6 +20,7 @@ use tracing::{debug, info};
 
 use super::activity::Activity;
 use super::config::Retention;
+use super::line_times::marks_file;
 use super::work_dir;
 
 /// Minimum age at which a sandbox may be removed, however full the disk is.
@@ -184,6 +185,7 @@ fn modified_at(run: &Path) -> Option<f64> {
 }
 
 fn remove(run: &Path, activity: &Activity) -> bool {
+    marks_file::remove(run);
     match std::fs::remove_dir_all(run) {
         Ok(()) => true,
         Err(error) => {
@@ -261,6 +263,7 @@ mod tests {
     fn old_sandboxes_are_removed_and_live_ones_are_kept() {
         let work_dir = TempDir::new().unwrap();
         let (ended, running) = (sandbox(&work_dir, "a", "1"), sandbox(&work_dir, "b", "2"));
+        std::fs::write(ended.with_file_name(".1.stdout.times"), [1; 16]).unwrap();
         let live = || BTreeMap::from([(running.clone(), Known::Live)]);
         let age = Duration::from_secs(500);
         assert_eq!(sweep(work_dir.path(), live, age, in_seconds(400)), 0);

@@ -8,6 +8,7 @@ mod executors;
 mod files;
 mod full_disk;
 mod libprocess;
+mod lines;
 mod many_tasks;
 mod master;
 mod permissions;

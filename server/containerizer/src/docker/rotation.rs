@@ -8,12 +8,20 @@
 //! The task can replace any of these files, for example with a symlink; [`executor::sandbox`] describes how they are
 //! opened safely.
 
+mod kept;
+
 use std::os::fd::AsRawFd as _;
 use std::path::{Path, PathBuf};
+use std::sync::RwLock;
 
 use executor::sandbox;
 use tokio::fs::{self, File};
 use tokio::io::AsyncWriteExt;
+
+pub use self::kept::KeptOutput;
+
+/// Held while the files of a stream change their names, so that a reader opens them all before or all after.
+static RENAMING: RwLock<()> = RwLock::new(());
 
 /// How large an output file may grow, and how many older files are kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -136,14 +144,8 @@ impl OutputFile {
         ignore_missing(fs::remove_file(&next_path).await)?;
         let next = append(&next_path).await?;
         self.write_state(&next).await?;
-        let older = |number: u32| with_suffix(&self.path, &number.to_string());
-        for number in (1..kept).rev() {
-            ignore_missing(fs::rename(older(number), older(number + 1)).await)?;
-        }
-        if kept > 0 {
-            fs::rename(&self.path, older(1)).await?;
-        }
-        fs::rename(&next_path, &self.path).await?;
+        let path = self.path.clone();
+        blocking(move || shift(&path, &next_path, kept)).await?;
         self.base = self.position();
         self.length = 0;
         self.file = next;
@@ -161,6 +163,19 @@ impl OutputFile {
         file.flush().await?;
         fs::rename(&new, &state).await
     }
+}
+
+/// Makes each file one older, and `next` the newest.
+fn shift(path: &Path, next: &Path, kept: u32) -> std::io::Result<()> {
+    let _renaming = RENAMING.write();
+    let older = |number: u32| with_suffix(path, &number.to_string());
+    for number in (1..kept).rev() {
+        ignore_missing(std::fs::rename(older(number), older(number + 1)))?;
+    }
+    if kept > 0 {
+        std::fs::rename(path, older(1))?;
+    }
+    std::fs::rename(next, path)
 }
 
 /// Maximum number of bytes read from the state file. A valid state file is far shorter: it has two lines, each with two
@@ -201,17 +216,20 @@ fn inode(metadata: &std::fs::Metadata) -> u64 {
 async fn read_state(path: &Path) -> Vec<(u64, u64)> {
     let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else { return Vec::new() };
     let (folder, name) = (folder.to_owned(), PathBuf::from(name));
-    let read = blocking(move || sandbox::read(&folder, &name, MAX_STATE_BYTES)).await;
-    let bytes = read.unwrap_or_else(|error| {
+    blocking(move || state_in(&folder, &name)).await.unwrap_or_else(|error| {
         tracing::warn!("ignoring the log rotation state in `{}`: {error}", path.display());
-        None
-    });
+        Vec::new()
+    })
+}
+
+fn state_in(folder: &Path, name: &Path) -> std::io::Result<Vec<(u64, u64)>> {
+    let bytes = sandbox::read(folder, name, MAX_STATE_BYTES)?;
     let text = String::from_utf8(bytes.unwrap_or_default()).unwrap_or_default();
     let line = |line: &str| {
         let (inode, base) = line.split_once(' ')?;
         Some((inode.parse().ok()?, base.parse().ok()?))
     };
-    text.lines().filter_map(line).collect()
+    Ok(text.lines().filter_map(line).collect())
 }
 
 fn base_of(known: &[(u64, u64)], metadata: &std::fs::Metadata) -> Option<u64> {

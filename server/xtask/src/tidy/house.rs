@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 38] = [
+const MAY_USE: [(&str, &[&str]); 39] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -20,6 +20,7 @@ const MAY_USE: [(&str, &[&str]); 38] = [
     ("model", &["proto"]),
     ("runtime", &["model"]),
     ("allocator", &["model"]),
+    ("logs", &["wire"]),
     ("zookeeper-core", &["model"]),
     ("agent-core", &["runtime", "wire"]),
     ("marathon-core", &["runtime", "wire"]),
@@ -32,7 +33,7 @@ const MAY_USE: [(&str, &[&str]); 38] = [
     ("coordination", &["host", "zookeeper-core"]),
     ("net", &["coordination", "wire"]),
     ("containerizer", &["agent-core", "executor", "net"]),
-    ("web", &["console-data", "net", "store"]),
+    ("web", &["console-data", "logs", "net", "store"]),
     ("driver", &["web"]),
     // The services. None knows another, except through its port.
     ("agent-service", &["containerizer", "driver"]),

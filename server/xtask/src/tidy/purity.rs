@@ -5,10 +5,11 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 7] = [
+const PURE: [&str; 8] = [
     "server/runtime",
     "server/model",
     "server/allocator",
+    "server/logs",
     "server/master/core",
     "server/agent/core",
     "server/marathon/core",
@@ -16,7 +17,7 @@ const PURE: [&str; 7] = [
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 27] = [
+const ALLOWED: [&str; 28] = [
     "agent-core",
     "allocator",
     "master-core",
@@ -32,6 +33,7 @@ const ALLOWED: [&str; 27] = [
     "imbl",
     "indexmap",
     "jiff",
+    "memchr",
     "percent-encoding",
     "postcard",
     "prost",

@@ -85,7 +85,10 @@ impl Containers {
                     Spec::Process(spec) => engine.create_process(spec).await,
                 }
             }
-            (Step::Start, _) => engine.start(launch.name.as_str()).await,
+            (Step::Start, _) => {
+                self.line_times.watch(launch.sandbox()).await;
+                engine.start(launch.name.as_str()).await
+            }
         };
         answer.map_err(|error| {
             if step == Step::Create && error.is_missing_image() {
@@ -210,9 +213,16 @@ impl Containers {
         let (name, sandbox) = (&launch.name, launch.sandbox().to_owned());
         warn!(container.name = %name, "the container of `{sandbox}` could not be launched: {message}");
         let note = format!("Failed to launch container: {message}");
-        self.tracker.spawn_blocking(move || {
+        let written = self.tracker.spawn_blocking(move || {
             if let Err(error) = work_dir::note_failure(Path::new(&sandbox), &note) {
                 debug!("could not write the launch failure to `{sandbox}`: {error}");
+            }
+            sandbox
+        });
+        let line_times = self.line_times.clone();
+        self.spawn(async move {
+            if let Ok(sandbox) = written.await {
+                line_times.finish(&sandbox).await;
             }
         });
         message

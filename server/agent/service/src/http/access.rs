@@ -50,6 +50,12 @@ pub(super) fn check_endpoint(
         | Endpoint::Read
         | Endpoint::Search
         | Endpoint::Download => check_file(caller, files::path_in(query), &all)?,
+        // The handler refuses a request that cannot be parsed.
+        Endpoint::Lines => {
+            for path in files::LinesRequest::parse(query).iter().flat_map(|it| it.paths()) {
+                check_file(caller, &path, &all)?;
+            }
+        }
         Endpoint::State => return Ok(visible(caller, STATE, &all)),
         Endpoint::Prometheus => return listing("/metrics/snapshot", Action::ViewContainer),
         Endpoint::Statistics => return listing("/monitor/statistics", Action::ViewContainer),

@@ -43,7 +43,7 @@ impl World {
         Self { folder: TempDir::new().unwrap(), master: Master::listen().await }
     }
 
-    async fn start(&self) -> Running {
+    pub(super) async fn start(&self) -> Running {
         Running::start(config(&self.folder, &self.master, Engine::None)).await
     }
 

@@ -98,6 +98,9 @@ async fn tasks_sandboxes_and_containers_of_other_users_are_inaccessible() {
             assert_eq!(send_as(&agent, &deployer(), &target).await.0, 403, "{target}");
         }
     }
+    let lines = format!("/files/lines?framework=F-0000&executor={SHOP}");
+    assert_eq!(send_as(&agent, &deployer(), &lines).await.0, 200);
+    assert_eq!(send_as(&agent, &deployer(), &format!("{lines}&executor={OTHER}")).await.0, 403);
     for (banned, expected) in [("www", 200), ("root", 403)] {
         let caller = denied(Action::AccessSandbox, Some(banned));
         assert_eq!(
