@@ -226,9 +226,7 @@ fn Cells(row: Memo<InstanceRow>, detail: Memo<AppDetail>) -> impl IntoView {
         view! {
             <span class="logs nowrap">
                 <a href=move || task.with(|task| urls::download(task, file)) rel="external"><Icon name="download"/>{file}</a>
-                <a href=move || task.with(|task| urls::view(task, file)) rel="external" title=words.view_log aria-label=format!("{} {file}", words.view_log)>
-                    <Icon name="logs"/>
-                </a>
+                <a href=move || task.with(|task| urls::view(task, file)) rel="external" aria-label=format!("{} {file}", words.view_log)>{words.view_log}</a>
             </span>
         }
     };

@@ -90,6 +90,16 @@ pub fn short_task(id: &str) -> String {
     text
 }
 
+/// What tells a task from the others of its app: "f1a121be", and "f1a121be.2" for the instance's second run.
+pub fn task_tag(id: &str) -> String {
+    let rest = id.rsplit_once(".instance-").map_or(id, |(_, rest)| rest);
+    let start = rest.split(['-', '.']).next().unwrap_or(rest);
+    match rest.rsplit_once("._app.") {
+        Some((_, run)) if run != "1" => format!("{start}.{run}"),
+        _ => start.to_owned(),
+    }
+}
+
 /// Shortens `text` to at most `max_chars` characters by removing its middle: "legacy-monolit…red-to-rename".
 pub fn clipped(text: &str, max_chars: usize) -> String {
     let length = text.chars().count();

@@ -23,6 +23,8 @@ const IDLE_DELAY: Duration = Duration::from_millis(100);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Scrolling counts as user-initiated for this long after a key, wheel or pointer event that may scroll up.
 const USER_SCROLL_WINDOW: Duration = Duration::from_millis(700);
+/// Up to this size, a search reads the whole file to count its matches.
+const MAX_COUNTED_BYTES: u64 = 4 << 20;
 /// More of the file is loaded when the user scrolls within this many pixels of the top or bottom.
 const EDGE_PIXELS: i32 = 24;
 
@@ -174,6 +176,24 @@ impl FollowedFile {
         let part = read(self.part(begin, WINDOW, 0)).await?;
         self.bytes.try_set(part.size);
         Ok(Log::around(&part, byte))
+    }
+
+    /// The offsets of all lines that contain `needle`, and how far the file was read. `None` if it is too large to read for
+    /// that, or if the result is no longer wanted.
+    pub(super) async fn all_matches(
+        &self,
+        needle: &str,
+        is_wanted: impl Fn() -> bool,
+    ) -> Option<(Vec<u64>, u64)> {
+        let size = self.bytes.try_get_untracked().filter(|size| *size <= MAX_COUNTED_BYTES)?;
+        let (mut log, mut lines) = (Log::default(), Vec::new());
+        while log.end < size && is_wanted() {
+            let part = read(self.part(log.end.cast_signed(), 2 * WINDOW, 0)).await;
+            let part = part.ok().filter(|part| !part.data.is_empty())?;
+            lines.extend(log.matches_in_next(&part.data, needle));
+        }
+        lines.dedup();
+        is_wanted().then_some((lines, log.end))
     }
 
     /// Loads the current end of the file.

@@ -117,7 +117,11 @@ fn Head(query: Memo<SandboxQuery>) -> impl IntoView {
                 Crumb::here(words.browse),
             ],
             ConsoleKind::Apps => {
-                vec![Crumb::link(shell.applications, "/ui/apps"), Crumb::here(words.browse)]
+                let owners = query.with(|query| owners_of(&executor_of(&query.path)));
+                let owners =
+                    owners.into_iter().flatten().map(|(name, href)| Crumb::link(name, href));
+                let all = [Crumb::link(shell.applications, "/ui/apps")].into_iter();
+                all.chain(owners).chain([Crumb::here(words.browse)]).collect()
             }
         };
         view! { <Crumbs steps=steps/> }
@@ -152,9 +156,31 @@ fn executor_of(path: &str) -> String {
     parts.next().unwrap_or_default().to_owned()
 }
 
+/// The names and the pages of the app and of the instance that an executor is named after.
+fn owners_of(executor: &str) -> Option<[(String, String); 2]> {
+    // Such an id may be that of a custom executor of `/lb`, or that of a task of `/marathon-lb`.
+    let (path, _) =
+        executor.rsplit_once(".instance-").filter(|_| !executor.starts_with("marathon-"))?;
+    let page = format!("/ui/apps/{}", escape(path).replace('_', "/"));
+    let instance = (format::task_tag(executor), format!("{page}/-/tasks/{}", escape(executor)));
+    Some([(path.replace('_', "/"), page), instance])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_sandbox_leads_back_to_its_app_and_its_instance() {
+        let task = "shop_web.instance-f1a121be-1._app.2";
+        let [app, instance] = owners_of(task).unwrap();
+        assert_eq!(app, ("shop/web".to_owned(), "/ui/apps/shop/web".to_owned()));
+        assert_eq!(
+            instance,
+            ("f1a121be.2".to_owned(), format!("/ui/apps/shop/web/-/tasks/{task}"))
+        );
+        assert_eq!(owners_of("spark-7"), None);
+    }
 
     #[test]
     fn the_folder_file_offset_and_page_are_parsed_from_the_url() {

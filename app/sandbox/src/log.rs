@@ -4,7 +4,7 @@
 //! length of each line.
 
 use console_data::{FilePart, SUBSTITUTE};
-use kit::ansi::{Level, Span, level_of, open_escape, read};
+use kit::ansi::{Level, Span, hits, level_of, open_escape, read};
 
 /// Maximum number of lines to keep.
 const MAX_LINES: usize = 2_000;
@@ -120,6 +120,21 @@ impl Log {
         let mut log = Self { start, end: start, ..Self::default() };
         log.add(&part.data[cut..]);
         log
+    }
+
+    /// Adds the next part of the file, and returns the offsets of the lines that contain `needle`. Keeps only the last line,
+    /// which the next call may return again.
+    pub(super) fn matches_in_next(&mut self, text: &str, needle: &str) -> Vec<u64> {
+        self.add(text);
+        let matches = self.matches(needle);
+        self.lines.drain(..self.lines.len().saturating_sub(1));
+        matches
+    }
+
+    /// The offsets of the lines that contain `needle`.
+    pub(super) fn matches(&self, needle: &str) -> Vec<u64> {
+        let matching = self.lines.iter().filter(|line| !hits(&line.text, needle).is_empty());
+        matching.map(|line| line.offset).collect()
     }
 
     /// The line that contains this offset.

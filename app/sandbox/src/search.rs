@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use console_data::SearchQuery;
-use kit::ansi::hits;
 use kit::backend::ConsoleError;
 use kit::boot::Boot;
 use kit::components::{Icon, reason};
@@ -79,6 +78,8 @@ pub(super) struct Search {
     found: Memo<Vec<u64>>,
     /// Matches in both the currently and the previously loaded lines.
     known: Memo<KnownMatches>,
+    /// All matches from the start of the file to an offset.
+    counted: RwSignal<Option<(KnownMatches, u64)>>,
     /// Offset of the selected match's line.
     pub(super) at: RwSignal<Option<u64>>,
     state: RwSignal<State>,
@@ -92,27 +93,21 @@ pub(super) struct Search {
 impl Search {
     pub(super) fn new(log: RwSignal<Log>) -> Self {
         let needle = RwSignal::new(String::new());
-        let found = Memo::new(move |_| {
-            needle.with(|needle| {
-                if needle.is_empty() {
-                    return Vec::new();
-                }
-                log.with(|log| {
-                    let lines = log.lines.iter();
-                    let matching = lines.filter(|line| !hits(&line.text, needle).is_empty());
-                    matching.map(|line| line.offset).collect()
-                })
-            })
-        });
+        let found = Memo::new(move |_| needle.with(|needle| log.with(|log| log.matches(needle))));
+        let counted = RwSignal::new(None::<(KnownMatches, u64)>);
         let known = Memo::new(move |last: Option<&KnownMatches>| {
             let loaded = log.with(|log| (log.start, log.end.max(log.start + 1)));
-            let last = last.cloned().unwrap_or_default();
+            let mut last = last.cloned().unwrap_or_default();
+            if let Some((all, end)) = counted.get() {
+                last = last.with(&all.needle, &all.lines, (0, end));
+            }
             needle.with(|needle| found.with(|found| last.with(needle, found, loaded)))
         });
         Self {
             needle,
             found,
             known,
+            counted,
             at: RwSignal::new(None),
             state: RwSignal::new(State::Idle),
             generation: StoredValue::new(0),
@@ -132,11 +127,13 @@ impl Search {
         self.cancel();
         self.at.set(None);
         let is_empty = needle.is_empty();
-        self.needle.set(needle);
+        self.counted.set(None);
+        self.needle.set(needle.clone());
         if is_empty {
             self.origin.set_value(None);
             return;
         }
+        self.count(file.clone(), needle);
         let bound = self.origin.get_value().unwrap_or_else(|| file.bound(None, true));
         self.origin.set_value(Some(bound));
         if self.step_loaded(file, bound, true) {
@@ -150,6 +147,19 @@ impl Search {
             }
         };
         set_timeout(scan, DEBOUNCE_DELAY);
+    }
+
+    /// Counts the matches in the whole file, once the user has stopped typing.
+    fn count(self, file: FollowedFile, needle: String) {
+        let count = async move {
+            let is_wanted = || self.needle.try_with_untracked(|now| *now == needle) == Some(true);
+            if let Some((lines, end)) = file.all_matches(&needle, is_wanted).await
+                && lines.len() <= MAX_REMEMBERED_MATCHES
+            {
+                self.counted.set(Some((KnownMatches { needle, lines }, end)));
+            }
+        };
+        set_timeout(|| leptos::task::spawn_local(count), DEBOUNCE_DELAY);
     }
 
     /// Selects the next or the previous match.
@@ -218,6 +228,7 @@ impl Search {
                             return;
                         }
                         self.at.try_set(None);
+                        self.counted.try_set(None);
                         break Some(reloaded.map_or_else(State::Failed, |end| {
                             file.show_end(end);
                             State::FileReplaced
@@ -290,7 +301,10 @@ fn beyond(log: &Log, bound: u64, is_backward: bool) -> u64 {
 pub(super) fn SearchBox(search: Search, file: FollowedFile) -> impl IntoView {
     let words = SandboxWords::here();
     let (log, bytes) = (file.log, file.bytes);
-    let is_whole = Memo::new(move |_| log.with(|log| log.start == 0 && log.end >= bytes.get()));
+    let is_whole = Memo::new(move |_| {
+        let counted = search.counted.with(|it| it.as_ref().map_or(0, |(_, end)| *end));
+        log.with(|log| log.start <= counted && log.end.max(counted) >= bytes.get())
+    });
     let counter_text =
         move || search.known.with(|known| known.counter(search.at.get(), is_whole.get()));
     let is_disabled = move || search.needle.with(String::is_empty);

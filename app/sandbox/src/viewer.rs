@@ -143,6 +143,7 @@ fn Lines(file: FollowedFile, wrap: RwSignal<bool>, search: Search) -> impl IntoV
     view! {
         <div
             class="lines"
+            class:at-end=follow.get_untracked()
             class:nowrap=move || !wrap.get()
             tabindex="0"
             role="log"

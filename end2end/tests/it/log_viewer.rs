@@ -241,13 +241,13 @@ async fn check_search(sandbox: &Sandbox, browser: &Browser, name: &str) -> Resul
     sandbox.append(name, "needle 针 one\nNEEDLE 针 two\n".as_bytes())?;
     shows(browser, "针 two").await?;
     browser.paste(&hook("log-search"), "needle 针").await?;
-    // The `+` means that there may be more matches in the part of the file that is not loaded yet.
-    browser.text(".log .hits", |text| text == "2 / 2+").await.context("the last match")?;
+    // The count covers the part of the file that is not loaded, too.
+    browser.text(".log .hits", |text| text == "2 / 2").await.context("the last match")?;
     follows(browser, false).await?;
     is_at_match(browser, "NEEDLE 针").await?;
     check_search_survives_a_refresh(sandbox, browser, name).await.context("a refresh")?;
     browser.click(PREVIOUS_MATCH).await?;
-    browser.text(".log .hits", |text| text == "1 / 2+").await.context("the previous match")?;
+    browser.text(".log .hits", |text| text == "1 / 2").await.context("the previous match")?;
     // Searching past the start of the file continues from its end.
     browser.click(PREVIOUS_MATCH).await?;
     search_status_is(browser, "已从文件末尾继续搜索。").await?;
@@ -303,7 +303,7 @@ async fn check_search_survives_a_refresh(
     browser.find(&format!("{} {row}", hook("table-files"))).await?;
     let hits = "return document.querySelector('.log .hits').textContent;";
     let hits = browser.script(hits).await?;
-    ensure!(hits == "2 / 2+", "the search shows `{hits}`");
+    ensure!(hits == "2 / 2", "the search shows `{hits}`");
     follows(browser, false).await
 }
 

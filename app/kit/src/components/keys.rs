@@ -162,7 +162,9 @@ fn listen(kind: ConsoleKind) {
         is_after_g.set_value(act == Some(Action::Prefix));
         match act {
             Some(Action::Find) => {
-                if let Some(field) = element("[data-testid='filter-input']") {
+                if let Some(field) = element("[data-testid='log-search']")
+                    .or_else(|| element("[data-testid='filter-input']"))
+                {
                     event.prevent_default();
                     let _ = field.focus();
                 }
