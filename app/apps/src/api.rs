@@ -7,7 +7,7 @@ pub mod secrets;
 
 use console_data::{
     AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
-    DeploymentsQuery,
+    DeploymentsQuery, LogQuery,
 };
 use kit::api::Pending;
 #[cfg(not(feature = "hydrate"))]
@@ -32,6 +32,14 @@ pub fn app(query: AppQuery) -> Pending<Option<AppDetail>> {
     return kit::api::fetch::json(format!("/ui/api/v1/app?{}", query.to_query()));
     #[cfg(not(feature = "hydrate"))]
     kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.app(query))
+}
+
+/// Loads one page of an app's logs. They have time limits of their own, after which they name the agents that are late.
+pub fn logs(query: LogQuery) -> Pending<wire::logs::Page> {
+    #[cfg(feature = "hydrate")]
+    return kit::api::fetch::json(format!("{}?{}", wire::logs::PATH, query.to_query()));
+    #[cfg(not(feature = "hydrate"))]
+    kit::api::ask_until::<dyn AppsBackend, _, _>(None, move |backend| backend.logs(query))
 }
 
 /// Lists change records, or loads a single record with its diffs.

@@ -17,12 +17,14 @@ use super::debug::Debug;
 use super::deployments::{Controls, Waits};
 use super::history::History;
 use super::instances::{Instances, TaskPage};
+use super::logs::Logs;
 use super::new::EditApp;
 use super::overview::{Overview, RolloutPanel};
 use super::strategy::StrategyPanel;
 use super::urls::{self, AppRoute, Tab};
 use crate::api;
 use crate::i18n::history::HistoryWords;
+use crate::i18n::logs::LogWords;
 use crate::i18n::overview::OverviewWords;
 use crate::i18n::{AppWords, phrases};
 use crate::step_bar::StepBar;
@@ -54,14 +56,20 @@ pub fn AppPage() -> impl IntoView {
             _ => None,
         }
     });
+    let logs = Logs::new();
     live_page_with_charts(query, topics, api::app, subject, move |live, charts| {
-        page(live, charts, query)
+        page(live, charts, logs, query)
     })
 }
 
 /// Renders the app page. The tab content is chosen from the loaded data rather than from the URL, so it switches only
 /// once the new tab's data has arrived.
-fn page(live: Live<Option<AppDetail>>, charts: LiveCharts, query: Memo<AppQuery>) -> impl IntoView {
+fn page(
+    live: Live<Option<AppDetail>>,
+    charts: LiveCharts,
+    logs: Logs,
+    query: Memo<AppQuery>,
+) -> impl IntoView {
     let found = live.pick(|detail| detail.clone().map(AppDetail::with_all_labels));
     let exists = Memo::new(move |_| found.with(Option::is_some));
     let detail = Memo::new(move |last: Option<&AppDetail>| {
@@ -79,7 +87,7 @@ fn page(live: Live<Option<AppDetail>>, charts: LiveCharts, query: Memo<AppQuery>
         } else if is_task.get() {
             view! { <TaskPage detail=detail charts=charts/> }.into_any()
         } else {
-            view! { <AppView detail=detail charts=charts query=query/> }.into_any()
+            view! { <AppView detail=detail charts=charts logs=logs query=query/> }.into_any()
         }
     }
 }
@@ -111,7 +119,12 @@ pub(super) fn crumbs(id: &str, last: Vec<Crumb>) -> impl IntoView + use<> {
 }
 
 #[component]
-fn AppView(detail: Memo<AppDetail>, charts: LiveCharts, query: Memo<AppQuery>) -> impl IntoView {
+fn AppView(
+    detail: Memo<AppDetail>,
+    charts: LiveCharts,
+    logs: Logs,
+    query: Memo<AppQuery>,
+) -> impl IntoView {
     let id = Memo::new(move |_| detail.with(|detail| detail.row.id.clone()));
     let attention = Memo::new(move |_| detail.with(|detail| detail.attention.clone()));
     let title = move || id.get();
@@ -124,6 +137,7 @@ fn AppView(detail: Memo<AppDetail>, charts: LiveCharts, query: Memo<AppQuery>) -
         AppPart::All | AppPart::Instances | AppPart::Task(_) => {
             view! { <Instances detail=detail/> }.into_any()
         }
+        AppPart::Logs => logs.tab(detail),
         AppPart::History | AppPart::Timeline => history(detail, id),
         // A link to the strategy, or its form without JavaScript, must not end below the definition.
         AppPart::Strategy => {
@@ -201,6 +215,8 @@ fn CurrentDeployment(detail: Memo<AppDetail>) -> impl IntoView {
         detail.with(|it| {
             it.deployment
                 .as_ref()
+                // The logs need the height, and the head says what the deployment is doing.
+                .filter(|_| it.part != AppPart::Logs)
                 .map(|_| (it.row.id.clone(), it.rollout.is_some() && it.part == AppPart::Overview))
         })
     });
@@ -232,6 +248,7 @@ fn Tabs(detail: Memo<AppDetail>, id: Memo<String>, query: Memo<AppQuery>) -> imp
             AppPart::Overview => Tab::Overview,
             AppPart::History | AppPart::Timeline => Tab::History,
             AppPart::Configuration | AppPart::Strategy => Tab::Configuration,
+            AppPart::Logs => Tab::Logs,
             AppPart::Debug => Tab::Debug,
             AppPart::All | AppPart::Instances | AppPart::Task(_) => Tab::Instances,
         })
@@ -244,6 +261,7 @@ fn Tabs(detail: Memo<AppDetail>, id: Memo<String>, query: Memo<AppQuery>) -> imp
             <a href=href(Tab::Instances) aria-current=aria_current(Tab::Instances) data-noscroll="" data-testid="tab-instances">
                 {words.instances_tab}<span class="n">{count}</span>
             </a>
+            <a href=href(Tab::Logs) aria-current=aria_current(Tab::Logs) data-noscroll="" data-testid="tab-logs">{LogWords::here().logs}</a>
             <a href=href(Tab::History) aria-current=aria_current(Tab::History) data-noscroll="" data-testid="tab-history">{HistoryWords::here().title}</a>
             <a href=href(Tab::Configuration) aria-current=aria_current(Tab::Configuration) data-noscroll="" data-testid="tab-configuration">{words.configuration}</a>
             <a href=href(Tab::Debug) aria-current=aria_current(Tab::Debug) data-noscroll="" data-testid="tab-debug">{words.debug}</a>

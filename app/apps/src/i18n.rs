@@ -5,6 +5,7 @@ pub mod deployments;
 pub mod folders;
 pub mod history;
 pub mod instances;
+pub mod logs;
 pub mod overview;
 pub mod phrases;
 pub mod secrets;

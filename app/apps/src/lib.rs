@@ -25,6 +25,7 @@ mod instances;
 pub mod json;
 mod json_editor;
 mod list;
+mod logs;
 mod new;
 mod overview;
 mod review;

@@ -9,6 +9,7 @@ use kit::components::UsePanel;
 use kit::live::LiveCharts;
 use leptos::prelude::*;
 
+pub(super) use self::events::{Event, events_of};
 pub(super) use self::rollout::RolloutPanel;
 use super::addresses::AddressPanel;
 use super::instances::NewestInstances;

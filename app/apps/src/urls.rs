@@ -1,6 +1,6 @@
 //! URLs of the application console.
 
-use console_data::{AppPart, AppQuery, ListQuery, escape, query_pairs, unescape};
+use console_data::{AppPart, AppQuery, ListQuery, LogQuery, escape, query_pairs, unescape};
 
 /// A tab of an app's page.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -10,6 +10,8 @@ pub(super) enum Tab {
     Overview,
     /// The app's instances.
     Instances,
+    /// What they have written.
+    Logs,
     /// The configuration, with the strategy first.
     Strategy,
     /// Changes to the app, its earlier versions, and what happened to its instances.
@@ -25,6 +27,7 @@ impl Tab {
         match self {
             Self::Overview => "overview",
             Self::Instances => "instances",
+            Self::Logs => "logs",
             Self::Strategy => "strategy",
             Self::History => "history",
             Self::Configuration => "configuration",
@@ -50,6 +53,7 @@ impl AppRoute {
         let rest = path.strip_prefix("/ui/apps")?.trim_end_matches('/');
         let (id, suffix) = rest.split_once("/-/").unwrap_or((rest, ""));
         let tab = match suffix {
+            "logs" => Tab::Logs,
             "strategy" => Tab::Strategy,
             "" | "overview" => Tab::Overview,
             "history" | "timeline" => Tab::History,
@@ -73,6 +77,7 @@ impl AppRoute {
                 AppPart::Overview
             }
             (None, Tab::Overview | Tab::Instances) => AppPart::Instances,
+            (None, Tab::Logs) => AppPart::Logs,
             (None, Tab::Strategy) => AppPart::Strategy,
             (None, Tab::History) => AppPart::History,
             (None, Tab::Configuration) => AppPart::Configuration,
@@ -125,6 +130,16 @@ pub(super) fn tab(id: &str, tab: Tab) -> String {
         Tab::Overview => app(id),
         _ => format!("{}/-/{}", app(id), tab.name()),
     }
+}
+
+/// URL of the Logs tab, with its filters.
+pub(super) fn logs(query: &LogQuery) -> String {
+    tab(&query.app, Tab::Logs) + &query.to_parameters().replacen('&', "?", 1)
+}
+
+/// URL of the Logs tab, for one task.
+pub(super) fn task_logs(app: &str, task: &str) -> String {
+    logs(&LogQuery::new(app.to_owned(), "").toggled(task))
 }
 
 /// URL that shows a file in a task's sandbox.

@@ -11,6 +11,7 @@ use super::apps::{AppRow, Trouble};
 use super::deployments::DeploymentRow;
 use super::history::HistoryQuery;
 use super::list::{ListQuery, PageNumbers, escape, query_pairs};
+use super::logs::LogTask;
 use super::rollout::Rollout;
 use super::timeline::{RollbackPreview, Timeline};
 use super::usage::Used;
@@ -26,6 +27,8 @@ pub enum AppPart {
     Overview,
     /// One page of the instances.
     Instances,
+    /// The tasks that have logs, and the latest events.
+    Logs,
     /// One page of the history, and the versions.
     History,
     /// The app's upgrade, rebalancing and drain settings.
@@ -64,6 +67,7 @@ impl AppQuery {
         let part = match value("show").as_str() {
             "overview" => AppPart::Overview,
             "instances" => AppPart::Instances,
+            "logs" => AppPart::Logs,
             "history" => AppPart::History,
             "strategy" => AppPart::Strategy,
             "timeline" => AppPart::Timeline,
@@ -95,6 +99,7 @@ impl AppQuery {
             AppPart::All => {}
             AppPart::Overview => query.push_str("&show=overview"),
             AppPart::Instances => query.push_str("&show=instances"),
+            AppPart::Logs => query.push_str("&show=logs"),
             AppPart::History => query.push_str("&show=history"),
             AppPart::Strategy => query.push_str("&show=strategy"),
             AppPart::Timeline => query.push_str("&show=timeline"),
@@ -281,6 +286,9 @@ pub struct AppDetail {
     /// somebody who may not read sandboxes.
     #[serde(default)]
     pub output: Option<Vec<LastOutput>>,
+    /// The running tasks, then those that ended last. Only with the logs.
+    #[serde(default)]
+    pub log_tasks: Vec<LogTask>,
     /// Marathon's framework id, which is part of sandbox links.
     pub framework: Option<String>,
     /// The requested task; `None` if it is unknown.

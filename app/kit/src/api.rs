@@ -67,11 +67,21 @@ where
     T: Send + 'static,
     F: for<'a> FnOnce(&'a B) -> crate::backend::BackendFuture<'a, T> + Send + 'static,
 {
+    ask_until(leptos::prelude::use_context(), query)
+}
+
+/// Like [`ask`], with another deadline or none.
+#[cfg(not(feature = "hydrate"))]
+pub fn ask_until<B, T, F>(deadline: Option<crate::backend::Deadline>, query: F) -> Pending<T>
+where
+    B: Send + Sync + ?Sized + 'static,
+    T: Send + 'static,
+    F: for<'a> FnOnce(&'a B) -> crate::backend::BackendFuture<'a, T> + Send + 'static,
+{
     use futures_util::future::{Either, select};
     use leptos::prelude::use_context;
 
     let backend = use_context::<std::sync::Arc<B>>();
-    let deadline = use_context::<crate::backend::Deadline>();
     Box::pin(async move {
         let Some(backend) = backend else {
             return Err(ConsoleError::Unavailable {

@@ -7,8 +7,8 @@ use console_data::{
     AgentDetail, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery,
     Charts, DeploymentList, DeploymentsQuery, ExecutorDetail, ExecutorQuery, FileEntry, FilePart,
     FindResults, Folder, Found, FrameworkDetail, FrameworkQuery, Frameworks, Home, ListQuery,
-    MaintenancePlan, MaintenanceQuery, Overview, Page, PartQuery, Review, RoleList, SandboxPath,
-    SearchQuery, TaskRow, TaskScope, UseQuery, ZnodeLookup, ZnodeQuery,
+    LogQuery, MaintenancePlan, MaintenanceQuery, Overview, Page, PartQuery, Review, RoleList,
+    SandboxPath, SearchQuery, TaskRow, TaskScope, UseQuery, ZnodeLookup, ZnodeQuery,
 };
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -145,12 +145,14 @@ pub trait AppsBackend: FilesBackend + UseBackend {
         update: Vec<u8>,
         is_whole: bool,
     ) -> BackendFuture<'_, Result<Review, (u16, ErrorBody)>>;
+    /// Reads one page of an app's logs.
+    fn logs(&self, query: LogQuery) -> BackendFuture<'_, wire::logs::Page>;
     /// Returns the location of a task's sandbox.
     fn log_location(&self, task: String) -> BackendFuture<'_, LogLocation>;
 }
 
 /// Location of a running or ended task.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogLocation {
     pub agent: String,
     pub framework: String,

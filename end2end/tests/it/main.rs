@@ -31,6 +31,7 @@ mod kill_points;
 mod libprocess;
 mod load_balancer;
 mod log_viewer;
+mod logs;
 mod master_killed;
 mod masters;
 mod operations;

@@ -16,6 +16,8 @@ use console_data::{
 };
 use kit::backend::{AppsBackend, ClusterBackend, ConsoleError, FilesBackend};
 use serde::Serialize;
+use web::files::LinesRequest;
+use web::query::Query;
 
 use super::etag;
 use super::files::{Download, DownloadRequest, MAX_READ};
@@ -40,6 +42,11 @@ pub(super) fn refusal(error: &ConsoleError) -> Response {
         ConsoleError::Late => StatusCode::GATEWAY_TIMEOUT,
     };
     (status, Json(error)).into_response()
+}
+
+/// Like [`refusal`], with the body that errors under `/ekiden/v1` have.
+pub(super) fn public_refusal(error: &ConsoleError) -> Response {
+    web::ApiError { status: refusal(error).status(), message: error.to_string() }.into_response()
 }
 
 /// Fallback handler for unknown paths under `/ui/api`.
@@ -195,7 +202,7 @@ pub(super) fn apps_routes() -> Router {
         .route("/app/review", post(review))
 }
 
-/// Routes for downloading whole files or byte ranges, on both consoles.
+/// Routes for downloading whole files, byte ranges or lines, on both consoles.
 pub(super) fn download_routes() -> Router {
     type Shared = Extension<Arc<dyn Download>>;
     let download = |backend: Shared,
@@ -208,7 +215,15 @@ pub(super) fn download_routes() -> Router {
             Err(error) => refusal(&error),
         }
     };
-    Router::new().route("/agents/{id}/files/download", get(download))
+    let lines = |backend: Shared, Path(agent): Path<String>, uri: Uri| async move {
+        match LinesRequest::parse(&Query::of(&uri)) {
+            Ok(request) => reply(backend.lines(agent, request).await),
+            Err(message) => refusal(&ConsoleError::Refused { message }),
+        }
+    };
+    Router::new()
+        .route("/agents/{id}/files/download", get(download))
+        .route("/agents/{id}/files/lines", get(lines))
 }
 
 /// Sandbox browsing, on both consoles.

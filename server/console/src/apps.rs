@@ -21,6 +21,7 @@ mod review;
 mod rollout;
 mod rows;
 mod sandbox;
+mod task_files;
 #[cfg(test)]
 mod tests;
 mod timeline;
@@ -33,16 +34,18 @@ use std::sync::Arc;
 use axum::response::Response;
 use console_data::{
     AppDetail, AppList, AppPart, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
-    DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, ListQuery, MAX_RESULTS,
-    PartQuery, Review, SandboxPath, SearchQuery, TaskDetail,
+    DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, ListQuery, LogQuery,
+    MAX_RESULTS, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail,
 };
 use coordination::NoSpace;
+use futures_util::{StreamExt as _, stream};
 use kit::backend::{AppsBackend, BackendFuture, ConsoleError, FilesBackend, LogLocation};
 use marathon_core::access::Scope;
 use marathon_core::{Settings, Snapshot};
 use marathon_service::Handle;
 use model::{AppId, Instant, PathId, TaskId};
 use store::{History, PageQuery, TaskFilter, TaskRecord};
+use web::files::LinesRequest;
 use wire::attention::Attention;
 use wire::marathon::ErrorBody;
 
@@ -53,9 +56,10 @@ use super::attention::{About, Peer, Reader, failure};
 use super::files::{Download, DownloadRequest};
 use super::usage::Usage;
 
+pub(super) use self::logs::routes as log_routes;
 pub use changes::mark_changes;
-pub(super) use logs::routes as log_routes;
 pub use sandbox::MasterFiles;
+pub(super) use task_files::routes as task_file_routes;
 
 /// Source of Marathon's current state.
 pub trait Marathon: Send + Sync + 'static {
@@ -111,6 +115,7 @@ pub struct AppsConsole {
     edge: Option<Edge>,
     output: output::LastLines,
     live_output: output::LastLines,
+    suspects: logs::Suspects,
     /// Set only if the caller has the deployer role.
     scope: Option<Scope>,
     caller: web::auth::Caller,
@@ -135,6 +140,7 @@ impl AppsConsole {
             edge: None,
             output: output::LastLines::default(),
             live_output: output::LastLines::live(),
+            suspects: logs::Suspects::default(),
             scope: None,
             caller: Default::default(),
         }
@@ -219,7 +225,7 @@ impl AppsConsole {
             ),
         };
         let failure = failure.filter(|_| detail.cause.as_ref().is_some_and(failure::has_run));
-        if let Some(place) = failure.and_then(|it| logs::location_of_failure(snapshot, it)) {
+        if let Some(place) = failure.and_then(|it| task_files::location_of_failure(snapshot, it)) {
             detail.output = self.output.of(&self.files, &[place]).await.pop().flatten();
         }
         Some(detail)
@@ -288,9 +294,16 @@ impl AppsBackend for AppsConsole {
             match &query.part {
                 AppPart::Overview => {
                     (detail.timeline, detail.output) = tokio::join!(
-                        self.latest_events(&snapshot, &id),
+                        self.latest_events(&snapshot, &id, overview::EVENTS),
                         self.last_output(&snapshot, &id)
                     );
+                }
+                AppPart::Logs => {
+                    let (events, tasks) = tokio::join!(
+                        self.latest_events(&snapshot, &id, overview::EVENTS_AMONG_LINES),
+                        self.log_tasks(&id)
+                    );
+                    (detail.timeline, detail.log_tasks) = (events, tasks?);
                 }
                 AppPart::History => {
                     detail.timeline = self.history_of(&snapshot, &id, &query.history).await?;
@@ -343,12 +356,16 @@ impl AppsBackend for AppsConsole {
         })
     }
 
+    fn logs(&self, query: LogQuery) -> BackendFuture<'_, wire::logs::Page> {
+        Box::pin(async move { self.log_page(&web::query::Query::parse(&query.to_query())).await })
+    }
+
     fn log_location(&self, task: String) -> BackendFuture<'_, LogLocation> {
         Box::pin(async move {
             let (snapshot, _) = self.state()?;
             let not_found = || ConsoleError::NotFound { what: format!("Task '{task}'") };
             let id = TaskId::named(&task).ok_or_else(not_found)?;
-            if let Some(place) = logs::place(&snapshot, &id) {
+            if let Some(place) = task_files::place(&snapshot, &id) {
                 return Ok(place);
             }
             let record = self.ended_task_record(&snapshot, &id).await;
@@ -365,6 +382,14 @@ impl AppsBackend for AppsConsole {
 impl Download for AppsConsole {
     fn download(&self, request: DownloadRequest) -> BackendFuture<'_, Response> {
         self.files_if(self.may_read(request.path.clone()), |files| files.download(request))
+    }
+
+    fn lines(&self, agent: String, request: LinesRequest) -> BackendFuture<'_, ::logs::Answer> {
+        let paths: Vec<_> = request.paths().collect();
+        let is_allowed = stream::iter(paths).all(|path| self.may_read(path));
+        self.files_if(is_allowed, |files| {
+            Box::pin(async move { files.lines(&agent, &request).await })
+        })
     }
 }
 

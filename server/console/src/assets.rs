@@ -19,7 +19,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 10] = [
+const STYLES: [&str; 11] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -30,6 +30,7 @@ const STYLES: [&str; 10] = [
     include_str!("../../../style/attention.css"),
     include_str!("../../../style/use.css"),
     include_str!("../../../style/overview.css"),
+    include_str!("../../../style/logs.css"),
 ];
 const MARK: &str = include_str!("../../../app/public/mark.svg");
 

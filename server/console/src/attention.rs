@@ -31,7 +31,7 @@ use wire::attention::{Attention, Cause, Concern, PATH, Subject};
 use self::peer::Heard;
 pub use self::peer::Peer;
 use crate::ChangeFeed;
-use crate::api::{refusal, reply};
+use crate::api::{public_refusal, refusal, reply};
 
 /// Where a leader offers its own concerns to the other.
 const OWN_PATH: &str = "/ui/api/v1/attention/own";
@@ -204,10 +204,7 @@ async fn list(backend: Backend, RawQuery(query): RawQuery) -> Response {
     };
     match answer {
         Ok(attention) => Json(attention).into_response(),
-        Err(error) => {
-            let status = refusal(&error).status();
-            web::ApiError { status, message: error.to_string() }.into_response()
-        }
+        Err(error) => public_refusal(&error),
     }
 }
 

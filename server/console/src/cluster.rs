@@ -28,6 +28,7 @@ use tokio::sync::watch;
 pub(crate) use self::rows::{amount_of, task_row};
 use web::auth::policy::Action;
 use web::auth::{Caller, Exposure, Login};
+use web::files::LinesRequest;
 
 use super::ForCaller;
 use super::events::ChangeFeed;
@@ -157,10 +158,21 @@ impl ClusterConsole {
 
     /// Base URL of an agent's file API, if the caller may read `path` there.
     fn files_of(&self, agent: &str, path: &str) -> Result<String, ConsoleError> {
+        self.files_of_all(agent, [path.to_owned()])
+    }
+
+    fn files_of_all(
+        &self,
+        agent: &str,
+        paths: impl IntoIterator<Item = String>,
+    ) -> Result<String, ConsoleError> {
         let snapshot = self.published.borrow().clone().ok_or_else(no_leader)?;
         let earlier = self.history_view.as_ref().map(|it| Arc::clone(&it.earlier.borrow()));
-        access::check_file(&self.caller, &snapshot, &earlier.unwrap_or_default(), agent, path)
-            .map_err(access::refusal)?;
+        let earlier = earlier.unwrap_or_default();
+        for path in paths {
+            access::check_file(&self.caller, &snapshot, &earlier, agent, &path)
+                .map_err(access::refusal)?;
+        }
         let known = snapshot.agents.get(agent).ok_or_else(|| no_agent(agent))?;
         Ok(format!(
             "{}://{}/files",
@@ -235,6 +247,19 @@ impl Download for ClusterConsole {
     fn download(&self, request: DownloadRequest) -> BackendFuture<'_, axum::response::Response> {
         Box::pin(async move {
             self.http.download(&self.files_of(&request.agent, &request.path)?, &request).await
+        })
+    }
+
+    fn lines(&self, agent: String, request: LinesRequest) -> BackendFuture<'_, logs::Answer> {
+        Box::pin(async move {
+            let files = self.files_of_all(&agent, request.paths())?;
+            self.http.lines(&files, &request).await.map_err(|error| match error {
+                ConsoleError::NotFound { .. } => ConsoleError::Unavailable {
+                    reason: "it is older than version 0.9; upgrade it, or open the sandbox"
+                        .to_owned(),
+                },
+                error => error,
+            })
         })
     }
 }

@@ -1,6 +1,6 @@
 //! Proxies sandbox requests to agents, so that browsers never need direct access to an agent.
 //!
-//! `browse`, `search` and `download` take the same parameters and give the same responses on an agent (`/files/…`) and
+//! `browse`, `search`, `lines` and `download` take the same parameters and give the same responses on an agent (`/files/…`) and
 //! on a master (`/ui/api/v1/agents/{id}/files/…`). The same client therefore works for the cluster console, which calls
 //! agents, and for the application console, which calls the master; only the base URL differs.
 //!
@@ -30,6 +30,7 @@ use net::client::{self, Pool};
 use net::tls::{Role, with_causes};
 use serde::de::DeserializeOwned;
 use web::auth::Login;
+use web::files::LinesRequest;
 
 /// How long an agent may take to start responding.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -70,10 +71,12 @@ impl DownloadRequest {
     }
 }
 
-/// Serves file downloads. Separate from the backend traits, because `kit` has no HTTP response type.
+/// Reads from sandboxes that no page makes itself. Separate from the backend traits, because `kit` lacks their types.
 pub trait Download: Send + Sync + 'static {
     /// Returns the file as a response.
     fn download(&self, request: DownloadRequest) -> BackendFuture<'_, Response>;
+    /// Returns the output of several sandboxes of an agent, in order of time.
+    fn lines(&self, agent: String, request: LinesRequest) -> BackendFuture<'_, logs::Answer>;
 }
 
 /// HTTP client for the sandboxes of agents.
@@ -183,6 +186,20 @@ impl AgentHttp {
         let (offset, is_backward) = (query.offset, query.is_backward);
         let parameters = format!("path={path}&text={text}&offset={offset}&back={is_backward}");
         self.json(&format!("{base}/search?{parameters}")).await
+    }
+
+    /// Reads the output of several sandboxes in order of time.
+    pub(crate) async fn lines(
+        &self,
+        base: &str,
+        request: &LinesRequest,
+    ) -> Result<logs::Answer, ConsoleError> {
+        let query = format!("?{}", request.to_query());
+        self.json(&format!("{base}/lines{query}")).await.map_err(|error| match error {
+            // People read the reason, and the query has kilobytes.
+            ConsoleError::Unavailable { reason } => unavailable(reason.replace(&query, "")),
+            error => error,
+        })
     }
 
     /// Streams a file to the client.

@@ -138,12 +138,15 @@ where
 }
 
 /// The application console, `/` (a redirect) and `/ui/…`, for port 8080.
-pub fn apps_router<B>(backend: Arc<B>, changes: Changes, config: ConsoleConfig) -> Router
-where
-    B: AppsBackend + Diagnose + Download + ForCaller,
-{
+pub fn apps_router(
+    backend: Arc<apps::AppsConsole>,
+    changes: Changes,
+    config: ConsoleConfig,
+) -> Router {
     let api = api::apps_routes();
-    let logs = apps::log_routes();
+    let logs = apps::log_routes(Arc::clone(&backend), config.stop.clone());
+    let logs =
+        logs.layer(middleware::map_response(security::harden)).merge(apps::task_file_routes());
     let pages = Router::new().route("/", get(|| async { Redirect::to("/ui/") }));
     let router = router(ConsoleKind::Apps, pages, api, changes, config).merge(logs);
     caller::provide(router, backend, |backend| Backend::Apps(backend))

@@ -358,6 +358,10 @@ impl Download for SampleCluster {
     fn download(&self, _request: DownloadRequest) -> BackendFuture<'_, axum::response::Response> {
         ready(Ok(stdout().into_response()))
     }
+
+    fn lines(&self, _: String, _: web::files::LinesRequest) -> BackendFuture<'_, logs::Answer> {
+        ready(Ok(logs::Answer::EMPTY))
+    }
 }
 
 impl super::ForCaller for SampleCluster {

@@ -179,6 +179,34 @@ impl History {
         .map_err(|error| self.failed(error))
     }
 
+    /// The tasks of `framework` whose ids start with `prefix` and that ran at some time in `period_ms`, the last to end
+    /// first.
+    ///
+    /// # Errors
+    /// If the file cannot be read.
+    pub async fn tasks_during(
+        &self,
+        framework: &str,
+        prefix: &str,
+        period_ms: std::ops::Range<i64>,
+        limit: u32,
+    ) -> Result<Vec<TaskRecord>, ReadError> {
+        sqlx::query_as::<_, TaskRecord>(
+            "SELECT * FROM completed_tasks WHERE framework_id = $1 \
+             AND task_id >= $2 AND task_id < $2 || '~' \
+             AND ended_ms >= $3 AND COALESCE(started_ms, ended_ms) < $4 \
+             ORDER BY ended_ms DESC LIMIT $5",
+        )
+        .bind(framework)
+        .bind(prefix)
+        .bind(period_ms.start)
+        .bind(period_ms.end)
+        .bind(limit.min(MAX_LIMIT))
+        .fetch_all(&self.readers()?)
+        .await
+        .map_err(|error| self.failed(error))
+    }
+
     /// App definitions, ordered by version.
     ///
     /// # Errors

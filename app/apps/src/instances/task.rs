@@ -15,6 +15,7 @@ use super::super::app::{crumbs, facts_of};
 use super::super::urls;
 use super::endpoints;
 use crate::i18n::InstanceWords;
+use crate::i18n::logs::LogWords;
 
 /// The page of a task.
 #[component]
@@ -89,7 +90,7 @@ fn TaskView(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> 
         (is_live && viewer::may_deploy_any()).then(|| view! { <a class="btn danger" href=href data-noscroll="" data-testid=testid>{label}</a> })
     };
     let log = |file: &'static str| {
-        view! { <a class="btn" href=urls::view(&id, file) rel="external"><Icon name="logs"/>{file}</a> }
+        view! { <a class="btn" href=urls::view(&id, file) rel="external"><Icon name="file"/>{file}</a> }
     };
     let time = |at: Option<u64>| {
         at.filter(|at| *at > 0).map(|at| {
@@ -100,12 +101,13 @@ fn TaskView(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> 
     let ports = (!row.ports.is_empty()).then(|| endpoints(&row.host, &row.ports).into_any());
     let health = row.healthy.map(|healthy| view! { <Health healthy=Some(healthy)/> }.into_any());
     let version = (!row.version.is_empty()).then(|| row.version.clone().into_any());
-    let state = row.state.clone();
+    let (state, logs) = (row.state.clone(), urls::task_logs(&app.get_untracked(), &id));
     view! {
         <div class="page-head">
             <h1 class="mono" title=id.clone()>{format::short_task(&id)}</h1>
             <span data-testid="task-state"><TaskStatus state=row.state.clone()/></span>
             <span class="grow"></span>
+            <a class="btn" href=logs data-testid="task-logs"><Icon name="logs"/>{LogWords::here().logs}</a>
             {log("stderr")}
             {log("stdout")}
             <a class="btn" href=urls::sandbox(&id) rel="external" data-testid="sandbox-link"><Icon name="box"/>{words.sandbox}</a>

@@ -3,6 +3,7 @@
 use console_data::{AppDetail, ChangeRow, TimelineEntry};
 use kit::boot::{Boot, Lang};
 use kit::components::{Icon, TimeAgo, Tone};
+use kit::format;
 use kit::i18n::attention;
 use leptos::prelude::*;
 
@@ -13,27 +14,28 @@ use crate::i18n::timeline::{self, TimelineWords};
 use crate::timeline::{failure_title, has_failed, state_label};
 use crate::urls::{self, Tab};
 
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-struct Event {
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Event {
     /// The class and the icon.
-    sign: (&'static str, &'static str),
-    title: String,
-    href: String,
-    text: String,
-    at_ms: u64,
+    pub(crate) sign: (&'static str, &'static str),
+    pub(crate) title: String,
+    pub(crate) href: String,
+    pub(crate) text: String,
+    pub(crate) at_ms: u64,
+}
+
+/// The events that came with the page, newest first.
+pub(crate) fn events_of(detail: Memo<AppDetail>) -> Memo<Vec<Event>> {
+    let lang = Boot::here().lang;
+    Memo::new(move |_| {
+        detail.with(|it| {
+            it.timeline.entries.iter().map(|entry| event(lang, &it.row.id, entry)).collect()
+        })
+    })
 }
 
 pub(super) fn panel(detail: Memo<AppDetail>) -> AnyView {
-    let lang = Boot::here().lang;
-    let events = Memo::new(move |_| {
-        detail.with(|it| {
-            it.timeline
-                .entries
-                .iter()
-                .map(|entry| event(lang, &it.row.id, entry))
-                .collect::<Vec<_>>()
-        })
-    });
+    let (lang, events) = (Boot::here().lang, events_of(detail));
     let item = |Event { sign: (class, icon), title, href, text, at_ms }| {
         let full = text.clone();
         view! { <li class=class><Icon name=icon/><a href=href>{title}</a><TimeAgo at=Some(at_ms)/><p title=full>{text}</p></li> }
@@ -67,7 +69,8 @@ fn event(lang: Lang, app: &str, entry: &TimelineEntry) -> Event {
                 None => history::lost(lang, &row.host),
             };
             let replaced = row.replaced_on.as_deref().map(|host| history::replaced(lang, host));
-            let parts = [cause].into_iter().chain(replaced).collect();
+            let parts =
+                [cause].into_iter().chain(replaced).chain([format::task_tag(&row.task)]).collect();
             (Tone::DANGER, failure_title(row).to_owned(), urls::task(app, &row.task), parts)
         }
         TimelineEntry::Move(row) => {

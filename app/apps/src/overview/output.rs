@@ -5,8 +5,9 @@ use kit::boot::Boot;
 use kit::format;
 use leptos::prelude::*;
 
+use crate::i18n::logs::LogWords;
 use crate::i18n::overview::{self, OverviewWords};
-use crate::urls;
+use crate::urls::{self, Tab};
 
 const FILES: [&str; 2] = ["stdout", "stderr"];
 
@@ -16,10 +17,11 @@ pub(super) fn panel(detail: Memo<AppDetail>) -> impl IntoView {
     let exists = Memo::new(move |_| !outputs.with(Vec::is_empty));
     let tasks =
         move || outputs.get().into_iter().map(|it| (it.task, it.is_new)).collect::<Vec<_>>();
+    let all = move || detail.with(|detail| urls::tab(&detail.row.id, Tab::Logs));
     move || {
         exists.get().then(|| view! {
             <section class="panel" data-testid="last-lines">
-                <div class="panel-head"><h2>{OverviewWords::here().output}</h2></div>
+                <div class="panel-head"><h2>{OverviewWords::here().output}</h2><span class="grow"></span><a href=all>{LogWords::here().logs}</a></div>
                 <For each=tasks key=Clone::clone children=move |(task, is_new)| of_task(detail, outputs, task, is_new)/>
             </section>
         })

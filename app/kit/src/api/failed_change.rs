@@ -64,10 +64,10 @@ impl FailedChange {
 
 impl From<FailedChange> for ConsoleError {
     fn from(FailedChange { status, message, .. }: FailedChange) -> Self {
-        if status == 403 {
-            Self::Forbidden { message }
-        } else {
-            Self::Unavailable { reason: message }
+        match status {
+            400 => Self::Refused { message },
+            403 => Self::Forbidden { message },
+            _ => Self::Unavailable { reason: message },
         }
     }
 }

@@ -53,7 +53,8 @@ mod browser {
     /// Finds the menu associated with an element, which may be a menu entry, the menu's button or its filter field.
     fn menu_of(element: &Element) -> Option<Element> {
         if let Some(menu) = element.closest(".menu").ok().flatten() {
-            return Some(menu);
+            // A field within a menu needs these keys itself.
+            return (element.tag_name() != "INPUT").then_some(menu);
         }
         if let Some(id) = element.get_attribute("popovertarget") {
             let menu = document().get_element_by_id(&id)?;

@@ -53,7 +53,7 @@ pub fn TimeAgo(#[prop(into)] at: Signal<Option<u64>>) -> impl IntoView {
 }
 
 /// By how many minutes the user's time zone is east of UTC; `None` until the browser has taken over the page.
-pub(super) fn zone() -> Signal<Option<i64>> {
+pub fn zone() -> Signal<Option<i64>> {
     let minutes = RwSignal::new(None);
     #[cfg(feature = "hydrate")]
     Effect::new(move |_| minutes.set(Some(browser::minutes_east(crate::boot::browser_clock()))));

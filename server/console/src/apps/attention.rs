@@ -6,7 +6,7 @@ use marathon_core::Snapshot;
 use model::{AppId, Instant};
 use wire::attention::{Attention, Concern, Leader, Subject};
 
-use super::{AppsConsole, logs};
+use super::{AppsConsole, task_files};
 use crate::attention::apps::{Diagnosis, latest_failure};
 use crate::attention::{About, Diagnose, Reader, Request, failure, hide_output};
 
@@ -122,7 +122,7 @@ fn location(snapshot: &Snapshot, concern: &Concern) -> Option<LogLocation> {
     let Subject::App { id, .. } = &concern.subject else { return None };
     let task = concern.task.as_ref().filter(|_| failure::has_run(&concern.cause))?;
     let failure = latest_failure(snapshot.apps.get(&AppId::parse(id).ok()?)?)?;
-    logs::location_of_failure(snapshot, failure).filter(|_| failure.task.as_str() == task.id)
+    task_files::location_of_failure(snapshot, failure).filter(|_| failure.task.as_str() == task.id)
 }
 
 impl Diagnose for AppsConsole {

@@ -38,6 +38,7 @@ pub(super) fn app(
             instances::page(snapshot, app, &newest, uses)
         }
         AppPart::Timeline
+        | AppPart::Logs
         | AppPart::History
         | AppPart::Configuration
         | AppPart::Strategy
@@ -85,6 +86,7 @@ pub(super) fn app(
             preview::describe(query.to_query(), cancelled)
         }),
         output: None,
+        log_tasks: Vec::new(),
         framework: snapshot.framework.as_ref().map(ToString::to_string),
         task: None,
     })

@@ -1,89 +1,132 @@
-//! URLs that lead to a task's files, given only the task id. The handlers look up the sandbox and redirect to it.
+//! `/ekiden/v1/logs` and the Logs tab: the output of all tasks of an app, in order of time.
+//!
+//! Nothing is stored here. Each request finds the tasks, asks their agents through the leading Mesos master, and merges
+//! the answers.
 
+mod agents;
+mod feed;
+mod request;
+mod sources;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use axum::Router;
-use axum::extract::{Extension, Path};
-use axum::response::{IntoResponse as _, Redirect, Response};
+use axum::http::{HeaderMap, Uri};
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
-use console_data::escape;
-use kit::backend::{AppsBackend, ConsoleError, LogLocation};
-use marathon_core::Snapshot;
-use marathon_core::snapshot::TaskFailure;
-use model::TaskId;
+use axum::{Extension, Json, Router};
+use futures_util::StreamExt as _;
+use kit::backend::ConsoleError;
+use kit::format;
+use logs::{Answer, Direction};
+use tokio_util::sync::CancellationToken;
+use web::auth::Caller;
+use web::auth::policy::Action;
+use web::files::LinesRequest;
+use web::query::Query;
+use wire::logs::{LineId, PATH, Page};
 
-use crate::api::refusal;
+pub(super) use self::agents::Suspects;
+use self::request::{Anchor, Format, Request};
+use super::AppsConsole;
+use crate::ForCaller as _;
 
-type Backend = Extension<Arc<dyn AppsBackend>>;
+/// How far [`Page::resume`] reaches back. It covers the moment in which a task has ended but is not in the history yet.
+const OVERLAP_MS: u64 = 5_000;
 
-/// Where a task runs or ran, if its instance still exists.
-pub(super) fn place(snapshot: &Snapshot, task: &TaskId) -> Option<LogLocation> {
-    let instance = snapshot.instance_of_task(task)?;
-    Some(LogLocation {
-        agent: instance.agent()?.to_string(),
-        framework: snapshot.framework.as_ref()?.to_string(),
-        executor: snapshot.executor_of(task, instance.version),
-    })
+/// The route. Its streams end at `stop`.
+pub(crate) fn routes(console: Arc<AppsConsole>, stop: CancellationToken) -> Router {
+    let answer = async move |Extension(caller): Extension<Caller>, uri: Uri, headers: HeaderMap| {
+        let answer = respond(console.for_caller(&caller), &Query::of(&uri), &headers, stop).await;
+        answer.unwrap_or_else(|error| crate::api::public_refusal(&error))
+    };
+    Router::new().route(PATH, get(answer))
 }
 
-/// Where a failed task ran.
-pub(super) fn location_of_failure(
-    snapshot: &Snapshot,
-    failure: &TaskFailure,
-) -> Option<LogLocation> {
-    Some(LogLocation {
-        agent: failure.agent.as_ref()?.to_string(),
-        framework: snapshot.framework.as_ref()?.to_string(),
-        executor: snapshot.executor_of(&failure.task, failure.version),
-    })
-}
-
-/// `/ui/tasks/{task}/…`: redirects to the sandbox, to one of its files, or to a download.
-pub(crate) fn routes() -> Router {
-    Router::new()
-        .route("/ui/tasks/{task}/sandbox", get(sandbox))
-        .route("/ui/tasks/{task}/files/{file}", get(view))
-        .route("/ui/tasks/{task}/download/{file}", get(download))
-}
-
-async fn sandbox(Extension(backend): Backend, Path(task): Path<String>) -> Response {
-    redirect(&*backend, task, |agent, path| {
-        format!("/ui/agents/{}/browse?path={}", escape(agent), escape(path))
-    })
-    .await
-}
-
-async fn view(Extension(backend): Backend, Path((task, file)): Path<(String, String)>) -> Response {
-    redirect(&*backend, task, |agent, path| {
-        format!("/ui/agents/{}/browse?path={}&file={}", escape(agent), escape(path), escape(&file))
-    })
-    .await
-}
-
-async fn download(
-    Extension(backend): Backend,
-    Path((task, file)): Path<(String, String)>,
-) -> Response {
-    redirect(&*backend, task, |agent, path| {
-        let file = format!("{path}/{file}");
-        format!("/ui/api/v1/agents/{}/files/download?path={}", escape(agent), escape(&file))
-    })
-    .await
-}
-
-async fn redirect(
-    backend: &dyn AppsBackend,
-    task: String,
-    target: impl FnOnce(&str, &str) -> String,
-) -> Response {
-    match find(backend, task).await {
-        Ok((agent, path)) => Redirect::to(&target(&agent, &path)).into_response(),
-        Err(error) => refusal(&error),
+async fn respond(
+    console: Arc<AppsConsole>,
+    query: &Query,
+    headers: &HeaderMap,
+    stop: CancellationToken,
+) -> Result<Response, ConsoleError> {
+    let mut request = console.log_request(query)?;
+    if request.format == Format::Json && !request.follows {
+        return Ok(Json(console.page(request).await?).into_response());
     }
+    if let Some(id) = headers.get("last-event-id").and_then(|it| it.to_str().ok()?.parse().ok()) {
+        (request.after, request.anchor) = (id, Anchor::Start);
+    }
+    feed::respond(console, request, stop).await
 }
 
-async fn find(backend: &dyn AppsBackend, task: String) -> Result<(String, String), ConsoleError> {
-    let LogLocation { agent, framework, executor } = backend.log_location(task).await?;
-    let found = backend.sandbox(agent.clone(), framework, executor).await?;
-    Ok((agent, found.path))
+impl AppsConsole {
+    pub(super) async fn log_page(&self, query: &Query) -> Result<Page, ConsoleError> {
+        self.page(self.log_request(query)?).await
+    }
+
+    fn log_request(&self, query: &Query) -> Result<Request, ConsoleError> {
+        let (snapshot, now) = self.state()?;
+        let refused = |message| ConsoleError::Refused { message };
+        let id = request::app(query).map_err(refused)?;
+        let app = snapshot.apps.get(&id).ok_or_else(|| sources::no_app(&id))?;
+        // Agents trust the masters, so this and the caller's view of the snapshot are the only checks.
+        if !self.caller.may_on_all(Action::AccessSandbox) {
+            let message = "your role or the ACLs do not allow you to read these logs".to_owned();
+            return Err(ConsoleError::Forbidden { message });
+        }
+        let deployed = app.definition.info.last_config_change_at;
+        Request::parse(query, id, snapshot.wall(now), deployed).map_err(refused)
+    }
+
+    async fn page(&self, mut request: Request) -> Result<Page, ConsoleError> {
+        let (after, before) = (request.after, request.lines.before);
+        match request.anchor {
+            Anchor::End => self.read(&request, after, before, Direction::Backward).await,
+            Anchor::Start => self.read(&request, after, before, Direction::Forward).await,
+            Anchor::Around(line) => {
+                request.lines.limit = request.lines.limit.div_ceil(2);
+                let (mut page, later) = tokio::try_join!(
+                    self.read(&request, after, line.next().min(before), Direction::Backward),
+                    self.read(&request, line.max(after), before, Direction::Forward),
+                )?;
+                page.lines.extend(later.lines);
+                page.unanswered
+                    .retain(|it| later.unanswered.iter().all(|too| too.agent != it.agent));
+                page.unanswered.extend(later.unanswered);
+                page.tasks_omitted |= later.tasks_omitted;
+                Ok(Page { newer: later.newer, resume: later.resume, ..page })
+            }
+        }
+    }
+
+    /// Reads from one end of the lines between two ids.
+    async fn read(
+        &self,
+        request: &Request,
+        after: LineId,
+        before: LineId,
+        direction: Direction,
+    ) -> Result<Page, ConsoleError> {
+        let found = self.sources(&request.app, &request.tasks, after..before).await?;
+        let lines = LinesRequest { before, direction, ..request.lines.clone() };
+        let batches = agents::batches(found.sources().map(|source| (source, after)));
+        let (mut all, mut unanswered) = (Answer::EMPTY, BTreeMap::new());
+        let mut answers = self.ask_all(batches, lines);
+        while let Some((_, answer)) = answers.next().await {
+            match answer {
+                Ok(answer) => all.join(answer, direction, request.lines.limit),
+                Err(silent) => drop(unanswered.insert(silent.agent.clone(), silent)),
+            }
+        }
+        all.lines.sort_by_key(|line| line.id);
+        let settled_ms = all.settled.min(request.now).millis();
+        Ok(Page {
+            lines: sources::attribute(all.lines, found.sources()),
+            older: all.stopped_at.filter(|_| direction == Direction::Backward),
+            newer: all.stopped_at.filter(|_| direction == Direction::Forward),
+            resume: format::iso(settled_ms.saturating_sub(OVERLAP_MS).max(after.millis())),
+            unanswered: unanswered.into_values().collect(),
+            tasks_omitted: found.is_incomplete,
+        })
+    }
 }

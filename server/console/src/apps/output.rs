@@ -8,10 +8,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use console_data::PartQuery;
-use console_data::escapes::{Escapes, Role};
 use futures_util::future::join_all;
 use host::tasks::Tasks;
 use kit::backend::{ConsoleError, LogLocation};
+use kit::{ansi, format};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -140,16 +140,14 @@ async fn read_tail(files: &MasterFiles, task: &LogLocation) -> Result<Tail, Cons
 /// The last non-empty lines of `text`. If `is_cut` is set, the first line is incomplete and is dropped, unless it is
 /// the only line.
 fn last_lines(text: &str, is_cut: bool) -> Vec<String> {
-    let mut escapes = Escapes::default();
-    let shown = text.bytes().filter(|byte| escapes.step(*byte) == Role::Text).collect();
-    let shown = String::from_utf8(shown).unwrap_or_else(|_| text.to_owned());
-    let mut lines: Vec<&str> = shown.lines().map(str::trim_end).collect();
+    let mut lines: Vec<_> =
+        text.lines().map(|line| ansi::read(line).0.trim_end().to_owned()).collect();
     if is_cut && lines.len() > 1 {
         lines.remove(0);
     }
     lines.retain(|line| !line.is_empty());
     let last = &lines[lines.len().saturating_sub(MAX_LINES)..];
-    last.iter().map(|line| line.chars().take(MAX_LINE_LENGTH).collect()).collect()
+    last.iter().map(|line| format::clipped(line, MAX_LINE_LENGTH)).collect()
 }
 
 #[cfg(test)]
@@ -167,6 +165,12 @@ mod tests {
     fn a_truncated_first_line_is_dropped_unless_it_is_the_only_one() {
         assert_eq!(last_lines("ror: no\nreally", true), ["really"]);
         assert_eq!(last_lines("one endless line", true), ["one endless line"]);
+    }
+
+    #[test]
+    fn a_progress_bar_shows_its_last_state_and_a_cut_is_marked() {
+        assert_eq!(last_lines("10%\r20%\r\n", false), ["20%"]);
+        assert!(last_lines(&"x".repeat(300), false)[0].contains('…'));
     }
 
     #[test]

@@ -9,14 +9,21 @@ use marathon_core::instance::Instance;
 use model::AppId;
 use web::auth::policy::Action;
 
-use super::{AppsConsole, incidents, logs, timeline};
+use super::{AppsConsole, incidents, task_files, timeline};
 
-const EVENTS: usize = 5;
+/// How many events the overview has, and how many the logs show between their lines.
+pub(super) const EVENTS: usize = 5;
+pub(super) const EVENTS_AMONG_LINES: usize = 30;
 /// The page that people open first does not wait longer for the disk.
 const HISTORY_TIMEOUT: Duration = Duration::from_millis(150);
 
 impl AppsConsole {
-    pub(super) async fn latest_events(&self, snapshot: &Snapshot, app: &AppId) -> Timeline {
+    pub(super) async fn latest_events(
+        &self,
+        snapshot: &Snapshot,
+        app: &AppId,
+        count: usize,
+    ) -> Timeline {
         let whole = timeline::of_app(snapshot, self.history.as_ref(), app);
         let mut latest = match tokio::time::timeout(HISTORY_TIMEOUT, whole).await {
             Ok(whole) => whole,
@@ -24,7 +31,7 @@ impl AppsConsole {
         };
         timeline::add_versions(snapshot, app, &mut latest.entries);
         latest.entries.sort_by_key(|entry| Reverse(entry.at_ms()));
-        latest.entries.truncate(EVENTS);
+        latest.entries.truncate(count);
         incidents::add_replacements(snapshot, &mut latest.entries);
         latest
     }
@@ -44,7 +51,7 @@ impl AppsConsole {
                 |it: &&Instance| it.task.as_ref().map(|task| (it.is_wanted(), task.staged_at));
             let task = &readable.max_by_key(launched)?.task.as_ref()?.id;
             let output = LastOutput { task: task.to_string(), is_new, lines: None };
-            Some((output, logs::place(snapshot, task)?))
+            Some((output, task_files::place(snapshot, task)?))
         };
         let (mut outputs, places): (Vec<_>, Vec<_>) =
             [true, false].into_iter().filter_map(newest).unzip();

@@ -9,6 +9,7 @@ use console_data::{
 };
 use kit::backend::{BackendFuture, ConsoleError};
 use web::auth::Login;
+use web::files::LinesRequest;
 
 use crate::files::{AgentHttp, DownloadRequest};
 
@@ -88,6 +89,15 @@ impl MasterFiles {
     /// The nearest match in a file on an agent, or the offset at which to continue the search.
     pub(super) fn search(&self, query: SearchQuery) -> BackendFuture<'_, Found> {
         Box::pin(async move { self.client.search(&self.files(&query.agent)?, &query).await })
+    }
+
+    /// The output of several sandboxes of an agent, in order of time.
+    pub(super) async fn lines(
+        &self,
+        agent: &str,
+        request: &LinesRequest,
+    ) -> Result<logs::Answer, ConsoleError> {
+        self.client.lines(&self.files(agent)?, request).await
     }
 
     /// Downloads a file from an agent, whole or in part.

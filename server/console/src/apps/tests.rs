@@ -8,6 +8,7 @@ mod folders;
 mod forms;
 mod history;
 mod lists;
+mod logs;
 mod overview;
 mod roles;
 mod sign_in;

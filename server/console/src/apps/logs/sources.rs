@@ -1,0 +1,182 @@
+//! The tasks of an app that may have written in a period: those that run, and those that are known to have ended.
+
+use std::cmp::{Ordering, Reverse};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+
+use console_data::{LogTask, LogTaskLife};
+use kit::backend::{ConsoleError, LogLocation};
+use kit::format;
+use marathon_core::Snapshot;
+use marathon_core::snapshot::App;
+use model::identity::{app_of, instance_of};
+use model::{AppId, TaskId};
+use store::TaskRecord;
+use wire::logs::{Line, LineId, Stream};
+
+use crate::apps::rows::millis;
+use crate::apps::{AppsConsole, task_files};
+use crate::attention::apps::cause_of;
+use crate::attention::failure;
+
+/// The most ended tasks that one request reads.
+const MAX_ENDED: u32 = 1_000;
+/// How many running tasks, and how many ended ones, the tab offers to choose from.
+const OFFERED: [usize; 2] = [200, 30];
+/// A task may write this long before its recorded start or after its recorded end, since updates lag and clocks differ.
+const SLACK_MS: i64 = 60_000;
+
+/// Where a task's output is. Only `place` is compared: the history may lack the host that Marathon knew.
+#[derive(Debug, Eq)]
+pub(super) struct Source {
+    pub(super) place: LogLocation,
+    pub(super) task: String,
+    pub(super) host: String,
+}
+
+impl Ord for Source {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.place.cmp(&other.place)
+    }
+}
+
+impl PartialOrd for Source {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Source {
+    fn eq(&self, other: &Self) -> bool {
+        self.place == other.place
+    }
+}
+
+pub(super) struct Found {
+    tasks: Vec<(Arc<Source>, LogTaskLife)>,
+    pub(super) is_incomplete: bool,
+}
+
+impl Found {
+    pub(super) fn sources(&self) -> impl Iterator<Item = &Arc<Source>> {
+        self.tasks.iter().map(|(source, _)| source)
+    }
+}
+
+impl AppsConsole {
+    /// The tasks for the tab's list.
+    pub(in crate::apps) async fn log_tasks(
+        &self,
+        app: &AppId,
+    ) -> Result<Vec<LogTask>, ConsoleError> {
+        let mut tasks = self.sources(app, &BTreeSet::new(), LineId::MIN..LineId::MAX).await?.tasks;
+        tasks.sort_by_key(|(_, life)| match life {
+            LogTaskLife::New => (0, Reverse(0)),
+            LogTaskLife::Old => (1, Reverse(0)),
+            LogTaskLife::Ended { at_ms, .. } => (2, Reverse(*at_ms)),
+        });
+        let ended = tasks
+            .split_off(tasks.partition_point(|(_, it)| !matches!(it, LogTaskLife::Ended { .. })));
+        let offered = [tasks, ended]
+            .into_iter()
+            .zip(OFFERED)
+            .flat_map(|(all, most)| all.into_iter().take(most));
+        Ok(offered
+            .map(|(it, life)| LogTask { task: it.task.clone(), host: it.host.clone(), life })
+            .collect())
+    }
+
+    pub(super) async fn sources(
+        &self,
+        id: &AppId,
+        chosen: &BTreeSet<TaskId>,
+        period: Range<LineId>,
+    ) -> Result<Found, ConsoleError> {
+        let (snapshot, _) = self.state()?;
+        let app = snapshot.apps.get(id).ok_or_else(|| no_app(id))?;
+        let [start, end] = [period.start, period.end].map(|id| id.millis().cast_signed());
+        let period = start - SLACK_MS..end + SLACK_MS;
+        let (mut records, mut is_incomplete) = (Vec::new(), false);
+        if let Some((history, framework)) = self.history.as_ref().zip(snapshot.framework.as_ref()) {
+            let mut prefixes: Vec<_> = chosen.iter().map(ToString::to_string).collect();
+            prefixes.extend(chosen.is_empty().then(|| id.safe_path() + ".instance-"));
+            for prefix in prefixes {
+                let read = history
+                    .tasks_during(framework.as_str(), &prefix, period.clone(), MAX_ENDED)
+                    .await;
+                is_incomplete |= !read.as_ref().is_ok_and(|rows| rows.len() < MAX_ENDED as usize);
+                records.extend(read.unwrap_or_default());
+            }
+        }
+        // The tasks of an app `/web.instance-2` have the prefix of those of `/web`.
+        let is_wanted = |task: &TaskId| {
+            instance_of(task).and_then(|(it, _)| app_of(&it)).as_ref() == Some(id)
+                && (chosen.is_empty() || chosen.contains(task))
+        };
+        // Of several entries for one task, the last counts.
+        let all = records.into_iter().map(recorded).chain(known(&snapshot, app, period.start));
+        let by_task: BTreeMap<_, _> = all
+            .filter_map(|(it, life)| {
+                Some((TaskId::named(&it.task).filter(is_wanted)?, (Arc::new(it), life)))
+            })
+            .collect();
+        Ok(Found { tasks: by_task.into_values().collect(), is_incomplete })
+    }
+}
+
+pub(super) fn no_app(id: &AppId) -> ConsoleError {
+    ConsoleError::NotFound { what: format!("App '{id}'") }
+}
+
+fn recorded(record: TaskRecord) -> (Source, LogTaskLife) {
+    let cause = failure::cause(&record.state, record.message.as_deref().unwrap_or_default(), None);
+    let at_ms = u64::try_from(record.ended_ms).unwrap_or(0);
+    let host = record.host.unwrap_or_else(|| record.agent_id.clone());
+    let place = LogLocation {
+        agent: record.agent_id,
+        framework: record.framework_id,
+        executor: record.executor_id,
+    };
+    (
+        Source { place, task: record.task_id, host },
+        LogTaskLife::Ended { at_ms, state: record.state, cause },
+    )
+}
+
+/// The failures that Marathon remembers, then the tasks that run.
+fn known(snapshot: &Snapshot, app: &App, since_ms: i64) -> Vec<(Source, LogTaskLife)> {
+    let failures = app.last_failure.iter().chain(&app.setbacks);
+    let ended = failures.filter(|it| it.timestamp.as_millis() >= since_ms).filter_map(|it| {
+        let place = task_files::location_of_failure(snapshot, it)?;
+        let (state, cause) = (it.state.name().to_owned(), cause_of(snapshot, app, it));
+        let life = LogTaskLife::Ended { at_ms: millis(it.timestamp), state, cause };
+        Some((Source { place, task: it.task.to_string(), host: it.host.clone() }, life))
+    });
+    let running = snapshot.instances_of(app.definition.spec.id()).filter_map(|instance| {
+        let has_ended = instance.task_state().is_some_and(|state| state.is_terminal());
+        let task = instance.task.as_ref().filter(|_| !has_ended)?;
+        let place = task_files::place(snapshot, &task.id)?;
+        let is_new = instance.version >= app.definition.info.last_config_change_at;
+        let life = if is_new { LogTaskLife::New } else { LogTaskLife::Old };
+        Some((Source { place, task: task.id.to_string(), host: task.host.to_string() }, life))
+    });
+    ended.chain(running).collect()
+}
+
+/// Tells each line which task has written it.
+pub(super) fn attribute<'a>(
+    lines: Vec<logs::Line>,
+    sources: impl Iterator<Item = &'a Arc<Source>>,
+) -> Vec<Line> {
+    let streams = |it: &'a Arc<Source>| {
+        Stream::BOTH.map(|stream| (logs::source_of(&it.place.executor, stream), (it, stream)))
+    };
+    let by_number: BTreeMap<_, _> = sources.flat_map(streams).collect();
+    let attributed = lines.into_iter().filter_map(|logs::Line { id, text, partial }| {
+        let (source, stream) = *by_number.get(&id.source)?;
+        let (task, host) = (source.task.clone(), source.host.clone());
+        Some(Line { id, time: format::iso(id.millis()), task, host, stream, text, partial })
+    });
+    attributed.collect()
+}
