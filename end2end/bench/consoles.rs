@@ -53,25 +53,27 @@ fn app(instances: usize) -> Value {
         "container": {"type": "DOCKER", "docker": {"image": "docker.io/busybox", "network": "HOST"}}})
 }
 
-async fn agent_and_tab() -> Result<Vec<Row>> {
-    let cluster = Cluster::start(1).await?;
+/// The share of a core that the agents take during one window.
+pub(crate) async fn agent_cpu(cluster: &Cluster) -> Result<String> {
     let is_agent = |pid: &u32| {
         std::fs::read(format!("/proc/{pid}/cmdline"))
             .is_ok_and(|it| it.split(|b| *b == 0).nth(1) == Some(b"agent"))
     };
     let agent = Vec::from_iter(cluster.nodes()?.into_iter().filter(is_agent));
-    let agent_cpu = async || {
-        let before = cpu(&agent)?;
-        tokio::time::sleep(WINDOW).await;
-        anyhow::Ok(percent(cpu_since(&agent, &before)?.into_iter().sum()))
-    };
-    let empty = agent_cpu().await?;
+    let before = cpu(&agent)?;
+    tokio::time::sleep(WINDOW).await;
+    Ok(percent(cpu_since(&agent, &before)?.into_iter().sum()))
+}
+
+async fn agent_and_tab() -> Result<Vec<Row>> {
+    let cluster = Cluster::start(1).await?;
+    let empty = agent_cpu(&cluster).await?;
     curl::send("POST", &cluster.marathon("/v2/apps"), &app(CONTAINERS)).await?.expect(201)?;
     cluster.settled("bench", CONTAINERS as u64).await?;
     wait_for_figures(&cluster.marathon("/ui/api/v1/use?app=/bench"), 0.0).await?;
     let mut rows = vec![Row {
         what: format!("an agent that samples {CONTAINERS} containers"),
-        ours: agent_cpu().await?,
+        ours: agent_cpu(&cluster).await?,
         floor: format!("goal 1 %; without containers {empty}"),
     }];
     Browser::run("bench", BrowserProfile::ENGLISH, async |browser| {

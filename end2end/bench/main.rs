@@ -17,6 +17,7 @@ mod generated_data;
 mod groups;
 mod journeys;
 mod log_tail;
+mod logs;
 mod lost_containers;
 mod machine;
 mod reregister;
@@ -57,6 +58,7 @@ enum Journey {
     Failover,
     Bundle,
     Consoles,
+    Logs,
     /// This benchmark runs only when it is named on the command line, because it needs an older build to upgrade from.
     Upgrade,
     /// The comparison with Apache ZooKeeper, which prints separate tables instead of adding rows to the main table.
@@ -64,7 +66,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 17] = [
+    const ALL: [Self; 18] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -81,6 +83,7 @@ impl Journey {
         Self::Failover,
         Self::Bundle,
         Self::Consoles,
+        Self::Logs,
         Self::ZooKeeper,
     ];
 
@@ -102,6 +105,7 @@ impl Journey {
             Self::Failover => "failover",
             Self::Bundle => "bundle",
             Self::Consoles => "consoles",
+            Self::Logs => "logs",
             Self::Upgrade => "upgrade",
             Self::ZooKeeper => "zookeeper",
         }
@@ -125,6 +129,7 @@ impl Journey {
             Self::Failover => failover::rows().await,
             Self::Bundle => machine::bundle_bytes(),
             Self::Consoles => consoles::rows().await,
+            Self::Logs => Box::pin(logs::rows()).await,
             Self::Upgrade => upgrade::rows().await,
             Self::ZooKeeper => zookeeper::print_tables().await.map(|()| Vec::new()),
         }
