@@ -15,6 +15,7 @@ mod messages;
 mod metrics;
 mod operator;
 mod paths;
+mod relay;
 mod responses;
 mod scheduler;
 mod stream;
@@ -36,9 +37,10 @@ use bytes::Bytes;
 use coordination::NoSpace;
 use tower_http::set_header::SetResponseHeaderLayer;
 
-pub(super) use self::agent_calls::Relay;
+pub(super) use self::agent_calls::route as agent_calls_route;
 pub(super) use self::leader::route as leader_route;
 use self::paths::Endpoint;
+pub use self::relay::Relay;
 pub use self::visibility::visible;
 use web::full_disk::{self, StoringApi};
 

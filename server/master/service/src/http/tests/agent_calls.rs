@@ -60,7 +60,11 @@ impl Route {
             })
         };
         let relay = Relay { records: Box::new(records), accounts: None, stop };
-        Self { master: router(Arc::clone(&follower().shared), relay.route()), is_lost, has_ended }
+        Self {
+            master: router(Arc::clone(&follower().shared), agent_calls_route(Arc::new(relay))),
+            is_lost,
+            has_ended,
+        }
     }
 
     async fn post(
