@@ -34,3 +34,4 @@ pub mod progress;
 pub mod routes;
 pub mod secrets;
 pub mod strategy;
+pub mod terminal;

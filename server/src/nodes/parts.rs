@@ -283,7 +283,8 @@ impl<'a> Parts<'a> {
         let Self { node, process, history, .. } = self;
         let (address, stop) = (config.address(), process.stop.clone());
         let mut accounts = auth::session_routes(self.accounts.clone(), Election::Marathon);
-        let login = if config.leading_master.is_some() {
+        let is_alone = config.leading_master.is_some();
+        let login = if is_alone {
             // A standalone Marathon manages its own accounts, which the Mesos master does not recognise.
             accounts = accounts.merge(self.manage_accounts(Election::Marathon));
             accounts = accounts.merge(history::audit_routes(history.clone()));
@@ -323,9 +324,19 @@ impl<'a> Parts<'a> {
         let console = console::apps_router(apps, changes, self.consoles(Some(router.clone())));
         let is_ready = move || handle.snapshot().is_some();
         self.announce(Election::Marathon, zk, is_ready.clone());
-        self.forwarder(Election::Marathon, address, is_ready).before(
-            router.merge(console).merge(accounts).merge(self.manage_consumers(Election::Marathon)),
-        )
+        let router =
+            router.merge(console).merge(accounts).merge(self.manage_consumers(Election::Marathon));
+        self.forwarder(Election::Marathon, address, is_ready)
+            .before(router)
+            .merge(self.terminals(is_alone))
+    }
+
+    /// The route of terminals. It is not forwarded to the leader, so that a terminal outlasts a failover.
+    fn terminals(&self, is_alone: bool) -> Router {
+        let (accounts, stop) = (Some(self.accounts.clone()), self.process.stop.clone());
+        let relay =
+            (!is_alone).then(|| master_service::Relay::new(self.node.session(), accounts, stop));
+        master_service::terminal_route(relay, self.process.tracker.clone())
     }
 
     fn announce(

@@ -21,6 +21,7 @@ mod scheduler;
 mod stream;
 mod switches;
 mod teardown;
+mod terminal;
 mod visibility;
 
 use std::sync::Arc;
@@ -41,6 +42,7 @@ pub(super) use self::agent_calls::route as agent_calls_route;
 pub(super) use self::leader::route as leader_route;
 use self::paths::Endpoint;
 pub use self::relay::Relay;
+pub use self::terminal::route as terminal_route;
 pub use self::visibility::visible;
 use web::full_disk::{self, StoringApi};
 

@@ -35,7 +35,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 pub use self::config::MasterConfig;
-pub use self::http::{Relay, visible};
+pub use self::http::{Relay, terminal_route, visible};
 use self::leading::Leading;
 pub use self::use_reports::UseByLink;
 
@@ -167,8 +167,7 @@ pub fn start(
         config,
     });
     let extra_routes = extra_routes.merge(http::leader_route(session.clone(), shared.stop.clone()));
-    let relay =
-        http::Relay::new(session.clone(), shared.config.accounts.clone(), shared.stop.clone());
+    let relay = Relay::new(session.clone(), shared.config.accounts.clone(), shared.stop.clone());
     let extra_routes = extra_routes.merge(http::agent_calls_route(Arc::new(relay)));
     let candidate = election::Candidate {
         session: session.clone(),

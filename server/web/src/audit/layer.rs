@@ -49,6 +49,9 @@ fn wanted(method: &Method, uri: &Uri) -> AuditMode {
         let sets_level = uri.query().is_some() && is_below_endpoint(path, "logging/toggle");
         return if sets_level || path == BACKUP_PATH {
             AuditMode::Always
+        } else if path == wire::terminal::PATH {
+            // For wrong credentials. A terminal that reaches its agent is audited as a session.
+            AuditMode::IfNoted
         } else {
             AuditMode::Never
         };

@@ -74,7 +74,8 @@ impl Rules {
         let is_toggle = !matches!(self.service, Service::Marathon { .. })
             && !path.starts_with("/ui/")
             && percent_decode_str(path).decode_utf8_lossy().contains("logging/toggle");
-        if method.is_safe() && !is_toggle { Realm::Read } else { Realm::Write }
+        let is_change = is_toggle || path == wire::terminal::PATH;
+        if method.is_safe() && !is_change { Realm::Read } else { Realm::Write }
     }
 
     fn is_public(&self, method: &Method, path: &str) -> bool {

@@ -72,6 +72,12 @@ impl Relay {
         self.send(agent, login, request.body(body)).await
     }
 
+    /// Reads the agent's `/state` with the master's own rights.
+    pub(super) async fn state(&self, agent: &AgentId) -> Result<Response, Rejection> {
+        let login = self.accounts.clone().map(Login::Ticket);
+        self.send(agent, login, Request::get("/state").body(Body::empty())).await
+    }
+
     /// Resolves when a call must not go on.
     pub(super) async fn interruption(
         self: Arc<Self>,
