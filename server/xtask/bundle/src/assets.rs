@@ -69,8 +69,10 @@ impl Assets {
 
     /// Sizes of the wasm, the JavaScript and the style sheet in `folder`, plain and compressed.
     pub(crate) fn summary(&self, folder: &Path) -> String {
-        let parts = ["frontend_bg.wasm", "frontend.js", "main.css"].iter().filter_map(|name| {
-            let file = self.files.get(*name)?;
+        let programs = self.files.keys().filter_map(|name| name.strip_suffix("_bg.wasm"));
+        let names = programs.flat_map(|it| [format!("{it}_bg.wasm"), format!("{it}.js")]);
+        let parts = names.chain(["main.css".to_owned()]).filter_map(|name| {
+            let file = self.files.get(&name)?;
             let brotli = fs::metadata(folder.join(format!("{}.br", file.hashed))).ok()?.len();
             Some(format!("{name} {} bytes, {brotli} with brotli", file.content.len()))
         });

@@ -20,18 +20,19 @@ pub(crate) struct Inputs {
     pub(crate) style: String,
     /// Static assets, each with its path relative to the folder, sorted by name.
     pub(crate) public: Vec<(String, Vec<u8>)>,
-    wasm: Vec<u8>,
+    wasm: Vec<Vec<u8>>,
     settings: String,
 }
 
 impl Inputs {
     pub(crate) fn read(options: &Options) -> Result<Self> {
-        let wasm = fs::read(&options.wasm)
-            .with_context(|| format!("could not read {}", options.wasm.display()))?;
+        let read = |path: &PathBuf| {
+            fs::read(path).with_context(|| format!("could not read {}", path.display()))
+        };
+        let wasm = options.wasm.iter().map(read).collect::<Result<_>>()?;
         let mut public = Vec::new();
         for path in files_below(&options.public)? {
-            let content =
-                fs::read(&path).with_context(|| format!("could not read {}", path.display()))?;
+            let content = read(&path)?;
             let name =
                 path.strip_prefix(&options.public).unwrap_or(&path).to_string_lossy().into_owned();
             public.push((name, content));
@@ -49,7 +50,7 @@ impl Inputs {
         };
         add(self.settings.as_bytes());
         add(self.style.as_bytes());
-        add(&self.wasm);
+        self.wasm.iter().for_each(|module| add(module));
         for (name, content) in &self.public {
             add(name.as_bytes());
             add(content);
@@ -87,7 +88,7 @@ mod tests {
         Inputs {
             style: style.into(),
             public: vec![("a.svg".into(), vec![1])],
-            wasm: vec![2],
+            wasm: vec![vec![2]],
             settings: "1".into(),
         }
     }
@@ -97,7 +98,7 @@ mod tests {
         let base = inputs("a");
         assert_eq!(base.fingerprint(), inputs("a").fingerprint());
         assert_ne!(base.fingerprint(), inputs("b").fingerprint());
-        assert_ne!(base.fingerprint(), Inputs { wasm: vec![3], ..inputs("a") }.fingerprint());
+        assert_ne!(base.fingerprint(), Inputs { wasm: vec![vec![3]], ..inputs("a") }.fingerprint());
         assert_ne!(base.fingerprint(), Inputs { public: Vec::new(), ..inputs("a") }.fingerprint());
         assert_ne!(
             base.fingerprint(),

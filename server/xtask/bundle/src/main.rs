@@ -12,7 +12,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 
 mod assets;
 mod inputs;
@@ -25,8 +25,8 @@ use inputs::Inputs;
 /// Command-line options.
 #[derive(Debug, Default)]
 struct Options {
-    /// The compiled `frontend`.
-    wasm: PathBuf,
+    /// The compiled programs, each of which keeps the name of its file.
+    wasm: Vec<PathBuf>,
     /// The style sheet whose imports are inlined.
     style: PathBuf,
     /// Folder with the static assets.
@@ -47,7 +47,7 @@ impl Options {
                     options.quick = true;
                     continue;
                 }
-                "--wasm" => &mut options.wasm,
+                "--wasm" => options.wasm.push_mut(PathBuf::new()),
                 "--style" => &mut options.style,
                 "--public" => &mut options.public,
                 "--out" => &mut options.out,
@@ -57,12 +57,10 @@ impl Options {
             };
             *place = rest.next().with_context(|| format!("`{flag}` needs a path"))?.into();
         }
-        for (flag, path) in [
-            ("--wasm", &options.wasm),
-            ("--style", &options.style),
-            ("--public", &options.public),
-            ("--out", &options.out),
-        ] {
+        ensure!(!options.wasm.is_empty(), "`--wasm` is missing");
+        for (flag, path) in
+            [("--style", &options.style), ("--public", &options.public), ("--out", &options.out)]
+        {
             if path.as_os_str().is_empty() {
                 bail!("`{flag}` is missing");
             }
@@ -99,13 +97,18 @@ fn make(options: &Options, inputs: Inputs) -> Result<Assets> {
     let sheet = style::with_hashed_addresses(&inputs.style, &assets);
     assets.add("main.css", sheet.into_bytes());
     let scratch = options.out.with_extension("scratch");
-    let bound = wasm::bind(&options.wasm, &scratch)?;
-    let hashed = assets.add("frontend_bg.wasm", bound.wasm);
-    for (name, content) in bound.snippets {
-        // The JavaScript imports the snippets by their original names.
-        assets.add_unhashed(&name, content);
+    for module in &options.wasm {
+        let program = module.file_stem().unwrap_or_default().to_string_lossy();
+        let (bound, plain) =
+            (wasm::bind(module, &program, &scratch)?, format!("{program}_bg.wasm"));
+        let hashed = assets.add(&plain, bound.wasm);
+        for (name, content) in bound.snippets {
+            // The JavaScript imports the snippets by their original names.
+            assets.add_unhashed(&name, content);
+        }
+        assets
+            .add(&format!("{program}.js"), bound.javascript.replace(&plain, &hashed).into_bytes());
     }
-    assets.add("frontend.js", bound.javascript.replace("frontend_bg.wasm", &hashed).into_bytes());
     Ok(assets)
 }
 

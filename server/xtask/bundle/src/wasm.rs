@@ -18,7 +18,7 @@ pub(crate) struct Bound {
 ///
 /// `wasm-opt` is not used: it made the WebAssembly file 20% smaller before compression, but 5% larger after brotli
 /// compression.
-pub(crate) fn bind(module: &Path, scratch: &Path) -> Result<Bound> {
+pub(crate) fn bind(module: &Path, program: &str, scratch: &Path) -> Result<Bound> {
     if scratch.exists() {
         fs::remove_dir_all(scratch)
             .with_context(|| format!("could not remove {}", scratch.display()))?;
@@ -26,7 +26,7 @@ pub(crate) fn bind(module: &Path, scratch: &Path) -> Result<Bound> {
     let mut bindgen = Bindgen::new();
     bindgen
         .input_path(module)
-        .out_name("frontend")
+        .out_name(program)
         .typescript(false)
         .remove_name_section(true)
         .remove_producers_section(true);
@@ -39,9 +39,9 @@ pub(crate) fn bind(module: &Path, scratch: &Path) -> Result<Bound> {
             .with_context(|| format!("wasm-bindgen did not create `{name}`"))
     };
     let bound = Bound {
-        javascript: String::from_utf8(read("frontend.js")?)
+        javascript: String::from_utf8(read(&format!("{program}.js"))?)
             .context("the generated JavaScript is not text")?,
-        wasm: read("frontend_bg.wasm")?,
+        wasm: read(&format!("{program}_bg.wasm"))?,
         snippets: snippets(scratch, "snippets")?,
     };
     fs::remove_dir_all(scratch)
