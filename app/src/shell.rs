@@ -27,6 +27,8 @@ pub struct Bundle {
     pub styles: Vec<String>,
     /// The JavaScript module and the WebAssembly file; `None` in a build without them.
     pub program: Option<(String, String)>,
+    /// The same for the terminal, which is loaded only when somebody opens one.
+    pub terminal: Option<(String, String)>,
 }
 
 /// The whole document.
@@ -65,7 +67,7 @@ pub fn Document(
                 {styles}
                 {refresh}
                 <MetaTags/>
-                <Scripts program=program/>
+                <Scripts program=program terminal=bundle.terminal/>
             </head>
             <body>
                 <div class="sprite" aria-hidden="true" inner_html=SPRITE></div>
@@ -86,12 +88,20 @@ pub fn Document(
 fn Scripts(
     /// URLs of the module and the WebAssembly file.
     program: Option<(String, String)>,
+    /// The same for the terminal.
+    terminal: Option<(String, String)>,
 ) -> impl IntoView {
     let nonce = use_nonce();
     let inline = view! { <script nonce=nonce.clone() inner_html=SCRIPT></script> };
+    let terminal = terminal.map_or_else(String::new, |(module, wasm)| {
+        format!(
+            " let terminal; window.newTerminal = async (...parts) => new (await (terminal ??= import({module:?})\
+             .then(async it => (await it.default({{ module_or_path: {wasm:?} }}), it.Terminal))))(...parts);"
+        )
+    });
     let program = program.map(|(module, wasm)| {
         let start = format!(
-            "import start, {{ hydrate }} from {module:?}; start({{ module_or_path: {wasm:?} }}).then(() => keepingInput(hydrate));"
+            "import start, {{ hydrate }} from {module:?}; start({{ module_or_path: {wasm:?} }}).then(() => keepingInput(hydrate));{terminal}"
         );
         view! {
             <link rel="modulepreload" href=module nonce=nonce.clone()/>

@@ -329,6 +329,22 @@ impl Browser {
         Ok(self.driver.action_chain().send_keys(text).perform().await?)
     }
 
+    /// Presses a key with Ctrl, and leaves the selection as it is.
+    pub async fn with_control(&self, key: char) -> Result<()> {
+        let held = self.driver.action_chain().key_down(Key::Control);
+        Ok(held.send_keys(key.to_string()).key_up(Key::Control).perform().await?)
+    }
+
+    /// Types `letters` into an input method, and takes its candidate `text`.
+    pub async fn compose(&self, letters: &str, text: &str) -> Result<()> {
+        for end in 1..=letters.len() {
+            let typed = json!({"text": letters[..end], "selectionStart": end, "selectionEnd": end});
+            self.driver.cdp().send_raw("Input.imeSetComposition", typed).await?;
+        }
+        self.driver.cdp().send_raw("Input.insertText", json!({"text": text})).await?;
+        Ok(())
+    }
+
     /// Returns the `data-testid` attribute of the focused element, or the element's tag name if it has no such
     /// attribute.
     pub async fn focused(&self) -> Result<String> {

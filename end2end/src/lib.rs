@@ -33,6 +33,7 @@ pub mod shape;
 pub mod small_disk;
 pub mod spark;
 pub mod stage;
+pub mod terminal;
 pub mod upgrade;
 pub mod waiting;
 pub mod zookeeper;

@@ -71,9 +71,15 @@ fn page(
     query: Memo<AppQuery>,
 ) -> impl IntoView {
     let found = live.pick(|detail| detail.clone().map(AppDetail::with_all_labels));
-    let exists = Memo::new(move |_| found.with(Option::is_some));
     let detail = Memo::new(move |last: Option<&AppDetail>| {
-        found.get().or_else(|| last.cloned()).unwrap_or_default()
+        found.get().unwrap_or_else(|| AppDetail { task: None, ..last.cloned().unwrap_or_default() })
+    });
+    let pathname = use_location().pathname;
+    let exists = Memo::new(move |_| {
+        // The text of a terminal outlasts its app.
+        let was_seen = || detail.with(|detail| query.with(|query| detail.part == query.part));
+        found.with(Option::is_some)
+            || (pathname.with(|it| urls::is_terminal(it)) == Some(true) && was_seen())
     });
     #[cfg(feature = "ssr")]
     if !exists.get_untracked() {

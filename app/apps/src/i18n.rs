@@ -9,6 +9,7 @@ pub mod logs;
 pub mod overview;
 pub mod phrases;
 pub mod secrets;
+pub mod terminal;
 pub mod timeline;
 pub mod traffic;
 

@@ -22,6 +22,7 @@ use leptos_router::hooks::{use_location, use_navigate};
 
 use super::urls::{self, Tab};
 use crate::i18n::overview::{self, OverviewWords};
+use crate::i18n::terminal::TerminalWords;
 use crate::i18n::traffic::TrafficWords;
 use crate::i18n::{AppWords, InstanceWords, instances, phrases};
 
@@ -215,6 +216,18 @@ fn Pick(row: Memo<InstanceRow>, chosen: RwSignal<BTreeSet<String>>) -> impl Into
     }
 }
 
+fn terminal_link(row: Memo<InstanceRow>, detail: Memo<AppDetail>) -> impl IntoView {
+    let (label, is_allowed) = (TerminalWords::here().terminal, kit::viewer::may_deploy_any());
+    move || {
+        let task =
+            row.with(|row| (is_allowed && row.state == "TASK_RUNNING").then(|| row.task.clone()))?;
+        let href = detail.with_untracked(|detail| urls::terminal(&detail.row.id, &task));
+        Some(
+            view! { <a class="copy needs-js" href=href aria-label=label title=label data-testid="open-terminal"><Icon name="terminal"/></a> },
+        )
+    }
+}
+
 #[component]
 fn Cells(row: Memo<InstanceRow>, detail: Memo<AppDetail>) -> impl IntoView {
     let words = AppWords::here();
@@ -260,6 +273,7 @@ fn Cells(row: Memo<InstanceRow>, detail: Memo<AppDetail>) -> impl IntoView {
             <span class="kid" title=task>
                 <a class="name mono" href=page>{move || task.with(|task| format::short_task(task))}</a>
                 {side}
+                {terminal_link(row, detail)}
                 <CopyButton text=task/>
             </span>
             <span class="sub mono">{endpoints}</span>

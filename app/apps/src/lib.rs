@@ -34,6 +34,7 @@ mod state;
 mod step_bar;
 mod strategy;
 pub mod strategy_form;
+mod terminal;
 mod timeline;
 mod urls;
 mod waiting;

@@ -2,6 +2,9 @@
 
 use console_data::{AppPart, AppQuery, ListQuery, LogQuery, escape, query_pairs, unescape};
 
+/// What follows the id of a task in the path of its terminal.
+const TERMINAL: &str = "/terminal";
+
 /// A tab of an app's page.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Tab {
@@ -61,7 +64,7 @@ impl AppRoute {
             "debug" => Tab::Debug,
             _ => Tab::Instances,
         };
-        let task = suffix.strip_prefix("tasks/").map(unescape);
+        let task = suffix.strip_prefix("tasks/").map(|it| unescape(it.trim_end_matches(TERMINAL)));
         (!id.is_empty()).then(|| Self { id: id.to_owned(), tab, task })
     }
 
@@ -91,6 +94,16 @@ impl AppRoute {
 /// URL of a task's page.
 pub(super) fn task(app: &str, task: &str) -> String {
     format!("{}/-/tasks/{}", self::app(app), escape(task))
+}
+
+/// URL of the terminal in a task.
+pub(super) fn terminal(app: &str, task: &str) -> String {
+    self::task(app, task) + TERMINAL
+}
+
+/// Whether the path of a task's page is that of its terminal; `None` for the path of any other page.
+pub(super) fn is_terminal(path: &str) -> Option<bool> {
+    AppRoute::from_path(path)?.task.map(|_| path.trim_end_matches('/').ends_with(TERMINAL))
 }
 
 /// URL of a group's app list. For the root group, this is the list of all apps.

@@ -3,6 +3,7 @@
 use std::{fs, process::Stdio, time::Duration};
 
 use anyhow::{Context, Result, ensure};
+use end2end::terminal::Terminal;
 use end2end::{
     cluster, commands,
     curl::{get, send},
@@ -178,6 +179,8 @@ async fn three_daemons_find_each_other_and_run_an_app() -> Result<()> {
     client.delete(&original, None).await?;
     daemons.runs_an_app(21).await?;
     assert_eq!(get(&daemons.url(21, 8080, "/ui/apps")).await?.status, 200);
+    let terminal = Terminal::open(&daemons.url(21, 8080, ""), &[], &json!({}), "").await?;
+    assert_eq!(terminal.finish().await?.1.reason, wire::terminal::Reason::Standalone);
     let (node, holder) = daemons.node(LATCH, "-latch-").await?;
     assert_eq!(holder, format!("{}:8080", daemons.network.address(21)));
 

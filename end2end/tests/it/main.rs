@@ -53,6 +53,7 @@ mod start_counts;
 mod strategy_form;
 mod switches;
 mod switches_console;
+mod terminal;
 mod timeline;
 mod tls;
 mod toil;

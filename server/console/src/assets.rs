@@ -19,7 +19,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 11] = [
+const STYLES: [&str; 12] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -31,6 +31,7 @@ const STYLES: [&str; 11] = [
     include_str!("../../../style/use.css"),
     include_str!("../../../style/overview.css"),
     include_str!("../../../style/logs.css"),
+    include_str!("../../../style/terminal.css"),
 ];
 const MARK: &str = include_str!("../../../app/public/mark.svg");
 
@@ -81,8 +82,18 @@ pub(super) fn bundle() -> Bundle {
     FOLDERS.get().map_or_else(|| assets().bundle.clone(), Folders::bundle)
 }
 
-fn address(name: String) -> String {
-    format!("/ui/assets/{name}")
+/// The URLs of a style sheet, and of the programs whose files have `hashed` names.
+fn addresses(style: String, hashed: impl Fn(&str) -> Option<String>) -> Bundle {
+    let address = |name| format!("/ui/assets/{name}");
+    let program = |name| {
+        let file = |ending| hashed(&format!("{name}{ending}")).map(address);
+        file(".js").zip(file("_bg.wasm"))
+    };
+    Bundle {
+        styles: vec![address(style)],
+        program: program("frontend"),
+        terminal: program("terminal"),
+    }
 }
 
 impl Assets {
@@ -115,17 +126,9 @@ impl Assets {
                 files.insert(name.clone(), asset);
                 name
             });
-        let program = hashed("frontend.js").zip(hashed("frontend_bg.wasm"));
-        let program =
-            program.filter(|(module, wasm)| files.contains_key(module) && files.contains_key(wasm));
+        let bundle = addresses(style, |plain| hashed(plain).filter(|it| files.contains_key(it)));
         files.insert("mark.svg".to_owned(), Asset::plain(MARK.as_bytes(), "image/svg+xml"));
-        Self {
-            files,
-            bundle: Bundle {
-                styles: vec![address(style)],
-                program: program.map(|(module, wasm)| (address(module), address(wasm))),
-            },
-        }
+        Self { files, bundle }
     }
 }
 

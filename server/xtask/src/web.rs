@@ -15,6 +15,8 @@ use crate::{
 };
 
 const TARGET: &str = "wasm32-unknown-unknown";
+/// The packages that become a WebAssembly file each.
+const PROGRAMS: [&str; 2] = ["frontend", "terminal"];
 
 /// The packages of Debian's own Rust toolchain. If rustup cannot download the wasm target, the browser code is built
 /// with Debian's toolchain instead.
@@ -65,7 +67,10 @@ pub(crate) fn bundle(
     mut bundler: Command,
     wasm: &Path,
 ) -> Command {
-    bundler.arg("--wasm").arg(wasm).arg("--out").arg(folder(workspace, profile));
+    for program in PROGRAMS {
+        bundler.arg("--wasm").arg(wasm.join(program).with_extension("wasm"));
+    }
+    bundler.arg("--out").arg(folder(workspace, profile));
     bundler.arg("--style").arg(workspace.root().join("style/main.css"));
     bundler.arg("--public").arg(workspace.root().join("app/public"));
     // These bundles are loaded over loopback, where their size hardly matters.
@@ -75,18 +80,19 @@ pub(crate) fn bundle(
     bundler
 }
 
-/// Compiles the browser code and returns the path of the wasm file.
+/// Compiles the browser code and returns the folder of the wasm files.
 pub(crate) fn compile(workspace: &Workspace, profile: Profile, run: Runner<'_>) -> Result<PathBuf> {
     let (mut cargo, target) = match compiler(workspace)? {
         Compiler::Rustup => (workspace.cargo(), workspace.target().to_path_buf()),
         Compiler::Debian => (debian_cargo(workspace), debian_target(workspace)),
     };
-    cargo.args(["build", "--package", "frontend", "--target", TARGET, "--profile", profile.wasm()]);
+    cargo.args(["build", "--target", TARGET, "--profile", profile.wasm()]);
+    cargo.args(PROGRAMS.iter().flat_map(|program| ["--package", program]));
     if target != workspace.target() {
         cargo.arg("-Zbuild-std=std,panic_abort");
     }
     run(&mut cargo)?;
-    Ok(target.join(TARGET).join(profile.wasm()).join("frontend.wasm"))
+    Ok(target.join(TARGET).join(profile.wasm()))
 }
 
 /// Finds a toolchain for the browser, and installs what is missing.

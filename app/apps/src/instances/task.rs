@@ -1,21 +1,25 @@
-//! The detail page of a running or ended task, `/ui/apps/<id>/-/tasks/<task>`.
+//! The page of a running or ended task, `/ui/apps/<id>/-/tasks/<task>`, with its tabs.
 
 use console_data::{AppDetail, AppPart, TaskDetail, Trouble};
+use kit::boot::Now;
 use kit::components::{
     Crumb, Health, Icon, Modal, NeedsAttention, PageTitle, TaskStatus, TimeAgo, UsePanel, explained,
 };
 use kit::live::LiveCharts;
 use kit::{format, viewer};
 use leptos::prelude::*;
+use leptos_router::hooks::use_location;
 use wire::attention::{Attention, Cause};
 use wire::marathon::HealthCheckResult;
 
 use super::super::actions::ActionDialogs;
 use super::super::app::{crumbs, facts_of};
-use super::super::urls;
+use super::super::urls::{self, Tab};
 use super::endpoints;
 use crate::i18n::InstanceWords;
 use crate::i18n::logs::LogWords;
+use crate::i18n::terminal::TerminalWords;
+use crate::terminal;
 
 /// The page of a task.
 #[component]
@@ -30,22 +34,45 @@ pub(crate) fn TaskPage(detail: Memo<AppDetail>, charts: LiveCharts) -> impl Into
     let crumbs = move || {
         app.with(|app| {
             let app_name = app.rsplit('/').next().unwrap_or_default();
-            let task = name.with(|name| format::short_task(name));
+            let task = name.with(|name| format::task_tag(name));
             crumbs(app, vec![Crumb::link(app_name, urls::app(app)), Crumb::here(task)])
         })
     };
-    let task = Memo::new(move |_| detail.with(|detail| detail.task.clone()));
+    let (pathname, now) = (use_location().pathname, Now::here());
+    let is_terminal = Memo::new(move |last: Option<&bool>| {
+        pathname.with(|path| urls::is_terminal(path)).or(last.copied()).unwrap_or_default()
+    });
+    // A task that has just ended may be missing until it is in the history, and its terminal must not vanish meanwhile.
+    let task = Memo::new(move |last: Option<&TaskDetail>| {
+        detail.with(|detail| detail.task.clone()).unwrap_or_else(|| {
+            let mut last = last.cloned().unwrap_or_default();
+            if last.ended_ms.is_none() {
+                (last.ended_ms, last.row.state) =
+                    (Some(now.get_untracked()), "TASK_GONE".to_owned());
+            }
+            last
+        })
+    });
     let attention = Memo::new(move |_| detail.with(|detail| detail.attention.clone()));
-    let content = move || match task.get() {
-        Some(task) => view! { <TaskView app=app task=task attention=attention/> }.into_any(),
-        None => view! { <UnknownTask app=app name=name/> }.into_any(),
+    let is_known = Memo::new(move |_| {
+        let was_seen = task.with(|task| name.with(|name| task.row.task == *name));
+        was_seen && (is_terminal.get() || detail.with(|detail| detail.task.is_some()))
+    });
+    let tab = move || {
+        match is_terminal.get() {
+        true => terminal_tab(app, task, charts),
+        false => view! { {move || view! { <Details app=app task=task.get() attention=attention/> }}<UsePanel charts=charts/> }.into_any(),
+    }
     };
-    let is_known = Memo::new(move |_| task.with(Option::is_some));
-    let usage = move || is_known.get().then(|| view! { <UsePanel charts=charts/> });
+    let content = move || match is_known.get() {
+        true => view! { {move || head(&app.get(), task.get())}{tabs(app, name, is_terminal)}{tab} }
+            .into_any(),
+        false => view! { <UnknownTask app=app name=name/> }.into_any(),
+    };
     view! {
         <PageTitle text=move || name.with(|name| format::short_task(name))/>
         <div class="shell solo">
-            <main class="main" id="main">{crumbs}{content}{usage}</main>
+            <main class="main" id="main">{crumbs}{content}</main>
         </div>
         <ActionDialogs app=app facts=facts_of(detail)/>
     }
@@ -75,8 +102,7 @@ fn text(text: &str) -> Option<AnyView> {
     (!text.is_empty()).then(|| text.to_owned().into_any())
 }
 
-#[component]
-fn TaskView(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> impl IntoView {
+fn head(app: &str, task: TaskDetail) -> AnyView {
     let words = InstanceWords::here();
     let modal = Modal::here();
     let row = task.row;
@@ -92,6 +118,66 @@ fn TaskView(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> 
     let log = |file: &'static str| {
         view! { <a class="btn" href=urls::view(&id, file) rel="external"><Icon name="file"/>{file}</a> }
     };
+    view! {
+        <div class="page-head">
+            <h1 title=id.clone()>{app.rsplit('/').next().map(str::to_owned)}" "<span class="muted">{format::task_tag(&id)}</span></h1>
+            <span data-testid="task-state"><TaskStatus state=row.state/></span>
+            <span class="grow"></span>
+            {log("stderr")}
+            {log("stdout")}
+            {kill("kill", words.kill, "btn-kill")}
+            {kill("kill-scale", words.kill_and_scale, "btn-kill-scale")}
+        </div>
+    }
+    .into_any()
+}
+
+fn tabs(app: Memo<String>, task: Memo<String>, is_terminal: Memo<bool>) -> AnyView {
+    let words = TerminalWords::here();
+    let href = move |url: fn(&str, &str) -> String| move || url(&app.get(), &task.get());
+    let current = move |terminal: bool| move || (is_terminal.get() == terminal).then_some("page");
+    view! {
+        <nav class="tabs" aria-label=words.instance>
+            <a href=href(urls::task) aria-current=current(false) data-noscroll="" data-testid="task-details">{words.details}</a>
+            <a href=href(urls::task_logs) data-testid="task-logs">{LogWords::here().logs}</a>
+            <a href=href(urls::terminal) aria-current=current(true) data-noscroll="" data-testid="task-terminal">{words.terminal}</a>
+            <a href=href(|_, task| urls::sandbox(task)) rel="external" data-testid="sandbox-link">{InstanceWords::here().sandbox}</a>
+        </nav>
+    }
+    .into_any()
+}
+
+fn terminal_tab(app: Memo<String>, task: Memo<TaskDetail>, charts: LiveCharts) -> AnyView {
+    let (words, terminal) = (InstanceWords::here(), TerminalWords::here());
+    let row = Memo::new(move |_| task.with(|task| task.row.clone()));
+    let facts = move || {
+        let row = row.get();
+        view! {
+            {fact(words.health, "health", row.healthy.map(|it| view! { <Health healthy=Some(it)/> }.into_any()))}
+            {fact(words.host, "host", text(&row.host))}
+            {fact(words.endpoints, "endpoints", (!row.ports.is_empty()).then(|| endpoints(&row.host, &row.ports).into_any()))}
+            {fact(words.started_at, "started", Some(view! { <TimeAgo at=row.started_ms/> }.into_any()))}
+        }
+    };
+    view! {
+        <div class="term-page">
+            {terminal::panel(task)}
+            <div class="column">
+                <section class="panel">
+                    <div class="panel-head"><h2>{terminal.instance}</h2><span class="grow"></span><a href=move || urls::tab(&app.get(), Tab::Instances)>{terminal.others}</a></div>
+                    <dl class="facts panel-body">{facts}</dl>
+                    <p class="panel-foot">{terminal.shared}</p>
+                </section>
+                <UsePanel charts=charts/>
+            </div>
+        </div>
+    }
+    .into_any()
+}
+
+#[component]
+fn Details(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> impl IntoView {
+    let (words, row) = (InstanceWords::here(), task.row);
     let time = |at: Option<u64>| {
         at.filter(|at| *at > 0).map(|at| {
             view! { <span class="nowrap">{format::iso(at)}</span>" ("<TimeAgo at=Some(at)/>")" }
@@ -101,26 +187,14 @@ fn TaskView(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> 
     let ports = (!row.ports.is_empty()).then(|| endpoints(&row.host, &row.ports).into_any());
     let health = row.healthy.map(|healthy| view! { <Health healthy=Some(healthy)/> }.into_any());
     let version = (!row.version.is_empty()).then(|| row.version.clone().into_any());
-    let (state, logs) = (row.state.clone(), urls::task_logs(&app.get_untracked(), &id));
     view! {
-        <div class="page-head">
-            <h1 class="mono" title=id.clone()>{format::short_task(&id)}</h1>
-            <span data-testid="task-state"><TaskStatus state=row.state.clone()/></span>
-            <span class="grow"></span>
-            <a class="btn" href=logs data-testid="task-logs"><Icon name="logs"/>{LogWords::here().logs}</a>
-            {log("stderr")}
-            {log("stdout")}
-            <a class="btn" href=urls::sandbox(&id) rel="external" data-testid="sandbox-link"><Icon name="box"/>{words.sandbox}</a>
-            {kill("kill", words.kill, "btn-kill")}
-            {kill("kill-scale", words.kill_and_scale, "btn-kill-scale")}
-        </div>
         <NeedsAttention attention=attention/>
         <EndReason cause=task.cause message=task.message output=task.output/>
         <EarlierFailure app=app failure=task.earlier cause=task.earlier_cause/>
         <section class="panel">
             <dl class="facts panel-body task-facts" data-testid="task-facts">
-                {fact(words.task, "task-id", Some(view! { <span class="mono">{id.clone()}</span> }.into_any()))}
-                {fact(words.state, "state", text(&state))}
+                {fact(words.task, "task-id", Some(view! { <span class="mono">{row.task.clone()}</span> }.into_any()))}
+                {fact(words.state, "state", text(&row.state))}
                 {fact(words.health, "health", health)}
                 {fact(words.host, "host", text(&row.host))}
                 {fact(words.endpoints, "endpoints", ports)}

@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
 
-use super::{Manifest, address, content_type};
+use super::{Manifest, addresses, content_type};
 
 /// The folders, of which the first that has a file wins.
 #[derive(Debug)]
@@ -25,13 +25,9 @@ impl Folders {
 
     /// The style sheet is the source, whose imports the browser follows.
     pub(super) fn bundle(&self) -> Bundle {
-        let program = || {
-            let mut manifest: Manifest =
-                serde_json::from_slice(&self.read("manifest.json")?).ok()?;
-            let mut hashed = |name| manifest.files.remove(name).map(address);
-            hashed("frontend.js").zip(hashed("frontend_bg.wasm"))
-        };
-        Bundle { styles: vec![address("main.css".to_owned())], program: program() }
+        let manifest: Option<Manifest> =
+            self.read("manifest.json").and_then(|text| serde_json::from_slice(&text).ok());
+        addresses("main.css".to_owned(), |plain| manifest.as_ref()?.files.get(plain).cloned())
     }
 
     pub(super) fn answer(&self, name: &str) -> Response {

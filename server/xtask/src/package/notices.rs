@@ -13,7 +13,7 @@ use crate::{Failure, Result, Workspace, command::capture};
 const PARTS: [&[&str]; 3] = [
     &["--package", "ekiden"],
     &["--package", "libmesos"],
-    &["--package", "frontend", "--target", "wasm32-unknown-unknown"],
+    &["--package", "frontend", "--package", "terminal", "--target", "wasm32-unknown-unknown"],
 ];
 
 /// Lower-case prefixes of licence file names.

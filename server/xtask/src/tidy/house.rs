@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 39] = [
+const MAY_USE: [(&str, &[&str]); 40] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -16,6 +16,7 @@ const MAY_USE: [(&str, &[&str]); 39] = [
     ("sandbox-pages", &["kit"]),
     ("app", &["apps-pages", "cluster-pages", "sandbox-pages"]),
     ("frontend", &["app"]),
+    ("terminal", &["wire"]),
     // The pure crates. No core knows another.
     ("model", &["proto"]),
     ("runtime", &["model"]),

@@ -86,12 +86,14 @@ impl Stream {
         });
     }
 
-    /// Opens the same page at `origin` if a master answers there. A page with a form stays, so that no input is lost.
+    /// Opens the same page at `origin` if a master answers there. A page with a form or a terminal stays, so that
+    /// nothing is lost and no keys go to another shell.
     fn move_to(self, origin: String) {
         spawn_local(async move {
             if fetch::answers(&format!("{origin}/ui/assets/mark.svg")).await
                 && self.lost_for.get_untracked().is_some()
                 && !session::has_form()
+                && matches!(document().query_selector(".term"), Ok(None))
             {
                 let _ = window().location().replace(&format!("{origin}{}", session::address()));
             }
