@@ -83,7 +83,7 @@ async fn run(cluster: &Cluster, instances: u64, command: &str) -> Result<()> {
     cluster.settled("bench", instances).await.map(drop)
 }
 
-async fn timed(work: impl AsyncFn() -> Result<()>) -> Result<String> {
+pub(crate) async fn timed(work: impl AsyncFn() -> Result<()>) -> Result<String> {
     let mut samples = Vec::new();
     for _ in 0..5 {
         let start = Instant::now();

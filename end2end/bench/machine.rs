@@ -60,21 +60,32 @@ pub(crate) fn pss_mib(pid: impl Display) -> Result<f64> {
 pub(crate) fn bundle_bytes() -> Result<Vec<Row>> {
     let folder = env::var("EKIDEN_BUNDLE_DIR")
         .context("EKIDEN_BUNDLE_DIR is not set; it names the folder of the bundle")?;
-    let bytes = |suffix: &str| -> Result<u64> {
+    let bytes = |program: &str, suffix: &str| -> Result<u64> {
         let mut sum = 0;
         for entry in fs::read_dir(Path::new(&folder))? {
             let entry = entry?;
-            if entry.file_name().to_string_lossy().ends_with(suffix) {
+            if entry
+                .file_name()
+                .to_str()
+                .is_some_and(|it| it.starts_with(program) && it.ends_with(suffix))
+            {
                 sum += entry.metadata()?.len();
             }
         }
         Ok(sum)
     };
-    let (compressed, plain) =
-        (bytes(".wasm.br")? + bytes(".js.br")?, bytes(".wasm")? + bytes(".js")?);
-    Ok(vec![Row {
-        what: "wasm + JS that a browser loads".to_owned(),
-        ours: format!("{} KiB with brotli", compressed >> 10),
-        floor: format!("{} KiB plain", plain >> 10),
-    }])
+    let row = |program, what: &str| {
+        anyhow::Ok(Row {
+            what: what.to_owned(),
+            ours: format!("{} KiB with brotli", bytes(program, ".br")? >> 10),
+            floor: format!(
+                "{} KiB plain",
+                (bytes(program, ".wasm")? + bytes(program, ".js")?) >> 10
+            ),
+        })
+    };
+    Ok(vec![
+        row("frontend", "wasm + JS that a browser loads")?,
+        row("terminal", "what a terminal adds")?,
+    ])
 }

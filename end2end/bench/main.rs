@@ -26,6 +26,7 @@ mod spark;
 mod starts;
 mod state;
 mod swarm;
+mod terminal;
 mod upgrade;
 mod zookeeper;
 
@@ -59,6 +60,7 @@ enum Journey {
     Bundle,
     Consoles,
     Logs,
+    Terminal,
     /// This benchmark runs only when it is named on the command line, because it needs an older build to upgrade from.
     Upgrade,
     /// The comparison with Apache ZooKeeper, which prints separate tables instead of adding rows to the main table.
@@ -66,7 +68,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 18] = [
+    const ALL: [Self; 19] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -84,6 +86,7 @@ impl Journey {
         Self::Bundle,
         Self::Consoles,
         Self::Logs,
+        Self::Terminal,
         Self::ZooKeeper,
     ];
 
@@ -106,6 +109,7 @@ impl Journey {
             Self::Bundle => "bundle",
             Self::Consoles => "consoles",
             Self::Logs => "logs",
+            Self::Terminal => "terminal",
             Self::Upgrade => "upgrade",
             Self::ZooKeeper => "zookeeper",
         }
@@ -130,6 +134,7 @@ impl Journey {
             Self::Bundle => machine::bundle_bytes(),
             Self::Consoles => consoles::rows().await,
             Self::Logs => Box::pin(logs::rows()).await,
+            Self::Terminal => Box::pin(terminal::rows()).await,
             Self::Upgrade => upgrade::rows().await,
             Self::ZooKeeper => zookeeper::print_tables().await.map(|()| Vec::new()),
         }
