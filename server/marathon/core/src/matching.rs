@@ -1,14 +1,14 @@
 //! Whether an offer can host one more instance of an app, and on which ports.
 
 mod constraints;
+pub(crate) mod pass;
 pub(crate) mod ports;
 
 use model::{Resources, Role, Scalar};
 
-pub(crate) use constraints::field_value;
+pub(crate) use constraints::{Spread, field_value};
 
 use crate::entropy::Entropy;
-use crate::instance::Instance;
 use crate::offer::Offer;
 use crate::queue::RejectReason;
 use crate::run_spec::{RunSpec, VersionedRunSpec};
@@ -25,13 +25,11 @@ pub(crate) struct Placement {
 }
 
 /// Fits one instance into `left`, the offer's remaining resources, or returns all the reasons why it does not fit.
-///
-/// `placed` holds the app's instances that constraints are evaluated against.
-pub(crate) fn place<'a>(
+pub(crate) fn place(
     definition: &VersionedRunSpec,
     offer: &Offer,
     left: &Resources,
-    placed: impl Iterator<Item = &'a Instance>,
+    spread: &Spread,
     entropy: &mut Entropy,
 ) -> Result<Placement, Vec<RejectReason>> {
     let spec = &definition.spec;
@@ -44,7 +42,7 @@ pub(crate) fn place<'a>(
     if offer.role != *spec.role() || (usable.is_empty() && !left.is_empty()) {
         reasons.push(RejectReason::UnfulfilledRole);
     }
-    if !constraints::are_met(definition, offer, placed) {
+    if !spread.allows(definition, offer) {
         reasons.push(RejectReason::UnfulfilledConstraint);
     }
     let [cpus, mem, disk] = spec.footprint();

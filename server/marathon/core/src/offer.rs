@@ -25,6 +25,13 @@ pub struct Offer {
     pub unavailability: Option<Unavailability>,
 }
 
+impl Offer {
+    /// Whether its agent should run no tasks at `wall`. See [`Unavailability::avoided`] for `lead`.
+    pub(crate) fn is_avoided(&self, lead: Option<Duration>, wall: Timestamp) -> bool {
+        self.unavailability.and_then(|it| it.avoided(lead)).is_some_and(|it| it.contains(&wall))
+    }
+}
+
 /// The master's request to vacate an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InverseOffer {

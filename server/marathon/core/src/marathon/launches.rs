@@ -1,11 +1,11 @@
 //! Tracks the instances that wait for an offer, and which app to try next.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
 use std::sync::Arc;
 
 use model::{AppId, InstanceId};
 
+use crate::matching::pass::Turns;
 use crate::queue::OfferStatistics;
 
 /// The state from which the launch queue is derived. Every change marks the app's queue entry as stale.
@@ -13,9 +13,7 @@ use crate::queue::OfferStatistics;
 pub(super) struct Launches {
     waiting: BTreeMap<AppId, BTreeSet<InstanceId>>,
     /// Apps in `waiting` whose back-off is over.
-    launchable: BTreeSet<AppId>,
-    /// The app whose instance was last placed on an offer.
-    last_placed: Option<AppId>,
+    pub(super) launchable: Turns,
     statistics: BTreeMap<AppId, Arc<OfferStatistics>>,
     /// Apps whose queue entry may have changed.
     stale: BTreeSet<AppId>,
@@ -32,7 +30,7 @@ impl Launches {
         waiting.remove(instance);
         if waiting.is_empty() {
             self.waiting.remove(app);
-            self.launchable.remove(app);
+            self.launchable.apps.remove(app);
         }
         self.mark_stale(app);
     }
@@ -45,33 +43,15 @@ impl Launches {
     pub(super) fn set_delayed(&mut self, app: &AppId, is_delayed: bool) -> bool {
         self.mark_stale(app);
         if self.waiting.contains_key(app) && !is_delayed {
-            return self.launchable.insert(app.clone());
+            return self.launchable.apps.insert(app.clone());
         }
-        self.launchable.remove(app);
+        self.launchable.apps.remove(app);
         false
     }
 
     /// Returns true if no app could use an offer now.
     pub(super) fn is_idle(&self) -> bool {
-        self.launchable.is_empty()
-    }
-
-    /// The app to try first on the next offer. Apps take turns so that none starves.
-    pub(super) fn next_in_turn(&self) -> Option<AppId> {
-        match &self.last_placed {
-            Some(app) => self.after(app),
-            None => self.launchable.first().cloned(),
-        }
-    }
-
-    /// The next launchable app after `app`, wrapping around at the end.
-    pub(super) fn after(&self, app: &AppId) -> Option<AppId> {
-        let mut later = self.launchable.range::<AppId, _>((Bound::Excluded(app), Bound::Unbounded));
-        later.next().or_else(|| self.launchable.first()).cloned()
-    }
-
-    pub(super) fn end_turn(&mut self, app: &AppId) {
-        self.last_placed = Some(app.clone());
+        self.launchable.apps.is_empty()
     }
 
     pub(super) fn statistics(&self, app: &AppId) -> Arc<OfferStatistics> {

@@ -12,7 +12,7 @@ use model::{AgentId, AppId, Attributes, InstanceId, Instant};
 
 use super::Marathon;
 use crate::instance::{Condition, Goal, Instance};
-use crate::matching::{self, field_value};
+use crate::matching::{self, Spread, field_value};
 use crate::offer::Offer;
 use crate::rollout;
 use crate::run_spec::{Operator, VersionedRunSpec};
@@ -111,12 +111,14 @@ impl Marathon {
             locations.get(&location(&offer.host, &offer.attributes)).map_or(0, Vec::len)
         };
         let usable: Vec<&Offer> = offers.iter().filter(|offer| !self.avoids(offer)).collect();
-        let fitting =
-            usable.into_iter().filter(|offer| count(offer) + 2 <= fullest.len()).filter(|offer| {
-                let staying = all().filter(|instance| instance.id != *leaving);
-                matching::place(definition, offer, &offer.resources, staying, &mut self.entropy)
-                    .is_ok()
-            });
+        let mut emptier =
+            usable.into_iter().filter(|offer| count(offer) + 2 <= fullest.len()).peekable();
+        emptier.peek()?;
+        let staying = Spread::of(definition, all().filter(|instance| instance.id != *leaving));
+        let fitting = emptier.filter(|offer| {
+            matching::place(definition, offer, &offer.resources, &staying, &mut self.entropy)
+                .is_ok()
+        });
         let to = fitting.min_by_key(count)?.agent.clone();
         Some(Move { leaving: leaving.clone(), to, replacement: None })
     }

@@ -119,14 +119,4 @@ impl Marathon {
             }
         }
     }
-
-    /// Returns the app's previous definition if the instance must still be launched from it. That is the case until the
-    /// running deployment is allowed to upgrade the instance.
-    pub(super) fn held_definition(&self, instance: &Instance) -> Option<&Arc<VersionedRunSpec>> {
-        let deployment = self.state.deployment_of(&instance.app)?;
-        let is_held =
-            deployment.holds(&instance.app) || deployment.staged.contains_key(&instance.app);
-        let original = deployment.plan.intent_of(&instance.app)?.original.as_ref();
-        original.filter(|_| is_held && instance.version < deployment.plan.version)
-    }
 }

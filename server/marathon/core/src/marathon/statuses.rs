@@ -157,7 +157,7 @@ impl Marathon {
         let definition = self.state.apps.get(&instance.app).map(|app| Arc::clone(&app.definition));
         let Some(definition) = definition else { return };
         if instance.version >= definition.info.last_config_change_at
-            || self.held_definition(instance).is_some()
+            || self.state.held_definition(instance).is_some()
         {
             let until = self.backoffs.failed(&definition, self.now);
             self.timers.arm(until, Timer::Backoff(instance.app.clone()));

@@ -72,8 +72,7 @@ impl Marathon {
     }
 
     fn is_in_maintenance(&self, offer: &Offer) -> bool {
-        let period = offer.unavailability.and_then(|it| it.avoided(self.settings.maintenance_lead));
-        period.is_some_and(|period| period.contains(&self.wall()))
+        offer.is_avoided(self.settings.maintenance_lead, self.wall())
     }
 
     /// Discards the previous subscription's inverse offers, and waits for the master to resend those that still apply.

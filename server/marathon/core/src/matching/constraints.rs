@@ -10,7 +10,7 @@ use crate::run_spec::{Constraint, Operator, VersionedRunSpec};
 
 /// Whether `instance` counts when constraints are evaluated: it must be placed on an agent, and its version must not be
 /// older than `configuration`, the time of the app's last configuration change.
-pub(super) fn is_counted(instance: &Instance, configuration: Timestamp) -> bool {
+fn is_counted(instance: &Instance, configuration: Timestamp) -> bool {
     let is_placed = match instance.condition {
         Condition::Scheduled
         | Condition::Unreachable
@@ -31,60 +31,105 @@ pub(super) fn is_counted(instance: &Instance, configuration: Timestamp) -> bool 
     is_placed && instance.version >= configuration
 }
 
-/// Whether the constraints allow another instance on the offer's agent, given the instances in `placed`.
-pub(super) fn are_met<'a>(
-    definition: &VersionedRunSpec,
-    offer: &Offer,
-    placed: impl Iterator<Item = &'a Instance>,
-) -> bool {
-    let constraints = definition.spec.constraints();
-    if constraints.is_empty() {
-        return true;
-    }
-    let configuration = definition.info.last_config_change_at;
-    let placed: Vec<_> = placed.filter(|instance| is_counted(instance, configuration)).collect();
-    constraints.iter().all(|constraint| {
-        let offered = field_value(&constraint.field, &offer.host, &offer.attributes);
-        let used: Vec<String> = placed
-            .iter()
-            .filter_map(|instance| instance.task.as_ref())
-            .filter_map(|task| field_value(&constraint.field, &task.host, &task.attributes))
-            .collect();
-        is_met(constraint, offered.as_deref(), &used, definition.spec.instances())
-    })
+/// How the instances of an app are spread over the values of its constraints' fields.
+#[derive(Debug)]
+pub(crate) struct Spread {
+    /// One for each constraint, in order.
+    tallies: Vec<Tally>,
 }
 
-fn is_met(constraint: &Constraint, offered: Option<&str>, used: &[String], instances: u32) -> bool {
-    let Some(offered) = offered else { return matches!(constraint.operator, Operator::Unlike(_)) };
-    let same = used.iter().filter(|value| *value == offered).count();
-    match &constraint.operator {
-        Operator::Unique => same == 0,
-        Operator::Cluster(Some(value)) => value == offered,
-        Operator::Cluster(None) => used.first().is_none_or(|first| first == offered),
-        Operator::GroupBy(groups) => group_by(offered, used, *groups, instances),
-        Operator::Like(pattern) => pattern.matches(offered),
-        Operator::Unlike(pattern) => !pattern.matches(offered),
-        Operator::MaxPer(limit) => same < *limit as usize,
-        Operator::Is(value) => value == offered || numbers_equal(value, offered),
+/// How many instances have each value of one field.
+#[derive(Debug, Default)]
+struct Tally {
+    counts: BTreeMap<String, u32>,
+    /// For each of those counts, how many values have it.
+    sizes: BTreeMap<u32, u32>,
+    first: Option<String>,
+}
+
+impl Spread {
+    /// Counts those of `instances` that matter to the constraints of `definition`.
+    pub(crate) fn of<'a>(
+        definition: &VersionedRunSpec,
+        instances: impl Iterator<Item = &'a Instance>,
+    ) -> Self {
+        let constraints = definition.spec.constraints();
+        let mut spread = Self { tallies: constraints.iter().map(|_| Tally::default()).collect() };
+        if !constraints.is_empty() {
+            let counted =
+                instances.filter(|it| is_counted(it, definition.info.last_config_change_at));
+            for task in counted.filter_map(|it| it.task.as_ref()) {
+                spread.add(definition, &task.host, &task.attributes);
+            }
+        }
+        spread
+    }
+
+    /// Counts one more instance, on an agent with this name and these attributes.
+    pub(crate) fn add(
+        &mut self,
+        definition: &VersionedRunSpec,
+        host: &str,
+        attributes: &Attributes,
+    ) {
+        for (constraint, tally) in definition.spec.constraints().iter().zip(&mut self.tallies) {
+            if let Some(value) = field_value(&constraint.field, host, attributes) {
+                tally.add(value);
+            }
+        }
+    }
+
+    /// Whether the constraints allow another instance on the offer's agent.
+    pub(super) fn allows(&self, definition: &VersionedRunSpec, offer: &Offer) -> bool {
+        definition.spec.constraints().iter().zip(&self.tallies).all(|(constraint, tally)| {
+            let offered = field_value(&constraint.field, &offer.host, &offer.attributes);
+            tally.allows(constraint, offered.as_deref(), definition.spec.instances())
+        })
     }
 }
 
-/// Spreads instances evenly. Uses Marathon 1.10's rule if a group count is given, and 1.9's rule otherwise.
-fn group_by(offered: &str, used: &[String], groups: Option<u32>, instances: u32) -> bool {
-    let mut counts: BTreeMap<&str, u32> = BTreeMap::new();
-    for value in used {
-        *counts.entry(value).or_default() += 1;
+impl Tally {
+    fn add(&mut self, value: String) {
+        self.first.get_or_insert_with(|| value.clone());
+        let count = self.counts.entry(value).or_default();
+        if let Some(values) = self.sizes.remove(count).filter(|values| *values > 1) {
+            self.sizes.insert(*count, values - 1);
+        }
+        *count += 1;
+        *self.sizes.entry(*count).or_default() += 1;
     }
-    let count = counts.get(offered).copied().unwrap_or(0);
-    let Some(groups) = groups.filter(|groups| *groups > 0) else {
-        return count == 0 || counts.values().min() == Some(&count);
-    };
-    if count == 0 {
-        return counts.len() < groups as usize;
+
+    fn allows(&self, constraint: &Constraint, offered: Option<&str>, instances: u32) -> bool {
+        let Some(offered) = offered else {
+            return matches!(constraint.operator, Operator::Unlike(_));
+        };
+        let same = self.counts.get(offered).copied().unwrap_or(0);
+        match &constraint.operator {
+            Operator::Unique => same == 0,
+            Operator::Cluster(Some(value)) => value == offered,
+            Operator::Cluster(None) => self.first.as_ref().is_none_or(|first| first == offered),
+            Operator::GroupBy(groups) => self.stays_even(same, *groups, instances),
+            Operator::Like(pattern) => pattern.matches(offered),
+            Operator::Unlike(pattern) => !pattern.matches(offered),
+            Operator::MaxPer(limit) => same < *limit,
+            Operator::Is(value) => value == offered || numbers_equal(value, offered),
+        }
     }
-    let (desired, remainder) = (instances / groups, instances % groups);
-    let consumed: u32 = counts.values().map(|count| count.saturating_sub(desired)).sum();
-    count < desired || (count == desired && remainder > consumed)
+
+    /// Whether a value with `count` instances may get another under GROUP_BY. Uses Marathon 1.10's rule if a group
+    /// count is given, and 1.9's rule otherwise.
+    fn stays_even(&self, count: u32, groups: Option<u32>, instances: u32) -> bool {
+        let Some(groups) = groups.filter(|groups| *groups > 0) else {
+            return count == 0 || self.sizes.keys().next() == Some(&count);
+        };
+        if count == 0 {
+            return self.counts.len() < groups as usize;
+        }
+        let (desired, remainder) = (instances / groups, instances % groups);
+        let beyond = |(count, values): (&u32, &u32)| count.saturating_sub(desired) * values;
+        let consumed: u32 = self.sizes.iter().map(beyond).sum();
+        count < desired || (count == desired && remainder > consumed)
+    }
 }
 
 /// The agent's value for the field that a constraint refers to; `None` if the agent does not have that field.

@@ -4,7 +4,7 @@ use model::{AgentId, Attributes, InstanceId, OfferId, Resources, Role, Timestamp
 use serde_json::{Value, json};
 
 use super::*;
-use crate::instance::{Condition, Goal, Task};
+use crate::instance::{Condition, Goal, Instance, Task};
 use crate::run_spec::RunSpec;
 
 const CONFIGURATION: Timestamp = Timestamp::from_millis(1_000);
@@ -62,6 +62,17 @@ fn on(offer: &Offer) -> Instance {
         healthy: None,
         checks: Default::default(),
     }
+}
+
+/// Matches against these instances of the app.
+fn place<'a>(
+    definition: &VersionedRunSpec,
+    offer: &Offer,
+    left: &Resources,
+    placed: impl Iterator<Item = &'a Instance>,
+    entropy: &mut Entropy,
+) -> Result<Placement, Vec<RejectReason>> {
+    super::place(definition, offer, left, &Spread::of(definition, placed), entropy)
 }
 
 fn fits(definition: &VersionedRunSpec, offer: &Offer, placed: &[Instance]) -> bool {
