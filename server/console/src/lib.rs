@@ -17,6 +17,7 @@ mod forms;
 pub mod history;
 pub(crate) mod lists;
 mod masters;
+mod other_leader;
 mod pages;
 mod request;
 #[cfg(test)]

@@ -9,13 +9,12 @@ use std::time::Duration;
 use axum::http::{Request, StatusCode};
 use bytes::Bytes;
 use host::tasks::Tasks;
-use http_body_util::{BodyExt as _, Limited};
-use net::tls::{self, Role};
 use tokio::time::{Instant, timeout};
 use web::auth::Login;
 use wire::attention::{Concern, Leader};
 
 use super::{OWN_PATH, Reader};
+use crate::other_leader::{Address, OtherLeader};
 
 /// How long an answer is used without asking again.
 const FRESH: Duration = Duration::from_secs(1);
@@ -23,17 +22,11 @@ const FRESH: Duration = Duration::from_secs(1);
 const STALE: Duration = Duration::from_secs(10);
 const PAGE_PATIENCE: Duration = Duration::from_millis(100);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
-const MAX_BODY: usize = 64 << 20;
-
-/// Returns the other leader's `host:port`, if there is one.
-type Address = Arc<dyn Fn() -> Option<String> + Send + Sync>;
 
 /// The other leader; clones share its answers.
 #[derive(Clone)]
 pub struct Peer {
-    leader: Leader,
-    address: Address,
-    login: Login,
+    pub(crate) other: OtherLeader,
     known: Arc<Mutex<Known>>,
     /// Held across a request, so that those who come meanwhile wait for its answer instead of sending their own.
     turn: Arc<tokio::sync::Mutex<()>>,
@@ -54,18 +47,18 @@ pub(super) enum Heard {
 
 impl std::fmt::Debug for Peer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Peer").field(&self.leader).finish()
+        f.debug_tuple("Peer").field(&self.other.leader).finish()
     }
 }
 
 impl Peer {
     pub fn new(leader: Leader, address: Address, login: Login) -> Self {
         let (known, turn, requests) = Default::default();
-        Self { leader, address, login, known, turn, requests }
+        Self { other: OtherLeader { leader, address, login }, known, turn, requests }
     }
 
     pub(super) fn leader(&self) -> Leader {
-        self.leader
+        self.other.leader
     }
 
     pub(super) async fn ask(&self, reader: Reader) -> Heard {
@@ -94,7 +87,7 @@ impl Peer {
         if self.is_fresh() {
             return;
         }
-        let address = (self.address)();
+        let address = (self.other.address)();
         let answer = match &address {
             Some(address) => match timeout(REQUEST_TIMEOUT, self.fetch(address)).await {
                 Ok(Ok(concerns)) => Some(concerns),
@@ -116,24 +109,18 @@ impl Peer {
     }
 
     async fn fetch(&self, address: &str) -> anyhow::Result<Vec<Concern>> {
-        let endpoint = match self.leader {
-            Leader::Mesos => tls::cluster(),
-            Leader::Marathon => tls::marathon(),
-        };
-        let stream = tls::connect_with(endpoint, address, Role::Master).await?;
-        let request = self.login.sign(Request::get(OWN_PATH).body(Bytes::new())?);
-        let response = net::client::send(stream, request).await?;
-        match response.status() {
+        let (status, body) =
+            self.other.send(address, Request::get(OWN_PATH).body(Bytes::new())?).await?;
+        match status {
             StatusCode::OK => {}
             // A Marathon that runs alone may follow Apache Mesos, or a master that it may not administer.
             StatusCode::NOT_FOUND | StatusCode::FORBIDDEN | StatusCode::UNAUTHORIZED
-                if self.leader == Leader::Mesos =>
+                if self.leader() == Leader::Mesos =>
             {
                 return Ok(Vec::new());
             }
             status => anyhow::bail!("it answered {status}"),
         }
-        let body = Limited::new(response.into_body(), MAX_BODY).collect().await;
-        Ok(serde_json::from_slice(&body.map_err(anyhow::Error::from_boxed)?.to_bytes())?)
+        Ok(serde_json::from_slice(&body)?)
     }
 }

@@ -16,16 +16,27 @@ pub(crate) fn of(app: &App, entry: &QueueEntry) -> (Shortage, Vec<Fix>) {
     let newest = entry.offers.last_unused_at.map_or(0, |at| at.as_millis());
     let changed = app.definition.info.last_config_change_at.as_millis();
     let since = changed.clamp(newest - OUTDATED_MS, newest);
-    let offers = || {
-        let all = entry.offers.last_unused.values().map(AsRef::as_ref);
-        all.filter(|it: &&UnusedOffer| it.timestamp.as_millis() >= since)
-    };
-    let reason = offers().filter_map(|it: &UnusedOffer| it.reasons.first()).max();
-    let closest: Vec<_> = offers().filter(|it| it.reasons.first() == reason).collect();
+    let offers = entry.offers.last_unused.values().map(|it| &**it);
+    let (why, fix) = among(spec, offers.filter(|it| it.timestamp.as_millis() >= since));
+    // With none running, scaling would suspend the app. With all running, only a replacement waits.
+    let running = app.counts.running;
+    let fewer = (1..spec.instances()).contains(&running).then_some(Fix::Scale { to: running });
+    let agent = (!matches!(why, Shortage::PortOutside { .. })).then_some(Fix::AddAgent);
+    (why, fewer.into_iter().chain(fix).chain(agent).collect())
+}
+
+/// What stops those of `offers` that come closest, and the change to the definition that would help.
+pub(crate) fn among<'a>(
+    spec: &RunSpec,
+    offers: impl Iterator<Item = &'a UnusedOffer>,
+) -> (Shortage, Option<Fix>) {
+    let mut closest: Vec<_> = offers.collect();
+    let reason = closest.iter().filter_map(|it| it.reasons.first().copied()).max();
+    closest.retain(|it| it.reasons.first().copied() == reason);
     let [cpus, mem, disk] = spec.footprint();
     let too_little =
         |resource, needed, own, free| too_little(&closest, resource, needed, own, free);
-    let (why, fix) = match reason {
+    match reason {
         Some(RejectReason::InsufficientCpus) => {
             too_little(Resource::Cpus, cpus, spec.cpus(), Resources::cpus)
         }
@@ -45,12 +56,7 @@ pub(crate) fn of(app: &App, entry: &QueueEntry) -> (Shortage, Vec<Fix>) {
             | RejectReason::DeclinedScarceResources,
         )
         | None => (Shortage::NoOffer, None),
-    };
-    // With none running, scaling would suspend the app. With all running, only a replacement waits.
-    let running = app.counts.running;
-    let fewer = (1..spec.instances()).contains(&running).then_some(Fix::Scale { to: running });
-    let agent = (!matches!(why, Shortage::PortOutside { .. })).then_some(Fix::AddAgent);
-    (why, fewer.into_iter().chain(fix).chain(agent).collect())
+    }
 }
 
 /// `needed` includes the share of a custom executor, and `own` does not.
