@@ -17,6 +17,7 @@ mod endpoint;
 mod entropy;
 mod environment;
 mod events;
+pub mod forecast;
 pub mod health;
 pub mod identity;
 pub mod instance;

@@ -7,7 +7,7 @@
 //! The upgrade strategy sets two limits: `min` is the minimum number of healthy instances, and `cap` is the maximum
 //! number of instances.
 
-mod kill_order;
+pub(crate) mod kill_order;
 mod vacating;
 
 use model::InstanceId;

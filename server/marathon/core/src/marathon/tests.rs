@@ -13,6 +13,7 @@ mod executors;
 mod failing;
 mod failover;
 mod forcing;
+mod forecasting;
 mod grouping;
 mod histories;
 mod large;

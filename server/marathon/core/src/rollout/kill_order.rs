@@ -11,7 +11,7 @@ use crate::run_spec::{KillSelection, Operator, VersionedRunSpec};
 /// Compat: the original Marathon kills last the instances that are still waiting to be launched. So if an app has an
 /// instance that cannot be placed, scaling down kills a running instance instead. Ekiden kills waiting instances first.
 /// Among instances in the same state, it starts with those that have an older configuration.
-pub(super) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
+pub(crate) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
     let current = definition.info.last_config_change_at;
     let youngest_first = definition.spec.kill_selection() == KillSelection::YoungestFirst;
     instances.sort_by_key(|instance| {

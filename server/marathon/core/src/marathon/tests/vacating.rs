@@ -36,7 +36,7 @@ impl World {
         self.send_inverse_offers();
     }
 
-    fn drain(&mut self, agent: &str) {
+    pub(super) fn drain(&mut self, agent: &str) {
         self.announce(agent, 0, None);
         self.wait(2);
     }

@@ -393,6 +393,24 @@ impl World {
         true
     }
 
+    fn offer_of(&self, id: &AgentId) -> Offer {
+        let agent = &self.agents[id];
+        Offer {
+            id: OfferId::generate(format_args!("O{}", self.offer_count)),
+            agent: id.clone(),
+            host: Arc::clone(&agent.host),
+            resources: self.free(id),
+            attributes: Arc::clone(&agent.attributes),
+            role: Role::any(),
+            unavailability: self.unavailable.get(id).copied(),
+        }
+    }
+
+    /// What the master would offer if no offer were outstanding or filtered.
+    pub(super) fn possible_offers(&self) -> Vec<Offer> {
+        self.agents.keys().filter(|id| self.is_reachable(id)).map(|id| self.offer_of(id)).collect()
+    }
+
     fn deliver_offers(&mut self) -> bool {
         if self.is_suppressed {
             return false;
@@ -407,15 +425,7 @@ impl World {
                 continue;
             }
             self.offer_count += 1;
-            offers.push(Offer {
-                id: OfferId::generate(format_args!("O{}", self.offer_count)),
-                agent: id.clone(),
-                host: Arc::clone(&agent.host),
-                resources: free,
-                attributes: Arc::clone(&agent.attributes),
-                role: Role::any(),
-                unavailability: self.unavailable.get(id).copied(),
-            });
+            offers.push(self.offer_of(id));
         }
         if offers.is_empty() {
             return false;

@@ -1,0 +1,199 @@
+//! A pass of matching whose launches are only counted.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use model::{AgentId, AppId, Resources, Timestamp};
+
+use super::{Landing, Outlook, Room, TooLarge};
+use crate::entropy::Entropy;
+use crate::instance::Instance;
+use crate::matching::pass::{Pass, Placed, Queue, Turns};
+use crate::matching::{self, Spread};
+use crate::offer::Offer;
+use crate::queue::{RejectReason, UnusedOffer};
+use crate::run_spec::VersionedRunSpec;
+use crate::snapshot::Snapshot;
+
+pub(super) struct Trial {
+    pass: Pass<AppId>,
+    waiting: Waiting,
+    /// The position of each agent's offer in the pass.
+    positions: BTreeMap<AgentId, usize>,
+    /// The agents that instances have to leave.
+    closed: BTreeSet<AgentId>,
+    wall: Timestamp,
+}
+
+struct Waiting {
+    /// An app's batches are placed in order.
+    batches: BTreeMap<AppId, Vec<Batch>>,
+    turns: Turns,
+    entropy: Entropy,
+}
+
+/// Instances with one definition.
+struct Batch {
+    definition: Arc<VersionedRunSpec>,
+    spread: Spread,
+    waiting: usize,
+    placed: usize,
+}
+
+impl Queue for Waiting {
+    type Launch = AppId;
+
+    fn turns(&mut self) -> &mut Turns {
+        &mut self.turns
+    }
+
+    fn place(
+        &mut self,
+        app: &AppId,
+        offer: &Offer,
+        left: &Resources,
+    ) -> Option<Result<Placed<AppId>, Vec<RejectReason>>> {
+        let batches = self.batches.get_mut(app)?;
+        let Batch { definition, spread, waiting, placed } =
+            batches.iter_mut().find(|batch| batch.waiting > 0)?;
+        let placement = matching::place(definition, offer, left, spread, &mut self.entropy);
+        let outcome = placement.map(|placement| {
+            spread.add(definition, &offer.host, &offer.attributes);
+            (*waiting, *placed) = (*waiting - 1, *placed + 1);
+            Placed { launch: app.clone(), left: placement.left, spreads: definition.spec.spreads() }
+        });
+        if batches.iter().all(|batch| batch.waiting == 0) {
+            self.turns.apps.remove(app);
+        }
+        Some(outcome)
+    }
+}
+
+impl Trial {
+    /// A trial in `room` without the agents that are `gone`.
+    pub(super) fn new(room: Room<'_>, gone: &BTreeSet<AgentId>) -> Self {
+        let closed = room.offers.iter().filter(|offer| room.is_closed(offer));
+        let open: Vec<_> = room.open().filter(|it| !gone.contains(&it.agent)).cloned().collect();
+        // One seed for all, so that a forecast does not change while nothing else does.
+        let entropy = Entropy::new(0);
+        Self {
+            positions: open.iter().map(|offer| offer.agent.clone()).zip(0..).collect(),
+            // The master offers what is left again, so the limit for one offer does not apply.
+            pass: Pass::new(open, room.attempts, usize::MAX),
+            waiting: Waiting { batches: BTreeMap::new(), turns: Turns::default(), entropy },
+            closed: closed.map(|offer| &offer.agent).chain(gone).cloned().collect(),
+            wall: room.wall,
+        }
+    }
+
+    /// Whether the instance has to leave its agent.
+    pub(super) fn displaces(&self, instance: &Instance) -> bool {
+        instance.agent().is_some_and(|agent| self.closed.contains(agent))
+    }
+
+    /// Begins a batch of instances with `definition`. Those of `present` that can stay count for its constraints.
+    pub(super) fn begin<'a>(
+        &mut self,
+        definition: &Arc<VersionedRunSpec>,
+        present: impl Iterator<Item = &'a Instance>,
+    ) {
+        let spread = Spread::of(definition, present.filter(|it| !self.displaces(it)));
+        let batch = Batch { definition: Arc::clone(definition), spread, waiting: 0, placed: 0 };
+        self.waiting.batches.entry(definition.spec.id().clone()).or_default().push(batch);
+    }
+
+    /// Adds instances to the app's latest batch.
+    pub(super) fn schedule(&mut self, app: &AppId, instances: usize) {
+        let batch = self.waiting.batches.get_mut(app).and_then(|batches| batches.last_mut());
+        if let Some(batch) = batch.filter(|_| instances > 0) {
+            batch.waiting += instances;
+            self.waiting.turns.apps.insert(app.clone());
+        }
+    }
+
+    /// Gives what a stopped instance held back to its agent.
+    pub(super) fn release(&mut self, state: &Snapshot, instance: &Instance) {
+        let task = instance.task.as_ref().filter(|_| instance.condition.is_active());
+        let Some((task, definition)) = task.zip(state.definition_of(instance)) else { return };
+        let Some(&at) = self.positions.get(&task.agent) else { return };
+        let matching = self.pass.reopen(at);
+        // The sum fails if the offer has the task's ports already, because the master saw it end first.
+        if let Some(sum) = matching.left.checked_add(&matching::wanted(definition, &task.ports)) {
+            matching.left = sum;
+            matching.refused.clear();
+        }
+    }
+
+    /// Has every offer tried again, for an app that did not wait when it was last tried.
+    pub(super) fn reopen_all(&mut self) -> Result<(), TooLarge> {
+        for at in 0..self.pass.offers.len() {
+            self.pass.reopen(at);
+        }
+        self.spend(self.pass.offers.len())
+    }
+
+    /// Accounts for other work, which is worth so many attempts.
+    pub(super) fn spend(&mut self, attempts: usize) -> Result<(), TooLarge> {
+        self.pass.attempts_left = self.pass.attempts_left.saturating_sub(attempts);
+        if self.pass.attempts_left == 0 { Err(TooLarge) } else { Ok(()) }
+    }
+
+    /// Places all that can be placed.
+    pub(super) fn run(&mut self) -> Result<(), TooLarge> {
+        self.pass.run(&mut self.waiting);
+        self.spend(0)
+    }
+
+    /// How many instances of the app have been placed so far.
+    pub(super) fn placed(&self, app: &AppId) -> usize {
+        self.waiting.batches.get(app).into_iter().flatten().map(|batch| batch.placed).sum()
+    }
+
+    /// The agents that would take the app's next instance.
+    pub(super) fn takers(&mut self, app: &AppId) -> BTreeSet<AgentId> {
+        let Waiting { batches, entropy, .. } = &mut self.waiting;
+        let Some(Batch { definition, spread, .. }) = batches.get(app).and_then(|it| it.last())
+        else {
+            return BTreeSet::new();
+        };
+        let takers =
+            self.pass.offers.iter().filter(|it| {
+                matching::place(definition, &it.offer, &it.left, spread, entropy).is_ok()
+            });
+        takers.map(|it| it.offer.agent.clone()).collect()
+    }
+
+    /// The outlook of every app that has begun a batch.
+    pub(super) fn finish(self) -> BTreeMap<AppId, Outlook> {
+        let outlook = |(app, batches): (AppId, Vec<Batch>)| {
+            let decisive = batches.iter().find(|batch| batch.waiting > 0).or(batches.last())?;
+            let definition = Arc::clone(&decisive.definition);
+            let needed = batches.iter().map(|batch| batch.waiting + batch.placed).sum();
+            Some((app, Outlook { definition, needed, landings: Vec::new(), unused: Vec::new() }))
+        };
+        let mut all: BTreeMap<_, _> =
+            self.waiting.batches.into_iter().filter_map(outlook).collect();
+        for matching in self.pass.offers {
+            let rest =
+                Arc::new(Offer { resources: matching.left, ..Offer::clone(&matching.offer) });
+            for app in &matching.launches {
+                let Some(Outlook { landings, .. }) = all.get_mut(app) else { continue };
+                match landings.last_mut().filter(|last| last.agent == rest.agent) {
+                    Some(last) => last.instances += 1,
+                    None => {
+                        let (agent, host) = (rest.agent.clone(), Arc::clone(&rest.host));
+                        landings.push(Landing { agent, host, instances: 1 });
+                    }
+                }
+            }
+            for (app, reasons) in matching.refused {
+                let still_waits = self.waiting.turns.apps.contains(&app);
+                if let Some(outlook) = all.get_mut(&app).filter(|_| still_waits) {
+                    let offer = Arc::clone(&rest);
+                    outlook.unused.push(UnusedOffer { offer, reasons, timestamp: self.wall });
+                }
+            }
+        }
+        all
+    }
+}
