@@ -3,6 +3,7 @@
 mod agents;
 mod allocation;
 mod maintenance;
+mod possible_offers;
 
 use std::sync::Arc;
 
