@@ -50,7 +50,7 @@ fn panel(charts: Memo<Charts>) -> AnyView {
             <div class="use-head">
                 <h2>{words.title}</h2>
                 <p data-testid="use-note">{note}</p>
-                <div class="periods" role="group" aria-label=words.period>{UsePeriod::ALL.map(|period| link(charts, period))}</div>
+                <div class="seg" role="group" aria-label=words.period>{UsePeriod::ALL.map(|period| link(charts, period))}</div>
             </div>
             <div class="charts">{Quantity::ALL.map(|quantity| chart::chart(shared, quantity))}</div>
             {problem}
