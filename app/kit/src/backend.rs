@@ -4,11 +4,12 @@
 use std::sync::Arc;
 
 use console_data::{
-    AgentDetail, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery,
-    Charts, DeploymentList, DeploymentsQuery, ExecutorDetail, ExecutorQuery, FileEntry, FilePart,
-    FindResults, Folder, Found, FrameworkDetail, FrameworkQuery, Frameworks, Home, ListQuery,
-    LogQuery, MaintenancePlan, MaintenanceQuery, Overview, Page, PartQuery, Review, RoleList,
-    SandboxPath, SearchQuery, TaskRow, TaskScope, UseQuery, ZnodeLookup, ZnodeQuery,
+    AgentDetail, AgentMap, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList,
+    ChangesQuery, Charts, DeploymentList, DeploymentsQuery, ExecutorDetail, ExecutorQuery,
+    FileEntry, FilePart, FindResults, Fit, FitQuery, Folder, Found, FrameworkDetail,
+    FrameworkQuery, Frameworks, Home, ListQuery, LogQuery, Loss, LossQuery, MaintenancePlan,
+    MaintenanceQuery, MapQuery, Overview, Page, PartQuery, Review, RoleList, SandboxPath,
+    SearchQuery, TaskRow, TaskScope, UseQuery, WhatIf, ZnodeLookup, ZnodeQuery,
 };
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -111,6 +112,12 @@ pub trait ClusterBackend: FilesBackend + UseBackend {
     fn agents(&self, query: ListQuery) -> BackendFuture<'_, Page<AgentRow>>;
     /// Returns one agent.
     fn agent(&self, id: String) -> BackendFuture<'_, AgentDetail>;
+    /// Returns the map of the agents.
+    fn map(&self, query: MapQuery) -> BackendFuture<'_, AgentMap>;
+    /// Says what would become of the tasks on agents that go away.
+    fn what_if(&self, query: LossQuery) -> BackendFuture<'_, WhatIf>;
+    /// Returns the offers that a framework could get, as protobuf. Marathon makes its forecasts from them.
+    fn possible_offers(&self, framework: String) -> BackendFuture<'_, Vec<u8>>;
     /// Lists frameworks.
     fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks>;
     /// Returns one framework.
@@ -145,6 +152,10 @@ pub trait AppsBackend: FilesBackend + UseBackend {
         update: Vec<u8>,
         is_whole: bool,
     ) -> BackendFuture<'_, Result<Review, (u16, ErrorBody)>>;
+    /// Says where the instances would go that a change needs.
+    fn fit(&self, query: FitQuery, body: Vec<u8>) -> BackendFuture<'_, Fit>;
+    /// Says what would become of the apps on agents that go away.
+    fn loss(&self, query: LossQuery) -> BackendFuture<'_, Loss>;
     /// Reads one page of an app's logs.
     fn logs(&self, query: LogQuery) -> BackendFuture<'_, wire::logs::Page>;
     /// Returns the location of a task's sandbox.

@@ -5,14 +5,16 @@ use std::sync::Arc;
 
 use axum::body::Bytes;
 use axum::extract::{Path, RawQuery};
+use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use console_data::{
-    AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ExecutorQuery, FrameworkQuery, ListQuery,
-    MaintenanceQuery, PartQuery, SearchQuery, TaskScope, UseQuery, ZnodeQuery, query_pairs_with,
+    AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ExecutorQuery, FitQuery, FrameworkQuery,
+    ListQuery, LossQuery, MaintenanceQuery, MapQuery, PartQuery, SearchQuery, TaskScope, UseQuery,
+    ZnodeQuery, query_pairs_with,
 };
 use kit::backend::{AppsBackend, ClusterBackend, ConsoleError, FilesBackend};
 use serde::Serialize;
@@ -21,6 +23,7 @@ use web::query::Query;
 
 use super::etag;
 use super::files::{Download, DownloadRequest, MAX_READ};
+use super::forecast::{LOSS_PATH, OFFERS_PATH};
 
 /// Converts a backend result into a JSON response or an error response.
 pub(super) fn reply<T: Serialize>(result: Result<T, ConsoleError>) -> Response {
@@ -137,7 +140,32 @@ pub(super) fn cluster_routes() -> Router {
             }),
         )
         .merge(framework_routes())
+        .merge(placement_routes())
         .layer(middleware::from_fn(etag::tag))
+}
+
+/// The map, and what forecasts need.
+fn placement_routes() -> Router {
+    type Shared = Extension<Arc<dyn ClusterBackend>>;
+    let map = |backend: Shared, RawQuery(query): RawQuery| async move {
+        reply(backend.map(MapQuery::from_query(query.as_deref().unwrap_or_default())).await)
+    };
+    let what_if = |backend: Shared, RawQuery(query): RawQuery| async move {
+        match LossQuery::from_query(query.as_deref().unwrap_or_default()) {
+            Ok(query) => reply(backend.what_if(query).await),
+            Err(message) => refusal(&ConsoleError::Refused { message }),
+        }
+    };
+    let offers = |backend: Shared, RawQuery(query): RawQuery| async move {
+        match backend.possible_offers(value(query.as_deref(), "framework")).await {
+            Ok(offers) => ([(CONTENT_TYPE, "application/x-protobuf")], offers).into_response(),
+            Err(error) => refusal(&error),
+        }
+    };
+    Router::new()
+        .route("/map", get(map))
+        .route("/what-if", get(what_if))
+        .route(OFFERS_PATH, get(offers))
 }
 
 /// One framework, and its executors.
@@ -192,6 +220,15 @@ pub(super) fn apps_routes() -> Router {
             Err(error) => refusal(&error),
         }
     };
+    let fit = |backend: Shared, RawQuery(query): RawQuery, body: Bytes| async move {
+        match FitQuery::from_query(query.as_deref().unwrap_or_default()) {
+            Ok(query) => reply(backend.fit(query, body.into()).await),
+            Err(message) => refusal(&ConsoleError::Refused { message }),
+        }
+    };
+    let loss = |backend: Shared, Json(query): Json<LossQuery>| async move {
+        reply(backend.loss(query).await)
+    };
     Router::new()
         .route("/find", get(find))
         .route("/apps", get(apps))
@@ -200,6 +237,8 @@ pub(super) fn apps_routes() -> Router {
         .route("/changes", get(changes))
         .layer(middleware::from_fn(etag::tag))
         .route("/app/review", post(review))
+        .route("/fit", post(fit))
+        .route(LOSS_PATH, post(loss))
 }
 
 /// Routes for downloading whole files, byte ranges or lines, on both consoles.

@@ -8,6 +8,7 @@ mod changes;
 mod deployments;
 mod detail;
 mod difference;
+mod forecast;
 mod history;
 mod incidents;
 mod instances;
@@ -34,8 +35,9 @@ use std::sync::Arc;
 use axum::response::Response;
 use console_data::{
     AppDetail, AppList, AppPart, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
-    DeploymentsQuery, FileEntry, FilePart, FindResults, Folder, Found, ListQuery, LogQuery,
-    MAX_RESULTS, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail,
+    DeploymentsQuery, FileEntry, FilePart, FindResults, Fit, FitQuery, Folder, Found, ListQuery,
+    LogQuery, Loss, LossQuery, MAX_RESULTS, PartQuery, Review, SandboxPath, SearchQuery,
+    TaskDetail,
 };
 use coordination::NoSpace;
 use futures_util::{StreamExt as _, stream};
@@ -54,6 +56,7 @@ use super::attention::edge::Edge;
 use super::attention::masters::Masters;
 use super::attention::{About, Peer, Reader, failure};
 use super::files::{Download, DownloadRequest};
+use super::forecast::PossibleOffers;
 use super::usage::Usage;
 
 pub(super) use self::logs::routes as log_routes;
@@ -112,6 +115,7 @@ pub struct AppsConsole {
     usage: Option<Usage>,
     masters: Option<Masters>,
     mesos: Option<Peer>,
+    offers: Option<PossibleOffers>,
     edge: Option<Edge>,
     output: output::LastLines,
     live_output: output::LastLines,
@@ -137,6 +141,7 @@ impl AppsConsole {
             usage: None,
             masters: None,
             mesos: None,
+            offers: None,
             edge: None,
             output: output::LastLines::default(),
             live_output: output::LastLines::live(),
@@ -158,7 +163,11 @@ impl AppsConsole {
 
     /// Adds what the console shows beside apps: the masters, what the leading Mesos master knows, and the balancers.
     pub fn with_neighbours(self, masters: Masters, mesos: Peer, edge: Edge) -> Self {
-        Self { masters: Some(masters), mesos: Some(mesos), edge: Some(edge), ..self }
+        Self { masters: Some(masters), edge: Some(edge), ..self.with_mesos(mesos) }
+    }
+
+    fn with_mesos(self, mesos: Peer) -> Self {
+        Self { offers: Some(PossibleOffers::new(mesos.other.clone())), mesos: Some(mesos), ..self }
     }
 
     /// Returns the latest snapshot, filtered by the caller's permissions, and the current time.
@@ -354,6 +363,14 @@ impl AppsBackend for AppsConsole {
             let (snapshot, _) = self.state()?;
             Ok(review::review(&snapshot, &settings, &id, &update, is_whole))
         })
+    }
+
+    fn fit(&self, query: FitQuery, body: Vec<u8>) -> BackendFuture<'_, Fit> {
+        Box::pin(async move { self.forecast_fit(&query, &body).await })
+    }
+
+    fn loss(&self, query: LossQuery) -> BackendFuture<'_, Loss> {
+        Box::pin(async move { self.forecast_loss(&query).await })
     }
 
     fn logs(&self, query: LogQuery) -> BackendFuture<'_, wire::logs::Page> {

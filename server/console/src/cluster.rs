@@ -7,19 +7,21 @@ mod access;
 mod attention;
 mod executors;
 mod find;
+mod map;
 mod rows;
 mod switches;
 #[cfg(test)]
 pub(crate) mod tests;
 mod usage;
+mod what_if;
 
 use std::sync::Arc;
 
 use console_data::{
-    AgentDetail, AgentRow, ExecutorDetail, ExecutorQuery, FileEntry, FilePart, FindResults, Folder,
-    Found, FrameworkDetail, FrameworkQuery, Frameworks, Home, ListQuery, MaintenancePlan,
-    MaintenanceQuery, Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery, TaskRow,
-    TaskScope, Topic, ZnodeLookup, ZnodeQuery,
+    AgentDetail, AgentMap, AgentRow, ExecutorDetail, ExecutorQuery, FileEntry, FilePart,
+    FindResults, Folder, Found, FrameworkDetail, FrameworkQuery, Frameworks, Home, ListQuery,
+    LossQuery, MaintenancePlan, MaintenanceQuery, MapQuery, Overview, Page, PartQuery, RoleList,
+    SandboxPath, SearchQuery, TaskRow, TaskScope, Topic, WhatIf, ZnodeLookup, ZnodeQuery,
 };
 use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
 use master_core::Snapshot;
@@ -106,7 +108,11 @@ impl ClusterConsole {
 
     /// Adds what else needs attention: the masters, and what Marathon's leader knows.
     pub fn with_neighbours(self, masters: Masters, marathon: Peer) -> Self {
-        Self { masters: Some(masters), marathon: Some(marathon), ..self }
+        Self { masters: Some(masters), ..self.with_marathon(marathon) }
+    }
+
+    pub(crate) fn with_marathon(self, marathon: Peer) -> Self {
+        Self { marathon: Some(marathon), ..self }
     }
 
     /// Adds the history, so that the console also shows tasks from before this master was elected.
@@ -147,13 +153,14 @@ impl ClusterConsole {
     where
         T: Send + 'static,
     {
+        Box::pin(std::future::ready(self.visible().and_then(|snapshot| build(&snapshot))))
+    }
+
+    /// What the caller may see of the latest snapshot.
+    fn visible(&self) -> Result<Arc<Snapshot>, ConsoleError> {
         // Hold the borrow only while cloning, because a borrow blocks the sender.
-        let snapshot = self.published.borrow().clone();
-        let answer = match snapshot {
-            Some(snapshot) => build(&access::visible(&self.caller, &snapshot)),
-            None => Err(no_leader()),
-        };
-        Box::pin(std::future::ready(answer))
+        let snapshot = self.published.borrow().clone().ok_or_else(no_leader)?;
+        Ok(access::visible(&self.caller, &snapshot))
     }
 
     /// Base URL of an agent's file API, if the caller may read `path` there.
@@ -321,6 +328,18 @@ impl ClusterBackend for ClusterConsole {
             let attention = self.attention(About::Agent(id), Reader::Page).await?;
             Ok(AgentDetail { attention, ..detail })
         })
+    }
+
+    fn map(&self, query: MapQuery) -> BackendFuture<'_, AgentMap> {
+        Box::pin(self.agent_map(query))
+    }
+
+    fn what_if(&self, query: LossQuery) -> BackendFuture<'_, WhatIf> {
+        Box::pin(self.what_if_lost(query))
+    }
+
+    fn possible_offers(&self, framework: String) -> BackendFuture<'_, Vec<u8>> {
+        self.read(|snapshot| what_if::possible_offers(snapshot, &framework))
     }
 
     fn framework(&self, query: FrameworkQuery) -> BackendFuture<'_, FrameworkDetail> {

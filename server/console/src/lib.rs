@@ -13,6 +13,7 @@ pub mod cluster;
 mod etag;
 mod events;
 pub(crate) mod files;
+mod forecast;
 mod forms;
 pub mod history;
 pub(crate) mod lists;

@@ -312,6 +312,18 @@ impl ClusterBackend for SampleCluster {
         ))
     }
 
+    fn map(&self, _: console_data::MapQuery) -> BackendFuture<'_, console_data::AgentMap> {
+        ready(Ok(Default::default()))
+    }
+
+    fn what_if(&self, _: console_data::LossQuery) -> BackendFuture<'_, console_data::WhatIf> {
+        ready(Ok(Default::default()))
+    }
+
+    fn possible_offers(&self, _: String) -> BackendFuture<'_, Vec<u8>> {
+        ready(Ok(Vec::new()))
+    }
+
     fn framework(&self, query: FrameworkQuery) -> BackendFuture<'_, FrameworkDetail> {
         ready(Err(ConsoleError::NotFound { what: query.framework }))
     }

@@ -18,14 +18,7 @@ pub(super) fn review(
     update: &[u8],
     is_whole: bool,
 ) -> Result<Review, (u16, ErrorBody)> {
-    let app = AppId::parse(id).ok().and_then(|id| snapshot.apps.get(&id));
-    let Some(app) = app else {
-        let message = format!("App '{id}' does not exist");
-        return Err((404, ErrorBody { message, ..ErrorBody::default() }));
-    };
-    let before = &app.definition.spec;
-    let after = updated(before, settings, update, is_whole)
-        .map_err(|refusal| (refusal.status(), refusal.body()))?;
+    let (before, after) = updated(snapshot, settings, id, update, is_whole)?;
     let tasks = snapshot.instances_of(before.id()).filter_map(|instance| {
         let task = instance.task.as_ref()?;
         let is_running = instance.task_state() == Some(TaskState::Running);
@@ -39,7 +32,25 @@ pub(super) fn review(
     })
 }
 
-fn updated(
+/// The definition of the app `id`, and what `update` would make of it.
+pub(super) fn updated<'a>(
+    snapshot: &'a Snapshot,
+    settings: &Settings,
+    id: &str,
+    update: &[u8],
+    is_whole: bool,
+) -> Result<(&'a RunSpec, RunSpec), (u16, ErrorBody)> {
+    let app = AppId::parse(id).ok().and_then(|id| snapshot.apps.get(&id));
+    let Some(app) = app else {
+        let message = format!("App '{id}' does not exist");
+        return Err((404, ErrorBody { message, ..ErrorBody::default() }));
+    };
+    let before = &app.definition.spec;
+    let after = merged(before, settings, update, is_whole);
+    Ok((before, after.map_err(|refusal| (refusal.status(), refusal.body()))?))
+}
+
+fn merged(
     before: &RunSpec,
     settings: &Settings,
     update: &[u8],

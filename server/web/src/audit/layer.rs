@@ -22,6 +22,9 @@ use crate::query::Query;
 /// passwords.
 const SWITCHES: [&str; 5] = ["force", "scale", "wipe", "dryRun", "open_cluster"];
 
+/// The consoles' reads that need a body. Like other reads, they are not recorded.
+const DRY_RUNS: [&str; 3] = ["/ui/api/v1/app/review", "/ui/api/v1/fit", "/ui/api/v1/loss"];
+
 /// Middleware that records a request in the audit trail.
 pub(crate) async fn record(
     State(trail): State<Arc<Trail>>,
@@ -58,7 +61,7 @@ fn wanted(method: &Method, uri: &Uri) -> AuditMode {
     }
     let is_report = *method == Method::PUT
         && [BALANCERS_PATH, wire::consumers::PATH].iter().any(|it| path.starts_with(it));
-    if is_report || [CHECK_PATH, "/ui/api/v1/app/review"].contains(&path) {
+    if is_report || path == CHECK_PATH || DRY_RUNS.contains(&path) {
         return AuditMode::Never;
     }
     let is_dry_run =

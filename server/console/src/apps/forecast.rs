@@ -1,0 +1,174 @@
+//! Marathon's forecasts: where a change fits, and what becomes of the apps on agents that go away.
+
+use std::collections::BTreeSet;
+
+use console_data::{
+    Amount, AppFit, Fate, Fit, FitQuery, Landing, Loss, LossQuery, Outlook, Unforeseen,
+};
+use kit::backend::ConsoleError;
+use marathon_core::command::GroupChange;
+use marathon_core::forecast::{self, Leaving, MAX_ATTEMPTS, Room, TooLarge};
+use marathon_core::run_spec::{InvalidDefinition, RunSpec, name_networks, read};
+use marathon_core::{Settings, Snapshot};
+use model::{AgentId, AppId, PathId};
+use serde::Deserialize;
+use wire::marathon::{ErrorBody, PostedApp};
+
+use super::{AppsConsole, review};
+use crate::attention::shortage;
+
+/// How many apps a [`Fit`] lists.
+const MAX_APPS: usize = 20;
+/// How many agents it lists for each.
+const MAX_LANDINGS: usize = 20;
+
+impl AppsConsole {
+    pub(super) async fn forecast_fit(
+        &self,
+        query: &FitQuery,
+        body: &[u8],
+    ) -> Result<Fit, ConsoleError> {
+        let (snapshot, _) = self.state()?;
+        let specs = match proposed(&snapshot, &self.marathon.settings(), query, body) {
+            Ok(specs) => specs,
+            Err(refusal) => return Ok(Fit { refusal: Some(refusal), ..Fit::default() }),
+        };
+        let forecast = self.forecast(|state, room| {
+            // Whatever its id is so far, a new app has no instances.
+            let nothing = Snapshot::default();
+            let state = if *query == FitQuery::New { &nothing } else { state };
+            Ok(summary(forecast::fit(state, room, &specs)?, room.open().count()))
+        });
+        Ok(forecast.await?.unwrap_or_else(|why| Fit { unforeseen: Some(why), ..Fit::default() }))
+    }
+
+    pub(super) async fn forecast_loss(&self, query: &LossQuery) -> Result<Loss, ConsoleError> {
+        let agents = query.agents.iter().filter_map(|id| AgentId::named(id)).collect();
+        let leaving = if query.is_drain { Leaving::Drained } else { Leaving::Lost };
+        let forecast = self.forecast(|state, room| {
+            let fates = forecast::loss(state, room, &agents, leaving)?.into_iter().map(fate);
+            let framework = state.framework.as_ref().map(ToString::to_string);
+            Ok(Loss { framework, fates: fates.collect(), unforeseen: None })
+        });
+        Ok(forecast.await?.unwrap_or_else(|why| Loss { unforeseen: Some(why), ..Loss::default() }))
+    }
+
+    /// Runs `work` on the room that the cluster has now.
+    async fn forecast<T>(
+        &self,
+        work: impl FnOnce(&Snapshot, Room<'_>) -> Result<T, TooLarge>,
+    ) -> Result<Result<T, Unforeseen>, ConsoleError> {
+        let framework = self.marathon.snapshot().and_then(|it| it.framework.clone());
+        let offers = match self.offers.as_ref().zip(framework) {
+            Some((offers, framework)) => offers.ask(&framework).await,
+            None => Err(Unforeseen::NoAnswer),
+        };
+        let (snapshot, now) = self.state()?;
+        Ok(offers.and_then(|offers| {
+            let room = Room {
+                offers: &offers,
+                maintenance_lead: self.marathon.settings().maintenance_lead,
+                wall: snapshot.wall(now),
+                attempts: MAX_ATTEMPTS,
+            };
+            work(&snapshot, room).map_err(|TooLarge| Unforeseen::TooLarge)
+        }))
+    }
+}
+
+/// The definitions that a request would store.
+fn proposed(
+    snapshot: &Snapshot,
+    settings: &Settings,
+    query: &FitQuery,
+    body: &[u8],
+) -> Result<Vec<RunSpec>, ErrorBody> {
+    match query {
+        FitQuery::New => new_app(settings, body).map(|it| vec![it]).map_err(|it| it.body()),
+        FitQuery::Apps { ids, is_whole } => {
+            let updated = |id: &String| review::updated(snapshot, settings, id, body, *is_whole);
+            let all = ids
+                .iter()
+                .map(|id| updated(id).map(|(_, after)| after).map_err(|(_, error)| error));
+            let (mut specs, mut seen) = (all.collect::<Result<Vec<_>, _>>()?, BTreeSet::new());
+            specs.retain(|spec| seen.insert(spec.id().clone()));
+            Ok(specs)
+        }
+        FitQuery::Group(id) => scaled_group(snapshot, id, body),
+    }
+}
+
+/// A definition that is still being written may lack what does not matter to its placement.
+fn new_app(settings: &Settings, body: &[u8]) -> Result<RunSpec, InvalidDefinition> {
+    let mut posted: PostedApp = read(body)?;
+    if let Some(name) = &settings.default_network_name {
+        name_networks(&mut posted, name);
+    }
+    let is_named = |id: &String| AppId::parse(id).is_ok_and(|id| !id.is_root());
+    posted.id = posted.id.filter(is_named).or_else(|| Some("/new".to_owned()));
+    RunSpec::parse(posted.clone()).or_else(|invalid| {
+        RunSpec::parse(PostedApp { cmd: Some("true".to_owned()), ..posted }).map_err(|_| invalid)
+    })
+}
+
+fn scaled_group(snapshot: &Snapshot, id: &str, body: &[u8]) -> Result<Vec<RunSpec>, ErrorBody> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase", deny_unknown_fields)]
+    struct Scaling {
+        scale_by: f64,
+    }
+    let refused = |message| ErrorBody { message, ..ErrorBody::default() };
+    let group = PathId::parse(id).ok().filter(|id| snapshot.tree.group(id).is_some());
+    let group = group.ok_or_else(|| refused(format!("Group '{id}' does not exist")))?;
+    let factor = serde_json::from_slice(body).ok().map(|Scaling { scale_by }| scale_by);
+    let factor = factor.filter(|factor| *factor >= 0.0).ok_or_else(|| {
+        refused(r#"the body for a group must be {"scaleBy": N}, with N at least 0"#.to_owned())
+    })?;
+    let preview = snapshot.preview(&group, GroupChange::ScaleBy(factor));
+    let apps = preview.map_err(|refusal| refused(refusal.to_string()))?.apps;
+    Ok(apps.into_iter().filter_map(|app| Some(app.intent.target?.spec.clone())).collect())
+}
+
+fn summary(fits: Vec<forecast::Fit>, agents: usize) -> Fit {
+    let app = |fit: forecast::Fit| AppFit {
+        outlook: outlook(&fit.outlook, MAX_LANDINGS),
+        is_upgrade: fit.is_upgrade,
+        is_blocked_by_old: fit.is_blocked_by_old,
+        takers: fit.takers.map(|takers| takers as u64),
+    };
+    let mut apps: Vec<_> = fits.into_iter().map(app).collect();
+    let sum = |count: fn(&Outlook) -> u64| apps.iter().map(|it| count(&it.outlook)).sum();
+    let (needed, placed) = (sum(|it| it.needed), sum(|it| it.placed));
+    apps.sort_by_key(|it| it.outlook.why.is_none());
+    apps.truncate(MAX_APPS);
+    Fit { agents: agents as u64, needed, placed, apps, ..Fit::default() }
+}
+
+fn fate(fate: forecast::Fate) -> Fate {
+    Fate {
+        outlook: outlook(&fate.outlook, usize::MAX),
+        leaving: fate.leaving as u64,
+        staying: fate.staying as u64,
+        down_first: fate.down_first as u64,
+        waits_for_return: fate.waits_for_return,
+    }
+}
+
+fn outlook(outlook: &forecast::Outlook, max_landings: usize) -> Outlook {
+    let (spec, placed) = (&outlook.definition.spec, outlook.placed());
+    let [cpus, mem, disk] = spec.footprint().map(model::Scalar::to_f64);
+    let landing = |it: &forecast::Landing| Landing {
+        agent: it.agent.to_string(),
+        host: it.host.to_string(),
+        instances: it.instances as u64,
+    };
+    Outlook {
+        app: spec.id().to_string(),
+        each: Amount { cpus, gpus: 0.0, mem, disk },
+        needed: outlook.needed as u64,
+        placed: placed as u64,
+        agents: outlook.landings.len() as u64,
+        landings: outlook.landings.iter().take(max_landings).map(landing).collect(),
+        why: (placed < outlook.needed).then(|| shortage::among(spec, outlook.unused.iter()).0),
+    }
+}

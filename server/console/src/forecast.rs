@@ -1,0 +1,97 @@
+//! How the two leaders make a forecast together.
+//!
+//! The Mesos master says what it would offer, and Marathon's leader runs its matching on that. For a page of the
+//! cluster console, the master asks Marathon's leader, which asks back for the offers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{Request, StatusCode};
+use bytes::Bytes;
+use console_data::{Loss, LossQuery, Unforeseen, escape};
+use marathon_core::offer::Offer;
+use marathon_core::scheduler_api::offer_from_v1;
+use model::FrameworkId;
+use prost::Message as _;
+use proto::mesos::v1::scheduler::event::Offers;
+use tokio::sync::Mutex;
+use tokio::time::{Instant, timeout};
+
+use crate::other_leader::OtherLeader;
+
+/// Below `/ui/api/v1` on the master's port: the offers that a framework could get, as protobuf.
+pub(crate) const OFFERS_PATH: &str = "/possible-offers";
+/// Below `/ui/api/v1` on Marathon's port.
+pub(crate) const LOSS_PATH: &str = "/loss";
+
+const OFFERS_TIMEOUT: Duration = Duration::from_secs(2);
+/// Covers the request for the offers, and the matching.
+const LOSS_TIMEOUT: Duration = Duration::from_secs(4);
+
+type Answer = Result<Arc<[Offer]>, Unforeseen>;
+
+/// Marathon's way to the offers that it could get. Clones share their requests.
+#[derive(Clone)]
+pub(crate) struct PossibleOffers {
+    master: OtherLeader,
+    /// The latest answer, and when its request began. Locked during a request, so that all who come meanwhile share the
+    /// next one.
+    latest: Arc<Mutex<Option<(Instant, Answer)>>>,
+}
+
+impl PossibleOffers {
+    pub(crate) fn new(master: OtherLeader) -> Self {
+        Self { master, latest: Arc::default() }
+    }
+
+    /// The offers as they are no earlier than now.
+    pub(crate) async fn ask(&self, framework: &FrameworkId) -> Answer {
+        let asked = Instant::now();
+        let answer = async {
+            let mut latest = self.latest.lock().await;
+            if let Some((_, answer)) = latest.as_ref().filter(|(began, _)| *began > asked) {
+                return answer.clone();
+            }
+            latest.insert((Instant::now(), self.fetch(framework).await)).1.clone()
+        };
+        timeout(OFFERS_TIMEOUT, answer).await.unwrap_or(Err(Unforeseen::NoAnswer))
+    }
+
+    async fn fetch(&self, framework: &FrameworkId) -> Answer {
+        let uri = format!("/ui/api/v1{OFFERS_PATH}?framework={}", escape(framework.as_str()));
+        let body = answer(&self.master, Request::get(uri).body(Bytes::new())).await?;
+        let event = Offers::decode(body).map_err(|_| Unforeseen::Unsupported)?;
+        Ok(event.offers.iter().filter_map(offer_from_v1).collect())
+    }
+}
+
+/// Asks Marathon's leader what would become of its apps.
+pub(crate) async fn ask_about_loss(
+    marathon: &OtherLeader,
+    query: &LossQuery,
+) -> Result<Loss, Unforeseen> {
+    let body = serde_json::to_vec(query).expect("strings and a flag are always valid JSON");
+    let request =
+        Request::post(format!("/ui/api/v1{LOSS_PATH}")).header(CONTENT_TYPE, "application/json");
+    let answer = timeout(LOSS_TIMEOUT, answer(marathon, request.body(body.into()))).await;
+    let body = answer.unwrap_or(Err(Unforeseen::NoAnswer))?;
+    serde_json::from_slice(&body).map_err(|_| Unforeseen::Unsupported)
+}
+
+async fn answer(
+    other: &OtherLeader,
+    request: axum::http::Result<Request<Bytes>>,
+) -> Result<Bytes, Unforeseen> {
+    let address = (other.address)().ok_or(Unforeseen::NoAnswer)?;
+    let sent = async { other.send(&address, request?).await };
+    match sent.await {
+        Ok((StatusCode::OK, body)) => Ok(body),
+        Ok((StatusCode::NOT_FOUND, _)) => Err(Unforeseen::Unsupported),
+        other => {
+            let outcome = other.map(|(status, _)| status);
+            tracing::debug!("cannot ask {address} for a forecast: {outcome:?}");
+            Err(Unforeseen::NoAnswer)
+        }
+    }
+}
