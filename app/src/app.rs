@@ -49,6 +49,7 @@ fn ClusterRoutes() -> impl IntoView {
             <Route path=path!("/") view=cluster_pages::HomePage/>
             <Route path=path!("/ui") view=cluster_pages::HomePage/>
             <Route path=path!("/ui/agents") view=cluster_pages::AgentsPage/>
+            <Route path=path!("/ui/agents/map") view=cluster_pages::MapPage/>
             <Route path=path!("/ui/agents/:id") view=cluster_pages::AgentPage/>
             <Route path=path!("/ui/agents/:id/browse") view=SandboxPage/>
             <Route path=path!("/ui/agents/:id/frameworks/:framework") view=cluster_pages::FrameworkPage/>

@@ -1,23 +1,26 @@
 //! The page of an agent, `/ui/agents/:id`.
 
-use console_data::{AgentDetail, FrameworkRow, TaskScope, Topic, UseOf};
+use console_data::{
+    AgentDetail, AgentState, FrameworkRow, MapQuery, TaskScope, Topic, UseOf, WhatIf,
+};
 use kit::components::{
-    CopyButton, Crumb, Crumbs, NeedsAttention, PageTitle, Status, TimeAgo, UsePanel,
+    CopyButton, Crumb, Crumbs, Modal, NeedsAttention, PageTitle, Status, TimeAgo, UsePanel,
 };
 use kit::format;
 use kit::live::{Live, LiveCharts, live_page_with_charts};
 use leptos::prelude::*;
 use leptos_router::hooks::use_params_map;
 
-use super::agent_actions;
 use super::agents::state_of;
 use super::amounts::AmountTable;
 use super::executors::ExecutorTable;
 use super::frameworks::FrameworkTable;
 use super::home::TaskNumbers;
 use super::tasks::PlainTaskTable;
+use super::{agent_actions, links};
 use crate::api;
 use crate::i18n::ClusterWords;
+use crate::i18n::what_if::WhatIfWords;
 
 /// The page of an agent.
 #[component]
@@ -25,8 +28,9 @@ pub fn AgentPage() -> impl IntoView {
     let params = use_params_map();
     let id = Memo::new(move |_| params.with(|params| params.get("id").unwrap_or_default()));
     let subject = Signal::derive(move || Some(UseOf::Agent(id.get())));
+    let dialog = Modal::here().value("modal");
     live_page_with_charts(
-        id,
+        Memo::new(move |_| (id.get(), dialog.with(|name| name == "drain"))),
         &[Topic::Agent, Topic::Task, Topic::Attention],
         api::agent,
         subject,
@@ -34,15 +38,23 @@ pub fn AgentPage() -> impl IntoView {
     )
 }
 
-fn agent(live: Live<AgentDetail>, charts: LiveCharts) -> impl IntoView {
+/// The agent, and what a drain would do while its dialog is open.
+type Data = (AgentDetail, Option<WhatIf>);
+
+fn agent(live: Live<Data>, charts: LiveCharts) -> impl IntoView {
     let words = ClusterWords::here();
-    let id = live.pick(|detail| detail.agent.id.clone());
-    let host = live.pick(|detail| detail.agent.host.clone());
-    let state = live.pick(|detail| detail.agent.state);
-    let row = live.pick(|detail| detail.agent.clone());
+    let id = live.pick(|(detail, _)| detail.agent.id.clone());
+    let host = live.pick(|(detail, _)| detail.agent.host.clone());
+    let state = live.pick(|(detail, _)| detail.agent.state);
+    let row = live.pick(|(detail, _)| detail.agent.clone());
     let crumbs = move || {
         let here = format!("{} {}", words.agent, id.with(|id| format::short_id(id)));
         view! { <Crumbs steps=vec![Crumb::link(words.master, "/"), Crumb::link(words.agents, "/ui/agents"), Crumb::here(here)]/> }
+    };
+    let what_if = move || {
+        let href = links::map(&MapQuery { without: id.get(), ..MapQuery::default() });
+        (!matches!(state.get(), AgentState::Unreachable | AgentState::Gone))
+            .then(|| view! { <a class="btn" href=href data-testid="open-what-if">{WhatIfWords::here().ask}</a> })
     };
     view! {
         <PageTitle text=host/>
@@ -58,31 +70,31 @@ fn agent(live: Live<AgentDetail>, charts: LiveCharts) -> impl IntoView {
                     />
                     <span class="kid dim">{id}<CopyButton text=id/></span>
                     <span class="grow"></span>
-                    <div class="row">{agent_actions::action_links(row, "btn")}</div>
+                    <div class="row">{what_if}{agent_actions::action_links(row, "btn")}</div>
                 </div>
-                <NeedsAttention attention=live.pick(|detail| detail.attention.clone())/>
+                <NeedsAttention attention=live.pick(|(detail, _)| detail.attention.clone())/>
                 {agent_actions::notes(row, "banner warn")}
                 <UsePanel charts=charts/>
-                <ExecutorTable rows=live.pick(|detail| detail.executors.clone())/>
-                <PlainTaskTable scope=TaskScope::Active rows=live.pick(|detail| detail.tasks.clone())/>
+                <ExecutorTable rows=live.pick(|(detail, _)| detail.executors.clone())/>
+                <PlainTaskTable scope=TaskScope::Active rows=live.pick(|(detail, _)| detail.tasks.clone())/>
                 <FrameworkTable
                     title=words.frameworks
                     slug="table-frameworks"
                     empty=words.no_active_frameworks
-                    rows=live.pick(|detail| -> Vec<FrameworkRow> { detail.frameworks.clone() })
+                    rows=live.pick(|(detail, _)| -> Vec<FrameworkRow> { detail.frameworks.clone() })
                 />
-                <PlainTaskTable scope=TaskScope::Completed rows=live.pick(|detail| detail.completed.clone())/>
+                <PlainTaskTable scope=TaskScope::Completed rows=live.pick(|(detail, _)| detail.completed.clone())/>
             </main>
         </div>
-        {agent_actions::page_dialogs(live.pick(AgentDetail::clone))}
+        {agent_actions::page_dialogs(row, live.pick(|(_, drain)| drain.clone()))}
     }
 }
 
 #[component]
-fn AgentFacts(live: Live<AgentDetail>) -> impl IntoView {
+fn AgentFacts(live: Live<Data>) -> impl IntoView {
     let words = ClusterWords::here();
-    let text = move |pick: fn(&AgentDetail) -> String| live.pick(pick);
-    let attributes = live.pick(|detail| detail.agent.attributes.clone());
+    let text = move |pick: fn(&AgentDetail) -> String| live.pick(move |(detail, _)| pick(detail));
+    let attributes = live.pick(|(detail, _)| detail.agent.attributes.clone());
     let labels = move || {
         let all = attributes.get();
         if all.is_empty() {
@@ -93,7 +105,7 @@ fn AgentFacts(live: Live<AgentDetail>) -> impl IntoView {
             .collect_view()
             .into_any()
     };
-    let columns = live.pick(|detail| {
+    let columns = live.pick(|(detail, _)| {
         let (allocated, total) = (detail.agent.allocated, detail.agent.total);
         vec![allocated, total.minus(allocated), total]
     });
@@ -102,18 +114,18 @@ fn AgentFacts(live: Live<AgentDetail>) -> impl IntoView {
         <aside class="side" aria-label=words.agent>
             <section class="side-card" data-testid="sidebar-agent">
                 <dl class="facts">
-                    <dt>{words.cluster}</dt><dd>{live.pick(move |detail| or_dash(&detail.cluster))}</dd>
+                    <dt>{words.cluster}</dt><dd>{live.pick(move |(detail, _)| or_dash(&detail.cluster))}</dd>
                     <dt>{words.agent_fact}</dt><dd>{text(|detail| detail.agent.host.clone())}</dd>
                     <dt>{words.address_fact}</dt><dd>{text(|detail| detail.agent.address.clone())}</dd>
                     <dt>{words.version}</dt><dd>{text(|detail| detail.version.clone())}</dd>
-                    <dt>{words.master_fact}</dt><dd>{live.pick(move |detail| or_dash(&detail.master))}</dd>
+                    <dt>{words.master_fact}</dt><dd>{live.pick(move |(detail, _)| or_dash(&detail.master))}</dd>
                     <dt>{words.ports_fact}</dt><dd class="mono">{text(|detail| detail.ports.clone())}</dd>
-                    <dt>{words.registered}</dt><dd><TimeAgo at=live.pick(|detail| detail.agent.registered_ms)/></dd>
-                    <dt>{words.reregistered}</dt><dd><TimeAgo at=live.pick(|detail| detail.agent.reregistered_ms)/></dd>
+                    <dt>{words.registered}</dt><dd><TimeAgo at=live.pick(|(detail, _)| detail.agent.registered_ms)/></dd>
+                    <dt>{words.reregistered}</dt><dd><TimeAgo at=live.pick(|(detail, _)| detail.agent.reregistered_ms)/></dd>
                 </dl>
             </section>
             <section class="side-card"><h2>{words.attributes}</h2>{labels}</section>
-            <TaskNumbers counts=live.pick(|detail| detail.counts).into()/>
+            <TaskNumbers counts=live.pick(|(detail, _)| detail.counts).into()/>
             <AmountTable heads=vec![words.allocated, words.available, words.total] columns=columns/>
         </aside>
     }

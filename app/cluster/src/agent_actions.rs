@@ -1,9 +1,7 @@
 //! An agent's drain status, its maintenance status, and the actions that an operator can take on it. They are shown in
 //! the agent list and on the agent's page.
 
-use std::collections::BTreeMap;
-
-use console_data::{AgentDetail, AgentRow, AgentState, app_of_task, escape};
+use console_data::{AgentRow, AgentState, WhatIf, escape};
 use kit::boot::Boot;
 use kit::components::{Icon, Modal};
 use kit::i18n::ShellWords;
@@ -11,9 +9,9 @@ use kit::viewer::may_operate;
 use leptos::prelude::*;
 
 use super::dialog::{Action, dialogs, input};
-use super::links;
-use crate::i18n::ClusterWords;
+use super::{links, what_if};
 use crate::i18n::switches::{self, SwitchWords};
+use crate::i18n::what_if::WhatIfWords;
 
 const DIALOGS: &[Action] =
     &[Action::Drain, Action::CancelDrain, Action::Deactivate, Action::Reactivate, Action::MarkGone];
@@ -47,20 +45,33 @@ pub(super) fn action_links(agent: Memo<AgentRow>, class: &'static str) -> AnyVie
     let all = move || {
         let (id, machine, actions) = offered.get();
         let link = |action: Action| {
-            let href = match action {
-                // Open this dialog on the agent's page, which has the task list and shows the drain's progress.
-                Action::Drain => Signal::stored(format!("{}?modal=drain", links::agent(&id))),
-                Action::AddWindow => Signal::stored(format!(
-                    "/ui/maintenance?modal=add-window&subject={}",
-                    escape(&machine)
-                )),
-                _ => action.href(modal, &id),
-            };
-            action.link(href, class)
+            let href = elsewhere(action, &id, &machine);
+            action.link(href.map_or_else(|| action.href(modal, &id), Signal::stored), class)
         };
         actions.into_iter().filter_map(link).collect::<Vec<_>>()
     };
     all.into_any()
+}
+
+/// The address of an action's dialog, if that is on a page of its own.
+fn elsewhere(action: Action, id: &str, machine: &str) -> Option<String> {
+    match action {
+        // The agent's page shows the drain's progress.
+        Action::Drain => Some(format!("{}?modal=drain", links::agent(id))),
+        Action::AddWindow => {
+            Some(format!("/ui/maintenance?modal=add-window&subject={}", escape(machine)))
+        }
+        _ => None,
+    }
+}
+
+/// Links to the actions that take the agent's tasks away, for a page without dialogs.
+pub(super) fn leaving_links(agent: &AgentRow) -> AnyView {
+    let link = |action: Action| {
+        let href = elsewhere(action, &agent.id, &agent.switches.machine.key())?;
+        action.link(Signal::stored(href), "btn")
+    };
+    available_actions(agent).into_iter().filter_map(link).collect::<Vec<_>>().into_any()
 }
 
 /// The menu at the end of an agent's row.
@@ -106,12 +117,11 @@ pub(super) fn list_dialogs(rows: Memo<Vec<AgentRow>>) -> AnyView {
     })
 }
 
-/// The action dialogs for an agent's page.
-pub(super) fn page_dialogs(detail: Memo<AgentDetail>) -> AnyView {
+/// The action dialogs for an agent's page. `drain` is what a drain would do, once that is known.
+pub(super) fn page_dialogs(agent: Memo<AgentRow>, drain: Memo<Option<WhatIf>>) -> AnyView {
     dialogs(DIALOGS, move |action, _| {
-        let detail = detail.get();
-        let more = (action == Action::Drain).then(|| drain_fields(&detail));
-        Some((agent_field(&detail.agent), more).into_any())
+        let more = (action == Action::Drain).then(|| drain_fields(drain));
+        Some((agent.with(agent_field), more).into_any())
     })
 }
 
@@ -123,38 +133,16 @@ fn agent_field(agent: &AgentRow) -> AnyView {
     .into_any()
 }
 
-fn drain_fields(detail: &AgentDetail) -> AnyView {
+/// The verdict comes before the inputs, so that it stays in view when the first of them takes the focus.
+fn drain_fields(drain: Memo<Option<WhatIf>>) -> AnyView {
     let words = SwitchWords::here();
-    let moved = switches::moved_within(Boot::here().lang, detail.drain_timeout_ms);
-    let nothing = detail.tasks.is_empty().then_some(ClusterWords::here().no_active_tasks);
+    let asking =
+        || view! { <p class="banner verdict muted">{WhatIfWords::here().asking}</p> }.into_any();
     view! {
-        <div class="field" data-testid="drain-preview">
-            {affected(detail, true, moved)}
-            {affected(detail, false, words.killed_at_once.to_owned())}
-            {nothing}
-        </div>
+        <div role="status">{move || drain.with(|it| it.as_ref().map_or_else(asking, what_if::verdict))}</div>
         {input("grace", "number", words.grace, String::new(), words.grace_hint)}
         <label class="check"><input type="checkbox" name="gone" value="true"/>{words.gone_afterwards}</label>
+        <div class="fates" data-testid="drain-preview">{move || drain.with(|it| it.as_ref().map(what_if::fates))}</div>
     }
     .into_any()
-}
-
-/// Counts the tasks that a drain would move (if `is_moved` is set) or kill (otherwise). The counts are grouped by app
-/// or task name.
-fn affected(detail: &AgentDetail, is_moved: bool, heading: String) -> Option<AnyView> {
-    let mut counts: BTreeMap<String, u64> = BTreeMap::new();
-    for task in &detail.tasks {
-        if detail.moving_frameworks.contains(&task.framework_id) == is_moved {
-            *counts
-                .entry(app_of_task(&task.id).unwrap_or_else(|| task.name.clone()))
-                .or_default() += 1;
-        }
-    }
-    let items: Vec<_> = counts
-        .into_iter()
-        .map(|(name, count)| view! { <li>{format!("{name} × {count}")}</li> })
-        .collect();
-    (!items.is_empty()).then(|| {
-        view! { <p class="lbl">{heading}</p><ul class="mono killed">{items}</ul> }.into_any()
-    })
 }

@@ -12,6 +12,7 @@ use leptos::prelude::*;
 use super::{agent_actions, links};
 use crate::api;
 use crate::i18n::ClusterWords;
+use crate::i18n::map::MapWords;
 use crate::i18n::switches::SwitchWords;
 
 /// The list of agents.
@@ -74,6 +75,7 @@ fn agents(live: Live<Page<AgentRow>>) -> impl IntoView {
                     <StateChips links=links total=total states=states word=state_label/>
                     <span class="grow"></span>
                     <Find links=links/>
+                    {views(false)}
                 </div>
                 <section class="panel">
                     <div class="scroll"><AgentTable links=links rows=rows/></div>
@@ -84,6 +86,18 @@ fn agents(live: Live<Page<AgentRow>>) -> impl IntoView {
         </div>
         {agent_actions::list_dialogs(rows)}
     }
+}
+
+/// The switch between the table and the map.
+pub(super) fn views(is_map: bool) -> AnyView {
+    let words = MapWords::here();
+    view! {
+        <nav class="seg" aria-label=words.view>
+            <a href="/ui/agents" class:on=!is_map aria-current=(!is_map).then_some("page") data-testid="view-table">{words.table}</a>
+            <a href="/ui/agents/map" class:on=is_map aria-current=is_map.then_some("page") data-testid="view-map">{words.map}</a>
+        </nav>
+    }
+    .into_any()
 }
 
 #[component]

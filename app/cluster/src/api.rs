@@ -3,9 +3,9 @@
 pub mod audit;
 
 use console_data::{
-    AgentDetail, AgentRow, ExecutorDetail, ExecutorQuery, FrameworkDetail, FrameworkQuery,
-    Frameworks, Home, ListQuery, MaintenancePlan, Overview, Page, RoleList, ZnodeLookup,
-    ZnodeQuery,
+    AgentDetail, AgentMap, AgentRow, AgentState, ExecutorDetail, ExecutorQuery, FrameworkDetail,
+    FrameworkQuery, Frameworks, Home, ListQuery, LossQuery, MaintenancePlan, MapQuery, Overview,
+    Page, RoleList, WhatIf, ZnodeLookup, ZnodeQuery,
 };
 use kit::api::Pending;
 #[cfg(not(feature = "hydrate"))]
@@ -50,12 +50,13 @@ impl HomeQuery {
 
 #[cfg(not(feature = "hydrate"))]
 mod side {
-    use kit::api::ask;
+    use kit::api::{ask, ask_until};
 
     use super::{
-        AgentDetail, AgentRow, ClusterBackend, ExecutorDetail, ExecutorQuery, FrameworkDetail,
-        FrameworkQuery, Frameworks, Home, HomeQuery, ListQuery, MaintenancePlan, Overview, Page,
-        Pending, RoleList, SubmitEvent, ZnodeLookup, ZnodeQuery,
+        AgentDetail, AgentMap, AgentRow, ClusterBackend, ExecutorDetail, ExecutorQuery,
+        FrameworkDetail, FrameworkQuery, Frameworks, Home, HomeQuery, ListQuery, LossQuery,
+        MaintenancePlan, MapQuery, Overview, Page, Pending, RoleList, SubmitEvent, WhatIf,
+        ZnodeLookup, ZnodeQuery,
     };
 
     pub(super) fn overview() -> Pending<Overview> {
@@ -71,6 +72,13 @@ mod side {
     }
     pub(super) fn agent(id: String) -> Pending<AgentDetail> {
         ask::<dyn ClusterBackend, _, _>(move |backend| backend.agent(id))
+    }
+    // A forecast has a time limit of its own, after which the page says that it has none.
+    pub(super) fn map(query: MapQuery) -> Pending<AgentMap> {
+        ask_until::<dyn ClusterBackend, _, _>(None, move |backend| backend.map(query))
+    }
+    pub(super) fn what_if(query: LossQuery) -> Pending<WhatIf> {
+        ask_until::<dyn ClusterBackend, _, _>(None, move |backend| backend.what_if(query))
     }
     pub(super) fn frameworks(query: ListQuery) -> Pending<Frameworks> {
         ask::<dyn ClusterBackend, _, _>(move |backend| backend.frameworks(query))
@@ -102,9 +110,9 @@ mod side {
     use kit::api::fetch;
 
     use super::{
-        AgentDetail, AgentRow, ExecutorDetail, ExecutorQuery, FrameworkDetail, FrameworkQuery,
-        Frameworks, Home, HomeQuery, ListQuery, MaintenancePlan, Overview, Page, Pending, RoleList,
-        SubmitEvent, ZnodeLookup, ZnodeQuery,
+        AgentDetail, AgentMap, AgentRow, ExecutorDetail, ExecutorQuery, FrameworkDetail,
+        FrameworkQuery, Frameworks, Home, HomeQuery, ListQuery, LossQuery, MaintenancePlan,
+        MapQuery, Overview, Page, Pending, RoleList, SubmitEvent, WhatIf, ZnodeLookup, ZnodeQuery,
     };
 
     pub(super) fn overview() -> Pending<Overview> {
@@ -118,6 +126,12 @@ mod side {
     }
     pub(super) fn agent(id: String) -> Pending<AgentDetail> {
         fetch::json(format!("/ui/api/v1/agents/{}", escape(&id)))
+    }
+    pub(super) fn map(query: MapQuery) -> Pending<AgentMap> {
+        fetch::json(format!("/ui/api/v1/map?{}", query.to_query()))
+    }
+    pub(super) fn what_if(query: LossQuery) -> Pending<WhatIf> {
+        fetch::json(format!("/ui/api/v1/what-if?{}", query.to_query()))
     }
     pub(super) fn frameworks(query: ListQuery) -> Pending<Frameworks> {
         fetch::json(format!("/ui/api/v1/frameworks?{}", query.to_query("")))
@@ -167,9 +181,25 @@ pub fn agents(query: ListQuery) -> Pending<Page<AgentRow>> {
     side::agents(query)
 }
 
-/// Loads one agent.
-pub fn agent(id: String) -> Pending<AgentDetail> {
-    side::agent(id)
+/// Loads one agent, and if `is_drain_open` what a drain would do.
+pub fn agent((id, is_drain_open): (String, bool)) -> Pending<(AgentDetail, Option<WhatIf>)> {
+    let drain = is_drain_open
+        .then(|| side::what_if(LossQuery { agents: vec![id.clone()], is_drain: true }));
+    let detail = side::agent(id);
+    Box::pin(async move {
+        let detail = detail.await?;
+        // An agent that is gone has a page, but cannot be drained.
+        let drain = match drain.filter(|_| detail.agent.state != AgentState::Gone) {
+            Some(drain) => Some(drain.await?),
+            None => None,
+        };
+        Ok((detail, drain))
+    })
+}
+
+/// Loads the map of the agents.
+pub fn map(query: MapQuery) -> Pending<AgentMap> {
+    side::map(query)
 }
 
 /// Lists frameworks.

@@ -1,7 +1,9 @@
 //! Strings for the cluster console.
 
 pub mod audit;
+pub mod map;
 pub mod switches;
+pub mod what_if;
 pub mod zookeeper;
 
 use kit::words;

@@ -21,9 +21,11 @@ mod home;
 mod i18n;
 mod links;
 mod maintenance;
+mod map;
 mod roles;
 mod settings;
 mod tasks;
+mod what_if;
 mod zookeeper;
 
 pub use agent::AgentPage;
@@ -34,5 +36,6 @@ pub use framework::FrameworkPage;
 pub use frameworks::FrameworksPage;
 pub use home::HomePage;
 pub use maintenance::MaintenancePage;
+pub use map::MapPage;
 pub use roles::RolesPage;
 pub use zookeeper::ZooKeeperPage;

@@ -1,6 +1,7 @@
 //! URLs of the cluster console's pages.
 
-use console_data::{ExecutorRow, TaskRow, escape, executor_path, framework_path};
+use console_data::{ExecutorRow, MapQuery, TaskRow, escape, executor_path, framework_path};
+use kit::boot::Boot;
 
 /// Path of the ZooKeeper page.
 pub(super) const ZOOKEEPER: &str = "/ui/zookeeper";
@@ -13,6 +14,16 @@ pub(super) fn znode(path: &str) -> String {
 /// URL of an agent's page.
 pub(super) fn agent(id: &str) -> String {
     format!("/ui/agents/{}", escape(id))
+}
+
+/// URL of the map of the agents.
+pub(super) fn map(query: &MapQuery) -> String {
+    format!("/ui/agents/map?{}", query.to_query()).trim_end_matches('?').to_owned()
+}
+
+/// URL of an app's page, which is in the other console.
+pub(super) fn app(id: &str) -> String {
+    format!("{}{id}", Boot::here().apps_url)
 }
 
 /// URL of a framework's page, which may be limited to one agent.

@@ -17,6 +17,7 @@ macro_rules! say {
 
 pub mod account;
 pub mod attention;
+pub mod forecast;
 pub mod masters;
 pub mod phrases;
 pub mod shell;

@@ -82,7 +82,7 @@ async fn drain(browser: &Browser, cluster: &Cluster, agent: &str) -> Result<()> 
     browser.click(&format!("{} {}", row(agent), hook("row-menu"))).await?;
     browser.keep_screenshot("agents-menu").await?;
     browser.click(&format!("{} {}", row(agent), hook("open-drain"))).await?;
-    shows(browser, "drain-preview", "Moved to other agents").await?;
+    shows(browser, "drain-preview", "Moves, and keeps serving").await?;
     browser.type_into("#field-grace", "5").await?;
     browser.keep_screenshot("drain-dialog").await?;
     confirm(browser).await?;

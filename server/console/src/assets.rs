@@ -19,7 +19,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 12] = [
+const STYLES: [&str; 13] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -32,6 +32,7 @@ const STYLES: [&str; 12] = [
     include_str!("../../../style/overview.css"),
     include_str!("../../../style/logs.css"),
     include_str!("../../../style/terminal.css"),
+    include_str!("../../../style/placement.css"),
 ];
 const MARK: &str = include_str!("../../../app/public/mark.svg");
 

@@ -16,7 +16,6 @@ words! {
         grace: "Maximum grace period in seconds", "最长宽限期（秒）";
         grace_hint: "How long a task may take to stop. If empty, each task keeps its own grace period.", "任务停止前最多等待的时间。留空则使用各任务自己的宽限期。";
         gone_afterwards: "Mark the agent gone afterwards. This cannot be undone.", "排空后永久移除该节点（无法撤销）";
-        killed_at_once: "Killed immediately, because their frameworks do not move tasks:", "以下任务的框架不支持迁移，将立即终止：";
         cancel_drain: "Cancel drain", "取消排空";
         cancel_drain_effect: "The agent gets new tasks again. Tasks that have moved or are being killed do not come back.", "该节点将重新接收任务。已迁移或正在终止的任务不会恢复。";
         deactivate: "Deactivate", "停用";
@@ -130,15 +129,6 @@ pub fn draining(lang: Lang, tasks: u64, drain: RunningDrain) -> String {
         ],
     };
     parts.into_iter().flatten().collect::<Vec<_>>().join(" · ")
-}
-
-/// The heading above the list of tasks that a drain will move to other agents.
-pub fn moved_within(lang: Lang, timeout_ms: u64) -> String {
-    let timeout = duration(lang, timeout_ms);
-    match lang {
-        Lang::En => format!("Moved to other agents, or killed if still here after {timeout}:"),
-        Lang::ZhCn => format!("以下任务将迁往其他节点，{timeout}后仍未迁走则终止："),
-    }
 }
 
 /// Formats a time limit, or says that there is no limit if `ms` is `None`.

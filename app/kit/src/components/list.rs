@@ -93,8 +93,11 @@ fn replace_list_params(search: &str, prefix: &str, query: &ListQuery) -> String 
 pub fn Find(
     /// The list to filter.
     links: ListLinks,
+    /// What can be found, if that is not obvious.
+    #[prop(optional)]
+    label: Option<&'static str>,
 ) -> impl IntoView {
-    let words = ShellWords::here();
+    let label = label.unwrap_or(ShellWords::here().find);
     let query = links.query();
     let navigate = use_navigate();
     let apply_filter = move |text: String| {
@@ -125,10 +128,10 @@ pub fn Find(
         <form method="get" action=links.path role="search" on:submit=submit>
             <label class="find" class:on=move || query.with(|query| !query.q.is_empty())>
                 <Icon name="filter"/>
-                <span class="sr">{words.find}</span>
+                <span class="sr">{label}</span>
                 <input
                     name=format!("{}q", links.prefix)
-                    placeholder=words.find
+                    placeholder=label
                     autocomplete="off"
                     data-testid="filter-input"
                     value=query.get_untracked().q

@@ -49,6 +49,7 @@ const CLUSTER_PAGES: &[PageLink] = &[
     (|words| words.key_home, "cluster", "/"),
     (|words| words.frameworks, "framework", "/ui/frameworks"),
     (|words| words.agents, "agent", "/ui/agents"),
+    (|words| words.agent_map, "columns", "/ui/agents/map"),
     (|words| words.roles, "role", "/ui/roles"),
     (|words| words.maintenance, "wrench", "/ui/maintenance"),
     (|words| words.zookeeper, "tree", "/ui/zookeeper"),

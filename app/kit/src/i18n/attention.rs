@@ -18,7 +18,8 @@ crate::words! {
     }
 }
 
-pub(super) fn amount(lang: Lang, resource: Resource, value: f64) -> String {
+/// An amount with its unit: "2 CPUs", "64 MiB".
+pub fn amount(lang: Lang, resource: Resource, value: f64) -> String {
     let number = format::number(value);
     match resource {
         Resource::Cpus if number == "1" => say!(lang, "1 CPU", "1 个 CPU"),

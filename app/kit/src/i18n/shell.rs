@@ -33,6 +33,7 @@ words! {
         agent: "Agent", "节点 Agent";
         frameworks: "Frameworks", "框架 Frameworks";
         agents: "Agents", "节点 Agents";
+        agent_map: "Map of the agents", "节点分布图";
         roles: "Roles", "角色";
         maintenance: "Maintenance", "维护";
         zookeeper: "ZooKeeper", "ZooKeeper";

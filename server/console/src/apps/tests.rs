@@ -10,6 +10,7 @@ mod history;
 mod lists;
 mod logs;
 mod overview;
+mod placement;
 mod roles;
 mod sign_in;
 mod timeline;
