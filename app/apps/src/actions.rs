@@ -14,6 +14,7 @@ use leptos::prelude::*;
 use leptos_router::NavigateOptions;
 use leptos_router::hooks::{use_location, use_navigate};
 
+use super::fit::WhereItFits;
 use super::urls;
 use crate::api::batch::parent_of;
 use crate::api::{Change, Outcome, curl, send};
@@ -103,7 +104,7 @@ fn ActionDialog(
     });
     let refused = RwSignal::new(None::<FailedChange>);
     let is_busy = RwSignal::new(false);
-    let is_rollback = action.is_rollback();
+    let (is_rollback, is_scale) = (action.is_rollback(), matches!(action, Action::Scale(_)));
     let change = {
         let (action, subject) = (action.clone(), subject.clone());
         Memo::new(move |_| {
@@ -194,6 +195,7 @@ fn ActionDialog(
                     <p>{action.question(lang, &subject)}</p>
                     {is_rollback.then(|| view! { <Preview preview=preview/> })}
                     <ActionInput action=action.clone() subject=subject.clone() typed=typed/>
+                    {is_scale.then(|| view! { <WhereItFits changes=Signal::derive(move || change.get().into_iter().collect())/> })}
                     <details class="by-command">
                         <summary>{words.by_command}</summary>
                         <Command text=command/>

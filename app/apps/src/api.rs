@@ -2,6 +2,7 @@
 
 mod actions;
 pub mod batch;
+pub mod fit;
 mod review;
 pub mod secrets;
 
@@ -9,7 +10,7 @@ use console_data::{
     AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
     DeploymentsQuery, LogQuery,
 };
-use kit::api::Pending;
+use kit::api::{FailedChange, Pending};
 #[cfg(not(feature = "hydrate"))]
 use kit::backend::AppsBackend;
 
@@ -56,4 +57,29 @@ pub fn deployments(query: DeploymentsQuery) -> Pending<DeploymentList> {
     return kit::api::fetch::json(format!("/ui/api/v1/deployments?{}", query.to_query()));
     #[cfg(not(feature = "hydrate"))]
     kit::api::ask::<dyn AppsBackend, _, _>(move |backend| backend.deployments(query))
+}
+
+/// Posts a change to a route that only says what it would do.
+async fn dry_run<T: serde::de::DeserializeOwned>(
+    path: &str,
+    body: &str,
+) -> Result<T, FailedChange> {
+    #[cfg(feature = "hydrate")]
+    {
+        let response = kit::api::fetch::send("POST", path, Some(body)).await;
+        let (status, text) =
+            response.map_err(|message| FailedChange { message, ..FailedChange::default() })?;
+        let refused = || FailedChange::from_body(status, &text);
+        if status == 200 {
+            serde_json::from_str(&text).map_err(|_| refused())
+        } else {
+            Err(refused())
+        }
+    }
+    #[cfg(not(feature = "hydrate"))]
+    {
+        // Never called on the server: only the browser sends changes.
+        let _ = (path, body);
+        Err(FailedChange::default())
+    }
 }

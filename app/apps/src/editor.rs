@@ -17,6 +17,7 @@ use leptos::prelude::*;
 use wire::marathon::App;
 
 use super::actions::announce;
+use super::fit::WhereItFits;
 use super::form::{AppForm, FormState, Issue};
 use super::new::text;
 use super::review::ReviewPanel;
@@ -170,6 +171,7 @@ pub(super) fn Editor(
                 <UnknownMembers definition=draft.definition/>
                 <NoScriptFallback is_new=purpose == Purpose::Create definition=draft.definition command=command/>
                 <div class="fill" class:scripted=takes_input>{body}</div>
+                <WhereItFits changes=Signal::derive(move || editing.change().into_iter().collect())/>
                 <Discard is_asking=is_asking leave=leave/>
                 <Foot editing=editing purpose=purpose command=command cancel=request_close/>
             </form>

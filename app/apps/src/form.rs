@@ -187,7 +187,7 @@ pub(super) fn AppForm(
                 {sections(words).map(section).into_iter().collect_view()}
                 <p class="fitline"><Icon name="info"/>{words.json_only}</p>
             </div>
-            <aside class="aside" aria-label="JSON"><h3>"JSON"</h3><div class="code"><JsonLines text=definition/></div></aside>
+            <aside class="aside" aria-label="JSON"><h3>"JSON"</h3><div class="code" tabindex="0" role="group" aria-label="JSON"><JsonLines text=definition/></div></aside>
         </div>
     }
 }

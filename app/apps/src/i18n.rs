@@ -2,6 +2,7 @@
 
 pub mod definition;
 pub mod deployments;
+pub mod fit;
 pub mod folders;
 pub mod history;
 pub mod instances;

@@ -17,6 +17,7 @@ mod debug;
 pub mod definition;
 mod deployments;
 mod editor;
+mod fit;
 mod form;
 mod health_bar;
 mod history;

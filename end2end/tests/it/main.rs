@@ -18,6 +18,7 @@ mod editing;
 mod executors;
 mod external_zookeeper;
 mod folders;
+mod forecasts;
 mod foreign_clients;
 mod full_disk;
 mod golden_bodies;

@@ -14,6 +14,7 @@ use super::action::done;
 use super::announce;
 use crate::api::batch::{Batch, Operation, Report};
 use crate::api::{Change, send};
+use crate::fit::WhereItFits;
 use parts::{Buttons, Commands, Failures, Input, Subjects, title_and_question};
 
 /// Renders the dialog that the URL names, if any.
@@ -149,6 +150,9 @@ fn BatchDialog(
         event.prevent_default();
         state.submit();
     };
+    let scales = matches!(state.operation, Operation::ScaleGroup | Operation::ScaleApps);
+    let changes =
+        Signal::derive(move || state.changes().into_iter().flatten().map(|(_, it)| it).collect());
     view! {
         <Dialog title=title.to_owned() size="small" on_close=close>
             <form class="dialog-form batch" method="post" action=url on:submit=submit>
@@ -158,6 +162,7 @@ fn BatchDialog(
                     <p>{question}</p>
                     <Subjects state=state group=group/>
                     <Input state=state/>
+                    {scales.then(|| view! { <WhereItFits changes=changes/> })}
                     <Commands state=state/>
                 </div>
                 <Buttons state=state title=title close=close/>

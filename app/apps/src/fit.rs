@@ -1,0 +1,67 @@
+//! The line in a dialog that says where a change fits, before it is sent. It never keeps the change from being sent.
+
+use std::time::Duration;
+
+use console_data::Fit;
+use kit::api::FailedChange;
+use kit::boot::{Boot, Lang, Now};
+use kit::components::Icon;
+use leptos::prelude::*;
+
+use crate::api::Change;
+use crate::api::fit::{Request, fit, request};
+use crate::i18n::fit::sentences;
+
+/// How long typing must pause before the server is asked.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// Follows `changes`, which are what the dialog would send now, and the cluster.
+#[component]
+pub(crate) fn WhereItFits(changes: Signal<Vec<Change>>) -> impl IntoView {
+    let (lang, ticks) = (Boot::here().lang, Now::ticks());
+    let wanted = Memo::new(move |_| changes.with(|changes| request(changes)));
+    let answer = RwSignal::new(None::<(Request, Result<Fit, FailedChange>)>);
+    Effect::new(move |_| {
+        ticks.track();
+        let Some(request) = wanted.get() else { return answer.set(None) };
+        let is_wanted = move |it: &Request| {
+            wanted.try_with_untracked(|now| now.as_ref() == Some(it)) == Some(true)
+        };
+        let ask = async move {
+            if is_wanted(&request) {
+                let result = fit(&request).await;
+                if is_wanted(&request) {
+                    answer.try_set(Some((request, result)));
+                }
+            }
+        };
+        set_timeout(move || leptos::task::spawn_local(ask), PAUSE);
+    });
+    // The last answer stays, dimmed, so that the dialog does not jump with every key.
+    let is_outdated = move || {
+        wanted
+            .with(|now| answer.with(|it| it.as_ref().is_some_and(|it| Some(&it.0) != now.as_ref())))
+    };
+    let result =
+        Memo::new(move |_| answer.with(|it| it.as_ref().map(|(_, result)| result.clone())));
+    view! {
+        <div class="fit scripted" role="status" aria-busy=move || is_outdated().then_some("true") data-testid="fit">
+            {move || result.with(|result| result.as_ref().map(|it| line(lang, it)))}
+        </div>
+    }
+}
+
+fn line(lang: Lang, result: &Result<Fit, FailedChange>) -> AnyView {
+    let (tone, icon) = match result {
+        Ok(fit) if fit.placed < fit.needed => ("is-warn", "warn"),
+        Ok(fit) if fit.needed > 0 => ("is-ok", "ok"),
+        Ok(_) | Err(_) => ("muted", "info"),
+    };
+    let (verdict, rest) = match result {
+        Ok(fit) => sentences(lang, fit),
+        Err(failure) => (failure.reason(), Vec::new()),
+    };
+    let rest = rest.into_iter().map(|text| view! { " "<span>{text}</span> }).collect_view();
+    view! { <span class=tone><Icon name=icon/></span><p><b class=tone>{verdict}</b>{rest}</p> }
+        .into_any()
+}
