@@ -20,6 +20,7 @@ mod log_tail;
 mod logs;
 mod lost_containers;
 mod machine;
+mod placement;
 mod reregister;
 mod restarts;
 mod spark;
@@ -61,6 +62,7 @@ enum Journey {
     Consoles,
     Logs,
     Terminal,
+    Placement,
     /// This benchmark runs only when it is named on the command line, because it needs an older build to upgrade from.
     Upgrade,
     /// The comparison with Apache ZooKeeper, which prints separate tables instead of adding rows to the main table.
@@ -68,7 +70,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 19] = [
+    const ALL: [Self; 20] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -87,6 +89,7 @@ impl Journey {
         Self::Consoles,
         Self::Logs,
         Self::Terminal,
+        Self::Placement,
         Self::ZooKeeper,
     ];
 
@@ -110,6 +113,7 @@ impl Journey {
             Self::Consoles => "consoles",
             Self::Logs => "logs",
             Self::Terminal => "terminal",
+            Self::Placement => "placement",
             Self::Upgrade => "upgrade",
             Self::ZooKeeper => "zookeeper",
         }
@@ -135,6 +139,7 @@ impl Journey {
             Self::Consoles => consoles::rows().await,
             Self::Logs => Box::pin(logs::rows()).await,
             Self::Terminal => Box::pin(terminal::rows()).await,
+            Self::Placement => Box::pin(placement::rows()).await,
             Self::Upgrade => upgrade::rows().await,
             Self::ZooKeeper => zookeeper::print_tables().await.map(|()| Vec::new()),
         }

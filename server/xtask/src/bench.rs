@@ -13,7 +13,7 @@ const STATE: &str = "state";
 const SPARK: &str = "spark";
 /// The benchmark that needs a browser.
 const CONSOLES: &str = "consoles";
-const WITHOUT_DOCKER: [&str; 5] = [ZOOKEEPER, STATE, SPARK, "reregister", "executors"];
+const WITHOUT_DOCKER: [&str; 6] = [ZOOKEEPER, STATE, SPARK, "reregister", "executors", "placement"];
 
 /// Runs the benchmarks named in `journeys`, or all benchmarks if `journeys` is empty. Prints the results as tables for
 /// `end2end/bench/README.md`.
