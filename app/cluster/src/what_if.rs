@@ -4,6 +4,7 @@ use console_data::{Course, Fate, OtherTasks, WhatIf};
 use kit::boot::{Boot, Lang};
 use kit::components::{Icon, fix_button};
 use kit::i18n::forecast::unforeseen;
+use kit::viewer::{may_deploy_any, may_operate};
 use leptos::prelude::*;
 use wire::attention::{Fix, Leader, Subject};
 
@@ -12,14 +13,16 @@ use crate::i18n::what_if::{self as say, WhatIfWords};
 
 /// The outcome in a few sentences.
 pub(super) fn verdict(what_if: &WhatIf) -> AnyView {
-    let lang = Boot::here().lang;
+    let (lang, words) = (Boot::here().lang, WhatIfWords::here());
+    let nothing =
+        if may_deploy_any() && !may_operate() { words.nothing_own } else { words.nothing };
     let headline = match what_if.unforeseen {
         Some(why) => Some(unforeseen(lang, why, Leader::Marathon)),
         None if what_if.instances > 0 => Some(say::verdict(lang, what_if)),
-        None => what_if.others.is_empty().then(|| WhatIfWords::of(lang).nothing.to_owned()),
+        None => what_if.others.is_empty().then(|| nothing.to_owned()),
     };
     let mut lines = headline.into_iter().chain(say::consequences(lang, what_if));
-    let first = lines.next().unwrap_or_else(|| WhatIfWords::of(lang).others.to_owned());
+    let first = lines.next().unwrap_or_else(|| words.others.to_owned());
     let is_calm = what_if.unforeseen.is_none()
         && what_if.others.is_empty()
         && what_if.fates.iter().all(|it| it.course() != Course::Stranded);

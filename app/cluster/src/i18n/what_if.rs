@@ -13,6 +13,7 @@ words! {
         ask: "What if it goes away?", "如果它离开会怎样？";
         asking: "Looking for other places…", "正在寻找其他位置…";
         nothing: "Nothing runs there.", "那里没有运行中的任务。";
+        nothing_own: "None of your apps runs there.", "那里没有运行你的应用。";
         stranded: "No other place", "没有其他位置";
         gap: "Moves, with a gap", "可以迁移，但服务会中断";
         smooth: "Moves, and keeps serving", "可以迁移，服务不中断";

@@ -21,6 +21,8 @@ use crate::attention::shortage;
 const MAX_APPS: usize = 20;
 /// How many agents it lists for each.
 const MAX_LANDINGS: usize = 20;
+/// How long an update of several apps may be. It is read once for each.
+const MAX_SHARED_BYTES: usize = 1_024;
 
 impl AppsConsole {
     pub(super) async fn forecast_fit(
@@ -85,6 +87,13 @@ fn proposed(
 ) -> Result<Vec<RunSpec>, ErrorBody> {
     match query {
         FitQuery::New => new_app(settings, body).map(|it| vec![it]).map_err(|it| it.body()),
+        FitQuery::Apps { ids, .. } if ids.len() > 1 && body.len() > MAX_SHARED_BYTES => {
+            let message = format!(
+                "an update of several apps may have {MAX_SHARED_BYTES} bytes, but this has {}; ask about one app at a time",
+                body.len()
+            );
+            Err(ErrorBody { message, ..ErrorBody::default() })
+        }
         FitQuery::Apps { ids, is_whole } => {
             let updated = |id: &String| review::updated(snapshot, settings, id, body, *is_whole);
             let all = ids

@@ -36,15 +36,14 @@ impl ClusterConsole {
     pub(super) async fn loss(&self, snapshot: &Snapshot, query: &LossQuery) -> Loss {
         // A cluster need not run Marathon, and its drains do not wait for one that has nothing to move.
         let is_concerned = tasks_on(snapshot, query).iter().any(|it| it.are_moved);
-        let Some(marathon) = self.marathon.as_ref().filter(|_| is_concerned) else {
+        let caller = &self.caller;
+        let sees_apps =
+            caller.may_on_all(Action::ViewFramework) && caller.may_on_all(Action::ViewTask);
+        let Some(marathon) = self.marathon.as_ref().filter(|_| is_concerned && sees_apps) else {
             return Loss::default();
         };
         let failed = |why: Unforeseen| Loss { unforeseen: Some(why), ..Loss::default() };
         let mut loss = ask_about_loss(&marathon.other, query).await.unwrap_or_else(failed);
-        let caller = &self.caller;
-        if !(caller.may_on_all(Action::ViewFramework) && caller.may_on_all(Action::ViewTask)) {
-            return Loss::default();
-        }
         loss.fates
             .retain(|it| PathId::parse(&it.outlook.app).is_ok_and(|app| caller.may_see(&app)));
         loss

@@ -297,6 +297,7 @@ async fn wrong_requests_are_explained() {
     for (query, body, words) in [
         ("", json!({"cpus": -1}), "/cpus"),
         ("id=/b", json!({}), "does not exist"),
+        ("id=/a&id=/a", json!({"cmd": "x".repeat(1_024)}), "one app at a time"),
         ("group=/b", json!({"scaleBy": 2}), "does not exist"),
         ("group=/", json!({"scaleBy": -1}), "at least 0"),
     ] {
@@ -321,6 +322,8 @@ async fn a_viewer_sees_every_fate_and_a_deployer_only_those_of_its_apps() {
     let page = get(consoles.cluster.clone(), "/ui/agents/map?without=S0", &[]).await;
     assert_has(&page, &["All 2 instances find a new place.", "Others: 200 MiB"]);
     assert!(!page.body.contains("nginx") && !page.body.contains("spark"), "{}", page.body);
+    let foreign = get(consoles.cluster.clone(), "/ui/agents/map?without=S1", &[]).await;
+    assert_has(&foreign, &["None of your apps runs there."]);
     assert_eq!(consoles.read::<AgentMap>("map?q=nginx").await.sections, []);
     assert!(consoles.fit("id=/nginx", &json!({"instances": 4})).await.refusal.is_some());
     assert_eq!(consoles.fit("group=/", &json!({"scaleBy": 2})).await.needed, 2);

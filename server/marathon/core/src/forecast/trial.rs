@@ -26,7 +26,7 @@ pub(super) struct Trial {
 }
 
 struct Waiting {
-    /// An app's batches are placed in order.
+    /// One for each app, or during a staged upgrade the old definition and then the new.
     batches: BTreeMap<AppId, Vec<Batch>>,
     turns: Turns,
     entropy: Entropy,
@@ -140,6 +140,16 @@ impl Trial {
 
     /// Places all that can be placed.
     pub(super) fn run(&mut self) -> Result<(), TooLarge> {
+        self.pass.run(&mut self.waiting);
+        // What did not suit an app's first batch may suit its second.
+        let Waiting { batches, turns, .. } = &self.waiting;
+        let is_at_second = |app: &&AppId| batches[*app][0].waiting == 0;
+        for app in Vec::from_iter(turns.apps.iter().filter(is_at_second).cloned()) {
+            self.spend(self.pass.offers.len())?;
+            for at in 0..self.pass.offers.len() {
+                self.pass.reopen(at).refused.remove(&app);
+            }
+        }
         self.pass.run(&mut self.waiting);
         self.spend(0)
     }

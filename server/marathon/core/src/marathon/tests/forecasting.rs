@@ -167,16 +167,36 @@ fn agents_that_are_being_drained_take_nothing() {
 }
 
 #[test]
-fn a_canary_is_replaced_with_its_own_definition_and_an_old_instance_with_the_old_one() {
-    let mut world = agents(&[200, 50]);
-    world.lose_agent("S1");
-    world.deploy(app("/a", 1, json!({})));
-    world.set_strategy("/a", blue_green(None));
-    world.deploy(app("/a", 1, json!({"mem": 64})));
-    world.return_agent("S1");
-    let outlook = &world.fates(&["S0"], Leaving::Lost)[0].outlook;
-    assert_eq!((outlook.needed, outlook.placed()), (2, 1));
-    assert_eq!(outlook.definition.spec.mem().to_string(), "64");
+fn during_a_staged_upgrade_each_instance_is_replaced_with_its_own_definition() {
+    for (new, expected) in [(20, &["host1", "host2"][..]), (64, &["host2"])] {
+        let mut world = agents(&[200, 20, 50]);
+        world.lose_agent("S1");
+        world.lose_agent("S2");
+        world.deploy(app("/a", 1, json!({})));
+        world.set_strategy("/a", blue_green(None));
+        world.deploy(app("/a", 1, json!({"mem": new})));
+        world.return_agent("S1");
+        world.return_agent("S2");
+        let outlook = &world.fates(&["S0"], Leaving::Lost)[0].outlook;
+        assert_eq!(hosts(outlook), expected);
+        assert_eq!(
+            (outlook.needed, outlook.definition.spec.mem().to_string()),
+            (2, new.to_string())
+        );
+    }
+}
+
+/// The work grows with the square of the instances, so ten times as many take at most the whole limit.
+#[test]
+fn replacing_a_hundred_instances_one_at_a_time_takes_a_hundredth_of_the_limit() {
+    let mut world = agents(&[1_000; 6]);
+    let version =
+        |mark| marked_with("/a", 100, mark, json!({"upgradeStrategy": strategy(1.0, 0.0)}));
+    world.deploy(version('a'));
+    let offers = world.possible_offers();
+    let room = Room { attempts: MAX_ATTEMPTS / 100, ..world.room(&offers) };
+    let fit = forecast::fit(&world.core.snapshot(), room, &[version('b')]).unwrap().remove(0);
+    assert_eq!((fit.is_upgrade, fit.outlook.placed()), (true, 100));
 }
 
 #[test]
