@@ -28,6 +28,8 @@ pub struct Fit {
     pub is_upgrade: bool,
     /// Whether some find no place only because the strategy keeps old instances running.
     pub is_blocked_by_old: bool,
+    /// Whether the upgrade stops all old instances, and then starts no new one.
+    pub is_down: bool,
     /// How many agents could take one. Counted only if a single app changes.
     pub takers: Option<usize>,
 }
@@ -81,13 +83,15 @@ fn play(
         trial.run()?;
     }
     let mut outlooks = trial.finish();
-    let fit = |Change { target, needed, is_upgrade, .. }| {
+    let fit = |Change { target, needed, is_upgrade, instances, .. }| {
         let outlook = Outlook { needed, ..outlooks.remove(target.spec.id())? };
         let others = |takers: &BTreeSet<_>| {
             takers.len() + outlook.landings.iter().filter(|it| !takers.contains(&it.agent)).count()
         };
         let takers = takers.as_ref().map(others);
-        Some(Fit { outlook, is_upgrade, is_blocked_by_old: false, takers })
+        let is_down =
+            is_upgrade && needed > 0 && instances.values().all(|it| it.waits_for_launch());
+        Some(Fit { outlook, is_upgrade, is_down, is_blocked_by_old: false, takers })
     };
     Ok(changes.into_iter().filter_map(fit).collect())
 }

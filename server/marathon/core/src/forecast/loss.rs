@@ -28,6 +28,8 @@ pub struct Fate {
     pub outlook: Outlook,
     /// How many instances are on those agents.
     pub leaving: usize,
+    /// How many the app should have.
+    pub wanted: usize,
     /// How many serve on other agents.
     pub staying: usize,
     /// How many of those that leave are down before a replacement has started.
@@ -38,9 +40,31 @@ pub struct Fate {
 
 /// The fate of each app with instances on `agents`, in the order of the apps' ids.
 ///
+/// Which app gets the last room depends on the order of the offers. So if several apps move, both the given order and
+/// its reverse are tried, and the worse outcome counts.
+///
 /// # Errors
 /// If that takes more than the attempts of `room`.
 pub fn loss(
+    state: &Snapshot,
+    room: Room<'_>,
+    agents: &BTreeSet<AgentId>,
+    leaving: Leaving,
+) -> Result<Vec<Fate>, TooLarge> {
+    let first = play(state, room, agents, leaving)?;
+    if first.len() < 2 {
+        return Ok(first);
+    }
+    let reversed: Vec<_> = room.offers.iter().rev().cloned().collect();
+    let second = play(state, Room { offers: &reversed, ..room }, agents, leaving)?;
+    let harm = |fates: &[Fate]| {
+        let down = fates.iter().filter(|it| it.staying + it.outlook.placed() == 0).count();
+        (down, fates.iter().map(|it| it.outlook.needed - it.outlook.placed()).sum::<usize>())
+    };
+    Ok(if harm(&second) > harm(&first) { second } else { first })
+}
+
+fn play(
     state: &Snapshot,
     room: Room<'_>,
     agents: &BTreeSet<AgentId>,
@@ -79,6 +103,7 @@ pub fn loss(
         Some(Fate {
             outlook: outlooks.remove(app)?,
             leaving,
+            wanted: state.tree.get(app)?.spec.instances() as usize,
             staying,
             down_first,
             waits_for_return,

@@ -125,6 +125,9 @@ fn an_upgrade_that_needs_the_room_of_its_old_instances_is_foreseen_to_hang() {
     assert_eq!((cured.outlook.placed(), cured.takers), (2, Some(2)));
     let hopeless = world.fit(&app("/a", 2, json!({"mem": 200})));
     assert_eq!((hopeless.outlook.placed(), hopeless.is_blocked_by_old), (0, false));
+    let reckless =
+        world.fit(&app("/a", 2, json!({"mem": 200, "upgradeStrategy": strategy(0.0, 0.0)})));
+    assert_eq!((reckless.is_down, hopeless.is_down, cured.is_down), (true, false, false));
     world.set_strategy("/a", blue_green(None));
     assert!(world.fit(&version('b', 0.5)).is_blocked_by_old, "both versions must run in full");
 }
@@ -155,6 +158,21 @@ fn a_drain_and_a_loss_differ_in_what_is_down_first() {
     };
     assert_eq!(summary(Leaving::Drained), [(0, 1, false), (1, 1, false), (0, 1, false)]);
     assert_eq!(summary(Leaving::Lost), [(1, 1, false), (1, 1, false), (1, 0, true)]);
+}
+
+#[test]
+fn an_app_that_could_lose_the_last_room_to_a_smaller_one_is_foreseen_to_lose_it() {
+    for memories in [[300, 35, 65], [300, 65, 35]] {
+        let mut world = agents(&memories);
+        world.lose_agent("S1");
+        world.lose_agent("S2");
+        world.deploy(app("/small", 1, json!({"mem": 20})));
+        world.deploy(app("/web", 2, json!({"mem": 50})));
+        world.return_agent("S1");
+        world.return_agent("S2");
+        let fates = world.fates(&["S0"], Leaving::Drained);
+        assert_eq!([0, 1].map(|at| fates[at].outlook.placed()), [1, 0], "{memories:?}");
+    }
 }
 
 #[test]
