@@ -161,6 +161,9 @@ pub(super) fn Editor(
     let command = Signal::derive(move || {
         editing.change().map(|change| curl(&origin, &change)).unwrap_or_default()
     });
+    let changes = Signal::derive(move || {
+        editing.change().filter(|_| !draft.is_broken()).into_iter().collect()
+    });
     let switch = move || view! { <Switch draft=draft is_hidden=is_reviewing/> };
     // Without JavaScript the editor cannot handle input, so it is hidden. A review only shows a diff, and stays visible.
     let takes_input = !opens_on_review;
@@ -171,7 +174,7 @@ pub(super) fn Editor(
                 <UnknownMembers definition=draft.definition/>
                 <NoScriptFallback is_new=purpose == Purpose::Create definition=draft.definition command=command/>
                 <div class="fill" class:scripted=takes_input>{body}</div>
-                <WhereItFits changes=Signal::derive(move || editing.change().into_iter().collect())/>
+                <WhereItFits changes=changes/>
                 <Discard is_asking=is_asking leave=leave/>
                 <Foot editing=editing purpose=purpose command=command cancel=request_close/>
             </form>

@@ -6,6 +6,7 @@ use console_data::Fit;
 use kit::api::FailedChange;
 use kit::boot::{Boot, Lang, Now};
 use kit::components::Icon;
+use kit::i18n::forecast::gap;
 use leptos::prelude::*;
 
 use crate::api::Change;
@@ -22,7 +23,8 @@ pub(crate) fn WhereItFits(changes: Signal<Vec<Change>>) -> impl IntoView {
     let wanted = Memo::new(move |_| changes.with(|changes| request(changes)));
     let answer = RwSignal::new(None::<(Request, Result<Fit, FailedChange>)>);
     Effect::new(move |_| {
-        ticks.track();
+        // Tracking alone would never compute the memo, which then follows nothing.
+        ticks.get();
         let Some(request) = wanted.get() else { return answer.set(None) };
         let is_wanted = move |it: &Request| {
             wanted.try_with_untracked(|now| now.as_ref() == Some(it)) == Some(true)
@@ -61,7 +63,7 @@ fn line(lang: Lang, result: &Result<Fit, FailedChange>) -> AnyView {
         Ok(fit) => sentences(lang, fit),
         Err(failure) => (failure.reason(), Vec::new()),
     };
-    let rest = rest.into_iter().map(|text| view! { " "<span>{text}</span> }).collect_view();
+    let rest = rest.into_iter().map(|text| view! { {gap(lang)}<span>{text}</span> }).collect_view();
     view! { <span class=tone><Icon name=icon/></span><p><b class=tone>{verdict}</b>{rest}</p> }
         .into_any()
 }

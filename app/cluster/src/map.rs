@@ -3,7 +3,7 @@
 mod lanes;
 mod tiles;
 
-use console_data::{AgentMap, Imagined, MapQuery, Topic};
+use console_data::{AgentMap, AgentState, Imagined, MapQuery, Topic};
 use kit::boot::Boot;
 use kit::components::{Crumb, Crumbs, Find, Icon, ListLinks, PageTitle, focus_on};
 use kit::i18n::ShellWords;
@@ -42,6 +42,7 @@ fn page(live: Live<AgentMap>) -> impl IntoView {
         });
         text.map(|text| view! { <p class="panel empty sm" data-testid="empty">{text}</p> })
     };
+    let is_unknown = live.pick(|map| map.imagined.is_none() && !map.query.without.is_empty());
     let has_tiles = live.pick(|map| !map.tiles.is_empty());
     view! {
         <PageTitle text=ShellWords::here().agent_map/>
@@ -56,6 +57,7 @@ fn page(live: Live<AgentMap>) -> impl IntoView {
                     {views(true)}
                 </div>
                 <div class="row choices">{move || map.with(choices)}</div>
+                {move || is_unknown.get().then(|| warning(WhatIfWords::here().unknown))}
                 <div class="with-aside">
                     <div class="column">
                         {move || has_tiles.get().then(|| tiles::panel(map))}
@@ -74,14 +76,12 @@ fn follow_choices(query: Memo<MapQuery>) {
     Effect::new(move |last: Option<MapQuery>| {
         let now = query.get();
         let imagined = |it: &MapQuery| (it.without.clone(), it.is_without_group);
-        match last {
-            Some(last) if imagined(&last) != imagined(&now) && !now.without.is_empty() => {
-                focus_on("#whatif")
-            }
-            Some(last) if last.without != now.without || last.open != now.open => {
-                focus_on("#lanes")
-            }
-            Some(_) | None => {}
+        if !now.without.is_empty()
+            && last.as_ref().is_none_or(|last| imagined(last) != imagined(&now))
+        {
+            focus_on("#whatif");
+        } else if last.is_some_and(|last| last.without != now.without || last.open != now.open) {
+            focus_on("#lanes");
         }
         now
     });
@@ -119,6 +119,10 @@ fn choices(map: &AgentMap) -> AnyView {
     view! { <nav class="seg" aria-label=words.resource data-testid="resources">{resources}</nav>{menu} }.into_any()
 }
 
+fn warning(text: &'static str) -> AnyView {
+    view! { <div class="banner verdict warn"><Icon name="warn"/><div class="grow">{text}</div></div> }.into_any()
+}
+
 fn aside(map: &AgentMap, imagined: &Imagined) -> AnyView {
     let (words, lang, close) = (WhatIfWords::here(), Boot::here().lang, ShellWords::here().close);
     let Imagined { agent, group, what_if } = imagined;
@@ -129,6 +133,13 @@ fn aside(map: &AgentMap, imagined: &Imagined) -> AnyView {
     let open = if map.query.open.is_empty() { &agent.id } else { &map.query.open }.clone();
     let closed =
         MapQuery { open, without: String::new(), is_without_group: false, ..map.query.clone() };
+    let is_silent = matches!(agent.state, AgentState::Unreachable | AgentState::Disconnected)
+        && agent.tasks == 0;
+    let verdict = if is_silent && group.is_none() {
+        warning(words.silent)
+    } else {
+        what_if::verdict(what_if)
+    };
     let actions = group.is_none().then(|| {
         let (href, actions) = (links::agent(&agent.id), agent_actions::leaving_links(agent));
         view! { <div class="row">{actions}<a href=href>{words.agent_page}</a></div> }
@@ -141,7 +152,7 @@ fn aside(map: &AgentMap, imagined: &Imagined) -> AnyView {
                     <Icon name="x"/>
                 </a>
             </div>
-            {what_if::verdict(what_if)}
+            {verdict}
             <div class="fates">{what_if::fates(what_if)}</div>
             <footer>{actions}<p class="note-s">{words.note}</p></footer>
         </section>

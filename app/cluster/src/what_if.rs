@@ -14,18 +14,19 @@ use crate::i18n::what_if::{self as say, WhatIfWords};
 /// The outcome in a few sentences.
 pub(super) fn verdict(what_if: &WhatIf) -> AnyView {
     let (lang, words) = (Boot::here().lang, WhatIfWords::here());
-    let nothing =
-        if may_deploy_any() && !may_operate() { words.nothing_own } else { words.nothing };
+    let is_deployer = may_deploy_any() && !may_operate();
+    let nothing = if is_deployer { words.nothing_own } else { words.nothing };
     let headline = match what_if.unforeseen {
         Some(why) => Some(unforeseen(lang, why, Leader::Marathon)),
         None if what_if.instances > 0 => Some(say::verdict(lang, what_if)),
         None => what_if.others.is_empty().then(|| nothing.to_owned()),
     };
-    let mut lines = headline.into_iter().chain(say::consequences(lang, what_if));
+    let only_own = (is_deployer && what_if.instances > 0).then(|| words.only_own.to_owned());
+    let mut lines = headline.into_iter().chain(say::consequences(lang, what_if)).chain(only_own);
     let first = lines.next().unwrap_or_else(|| words.others.to_owned());
     let is_calm = what_if.unforeseen.is_none()
         && what_if.others.is_empty()
-        && what_if.fates.iter().all(|it| it.course() != Course::Stranded);
+        && what_if.fates.iter().all(|it| it.course() == Course::Smooth);
     let rest = lines.map(|line| view! { <p>{line}</p> }).collect_view();
     view! {
         <div class=if is_calm { "banner verdict ok" } else { "banner verdict warn" } data-testid="verdict">
@@ -82,12 +83,18 @@ fn app(lang: Lang, fate: &Fate, is_drain: bool) -> AnyView {
 }
 
 fn framework(lang: Lang, others: &OtherTasks, what_if: &WhatIf) -> AnyView {
+    let mut names: Vec<_> =
+        others.names.iter().map(|(name, count)| format!("{name} × {count}")).collect();
+    if others.names.iter().map(|(_, count)| count).sum::<u64>() < others.tasks {
+        names.push("…".to_owned());
+    }
     view! {
         <li class="fate" data-testid="other-tasks">
             <span class="is-warn"><Icon name="warn"/></span>
             <a href=links::framework(None, &others.framework)>{others.name.clone()}</a>
             <span class="muted">{say::tasks(lang, others.tasks)}</span>
             <p>{say::others(lang, others, what_if)}</p>
+            <p class="mono">{names.join(", ")}</p>
         </li>
     }
     .into_any()

@@ -108,6 +108,8 @@ pub struct Fit {
     pub needed: u64,
     /// How many of them find a place.
     pub placed: u64,
+    /// How many apps lack a place for some.
+    pub short: u64,
     /// The first apps, beginning with those that do not fit.
     pub apps: Vec<AppFit>,
     /// Why Marathon would refuse the change. That is an ordinary answer, because the console asks while one types.
@@ -124,6 +126,8 @@ pub struct AppFit {
     pub is_upgrade: bool,
     /// Whether some find no place only because the upgrade strategy keeps old instances running.
     pub is_blocked_by_old: bool,
+    /// Whether the upgrade stops all old instances, and then starts no new one.
+    pub is_down: bool,
     /// How many agents could take one. Counted only if a single app changes.
     pub takers: Option<u64>,
 }
@@ -182,6 +186,8 @@ pub struct Fate {
     pub outlook: Outlook,
     /// How many instances are on those agents.
     pub leaving: u64,
+    /// How many the app should have.
+    pub wanted: u64,
     /// How many serve on other agents.
     pub staying: u64,
     /// How many of those that leave are down before a replacement has started.
@@ -236,6 +242,8 @@ pub struct WhatIf {
     pub stranded: u64,
     /// How many apps have no instance left.
     pub down: u64,
+    /// How many other apps have none for a while.
+    pub gaps: u64,
     /// The first apps, the worst first.
     pub fates: Vec<Fate>,
     /// How many more there are.
@@ -254,6 +262,8 @@ pub struct OtherTasks {
     /// Its name.
     pub name: String,
     pub tasks: u64,
+    /// How many of them have each name. A long list is cut.
+    pub names: Vec<(String, u64)>,
     /// Whether it moves them itself in a drain. Otherwise they are killed at once.
     pub are_moved: bool,
 }

@@ -131,8 +131,10 @@ pub struct Bar {
     pub is_leaving: bool,
     /// How many instances it would take from those that do.
     pub arriving: u64,
-    /// Whether the search finds neither it nor anything on it.
-    pub is_dimmed: bool,
+    /// Whether a maintenance window of its machine is in progress.
+    pub is_in_maintenance: bool,
+    /// Whether the search finds it or something on it. True without a search.
+    pub is_found: bool,
 }
 
 /// A group, with one lane for each agent.
@@ -158,13 +160,6 @@ pub struct Block {
     pub allocated: f64,
     pub used: Option<f64>,
     pub emphasis: Emphasis,
-}
-
-impl Block {
-    /// Whether it has no room for its name in a lane that ends at `span`.
-    pub fn is_small(&self, span: f64) -> bool {
-        self.holder != Holder::Hidden && self.allocated <= span * 0.06
-    }
 }
 
 /// Whose a block is.

@@ -9,7 +9,7 @@ use end2end::{
     curl::{get, send},
     waiting::until,
 };
-use serde_json::json;
+use serde_json::{Value, json};
 use thirtyfour::Key;
 
 const TIMEOUT: Duration = Duration::from_secs(40);
@@ -19,19 +19,13 @@ async fn create_edit_scale_and_drain_say_what_fits_and_the_cluster_agrees() -> R
     let mut cluster = Cluster::prepare(3, &["--containerizers=mesos"])?;
     cluster.set("MESOS_RESOURCES", "cpus:4;mem:1024");
     cluster.run().await?;
-    let sleeping = "exec sleep 3600";
-    for app in [
-        json!({"id": "/nginx", "cmd": sleeping, "cpus": 0.1, "mem": 128, "instances": 3, "constraints": [["hostname", "UNIQUE"]]}),
-        json!({"id": "/db", "cmd": sleeping, "cpus": 0.1, "mem": 512}),
-    ] {
-        send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201)?;
-    }
+    let unique = [["hostname", "UNIQUE"]];
+    create(&cluster, json!({"id": "/nginx", "mem": 128, "instances": 3, "constraints": unique}))
+        .await?;
     cluster.settled("nginx", 3).await?;
-    let db = cluster.settled("db", 1).await?;
-    let agent = db["tasks"][0]["slaveId"].as_str().context("the task has no agent")?;
     Box::pin(Browser::run("forecasts", BrowserProfile::ENGLISH, async |browser| {
         Box::pin(before_changes(browser, &cluster)).await?;
-        Box::pin(before_a_drain(browser, &cluster, agent)).await?;
+        Box::pin(before_a_drain(browser, &cluster)).await?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser reported {errors:?}");
         browser.ensure_not_reloaded().await
@@ -51,13 +45,22 @@ async fn create_edit_scale_and_drain_say_what_fits_and_the_cluster_agrees() -> R
     .await
 }
 
+async fn create(cluster: &Cluster, mut app: Value) -> Result<()> {
+    (app["cmd"], app["cpus"]) = (json!("exec sleep 3600"), json!(0.1));
+    send("POST", &cluster.marathon("/v2/apps"), &app).await?.expect(201).map(drop)
+}
+
 async fn before_changes(browser: &Browser, cluster: &Cluster) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps?modal=new-app")).await?;
     shows(browser, "fit", "Fits on 3 of 3 agents.").await?;
     browser.type_into(&hook("field-mem"), "600").await?;
+    browser.find(&format!("{}:not([aria-busy])", hook("fit"))).await?;
+    // The answer follows the cluster while nothing is typed.
+    create(cluster, json!({"id": "/db", "mem": 512})).await?;
     shows(browser, "fit", "Fits on 2 of 3 agents.").await?;
     browser.type_into(&hook("field-instances"), "3").await?;
-    shows(browser, "fit", "Only 2 of 3 new instances have a place. It needs 600 MiB").await?;
+    shows(browser, "fit", "Only 2 of 3 new instances have a place. An instance needs 600 MiB")
+        .await?;
     browser.keep_screenshot("create-fit").await?;
     browser.click(&hook("dialog-cancel")).await?;
     browser.click(&hook("dialog-discard")).await?;
@@ -70,7 +73,7 @@ async fn before_changes(browser: &Browser, cluster: &Cluster) -> Result<()> {
     shows(browser, "fit", "The upgrade would not finish.").await?;
     browser.click(&hook("btn-review")).await?;
     browser.find(&hook("review")).await?;
-    shows(browser, "fit", "None of the 3 new instances has a place.").await?;
+    shows(browser, "fit", "No new instance has a place (3 needed).").await?;
     browser.keep_screenshot("review-fit").await?;
     browser.click(&hook("dialog-cancel")).await?;
     browser.click(&hook("dialog-discard")).await?;
@@ -78,11 +81,14 @@ async fn before_changes(browser: &Browser, cluster: &Cluster) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps/nginx?modal=scale")).await?;
     shows(browser, "fit", "No new instance needs a place.").await?;
     browser.type_into(&hook("dialog-input"), "4").await?;
-    shows(browser, "fit", "The new instance has no place. Every agent already runs one").await?;
+    shows(browser, "fit", "The new instance has no place. Every available agent already runs one")
+        .await?;
     browser.keep_screenshot("scale-fit").await.map(drop)
 }
 
-async fn before_a_drain(browser: &Browser, cluster: &Cluster, agent: &str) -> Result<()> {
+async fn before_a_drain(browser: &Browser, cluster: &Cluster) -> Result<()> {
+    let db = cluster.settled("db", 1).await?;
+    let agent = db["tasks"][0]["slaveId"].as_str().context("the task has no agent")?;
     browser.go(&cluster.master("/ui/agents")).await?;
     shows(browser, "live-dot", "Live").await?;
     browser.mark().await?;
@@ -105,7 +111,7 @@ async fn before_a_drain(browser: &Browser, cluster: &Cluster, agent: &str) -> Re
     browser.keep_screenshot("map").await?;
 
     browser.click(&hook("open-drain")).await?;
-    browser.text("dialog .verdict", |text| text.contains("/nginx is killed after 10 min")).await?;
+    browser.text("dialog .verdict", |text| text.contains("for lack of a place: /nginx")).await?;
     shows(browser, "drain-preview", "Moves, and keeps serving").await?;
     browser.keep_screenshot("drain-forecast").await?;
     browser.click(&hook("dialog-confirm")).await?;

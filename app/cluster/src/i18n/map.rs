@@ -20,16 +20,17 @@ words! {
         disk: "Disk", "磁盘";
         ungrouped: "Not grouped", "不分组";
         about_bars: "One bar each, as high as the agent is large", "每个节点一根柱，高度表示其容量";
-        about_lanes: "A block's width is what it was given, its line what it uses", "色块宽度表示分配量，底线表示实际用量";
-        about_disk_lanes: "A block's width is what it was given", "色块宽度表示分配量";
+        about_lanes: "Blocks show what is allocated, and their lines what is used", "色块宽度表示分配量，底线表示实际用量";
+        about_disk_lanes: "Blocks show what is allocated", "色块宽度表示分配量";
         used: "Used", "实际使用";
         allocated: "Allocated", "已分配";
         free: "Free", "空闲";
         would_take: "Would take instances", "将接收实例";
-        percentages: "Percentages are allocation", "百分比为分配率";
-        choose_agent: "Choose an agent to see what happens if it goes away.", "选择一个节点，查看它离开后会怎样。";
+        percentages: "Percentages show how much is allocated", "百分比为分配率";
+        choose_agent: "Choose an agent to see what happens if it goes away.", "选择一个节点，查看它宕机后会怎样。";
         show_whole: "Show whole agents", "显示完整节点";
         enlarge: "Enlarge what is allocated", "放大已分配部分";
+        maintenance: "In maintenance", "维护中";
         hidden: "Others", "其他";
     }
 }
@@ -119,7 +120,7 @@ pub fn lost(lang: Lang, count: usize) -> String {
     say!(lang, "{count} lost", "{count} 个失联")
 }
 
-/// For agents that an operator has drained or deactivated.
+/// For agents that an operator has drained or deactivated, and those in maintenance.
 pub fn closed(lang: Lang, count: usize) -> String {
     say!(lang, "{count} closed", "{count} 个停用")
 }

@@ -2,29 +2,33 @@
 
 use console_data::{Course, Fate, Group, OtherTasks, WhatIf};
 use kit::boot::Lang;
-use kit::i18n::attention::shortage;
-use kit::i18n::forecast::landings;
+use kit::i18n::forecast::{gap, landings, no_place};
 use kit::i18n::phrases::duration;
 use kit::{format, say, words};
+use wire::attention::Shortage;
 
 words! {
     /// Strings for what happens if agents go away.
     WhatIfWords {
-        ask: "What if it goes away?", "如果它离开会怎样？";
+        ask: "What if it goes away?", "如果它宕机会怎样？";
         asking: "Looking for other places…", "正在寻找其他位置…";
         nothing: "Nothing runs there.", "那里没有运行中的任务。";
         nothing_own: "None of your apps runs there.", "那里没有运行你的应用。";
+        only_own: "Only your own apps are counted.", "只统计了你的应用。";
+        compete: "These apps compete for the last room, so others among them may lose instead.", "这些应用在争夺最后的空间，实际落空的可能是其中的其他应用。";
+        silent: "This agent does not answer, so it has gone away already. The start page says which apps lack instances.", "该节点没有响应，已经失联。首页会列出缺少实例的应用。";
+        unknown: "The agent that this address names is not in the cluster.", "地址中指定的节点不在集群中。";
         stranded: "No other place", "没有其他位置";
         gap: "Moves, with a gap", "可以迁移，但服务会中断";
         smooth: "Moves, and keeps serving", "可以迁移，服务不中断";
         others: "Tasks without a forecast", "无法预测的任务";
-        note: "Nothing has changed. This is the scheduler's own matching, on the present state.", "未做任何更改。这是调度器根据当前状态匹配的结果。";
+        note: "This is only a forecast, made by the scheduler's own matching on the present state.", "这只是预测，是调度器根据当前状态匹配的结果。";
         agent_page: "Open the agent", "打开节点页面";
     }
 }
 
 pub fn title(lang: Lang, name: &str) -> String {
-    say!(lang, "What if {name} goes away?", "如果 {name} 离开会怎样？")
+    say!(lang, "What if {name} goes away?", "如果 {name} 宕机会怎样？")
 }
 
 pub fn group_title(lang: Lang, attribute: Option<&str>, group: &Group) -> String {
@@ -34,11 +38,11 @@ pub fn group_title(lang: Lang, attribute: Option<&str>, group: &Group) -> String
             say!(
                 lang,
                 "What if all agents without {attribute} go away?",
-                "如果未设置 {attribute} 的节点全部离开会怎样？"
+                "如果未设置 {attribute} 的节点全部宕机会怎样？"
             )
         }
         (None, _) if group.hosts.0 != group.hosts.1 => {
-            say!(lang, "What if {name} go away?", "如果 {name} 全部离开会怎样？")
+            say!(lang, "What if {name} go away?", "如果 {name} 全部宕机会怎样？")
         }
         _ => title(lang, &name),
     }
@@ -51,15 +55,15 @@ pub fn verdict(lang: Lang, what_if: &WhatIf) -> String {
     let finds = if instances - stranded == 1 { "finds" } else { "find" };
     let does = if stranded == 1 { "does" } else { "do" };
     match (instances, stranded) {
-        (1, 0) => say!(lang, "The one instance finds a new place.", "唯一的实例能找到新位置。"),
-        (1, _) => say!(lang, "The one instance finds no new place.", "唯一的实例找不到新位置。"),
+        (1, 0) => say!(lang, "The instance finds a new place.", "唯一的实例能找到新位置。"),
+        (1, _) => say!(lang, "The instance finds no new place.", "唯一的实例找不到新位置。"),
         (_, 0) => {
             say!(lang, "All {all} instances find a new place.", "{all} 个实例都能找到新位置。")
         }
         _ if stranded == instances => {
             say!(
                 lang,
-                "None of the {all} instances finds a new place.",
+                "No instance finds a new place ({all} needed).",
                 "{all} 个实例都找不到新位置。"
             )
         }
@@ -81,15 +85,27 @@ pub fn consequences(lang: Lang, what_if: &WhatIf) -> Vec<String> {
     }
     let waiting = || stranded().filter(|it| what_if.is_drain && it.down_first < it.leaving);
     if waiting().next().is_some() {
-        let (apps, timeout) = (
-            some(lang, waiting(), waiting().count() as u64),
-            duration(lang, what_if.drain_timeout_ms),
-        );
+        let apps = some(lang, waiting(), waiting().count() as u64);
+        let timeout = duration(lang, what_if.drain_timeout_ms);
         all.push(say!(
             lang,
-            "What is left of {apps} is killed after {timeout}.",
+            "Killed after {timeout} for lack of a place: {apps}.",
             "{apps} 未迁走的实例将在 {timeout}后被终止。"
         ));
+    }
+    if what_if.fates.iter().any(|it| it.course() == Course::Gap) {
+        let apps =
+            some(lang, what_if.fates.iter().filter(|it| it.course() == Course::Gap), what_if.gaps);
+        all.push(say!(
+            lang,
+            "{apps} would be down until replaced.",
+            "{apps} 在被替换之前无法提供服务。"
+        ));
+    }
+    let lacks_room =
+        stranded().any(|it| matches!(it.outlook.why, Some(Shortage::TooLittle { .. })));
+    if lacks_room && what_if.fates.len() > 1 && what_if.stranded < what_if.instances {
+        all.push(WhatIfWords::of(lang).compete.to_owned());
     }
     let killed: u64 = what_if.others.iter().filter(|it| !it.are_moved).map(|it| it.tasks).sum();
     if killed > 0 {
@@ -128,7 +144,7 @@ pub fn tasks(lang: Lang, count: u64) -> String {
 /// What stands beside an app's name: how many instances are left, or where they go.
 pub fn brief(lang: Lang, fate: &Fate) -> String {
     if fate.course() == Course::Stranded {
-        let [left, all] = [fate.left(), fate.staying + fate.leaving].map(format::count);
+        let [left, all] = [fate.left(), fate.wanted.max(fate.left())].map(format::count);
         return say!(lang, "{left} of {all} left", "剩余 {left} / {all}");
     }
     if fate.outlook.placed == 0 {
@@ -152,12 +168,12 @@ pub fn explanation(lang: Lang, fate: &Fate, is_drain: bool) -> String {
     let sentences = [
         (course == Course::Stranded && fate.outlook.placed > 0)
             .then(|| say!(lang, "Some go to {hosts}.", "部分实例迁往 {hosts}。")),
-        fate.outlook.why.as_ref().map(|why| shortage(lang, why)),
+        fate.outlook.why.as_ref().map(|why| no_place(lang, why)),
         (is_drain && fate.down_first > 0 && course != Course::Smooth).then(|| {
             say!(
                 lang,
-                "It is stopped before its replacement starts.",
-                "它会在替代实例启动之前被停止。"
+                "Its upgrade strategy stops instances before it starts new ones.",
+                "其升级策略会先停止实例，再启动新实例。"
             )
         }),
         (!is_drain && course == Course::Gap).then(|| {
@@ -168,11 +184,7 @@ pub fn explanation(lang: Lang, fate: &Fate, is_drain: bool) -> String {
             )
         }),
     ];
-    sentences.into_iter().flatten().collect::<Vec<_>>().join(if lang == Lang::En {
-        " "
-    } else {
-        ""
-    })
+    sentences.into_iter().flatten().collect::<Vec<_>>().join(gap(lang))
 }
 
 /// What happens to tasks without a forecast.

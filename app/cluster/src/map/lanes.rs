@@ -2,7 +2,7 @@
 
 use console_data::{AgentMap, AgentState, Block, Emphasis, Group, Holder, Lane, MapQuery, Section};
 use kit::boot::{Boot, Lang};
-use kit::components::{Icon, Status};
+use kit::components::{Icon, Status, Tone};
 use kit::format;
 use kit::i18n::attention::amount;
 use kit::i18n::forecast::times;
@@ -14,6 +14,10 @@ use crate::agents::state_of;
 use crate::i18n::map::{self as say, MapWords};
 use crate::i18n::what_if::{WhatIfWords, group_title};
 use crate::links;
+
+/// About how many characters fit into a whole lane: beside the panel of a wide screen, and on a phone.
+const WIDE_LANE: f64 = 105.0;
+const NARROW_LANE: f64 = 48.0;
 
 pub(super) fn sections(map: &AgentMap) -> Vec<AnyView> {
     let lang = Boot::here().lang;
@@ -67,21 +71,23 @@ fn foot(lang: Lang, map: &AgentMap) -> AnyView {
         let label = if is_zoomed { words.show_whole } else { words.enlarge };
         view! { <span>{note}" "<a href=href data-noscroll="" data-testid="zoom">{label}</a></span> }
     });
-    view! { <div class="panel-foot"><span>{words.choose_agent}</span><span class="grow"></span>{zoom}</div> }.into_any()
+    view! { <div class="panel-foot"><span>{map.imagined.is_none().then_some(words.choose_agent)}</span><span class="grow"></span>{zoom}</div> }.into_any()
 }
 
 fn lane(lang: Lang, map: &AgentMap, lane: &Lane) -> AnyView {
     let (bar, resource) = (&lane.bar, map.query.resource());
     let shown = bar.total.min(map.span);
     let labelled = || lane.blocks.iter().map(|it| (it, Label::of(lang, resource, lane, it)));
-    let blocks: Vec<_> =
-        labelled().map(|(it, label)| block(it, label, shown, it.is_small(map.span))).collect();
+    let blocks: Vec<_> = labelled().map(|(it, label)| block(it, label, shown, map.span)).collect();
     let small: Vec<_> =
-        labelled().filter(|(it, _)| it.is_small(map.span)).map(|(_, label)| note(label)).collect();
-    let state = (bar.state != AgentState::Active).then(|| {
-        let (tone, word) = state_of(bar.state);
-        view! { <Status tone=tone word=word.to_owned()/> }
-    });
+        labelled().filter_map(|(it, label)| note(label, it.allocated / map.span)).collect();
+    let state = match bar.state {
+        AgentState::Active => {
+            bar.is_in_maintenance.then_some((Tone::WARN, MapWords::of(lang).maintenance))
+        }
+        state => Some(state_of(state)),
+    };
+    let state = state.map(|(tone, word)| view! { <Status tone=tone word=word.to_owned()/> });
     let class =
         format!("room {}{}", hatching(bar), if bar.total > map.span { " goes-on" } else { "" });
     view! {
@@ -149,24 +155,42 @@ impl Label {
             say::block(lang, resource, &format!("{sign}{path}{name}"), block.allocated, block.used);
         Self { class, sign, path: path.trim_start_matches('/').to_owned(), name, title, href, rel }
     }
+
+    /// Whether the name fits into `share` of a wide lane, and of a narrow one, where it has no path.
+    fn fits(&self, share: f64) -> (bool, bool) {
+        let padding = if self.class == "stranded" { 5 } else { 2 };
+        let short = (self.sign.len() + self.name.chars().count() + padding) as f64;
+        (short + self.path.len() as f64 <= share * WIDE_LANE, short <= share * NARROW_LANE)
+    }
 }
 
-/// `shown` is the amount that the lane stands for. A block that `is_small` has its link below the lane.
-fn block(block: &Block, label: Label, shown: f64, is_small: bool) -> AnyView {
+/// `shown` is the amount that the lane stands for, and `span` that of a whole lane.
+fn block(block: &Block, label: Label, shown: f64, span: f64) -> AnyView {
+    let (has_room, _) = label.fits(block.allocated / span);
     let Label { class, sign, path, name, title, href, rel } = label;
     let (class, used) =
         (format!("block {class}"), format::bar(block.used.unwrap_or(0.0), block.allocated));
     let style = format!("--w:{};--u:{used}", format::bar(block.allocated, shown));
-    if is_small {
-        return view! { <span class=class style=style title=title></span> }.into_any();
-    }
     let icon = (block.emphasis == Emphasis::Stranded).then(|| view! { <Icon name="bad"/> });
-    view! { <a class=class href=href rel=rel style=style title=title>{icon}<span>{sign}<i>{path}</i>{name}</span></a> }.into_any()
+    let text =
+        view! { {icon}<span>{sign}<i>{has_room.then_some(path)}</i>{name}</span> }.into_any();
+    if has_room {
+        view! { <a class=class href=href rel=rel style=style title=title>{text}</a> }.into_any()
+    } else {
+        view! { <span class=class style=style title=title aria-hidden="true">{text}</span> }
+            .into_any()
+    }
 }
 
-fn note(label: Label) -> AnyView {
+/// The link below the lane, for a block that has no room for its name.
+fn note(label: Label, share: f64) -> Option<AnyView> {
+    let screens = match label.fits(share) {
+        (true, true) => return None,
+        (true, false) => " narrow-only",
+        (false, _) => "",
+    };
     let Label { class, sign, path, name, title, href, rel } = label;
     let icon = (class == "stranded").then(|| view! { <Icon name="bad"/> });
-    view! { <a class=class href=href rel=rel title=title>{icon}{format!("{sign}{path}{name}")}</a> }
-        .into_any()
+    let (class, text) = (format!("{class}{screens}"), format!("{sign}{path}{name}"));
+    Some(view! { <a class=class href=href rel=rel title=title>{icon}{text}</a> }.into_any())
 }

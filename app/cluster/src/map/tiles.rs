@@ -41,7 +41,8 @@ fn is_lost(bar: &Bar) -> bool {
 }
 
 fn is_closed(bar: &Bar) -> bool {
-    matches!(bar.state, AgentState::Draining | AgentState::Drained | AgentState::Deactivated)
+    bar.is_in_maintenance
+        || matches!(bar.state, AgentState::Draining | AgentState::Drained | AgentState::Deactivated)
 }
 
 /// The class that hatches an agent which takes no tasks.
@@ -84,8 +85,11 @@ fn tile(lang: Lang, map: &AgentMap, tile: &Tile) -> AnyView {
 }
 
 fn bar(lang: Lang, map: &AgentMap, bar: &Bar) -> AnyView {
-    let classes =
-        [(bar.is_leaving, " leaves"), (bar.arriving > 0, " takes"), (bar.is_dimmed, " dimmed")];
+    let classes = [
+        (bar.is_leaving, " leaves"),
+        (bar.arriving > 0, " takes"),
+        (!map.query.list.q.trim().is_empty(), if bar.is_found { " found" } else { " dimmed" }),
+    ];
     let class: String = [hatching(bar)]
         .into_iter()
         .chain(classes.iter().filter(|it| it.0).map(|it| it.1))

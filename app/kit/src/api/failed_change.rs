@@ -33,6 +33,11 @@ impl FailedChange {
             };
             return Self { status, message, ..Self::default() };
         };
+        Self::of(status, error)
+    }
+
+    /// Converts an error of Marathon.
+    pub fn of(status: u16, error: ErrorBody) -> Self {
         let (message, violations) = match error.details {
             Some(ErrorDetails::Text(text)) => (format!("{} {text}", error.message), Vec::new()),
             Some(ErrorDetails::Violations(violations)) => (error.message, violations),

@@ -356,17 +356,7 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
     match why {
         Shortage::TooLittle { resource, needed, most, host, also } => {
             let (needed, most) = (amount(lang, *resource, *needed), amount(lang, *resource, *most));
-            let of = match resource {
-                Resource::Cpus => String::new(),
-                Resource::Mem => say!(lang, " of memory", " 内存"),
-                Resource::Disk => say!(lang, " of disk", " 磁盘"),
-            };
-            let also = also.iter().map(|other| match other {
-                Resource::Cpus => say!(lang, " CPUs are short too.", "CPU 也不足。"),
-                Resource::Mem => say!(lang, " Memory is short too.", "内存也不足。"),
-                Resource::Disk => say!(lang, " Disk is short too.", "磁盘也不足。"),
-            });
-            let also: String = also.collect();
+            let (of, also) = lacking(lang, *resource, also);
             say!(
                 lang,
                 "It needs {needed}{of}. The most that is free is {most}, on {host}.{also}",
@@ -383,16 +373,16 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
         Shortage::PortTaken { port } => {
             say!(
                 lang,
-                "Port {port} is in use on every agent.",
-                "端口 {port} 在每个 Agent 上都已被占用。"
+                "Port {port} is in use on every available agent.",
+                "端口 {port} 在每个可用 Agent 上都已被占用。"
             )
         }
         Shortage::Ports => say!(lang, "Too few ports are free.", "空闲端口不足。"),
         Shortage::OnEveryHost => {
             say!(
                 lang,
-                "Every agent already runs one (hostname:UNIQUE).",
-                "每个 Agent 上都已有一个实例（hostname:UNIQUE）。"
+                "Every available agent already runs one (hostname:UNIQUE).",
+                "每个可用 Agent 上都已有一个实例（hostname:UNIQUE）。"
             )
         }
         Shortage::Constraints { constraints } => {
@@ -413,6 +403,21 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
             say!(lang, "No agent has anything to offer.", "没有 Agent 能提供资源。")
         }
     }
+}
+
+/// What follows the amount that is needed, and the sentences about `others` that are short too.
+pub(super) fn lacking(lang: Lang, resource: Resource, others: &[Resource]) -> (String, String) {
+    let of = match resource {
+        Resource::Cpus => String::new(),
+        Resource::Mem => say!(lang, " of memory", " 内存"),
+        Resource::Disk => say!(lang, " of disk", " 磁盘"),
+    };
+    let also = others.iter().map(|other| match other {
+        Resource::Cpus => say!(lang, " CPUs are short too.", "CPU 也不足。"),
+        Resource::Mem => say!(lang, " Memory is short too.", "内存也不足。"),
+        Resource::Disk => say!(lang, " Disk is short too.", "磁盘也不足。"),
+    });
+    (of, also.collect())
 }
 
 /// The label of a fix's button. It ends in an ellipsis if a dialog follows.

@@ -1,8 +1,9 @@
 //! The sentences that forecasts have in both consoles.
 
 use console_data::{Outlook, Unforeseen};
-use wire::attention::Leader;
+use wire::attention::{Leader, Shortage};
 
+use super::attention::{amount, lacking, shortage};
 use crate::boot::Lang;
 use crate::format;
 
@@ -29,6 +30,25 @@ pub fn times(name: &str, count: u64) -> String {
     } else {
         name.to_owned()
     }
+}
+
+/// Why an instance would find no place. What is free is what the others would leave, and not what is free now.
+pub fn no_place(lang: Lang, why: &Shortage) -> String {
+    let Shortage::TooLittle { resource, needed, most, host, also } = why else {
+        return shortage(lang, why);
+    };
+    let [needed, most] = [needed, most].map(|it| amount(lang, *resource, *it));
+    let (of, also) = lacking(lang, *resource, also);
+    say!(
+        lang,
+        "An instance needs {needed}{of}, and at most {most} would be left, on {host}.{also}",
+        "每个实例需要 {needed}{of}，而届时剩余最多的 {host} 只有 {most}。{also}"
+    )
+}
+
+/// What stands between two sentences.
+pub fn gap(lang: Lang) -> &'static str {
+    if lang == Lang::En { " " } else { "" }
 }
 
 /// Why there is no forecast. `other` is the leader that was asked.

@@ -143,20 +143,23 @@ fn summary(fits: Vec<forecast::Fit>, agents: usize) -> Fit {
         outlook: outlook(&fit.outlook, MAX_LANDINGS),
         is_upgrade: fit.is_upgrade,
         is_blocked_by_old: fit.is_blocked_by_old,
+        is_down: fit.is_down,
         takers: fit.takers.map(|takers| takers as u64),
     };
     let mut apps: Vec<_> = fits.into_iter().map(app).collect();
     let sum = |count: fn(&Outlook) -> u64| apps.iter().map(|it| count(&it.outlook)).sum();
     let (needed, placed) = (sum(|it| it.needed), sum(|it| it.placed));
+    let short = sum(|it| u64::from(it.why.is_some()));
     apps.sort_by_key(|it| it.outlook.why.is_none());
     apps.truncate(MAX_APPS);
-    Fit { agents: agents as u64, needed, placed, apps, ..Fit::default() }
+    Fit { agents: agents as u64, needed, placed, short, apps, ..Fit::default() }
 }
 
 fn fate(fate: forecast::Fate) -> Fate {
     Fate {
         outlook: outlook(&fate.outlook, usize::MAX),
         leaving: fate.leaving as u64,
+        wanted: fate.wanted as u64,
         staying: fate.staying as u64,
         down_first: fate.down_first as u64,
         waits_for_return: fate.waits_for_return,

@@ -9,8 +9,10 @@ use console_data::{
     AgentMap, AgentRow, AgentState, Amount, Bar, Block, Emphasis, Holder, Imagined, Lane, Loss,
     LossQuery, MapQuery, Page, Section, Tile,
 };
+use host::clock::Clock;
 use kit::backend::ConsoleError;
 use master_core::Snapshot;
+use master_core::record::AgentRecord;
 use model::v1::resources_from_v1;
 use wire::attention::Resource;
 
@@ -38,6 +40,7 @@ impl ClusterConsole {
             snapshot: &snapshot,
             usage: self.usage.as_ref(),
             sees_all: self.sees_all_tasks(),
+            now_ms: rows::ms(Clock.wall()),
             resource: query.resource(),
             needle: query.list.q.trim().to_lowercase(),
             leaving: leaving.agents.iter().map(String::as_str).collect(),
@@ -59,16 +62,23 @@ impl ClusterConsole {
     }
 }
 
-/// The rows of the table, except that a lost agent has the size that it had.
+/// Lost agents have the size that they had. Those that have yet to return to a new leader are there too, so that the
+/// map keeps its shape through a failover.
 fn agents(snapshot: &Snapshot) -> Vec<AgentRow> {
-    let mut all = rows::agents(snapshot);
-    for row in &mut all {
-        if let Some(lost) = snapshot.unreachable_agents.get(row.id.as_str()) {
-            let total = resources_from_v1(&lost.record.description.info.resources);
-            row.total = rows::amount(&total.unwrap_or_default());
-        }
-    }
-    all
+    let absent = |record: &AgentRecord, state| {
+        let total = resources_from_v1(&record.description.info.resources).unwrap_or_default();
+        AgentRow { total: rows::amount(&total), ..rows::absent_row(snapshot, record, state) }
+    };
+    let lost =
+        snapshot.unreachable_agents.values().map(|it| absent(&it.record, AgentState::Unreachable));
+    let awaited = snapshot.recovered_agents.values().map(|it| absent(it, AgentState::Disconnected));
+    snapshot
+        .agents
+        .values()
+        .map(|it| rows::agent_row(snapshot, it))
+        .chain(lost)
+        .chain(awaited)
+        .collect()
 }
 
 fn of(resource: Resource, amount: Amount) -> f64 {
@@ -102,6 +112,7 @@ struct Drawing<'a> {
     usage: Option<&'a Usage>,
     /// Whether the caller may see every task, and so the use of whole agents.
     sees_all: bool,
+    now_ms: u64,
     resource: Resource,
     /// The search, in lower case.
     needle: String,
@@ -190,7 +201,10 @@ impl Drawing<'_> {
             used: self.used(Key::agent(&agent.id)).filter(|_| self.sees_all),
             is_leaving: self.leaving.contains(&*agent.id),
             arriving: self.arrivals.get(&*agent.id).into_iter().flatten().map(|it| it.tasks).sum(),
-            is_dimmed: !self.is_found(agent),
+            is_in_maintenance: agent.switches.window.is_some_and(|it| {
+                it.start_ms <= self.now_ms && it.end_ms.is_none_or(|end| self.now_ms < end)
+            }),
+            is_found: self.is_found(agent),
         }
     }
 

@@ -7,6 +7,7 @@ use console_data::{
     AgentCounts, AgentDetail, AgentRow, AgentState, Amount, ClusterResources, FrameworkRow,
     Overview, TaskCounts, TaskRow, TaskScope,
 };
+use master_core::record::AgentRecord;
 use master_core::{Agent, Framework, Snapshot, Task, UnreachableAgent};
 use model::{AgentId, Resources, Scalar, TaskState, Timestamp};
 use proto::mesos::v1::{AgentInfo, Attribute};
@@ -246,7 +247,7 @@ pub(super) fn agents(snapshot: &Snapshot) -> Vec<AgentRow> {
     registered.chain(unreachable).collect()
 }
 
-fn agent_row(snapshot: &Snapshot, agent: &Agent) -> AgentRow {
+pub(super) fn agent_row(snapshot: &Snapshot, agent: &Agent) -> AgentRow {
     AgentRow {
         id: agent.id.to_string(),
         host: agent.hostname().to_owned(),
@@ -266,18 +267,25 @@ fn agent_row(snapshot: &Snapshot, agent: &Agent) -> AgentRow {
 }
 
 fn unreachable_row(snapshot: &Snapshot, agent: &UnreachableAgent) -> AgentRow {
-    let description = &agent.record.description;
+    AgentRow {
+        unreachable_ms: Some(ms(agent.since)),
+        ..absent_row(snapshot, &agent.record, AgentState::Unreachable)
+    }
+}
+
+/// An agent of which only the stored record is known.
+pub(super) fn absent_row(snapshot: &Snapshot, record: &AgentRecord, state: AgentState) -> AgentRow {
+    let description = &record.description;
     let host = &description.info.hostname;
     let ip = description.address.ip.as_deref().unwrap_or(host);
     AgentRow {
-        id: agent.record.id.to_string(),
+        id: record.id.to_string(),
         host: host.clone(),
         address: host::address::authority(ip, description.address.port),
-        state: AgentState::Unreachable,
-        switches: switches::of_agent(snapshot, &agent.record.id, description),
+        state,
+        switches: switches::of_agent(snapshot, &record.id, description),
         attributes: attributes(&description.info),
-        registered_ms: Some(ms(agent.record.admitted_at)),
-        unreachable_ms: Some(ms(agent.since)),
+        registered_ms: Some(ms(record.admitted_at)),
         ..AgentRow::default()
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use console_data::{Fate, Loss, LossQuery, OtherTasks, Unforeseen, WhatIf};
+use console_data::{Course, Fate, Loss, LossQuery, OtherTasks, Unforeseen, WhatIf};
 use kit::backend::ConsoleError;
 use master_core::{Snapshot, view};
 use model::{PathId, Role};
@@ -18,6 +18,8 @@ use crate::forecast::ask_about_loss;
 const MAX_FATES: usize = 100;
 /// How many agents are listed for each.
 const MAX_LANDINGS: usize = 20;
+/// How many names of tasks are listed for each other framework.
+const MAX_NAMES: usize = 20;
 
 impl ClusterConsole {
     pub(super) async fn what_if_lost(&self, query: LossQuery) -> Result<WhatIf, ConsoleError> {
@@ -70,6 +72,7 @@ pub(super) fn what_if(snapshot: &Snapshot, query: &LossQuery, loss: Loss) -> Wha
     let sum = |count: fn(&Fate) -> u64| fates.iter().map(count).sum();
     let (instances, stranded) = (sum(|it| it.leaving), sum(Fate::stranded));
     let down = sum(|it| u64::from(it.stranded() > 0 && it.left() == 0));
+    let gaps = sum(|it| u64::from(it.course() == Course::Gap));
     fates.sort_by_key(|it| (it.course(), it.stranded() > 0 && it.left() > 0));
     let unlisted = fates.len().saturating_sub(MAX_FATES) as u64;
     fates.truncate(MAX_FATES);
@@ -81,6 +84,7 @@ pub(super) fn what_if(snapshot: &Snapshot, query: &LossQuery, loss: Loss) -> Wha
         instances,
         stranded,
         down,
+        gaps,
         fates,
         unlisted,
         others,
@@ -94,14 +98,19 @@ fn tasks_on(snapshot: &Snapshot, query: &LossQuery) -> Vec<OtherTasks> {
         query.agents.iter().filter_map(|id| snapshot.agents.get_key_value(id.as_str())).collect();
     let tasks = agents.values().flat_map(|agent| &agent.tasks);
     let tasks = tasks.filter_map(|(framework, task)| snapshot.task(framework, task));
-    let mut counts = BTreeMap::new();
+    let mut counts: BTreeMap<_, BTreeMap<&str, u64>> = BTreeMap::new();
     for task in tasks.filter(|task| !task.state.is_terminal()) {
-        *counts.entry(&task.framework).or_default() += 1;
+        *counts.entry(&task.framework).or_default().entry(&task.description.name).or_default() += 1;
     }
-    let row = |(id, tasks)| {
+    let row = |(id, names): (_, BTreeMap<&str, u64>)| {
         let framework = snapshot.frameworks.get::<model::FrameworkId>(id)?;
-        let (name, are_moved) = (framework.info.name.clone(), framework.moves_tasks());
-        Some(OtherTasks { framework: framework.id.to_string(), name, tasks, are_moved })
+        Some(OtherTasks {
+            framework: framework.id.to_string(),
+            name: framework.info.name.clone(),
+            tasks: names.values().sum(),
+            names: names.into_iter().take(MAX_NAMES).map(|(it, n)| (it.to_owned(), n)).collect(),
+            are_moved: framework.moves_tasks(),
+        })
     };
     counts.into_iter().filter_map(row).collect()
 }

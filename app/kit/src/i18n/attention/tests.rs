@@ -42,7 +42,7 @@ fn each_cause_is_one_sentence_with_its_evidence() {
         ),
         (
             json!({"kind": "drain_stuck", "deadline_ms": NOW + 600_000, "apps": ["/n"], "why": {"kind": "on_every_host"}}),
-            "cannot finish its drain | No other place for /n. Every agent already runs one (hostname:UNIQUE). What is left is killed in 10 min.",
+            "cannot finish its drain | No other place for /n. Every available agent already runs one (hostname:UNIQUE). What is left is killed in 10 min.",
         ),
         (
             json!({"kind": "agent_lost", "tasks": 6, "apps": ["/a", "/b", "/c", "/d", "/e"]}),

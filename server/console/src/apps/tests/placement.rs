@@ -19,7 +19,7 @@ use wire::attention::{Leader, Shortage};
 
 use super::*;
 use crate::attention::Peer;
-use crate::cluster::tests::{console, description, frame};
+use crate::cluster::tests::{apply, console, description, frame};
 use crate::cluster_router;
 
 /// Both consoles of one cluster.
@@ -197,8 +197,8 @@ async fn a_drain_says_before_the_click_what_has_no_other_place() {
         &page,
         &[
             "2 of 3 instances find a new place. 1 does not.",
-            "What is left of /nginx is killed after 10 min.",
-            "Every agent already runs one (hostname:UNIQUE).",
+            "Killed after 10 min for lack of a place: /nginx.",
+            "Every available agent already runs one (hostname:UNIQUE).",
             "2 of 3 left",
             "1 task of other frameworks is killed at once.",
             "/ui/apps/nginx?modal=edit",
@@ -208,7 +208,11 @@ async fn a_drain_says_before_the_click_what_has_no_other_place() {
     let lost = get(consoles.cluster.clone(), "/ui/agents/map?without=S0", &[]).await;
     assert_has(
         &lost,
-        &["What if node-0 goes away?", "Moves, with a gap", "/ui/agents/S0?modal=drain"],
+        &[
+            "What if node-0 goes away?",
+            "/shop/db, /shop/web would be down until replaced.",
+            "/ui/agents/S0?modal=drain",
+        ],
     );
 }
 
@@ -273,6 +277,24 @@ async fn two_hundred_agents_are_bars_by_rack_and_a_rack_can_go_away() {
 }
 
 #[tokio::test]
+async fn the_map_marks_a_maintenance_window_only_while_it_is_in_progress() {
+    let mut master = mesos(3, &marathon(3, &[]));
+    for (number, start, duration) in [(0, 0, None), (1, 0, Some(1)), (2, i64::MAX, None)] {
+        let window = json!({
+            "machine_ids": [{"hostname": format!("node-{number}"), "ip": "10.0.0.21"}],
+            "unavailability": {"start": {"nanoseconds": start}, "duration": duration.map(|it| json!({"nanoseconds": it}))},
+        });
+        let switch = master_core::Switch::AddWindow(serde_json::from_value(window).unwrap());
+        apply(&mut master, master_core::Command::Operate { request: RequestId(0), switch });
+    }
+    let (backend, _publish) = console(Some(&master));
+    let router = cluster_router(Arc::new(backend), ChangeFeed::new().1, config());
+    let page = get(router, "/ui/agents/map?without=nobody", &[]).await;
+    assert_eq!(page.body.matches("In maintenance").count(), 1);
+    assert_has(&page, &["is not in the cluster"]);
+}
+
+#[tokio::test]
 async fn creating_editing_and_scaling_say_where_they_fit() {
     let consoles = Consoles::of(3, &small()).await;
     let unfinished =
@@ -320,7 +342,15 @@ async fn a_viewer_sees_every_fate_and_a_deployer_only_those_of_its_apps() {
 
     let consoles = Consoles::of(3, &small()).await.seen_by(&deployer());
     let page = get(consoles.cluster.clone(), "/ui/agents/map?without=S0", &[]).await;
-    assert_has(&page, &["All 2 instances find a new place.", "Others: 200 MiB"]);
+    assert_has(
+        &page,
+        &[
+            "All 2 instances find a new place.",
+            "banner verdict warn",
+            "Only your own apps",
+            "Others: 200 MiB",
+        ],
+    );
     assert!(!page.body.contains("nginx") && !page.body.contains("spark"), "{}", page.body);
     let foreign = get(consoles.cluster.clone(), "/ui/agents/map?without=S1", &[]).await;
     assert_has(&foreign, &["None of your apps runs there."]);

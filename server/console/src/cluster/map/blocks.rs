@@ -12,6 +12,8 @@ use crate::cluster::executors;
 use crate::cluster::rows::amount;
 use crate::usage::Key;
 
+/// Blocks that would take less than this share of a lane are merged.
+const MIN_SHARE: f64 = 0.06;
 /// How many names a merged block keeps.
 const MAX_NAMES: usize = 12;
 
@@ -122,7 +124,10 @@ fn sum(a: Option<f64>, b: Option<f64>) -> Option<f64> {
 
 /// Orders the blocks, and merges those of one emphasis that are too small for a lane that ends at `span`.
 pub(super) fn merged(mut blocks: Vec<Block>, span: f64) -> Vec<Block> {
-    let is_small = |block: &Block| block.is_small(span);
+    let is_small = |it: &Block| it.holder != Holder::Hidden && it.allocated <= span * MIN_SHARE;
+    blocks.retain(|it| {
+        it.allocated > 0.0 || matches!(it.emphasis, Emphasis::Stranded | Emphasis::Found)
+    });
     blocks.sort_by(|a, b| {
         let order = (a.emphasis, is_small(a)).cmp(&(b.emphasis, is_small(b)));
         order.then(b.allocated.total_cmp(&a.allocated))

@@ -25,7 +25,7 @@ async fn assert_shows(master: &Master, path: &str, parts: &[&str]) -> TestRespon
 #[tokio::test]
 async fn an_agent_page_offers_the_actions_that_fit_the_agents_state() {
     let mut master = master();
-    let dialog = ["action=\"/ui/do/drain\"", "name=\"grace\"", "Killed immediately", "nginx × 1"];
+    let dialog = ["action=\"/ui/do/drain\"", "name=\"grace\"", "Killed at once", "nginx × 1"];
     assert_shows(&master, "/ui/agents/m-S0?modal=drain", &dialog).await;
     operate(&mut master, Switch::Drain("m-S0".into(), pb::DrainConfig::default()));
     let draining = ["1 task left", "2026-11-22 14:12 UTC", "modal=cancel-drain"];
