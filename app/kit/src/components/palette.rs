@@ -233,7 +233,8 @@ mod tests {
         let boot = Boot { cluster_url: "//h:5050/".to_owned(), ..Boot::sample(ConsoleKind::Apps) };
         assert_eq!(hrefs(pages(&boot, "FRAME")), ["//h:5050/ui/frameworks"]);
         assert_eq!(hrefs(pages(&boot, "部署")), ["/ui/deployments"]);
-        assert_eq!(pages(&boot, "").len(), 10);
+        assert_eq!(hrefs(pages(&boot, "map")), ["//h:5050/ui/agents/map"]);
+        assert_eq!(pages(&boot, "").len(), 11);
         assert_eq!(pages(&boot, "")[0].href, "/ui/apps");
     }
 
