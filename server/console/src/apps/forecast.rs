@@ -1,5 +1,7 @@
 //! Marathon's forecasts: where a change fits, and what becomes of the apps on agents that go away.
 
+mod worker;
+
 use std::collections::BTreeSet;
 
 use console_data::{
@@ -16,6 +18,8 @@ use wire::marathon::{ErrorBody, PostedApp};
 
 use super::{AppsConsole, review};
 use crate::attention::shortage;
+
+pub(super) use self::worker::Worker;
 
 /// How many apps a [`Fit`] lists.
 const MAX_APPS: usize = 20;
@@ -35,10 +39,11 @@ impl AppsConsole {
             Ok(specs) => specs,
             Err(refusal) => return Ok(Fit { refusal: Some(refusal), ..Fit::default() }),
         };
-        let forecast = self.forecast(|state, room| {
+        let is_new = *query == FitQuery::New;
+        let forecast = self.forecast(move |state, room| {
             // Whatever its id is so far, a new app has no instances.
             let nothing = Snapshot::default();
-            let state = if *query == FitQuery::New { &nothing } else { state };
+            let state = if is_new { &nothing } else { state };
             Ok(summary(forecast::fit(state, room, &specs)?, room.open().count()))
         });
         Ok(forecast.await?.unwrap_or_else(|why| Fit { unforeseen: Some(why), ..Fit::default() }))
@@ -47,7 +52,7 @@ impl AppsConsole {
     pub(super) async fn forecast_loss(&self, query: &LossQuery) -> Result<Loss, ConsoleError> {
         let agents = query.agents.iter().filter_map(|id| AgentId::named(id)).collect();
         let leaving = if query.is_drain { Leaving::Drained } else { Leaving::Lost };
-        let forecast = self.forecast(|state, room| {
+        let forecast = self.forecast(move |state, room| {
             let fates = forecast::loss(state, room, &agents, leaving)?.into_iter().map(fate);
             let framework = state.framework.as_ref().map(ToString::to_string);
             Ok(Loss { framework, fates: fates.collect(), unforeseen: None })
@@ -56,9 +61,9 @@ impl AppsConsole {
     }
 
     /// Runs `work` on the room that the cluster has now.
-    async fn forecast<T>(
+    async fn forecast<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&Snapshot, Room<'_>) -> Result<T, TooLarge>,
+        work: impl FnOnce(&Snapshot, Room<'_>) -> Result<T, TooLarge> + Send + 'static,
     ) -> Result<Result<T, Unforeseen>, ConsoleError> {
         let framework = self.marathon.snapshot().and_then(|it| it.framework.clone());
         let offers = match self.offers.as_ref().zip(framework) {
@@ -66,15 +71,17 @@ impl AppsConsole {
             None => Err(Unforeseen::NoAnswer),
         };
         let (snapshot, now) = self.state()?;
-        Ok(offers.and_then(|offers| {
-            let room = Room {
-                offers: &offers,
-                maintenance_lead: self.marathon.settings().maintenance_lead,
-                wall: snapshot.wall(now),
-                attempts: MAX_ATTEMPTS,
-            };
+        let offers = match offers {
+            Ok(offers) => offers,
+            Err(why) => return Ok(Err(why)),
+        };
+        let (maintenance_lead, wall) =
+            (self.marathon.settings().maintenance_lead, snapshot.wall(now));
+        let forecast = self.forecasts.run(move || {
+            let room = Room { offers: &offers, maintenance_lead, wall, attempts: MAX_ATTEMPTS };
             work(&snapshot, room).map_err(|TooLarge| Unforeseen::TooLarge)
-        }))
+        });
+        forecast.await
     }
 }
 
