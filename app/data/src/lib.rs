@@ -5,6 +5,7 @@
 //! page at a time.
 #![forbid(unsafe_code)]
 
+pub mod accounts;
 pub mod addresses;
 pub mod app;
 pub mod apps;

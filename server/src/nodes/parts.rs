@@ -139,7 +139,11 @@ impl<'a> Parts<'a> {
     /// Makes the leader of `election` manage the user accounts, and returns the routes for changing accounts.
     fn manage_accounts(&self, election: Election) -> Router {
         self.process.spawn(self.accounts.clone().run(election, self.work_dir.to_owned()));
-        auth::user_routes(self.accounts.clone(), election, self.node.cluster())
+        auth::user_routes(self.registrar(election))
+    }
+
+    fn registrar(&self, election: Election) -> auth::Registrar {
+        auth::Registrar { accounts: self.accounts.clone(), election, cluster: self.node.cluster() }
     }
 
     /// Makes the leader of `election` keep the list of its consumers, and returns the routes of that list.

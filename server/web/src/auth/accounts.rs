@@ -15,6 +15,7 @@ use host::cluster_secret::ClusterSecret;
 use host::durable;
 use host::tasks::Tasks;
 use http::{HeaderName, StatusCode};
+use model::RecordWrite;
 use tokio::sync::{Mutex, watch};
 use tokio::time::{sleep, timeout};
 use tracing::warn;
@@ -22,10 +23,9 @@ use tracing::warn;
 use super::credentials::Presented;
 use super::gate::Denied;
 use super::passwords::Passwords;
-use super::records::{Basis, Checked, PREFIX, Records, Writes};
+use super::records::{Basis, Checked, PREFIX, Records};
 use super::throttle::Throttle;
-use super::{Credential, Credentials, Identity, Redacted, failure};
-use crate::ApiError;
+use super::{Credential, Credentials, Identity, Redacted, Refusal, failure};
 
 /// The name of the file that holds a full-access token. The file is in a master's work directory.
 pub const OPERATOR_TOKEN_FILE: &str = "operator_token";
@@ -37,7 +37,7 @@ const RETRY: Duration = Duration::from_secs(1);
 
 /// The response header that is returned once a change to the accounts has been stored. It carries the new revision of
 /// the accounts.
-pub(super) type Stored = [(HeaderName, String); 1];
+pub type Stored = [(HeaderName, String); 1];
 
 /// Checks credentials and stores changes; cheap to clone.
 #[derive(Clone)]
@@ -192,9 +192,10 @@ impl Accounts {
     pub(super) async fn change(
         &self,
         election: Election,
-        plan: impl FnOnce(&Records) -> Writes,
-    ) -> Result<Stored, ApiError> {
-        let unavailable = |message: &str| failure(StatusCode::SERVICE_UNAVAILABLE, message);
+        plan: impl FnOnce(&Records) -> Result<Vec<RecordWrite>, Refusal>,
+    ) -> Result<Stored, Refusal> {
+        let unavailable =
+            |message: &str| Refusal::Other(failure(StatusCode::SERVICE_UNAVAILABLE, message));
         let writing = timeout(STORE_TIMEOUT, Arc::clone(&self.0.writing).lock_owned()).await;
         let writing =
             writing.map_err(|_| unavailable("an earlier change is still pending; try again"))?;

@@ -7,13 +7,12 @@ use std::time::Duration;
 use argon2::Argon2;
 use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher as _, PasswordVerifier as _};
-use http::StatusCode;
+use console_data::accounts::Problem;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::gate::Denied;
-use super::{Credential, Redacted, failure};
-use crate::ApiError;
+use super::{Credential, Redacted, Refusal};
 
 /// Maximum number of concurrent hash computations. Each uses 19 MiB of memory.
 const THREADS: usize = 2;
@@ -35,12 +34,9 @@ impl Passwords {
     }
 
     /// Hashes a new password.
-    pub(super) async fn hash(&self, password: Redacted) -> Result<Redacted, ApiError> {
+    pub(super) async fn hash(&self, password: Redacted) -> Result<Redacted, Refusal> {
         if !(8..=256).contains(&password.0.chars().count()) {
-            return Err(failure(
-                StatusCode::UNPROCESSABLE_ENTITY,
-                "a password must have 8 to 256 characters",
-            ));
+            return Err(Problem::PasswordLength.into());
         }
         Ok(self.run(move || hashed(&password)).await?.ok_or(Denied::Unavailable)?)
     }

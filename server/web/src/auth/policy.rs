@@ -93,6 +93,12 @@ impl Caller {
         }
     }
 
+    /// Whether `name` is the caller's own account. A principal from a flag such as `--credentials` owns none, even if it
+    /// has the same name.
+    pub fn owns(&self, name: &str) -> bool {
+        self.role().is_some() && self.name() == Some(name)
+    }
+
     /// Checks whether the caller may perform an action on a master or agent. `object` is the role, user, principal or
     /// path that the action concerns.
     pub fn check(&self, action: Action, object: Option<&str>) -> Result<(), Forbidden> {

@@ -5,21 +5,19 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use http::StatusCode;
+use console_data::accounts::{MAX_TOKENS, MAX_USERS, Problem};
 use model::RecordWrite;
 use serde::{Deserialize, Serialize};
 use tracing::error;
 
-use super::{Identity, Redacted, Role, failure};
-use crate::ApiError;
+use super::{Identity, Redacted, Role};
 
 pub(super) const PREFIX: &str = "/accounts";
 pub(super) const SESSION_SECONDS: i64 = 12 * 60 * 60;
-const MAX_USERS: usize = 1_000;
-/// Maximum number of tokens per user. The same limit applies separately to sessions.
-const MAX_PER_USER: usize = 32;
+/// How many sessions one user may have.
+const MAX_SESSIONS: usize = 32;
 
-pub(super) type Writes = Result<Vec<RecordWrite>, ApiError>;
+pub(super) type Writes = Result<Vec<RecordWrite>, Problem>;
 
 /// A stored record. Never change an existing variant, or records that are already stored become unreadable.
 #[derive(Serialize, Deserialize)]
@@ -157,17 +155,17 @@ impl Records {
     }
 
     pub(super) fn add(&self, name: &str, role: Role, hash: Redacted) -> Writes {
-        check_name(name)?;
+        if !is_name(name) {
+            return Err(Problem::Name(name.to_owned()));
+        }
         if self.users.contains_key(name) {
-            return conflict(format!("the user `{name}` already exists"));
+            return Err(Problem::UserExists(name.to_owned()));
         }
         if self.users.is_empty() && role != Role::Operator {
-            return conflict(
-                "the first user must be an operator, or nobody could manage the cluster",
-            );
+            return Err(Problem::FirstIsNoOperator);
         }
         if self.users.len() >= MAX_USERS {
-            return conflict(format!("there can be at most {MAX_USERS} users; remove one first"));
+            return Err(Problem::TooManyUsers);
         }
         Ok(store(name, Account { role, hash, tokens: BTreeMap::new() }))
     }
@@ -177,15 +175,13 @@ impl Records {
         if self.has_operator_besides(name) || (may_open_cluster && self.users.len() == 1) {
             return Ok(vec![RecordWrite::delete(format!("{PREFIX}/users/{name}"))]);
         }
-        conflict(format!(
-            "`{name}` is the last operator; add another one first, or, to open the cluster to everybody, remove all other users and then use --open_cluster"
-        ))
+        Err(Problem::RemovesLastOperator(name.to_owned()))
     }
 
     pub(super) fn set_role(&self, name: &str, role: Role) -> Writes {
         let account = self.account(name)?;
         if role != Role::Operator && !self.has_operator_besides(name) {
-            return conflict(format!("`{name}` is the last operator; add another one first"));
+            return Err(Problem::DemotesLastOperator(name.to_owned()));
         }
         Ok(store(name, Account { role, ..account }))
     }
@@ -199,24 +195,22 @@ impl Records {
     }
 
     pub(super) fn add_token(&self, name: &str, label: &str, token: &Redacted) -> Writes {
-        check_name(label)?;
+        if !is_name(label) {
+            return Err(Problem::Label(label.to_owned()));
+        }
         let mut account = self.account(name)?;
         if account.tokens.insert(label.to_owned(), token.digest()).is_some() {
-            return conflict(format!(
-                "`{name}` already has a token `{label}`; revoke it, or choose another label"
-            ));
+            return Err(Problem::TokenExists { name: name.to_owned(), label: label.to_owned() });
         }
-        if account.tokens.len() > MAX_PER_USER {
-            return conflict(format!(
-                "a user can have at most {MAX_PER_USER} tokens; revoke one first"
-            ));
+        if account.tokens.len() > MAX_TOKENS {
+            return Err(Problem::TooManyTokens);
         }
         Ok(store(name, account))
     }
 
     pub(super) fn revoke_token(&self, name: &str, label: &str) -> Writes {
         let mut account = self.account(name)?;
-        let unknown = || failure(StatusCode::NOT_FOUND, format!("`{name}` has no token `{label}`"));
+        let unknown = || Problem::NoToken { name: name.to_owned(), label: label.to_owned() };
         account.tokens.remove(label).ok_or_else(unknown)?;
         Ok(store(name, account))
     }
@@ -232,7 +226,7 @@ impl Records {
             self.sessions.iter().partition(|(_, session)| self.is_live(session, now_ms));
         live.retain(|(_, session)| session.password.name == password.name);
         live.sort_by_key(|(_, session)| session.expires_ms);
-        let surplus = live.into_iter().rev().skip(MAX_PER_USER - 1);
+        let surplus = live.into_iter().rev().skip(MAX_SESSIONS - 1);
         let session = SignIn { password, expires_ms: now_ms + SESSION_SECONDS * 1_000 };
         let stored = Record::Session(session).at(&format!("sessions/{}", cookie.digest()));
         surplus
@@ -248,9 +242,8 @@ impl Records {
             .then(|| RecordWrite::delete(format!("{PREFIX}/sessions/{digest}")))
     }
 
-    pub(super) fn account(&self, name: &str) -> Result<Account, ApiError> {
-        let unknown = || failure(StatusCode::NOT_FOUND, format!("there is no user `{name}`"));
-        self.users.get(name).cloned().ok_or_else(unknown)
+    pub(super) fn account(&self, name: &str) -> Result<Account, Problem> {
+        self.users.get(name).cloned().ok_or_else(|| Problem::NoUser(name.to_owned()))
     }
 }
 
@@ -258,19 +251,8 @@ fn store(name: &str, account: Account) -> Vec<RecordWrite> {
     vec![Record::User(account).at(&format!("users/{name}"))]
 }
 
-fn conflict(message: impl Into<String>) -> Writes {
-    Err(failure(StatusCode::CONFLICT, message))
-}
-
-fn check_name(name: &str) -> Result<(), ApiError> {
-    if name.len() <= 64
+fn is_name(name: &str) -> bool {
+    name.len() <= 64
         && name.starts_with(|first: char| first.is_ascii_alphanumeric())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._@-".contains(&byte))
-    {
-        return Ok(());
-    }
-    let message = format!(
-        "`{name}` is not a valid name: use up to 64 ASCII letters, digits and `._@-`, starting with a letter or digit"
-    );
-    Err(failure(StatusCode::UNPROCESSABLE_ENTITY, message))
 }

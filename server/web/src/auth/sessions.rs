@@ -40,7 +40,7 @@ const HTTPS_COOKIE_PREFIX: &str = "__Host-ekiden_session=";
 const MAX_FORM: usize = 16 << 10;
 
 /// The accounts, and the election whose leader stores the changes.
-pub(super) type Server = State<(Accounts, Election)>;
+type Server = State<(Accounts, Election)>;
 
 /// The session routes, which both consoles use. Requests to these routes must be forwarded to the leader of `election`.
 pub fn routes(accounts: Accounts, election: Election) -> Router {

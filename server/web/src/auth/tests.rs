@@ -50,7 +50,8 @@ impl Master {
             Body::from_stream(futures_util::stream::pending::<Result<Bytes, Infallible>>())
         };
         let gate = Arc::new(Gate { rules, source: Source::Replica(accounts.clone()) });
-        let router = user_routes(accounts.clone(), election, node.cluster())
+        let registrar = Registrar { accounts: accounts.clone(), election, cluster: node.cluster() };
+        let router = user_routes(registrar)
             .merge(session_routes(accounts.clone(), election))
             .route("/events", get(endless))
             .fallback(|| async {})
@@ -416,7 +417,7 @@ async fn sign_ins_refusals_and_account_changes_are_audited() {
         "bob POST /ui/do/sign-out SIGN_OUT done",
         "POST /ui/do/sign-out SIGN_OUT failed",
         "POST /ui/do/scale refused",
-        "bob DELETE /ekiden/v1/users/ann refused",
+        "bob DELETE /ekiden/v1/users/ann REMOVE_USER ann refused",
         "(cluster) POST /ekiden/v1/users ADD_USER eve (viewer) done",
     ];
     assert_eq!(recorder.lines(expected.len()).await, expected);

@@ -1,0 +1,66 @@
+//! Users, and why a change to one is refused.
+
+use serde::{Deserialize, Serialize};
+use wire::accounts::Role;
+
+pub const MAX_USERS: usize = 1_000;
+/// How many tokens one user may have.
+pub const MAX_TOKENS: usize = 32;
+/// How many groups one deployer may have.
+pub const MAX_GROUPS: usize = 100;
+
+/// An account, without its secrets.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct User {
+    pub name: String,
+    #[serde(flatten)]
+    pub role: Role,
+    /// The labels of the user's tokens.
+    pub tokens: Vec<String>,
+}
+
+/// What is wrong with a change. The API answers with these messages, and the consoles have their own in each language.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Problem {
+    #[error("`{0}` is not a valid name: {NAME_RULE}")]
+    Name(String),
+    #[error("`{0}` is not a valid name: {NAME_RULE}")]
+    Label(String),
+    #[error("a password must have 8 to 256 characters")]
+    PasswordLength,
+    #[error("to change your own password, give the current one as `old_password`")]
+    NoOldPassword,
+    #[error("the old password is wrong")]
+    WrongOldPassword,
+    #[error("`{0}` is not a role; use viewer, deployer, operator or balancer")]
+    Role(String),
+    #[error("only a deployer can be limited to groups")]
+    NeedlessGroups,
+    #[error("`{0}` is not an absolute group id such as /shop")]
+    Group(String),
+    #[error("a deployer needs 1 to {MAX_GROUPS} groups, such as /shop")]
+    GroupCount,
+    #[error("there is no user `{0}`")]
+    NoUser(String),
+    #[error("the user `{0}` already exists")]
+    UserExists(String),
+    #[error("there can be at most {MAX_USERS} users; remove one first")]
+    TooManyUsers,
+    #[error("the first user must be an operator, or nobody could manage the cluster")]
+    FirstIsNoOperator,
+    #[error("`{0}` is the last operator; add another one first")]
+    DemotesLastOperator(String),
+    #[error(
+        "`{0}` is the last operator; add another one first, or, to open the cluster to everybody, remove all other users and then use --open_cluster"
+    )]
+    RemovesLastOperator(String),
+    #[error("`{name}` has no token `{label}`")]
+    NoToken { name: String, label: String },
+    #[error("`{name}` already has a token `{label}`; revoke it, or choose another label")]
+    TokenExists { name: String, label: String },
+    #[error("a user can have at most {MAX_TOKENS} tokens; revoke one first")]
+    TooManyTokens,
+}
+
+const NAME_RULE: &str =
+    "use up to 64 ASCII letters, digits and `._@-`, starting with a letter or digit";

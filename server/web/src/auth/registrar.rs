@@ -1,0 +1,212 @@
+//! Reads and changes accounts for a caller. Operators manage all of them, and every user their own password and tokens.
+//!
+//! Invariant: the API and the consoles' forms both come here, so they have the same rules and the same audit entries.
+
+use console_data::accounts::{MAX_GROUPS, Problem, User};
+use coordination::{Cluster, Election};
+use http::request::Parts;
+use model::formats::{self, Format};
+use model::{PathId, RecordWrite};
+
+use super::accounts::Stored;
+use super::credentials::Presented;
+use super::gate::{Denied, client};
+use super::policy::{Action, Forbidden};
+use super::records::{Account, Basis, Checked, Records};
+use super::users::{NewPassword, NewRole, NewUser};
+use super::{Accounts, Caller, Credential, Credentials, Identity, Redacted, Refusal, Role};
+use crate::audit::{self, Note};
+
+/// Changes succeed only on the leader of `election`. Their results are headers that the response must carry.
+#[derive(Debug, Clone)]
+pub struct Registrar {
+    pub accounts: Accounts,
+    pub election: Election,
+    pub cluster: Cluster,
+}
+
+impl Registrar {
+    /// All users, by name.
+    pub fn list(&self, caller: &Caller) -> Result<Vec<User>, Refusal> {
+        caller.check(Action::Administer, None)?;
+        Ok(self
+            .accounts
+            .records()
+            .users
+            .iter()
+            .map(|(name, account)| user(name, account))
+            .collect())
+    }
+
+    pub fn show(&self, caller: &Caller, name: &str) -> Result<User, Refusal> {
+        check_owner(caller, name)?;
+        Ok(user(name, &self.accounts.records().account(name)?))
+    }
+
+    /// How many users there are.
+    pub fn count(&self) -> usize {
+        self.accounts.records().users.len()
+    }
+
+    pub async fn add(&self, caller: &Caller, new: NewUser) -> Result<Stored, Refusal> {
+        let NewUser { name, password, role, groups } = new;
+        let role = self.grant("ADD_USER", caller, &name, &NewRole { role, groups })?;
+        let hash = self.accounts.passwords().hash(password).await?;
+        self.change(caller, |records| Ok(records.add(&name, role, hash)?)).await
+    }
+
+    pub async fn set_role(
+        &self,
+        caller: &Caller,
+        name: &str,
+        new: &NewRole,
+    ) -> Result<Stored, Refusal> {
+        let role = self.grant("SET_ROLE", caller, name, new)?;
+        self.change(caller, |records| Ok(records.set_role(name, role)?)).await
+    }
+
+    pub async fn remove(
+        &self,
+        caller: &Caller,
+        name: &str,
+        may_open_cluster: bool,
+    ) -> Result<Stored, Refusal> {
+        audit::note(Note::new("REMOVE_USER").with_subject(name));
+        caller.check(Action::Administer, None)?;
+        self.change(caller, |records| Ok(records.remove(name, may_open_cluster)?)).await
+    }
+
+    /// Takes the whole head of the request, because wrong old passwords count against the client's address.
+    pub async fn set_password(
+        &self,
+        head: &Parts,
+        name: &str,
+        new: NewPassword,
+    ) -> Result<Stored, Refusal> {
+        audit::note(Note::new("SET_PASSWORD").with_subject(name));
+        let caller = Caller::of(&head.extensions);
+        check_owner(&caller, name)?;
+        let old = match new.old_password {
+            Some(secret) => {
+                Some(self.check_old(Credential { principal: name.to_owned(), secret }, head).await?)
+            }
+            None if caller.owns(name) => return Err(Problem::NoOldPassword.into()),
+            None => None,
+        };
+        let hash = self.accounts.passwords().hash(new.password).await?;
+        let plan = |records: &Records| match &old {
+            // An operator has set another password in the meantime.
+            Some(old) if !records.is_current(old) => Err(Denied::Wrong.into()),
+            _ => Ok(records.set_password(name, hash)?),
+        };
+        self.change(&caller, plan).await
+    }
+
+    /// Returns the new token. Only its digest is kept.
+    pub async fn add_token(
+        &self,
+        caller: &Caller,
+        name: &str,
+        label: &str,
+    ) -> Result<(Stored, Redacted), Refusal> {
+        audit::note(Note::new("ADD_TOKEN").with_subject(name));
+        check_owner(caller, name)?;
+        // The prefix lets secret scanners recognise a leaked token.
+        let token = Redacted(format!("ekiden_{}", Redacted::random().0));
+        let stored =
+            self.change(caller, |records| Ok(records.add_token(name, label, &token)?)).await?;
+        Ok((stored, token))
+    }
+
+    pub async fn revoke_token(
+        &self,
+        caller: &Caller,
+        name: &str,
+        label: &str,
+    ) -> Result<Stored, Refusal> {
+        audit::note(Note::new("REVOKE_TOKEN").with_subject(name));
+        check_owner(caller, name)?;
+        self.change(caller, |records| Ok(records.revoke_token(name, label)?)).await
+    }
+
+    /// Checks that the caller may give `name` this role, and notes the attempt.
+    fn grant(
+        &self,
+        action: &str,
+        caller: &Caller,
+        name: &str,
+        new: &NewRole,
+    ) -> Result<Role, Refusal> {
+        let role = parse_role(&new.role, &new.groups);
+        let subject =
+            role.as_ref().map_or_else(|_| name.to_owned(), |role| format!("{name} ({role})"));
+        audit::note(Note::new(action).with_subject(subject));
+        caller.check(Action::Administer, None)?;
+        if role == Ok(Role::Balancer) {
+            let format = Format { feature: "the role `balancer`", ..formats::OPERATION };
+            self.cluster.require(format).map_err(|error| Refusal::Other(error.into()))?;
+        }
+        Ok(role?)
+    }
+
+    /// Verifies the user's old password. Attempts are throttled in the same way as at sign-in.
+    async fn check_old(&self, given: Credential, head: &Parts) -> Result<Checked, Refusal> {
+        let given = Presented::Password(given);
+        match self.accounts.check(&given, &Credentials::default(), client(head)).await {
+            Ok((_, Basis::Password(checked))) => Ok(checked),
+            Ok(_) | Err(Denied::Wrong) => Err(Problem::WrongOldPassword.into()),
+            Err(denied) => Err(denied.into()),
+        }
+    }
+
+    /// Stores a change, unless the caller has lost access since the request began. A request's body can take minutes to
+    /// arrive, and the caller's account may have changed in that time.
+    async fn change(
+        &self,
+        caller: &Caller,
+        plan: impl FnOnce(&Records) -> Result<Vec<RecordWrite>, Refusal>,
+    ) -> Result<Stored, Refusal> {
+        let checked = |records: &Records| {
+            caller.check_administrator(records.has_accounts())?;
+            let has_access = match &caller.identity {
+                Identity::Anonymous => !records.has_accounts(),
+                Identity::User { name, role } => {
+                    records.users.get(name).is_some_and(|it| it.role == *role)
+                }
+                Identity::Principal(_) | Identity::Cluster => true,
+            };
+            if has_access { plan(records) } else { Err(Denied::Missing.into()) }
+        };
+        self.accounts.change(self.election, checked).await
+    }
+}
+
+fn user(name: &str, account: &Account) -> User {
+    User {
+        name: name.to_owned(),
+        role: account.role.clone(),
+        tokens: account.tokens.keys().cloned().collect(),
+    }
+}
+
+pub(super) fn check_owner(caller: &Caller, name: &str) -> Result<(), Forbidden> {
+    if caller.owns(name) { Ok(()) } else { caller.check(Action::Administer, None) }
+}
+
+fn parse_role(role: &str, groups: &[String]) -> Result<Role, Problem> {
+    match (role, groups.len()) {
+        ("viewer", 0) => Ok(Role::Viewer),
+        ("operator", 0) => Ok(Role::Operator),
+        ("balancer", 0) => Ok(Role::Balancer),
+        ("viewer" | "operator" | "balancer", _) => Err(Problem::NeedlessGroups),
+        ("deployer", 1..=MAX_GROUPS) => {
+            let groups = groups.iter().map(|group| match PathId::parse(group) {
+                Ok(id) if group.starts_with('/') => Ok(id.as_str().to_owned()),
+                Ok(_) | Err(_) => Err(Problem::Group(group.clone())),
+            });
+            Ok(Role::Deployer { groups: groups.collect::<Result<_, _>>()? })
+        }
+        ("deployer", _) => Err(Problem::GroupCount),
+        _ => Err(Problem::Role(role.to_owned())),
+    }
+}
