@@ -10,11 +10,6 @@ use console_data::{
 use kit::api::Pending;
 #[cfg(not(feature = "hydrate"))]
 use kit::backend::ClusterBackend;
-use kit::backend::ConsoleError;
-use kit::boot::Lang;
-use leptos::ev::SubmitEvent;
-
-use crate::i18n::switches::SwitchWords;
 
 /// The queries for the three task lists on the home page.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -55,8 +50,8 @@ mod side {
     use super::{
         AgentDetail, AgentMap, AgentRow, ClusterBackend, ExecutorDetail, ExecutorQuery,
         FrameworkDetail, FrameworkQuery, Frameworks, Home, HomeQuery, ListQuery, LossQuery,
-        MaintenancePlan, MapQuery, Overview, Page, Pending, RoleList, SubmitEvent, WhatIf,
-        ZnodeLookup, ZnodeQuery,
+        MaintenancePlan, MapQuery, Overview, Page, Pending, RoleList, WhatIf, ZnodeLookup,
+        ZnodeQuery,
     };
 
     pub(super) fn overview() -> Pending<Overview> {
@@ -98,10 +93,6 @@ mod side {
     pub(super) fn roles() -> Pending<RoleList> {
         ask::<dyn ClusterBackend, _, _>(|backend| backend.roles())
     }
-    /// Does nothing: submit events occur only in the browser.
-    pub(super) fn submit(_event: &SubmitEvent) -> Option<Pending<(u16, String)>> {
-        None
-    }
 }
 
 #[cfg(feature = "hydrate")]
@@ -112,7 +103,7 @@ mod side {
     use super::{
         AgentDetail, AgentMap, AgentRow, ExecutorDetail, ExecutorQuery, FrameworkDetail,
         FrameworkQuery, Frameworks, Home, HomeQuery, ListQuery, LossQuery, MaintenancePlan,
-        MapQuery, Overview, Page, Pending, RoleList, SubmitEvent, WhatIf, ZnodeLookup, ZnodeQuery,
+        MapQuery, Overview, Page, Pending, RoleList, WhatIf, ZnodeLookup, ZnodeQuery,
     };
 
     pub(super) fn overview() -> Pending<Overview> {
@@ -152,17 +143,6 @@ mod side {
     }
     pub(super) fn roles() -> Pending<RoleList> {
         fetch::json("/ui/api/v1/roles".to_owned())
-    }
-    pub(super) fn submit(event: &SubmitEvent) -> Option<Pending<(u16, String)>> {
-        let form = leptos::prelude::event_target::<web_sys::HtmlFormElement>(event);
-        let data = web_sys::FormData::new_with_form(&form).ok()?;
-        let fields = web_sys::UrlSearchParams::new_with_str_sequence_sequence(&data).ok()?;
-        let (path, body) = (form.action(), fields.to_string().as_string()?);
-        Some(Box::pin(async move {
-            let sent =
-                fetch::send_as("application/x-www-form-urlencoded", "POST", &path, Some(&body));
-            sent.await.map_err(|reason| super::ConsoleError::Unavailable { reason })
-        }))
     }
 }
 
@@ -230,21 +210,4 @@ pub fn maintenance(query: console_data::MaintenanceQuery) -> Pending<Maintenance
 /// Lists roles.
 pub fn roles() -> Pending<RoleList> {
     side::roles()
-}
-
-/// Submits a form without leaving the page. The form is the one that fired `event`.
-pub fn submit(event: &SubmitEvent, lang: Lang) -> Pending<()> {
-    let (sent, reload) = (side::submit(event), SwitchWords::of(lang).reload);
-    let refused = |message: &str| ConsoleError::Refused { message: message.to_owned() };
-    Box::pin(async move {
-        let (status, body) = sent.ok_or_else(|| refused(reload))?.await?;
-        // A non-JSON response is an HTML page, such as the sign-in page.
-        let response: serde_json::Value =
-            serde_json::from_str(&body).map_err(|_| refused(reload))?;
-        if status == 200 {
-            Ok(())
-        } else {
-            Err(refused(response["message"].as_str().unwrap_or(reload)))
-        }
-    })
 }

@@ -1,13 +1,11 @@
 //! The confirmation dialog for an operator action. Its form can be submitted with or without JavaScript.
 
 use kit::boot::Boot;
-use kit::components::{Dialog, FormFields, Icon, Modal, Toasts};
+use kit::components::{FormDialog, Modal, Toasts};
 use kit::i18n::ShellWords;
 use kit::viewer::may_operate;
-use leptos::ev::SubmitEvent;
 use leptos::prelude::*;
 
-use crate::api;
 use crate::i18n::switches::SwitchWords;
 
 /// An operator action.
@@ -105,27 +103,9 @@ pub(super) fn dialogs(
 fn dialog(action: Action, fields: AnyView, close: Callback<()>) -> AnyView {
     let (lang, toasts) = (Boot::here().lang, Toasts::here());
     let [title, effect, done] = action.texts();
-    let (refused, is_busy) = (RwSignal::new(None::<String>), RwSignal::new(false));
-    let submit = move |event: SubmitEvent| {
-        event.prevent_default();
-        if is_busy.get_untracked() {
-            return;
-        }
-        is_busy.set(true);
-        let sent = api::submit(&event, lang);
-        leptos::task::spawn_local(async move {
-            if let Err(error) = sent.await {
-                refused.try_set(Some(error.to_string()));
-                is_busy.try_set(false);
-            } else {
-                toasts.show(done.to_owned(), None);
-                close.try_run(());
-            }
-        });
-    };
-    let problem = move || {
-        let text = refused.get()?;
-        Some(view! { <div class="banner danger" role="alert" data-testid="form-errors"><Icon name="warn"/><div class="grow">{text}</div></div> }.into_any())
+    let on_accepted = move |_| {
+        toasts.show(done.to_owned(), None);
+        close.try_run(());
     };
     let confirmation = action.is_dangerous().then(|| {
         view! {
@@ -136,25 +116,15 @@ fn dialog(action: Action, fields: AnyView, close: Callback<()>) -> AnyView {
         }
         .into_any()
     });
-    let class = if action.is_dangerous() { "btn danger solid" } else { "btn primary" };
-    let url = format!("/ui/do/{}", action.name());
     // "Cancel" beside "Cancel drain" would be a riddle.
     let leave = match action {
         Action::CancelDrain | Action::CancelWindow => ShellWords::of(lang).close,
         _ => ShellWords::of(lang).cancel,
     };
     view! {
-        <Dialog title=title.to_owned() size="small" on_close=close>
-            <form class="dialog-form" method="post" action=url on:submit=submit>
-                <FormFields fields=Vec::new()/>
-                <div class="body">{problem}<p>{effect}</p>{fields}{confirmation}</div>
-                <footer>
-                    <span class="grow"></span>
-                    <button type="button" class="btn scripted" data-testid="dialog-cancel" on:click=move |_| close.run(())>{leave}</button>
-                    <button type="submit" class=class autofocus=true data-testid="dialog-confirm" aria-disabled=move || is_busy.get().then_some("true")>{title}</button>
-                </footer>
-            </form>
-        </Dialog>
+        <FormDialog title=title action=action.name() leave=leave is_dangerous=action.is_dangerous() on_accepted=on_accepted on_close=close>
+            <p>{effect}</p>{fields}{confirmation}
+        </FormDialog>
     }
     .into_any()
 }

@@ -17,6 +17,7 @@ pub mod events;
 pub mod files;
 pub mod find;
 pub mod forecast;
+pub mod forms;
 pub mod history;
 pub mod list;
 pub mod logs;

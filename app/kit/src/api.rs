@@ -9,6 +9,7 @@ mod etag_cache;
 mod failed_change;
 #[cfg(feature = "hydrate")]
 pub mod fetch;
+pub(crate) mod form;
 
 use console_data::{Charts, DeploymentList, FindResults, UseQuery};
 use futures_util::future::BoxFuture;

@@ -18,6 +18,7 @@ pub mod boot;
 pub mod components;
 pub mod format;
 pub mod i18n;
+pub mod link;
 pub mod live;
 pub mod session;
 pub mod viewer;

@@ -12,13 +12,14 @@ use apps_pages::api::batch::{Operation, parent_of};
 use apps_pages::api::secrets::{DELETE, SET};
 use apps_pages::api::{Change, Control, Outcome};
 use apps_pages::strategy_form::StrategyForm;
-use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{ConnectInfo, Path, Request, State};
 use axum::http::header::{ACCEPT, CONTENT_TYPE, HOST, HeaderMap, HeaderName, ORIGIN};
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
+use axum::{Json, Router};
+use console_data::forms::Rejected;
 use console_data::{Side, query_pairs};
 use http_body_util::{BodyExt, Limited};
 use kit::api::FailedChange;
@@ -321,6 +322,25 @@ async fn exchange(
     } else {
         Err(FailedChange::from_body(status.as_u16(), &body))
     }
+}
+
+/// Whether the page's program has submitted the form, and wants JSON instead of a page.
+fn is_scripted(head: &Parts) -> bool {
+    head.headers.get(ACCEPT).is_some_and(|accept| accept == "application/json")
+}
+
+/// Says why a form was rejected, in the way that its sender wants.
+async fn reject(
+    site: Site,
+    boot: Boot,
+    head: Parts,
+    status: StatusCode,
+    why: Rejected,
+) -> Response {
+    if is_scripted(&head) {
+        return (status, Json(why)).into_response();
+    }
+    refuse(site, boot, head, status, Refused { message: why.message, again: None }).await
 }
 
 /// Renders a page that explains why the change was rejected.

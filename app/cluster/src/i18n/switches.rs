@@ -9,7 +9,6 @@ words! {
     /// Strings for drains, maintenance and roles.
     SwitchWords {
         actions: "Actions", "操作";
-        reload: "The server did not accept the form. Reload the page and try again.", "服务器未接受此表单，请刷新页面后重试。";
         drain: "Drain", "排空";
         drain_effect: "The agent gets no new tasks, and its running tasks are moved or killed.", "该节点不再接收新任务，其上的任务将被迁移或终止。";
         drain_done: "The drain has started.", "已开始排空。";

@@ -7,10 +7,10 @@ use console_data::escape;
 use leptos::prelude::*;
 use wire::attention::{Attention, Cause, Concern, Fix, Severity, Subject};
 
-use self::links::Link;
 use super::{Command, Icon, TimeAgo};
 use crate::boot::{Boot, ConsoleKind, Now};
 use crate::i18n::attention::{self as say, AttentionWords};
+use crate::link::Link;
 use crate::{format, viewer};
 
 /// The panel.

@@ -59,6 +59,7 @@ words! {
         back_to_cluster: "Go to the cluster", "返回集群首页";
         back_to_apps: "Go to Applications", "返回应用列表";
         refused: "Nothing was changed", "未做任何更改";
+        stale_form: "The server did not accept the form. Reload the page and try again.", "服务器未接受此表单，请刷新页面后重试。";
         force: "Stop the deployment and continue", "停止该部署并继续";
         no_data_title: "No data right now", "暂时没有数据";
         late: "The data is taking too long. Retrying…", "数据加载时间过长，正在重试…";

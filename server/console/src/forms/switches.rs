@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use axum::http::header::ACCEPT;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::{Extension, Json};
+use console_data::forms::Accepted;
 use console_data::{MachineName, escape};
-use kit::boot::{Boot, Refused};
+use kit::boot::Boot;
 use master_core::Switch;
 use master_service::MasterHandle;
 use master_service::switches::note;
@@ -17,11 +17,10 @@ use proto::mesos::v1::maintenance::Window;
 use proto::mesos::v1::{
     DrainConfig, DurationInfo, MachineId, TimeInfo, Unavailability, WeightInfo,
 };
-use serde_json::json;
 use web::ApiError;
 use web::auth::Caller;
 
-use super::{Fields, refuse};
+use super::{Fields, is_scripted, reject};
 use crate::Site;
 
 /// Handles a form whose origin has already been checked. If JavaScript submitted the form, the response is JSON instead
@@ -39,16 +38,10 @@ pub(super) async fn post(
         Ok(switch) => (Some(Extension(note(&switch))), master.operate(&caller, switch).await),
         Err(message) => (None, Err(ApiError { status: StatusCode::UNPROCESSABLE_ENTITY, message })),
     };
-    let is_script = head.headers.get(ACCEPT).is_some_and(|accept| accept == "application/json");
     let response = match outcome {
-        Ok(()) if is_script => Json(json!({})).into_response(),
+        Ok(()) if is_scripted(&head) => Json(Accepted::default()).into_response(),
         Ok(()) => Redirect::to(&redirect_target(action, fields)).into_response(),
-        Err(ApiError { status, message }) if is_script => {
-            (status, Json(json!({ "message": message }))).into_response()
-        }
-        Err(ApiError { status, message }) => {
-            refuse(site, boot, head, status, Refused { message, again: None }).await
-        }
+        Err(ApiError { status, message }) => reject(site, boot, head, status, message.into()).await,
     };
     (note, response).into_response()
 }

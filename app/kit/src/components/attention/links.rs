@@ -4,28 +4,9 @@ use console_data::escape;
 use wire::attention::{Fix, Subject};
 
 use crate::boot::{Boot, ConsoleKind};
-
-/// An address in one of the consoles.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Link {
-    pub(super) href: String,
-    /// `external` if the router of this page must leave it alone.
-    pub(super) rel: Option<&'static str>,
-}
+use crate::link::Link;
 
 impl Link {
-    /// `path` is below `/ui`.
-    pub(super) fn to(boot: &Boot, console: ConsoleKind, path: &str) -> Self {
-        let origin = match console {
-            ConsoleKind::Apps => boot.apps_url.trim_end_matches("/ui/apps"),
-            ConsoleKind::Cluster => boot.cluster_url.trim_end_matches('/'),
-        };
-        Self {
-            href: format!("{origin}/ui{path}"),
-            rel: (boot.kind != console).then_some("external"),
-        }
-    }
-
     fn to_page(boot: &Boot, subject: &Subject, rest: &str) -> Option<Self> {
         match subject {
             Subject::App { id, .. } => {
