@@ -58,7 +58,9 @@ fn ClusterRoutes() -> impl IntoView {
             <Route path=path!("/ui/frameworks/:framework") view=cluster_pages::FrameworkPage/>
             <Route path=path!("/ui/roles") view=cluster_pages::RolesPage/>
             <Route path=path!("/ui/maintenance") view=cluster_pages::MaintenancePage/>
-            <Route path=path!("/ui/do/:action") view=RefusedPage/>
+            <Route path=path!("/ui/users") view=account_pages::UsersPage/>
+            <Route path=path!("/ui/users/:name") view=account_pages::UserPage/>
+            <Route path=path!("/ui/do/:action") view=form_result/>
             <Route path=path!("/ui/zookeeper") view=cluster_pages::ZooKeeperPage/>
             <Route path=path!("/ui/audit") view=cluster_pages::AuditPage/>
         </Routes>
@@ -80,8 +82,15 @@ fn AppsRoutes() -> impl IntoView {
             <Route path=path!("/ui/secrets") view=apps_pages::SecretsPage/>
             <Route path=path!("/ui/changes") view=apps_pages::ChangesPage/>
             <Route path=path!("/ui/changes/:version") view=apps_pages::ChangePage/>
-            <Route path=path!("/ui/do/:action") view=RefusedPage/>
+            <Route path=path!("/ui/users") view=account_pages::UsersPage/>
+            <Route path=path!("/ui/users/:name") view=account_pages::UserPage/>
+            <Route path=path!("/ui/do/:action") view=form_result/>
             <Route path=path!("/ui/agents/:id/browse") view=SandboxPage/>
         </Routes>
     }
+}
+
+/// What a form shows if it does not lead to another page.
+fn form_result() -> AnyView {
+    account_pages::new_token_page().unwrap_or_else(|| view! { <RefusedPage/> }.into_any())
 }

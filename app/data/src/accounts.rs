@@ -19,6 +19,15 @@ pub struct User {
     pub tokens: Vec<String>,
 }
 
+/// `/ui/api/v1/users/NAME`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UserLookup {
+    /// `None` if there is no such user.
+    pub user: Option<User>,
+    /// Whether there is no other account, so that removing this one opens the cluster.
+    pub is_only: bool,
+}
+
 /// What is wrong with a change. The API answers with these messages, and the consoles have their own in each language.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {

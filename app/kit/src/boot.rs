@@ -3,6 +3,7 @@
 //! The server writes this into `<html data-boot>` and the browser reads it back, so that their initial renders match.
 
 use console_data::Quorum;
+use console_data::forms::Accepted;
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 
@@ -137,6 +138,10 @@ pub struct Boot {
     pub form_token: String,
     /// The reason for the rejection, if the user just submitted a form and it was rejected.
     pub refused: Option<Refused>,
+    /// The answer to a form that the user just submitted, if it has something to show that no other page has.
+    pub accepted: Option<Accepted>,
+    /// The console that has the pages of the accounts.
+    pub accounts_in: ConsoleKind,
     /// The signed-in user; `None` for a caller without an account.
     pub user: Option<User>,
     /// The shell command that creates the first user account. Once that account exists, users must sign in. This field
@@ -177,6 +182,8 @@ impl Boot {
             has_script: true,
             form_token: String::new(),
             refused: None,
+            accepted: None,
+            accounts_in: ConsoleKind::Cluster,
             user: None,
             lock_command: None,
             masters: Vec::new(),

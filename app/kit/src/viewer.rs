@@ -18,6 +18,11 @@ fn role() -> Role {
     Boot::here().user.map_or(Role::Operator, |user| user.role)
 }
 
+/// Whether `name` is the current user's own account.
+pub fn is(name: &str) -> bool {
+    Boot::here().user.is_some_and(|user| user.name == name)
+}
+
 /// Whether the current user may change the cluster itself, which requires the operator role.
 pub fn may_operate() -> bool {
     role() == Role::Operator

@@ -44,6 +44,12 @@ fn Credentials() -> impl IntoView {
         "unsaved" => Some(words.unsaved),
         _ => None,
     };
+    let news = match parameter("after").as_str() {
+        "first-user" => Some(words.first_added),
+        "new-password" => Some(words.password_changed),
+        _ => None,
+    };
+    let news = news.map(|text| view! { <p class="banner" role="status" data-testid="news"><Icon name="ok"/><span>{text}</span></p> });
     let described_by = problem.map(|_| "problem");
     let problem = problem.map(|text| {
         view! { <p class="banner danger" id="problem" role="alert" data-testid="form-errors"><Icon name="warn"/><span>{text}</span></p> }.into_any()
@@ -51,7 +57,7 @@ fn Credentials() -> impl IntoView {
     view! {
         <form class="panel" method="post" action="/ui/do/sign-in">
             <h1>{words.sign_in}</h1>
-            {problem}
+            {problem}{news}
             <input type="hidden" name="next" value=next/>
             <div class="field">
                 <label for="name">{words.name}</label>

@@ -1,4 +1,4 @@
-//! The roles of users.
+//! The roles of users, and the addresses of their pages.
 
 use std::fmt;
 
@@ -22,6 +22,24 @@ pub enum Role {
 }
 
 impl Role {
+    /// The names of all roles.
+    pub const NAMES: [&str; 4] = ["viewer", "deployer", "operator", "balancer"];
+
+    /// The role's name in JSON.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Viewer => "viewer",
+            Self::Deployer { .. } => "deployer",
+            Self::Operator => "operator",
+            Self::Balancer => "balancer",
+        }
+    }
+
+    /// The groups of a deployer; no other role has any.
+    pub fn groups(&self) -> &[String] {
+        if let Self::Deployer { groups } = self { groups } else { &[] }
+    }
+
     /// Whether the role may change the app, group or secret with the absolute, normalised `id`.
     pub fn may_deploy(&self, id: &str) -> bool {
         match self {
@@ -38,13 +56,17 @@ impl Role {
 impl fmt::Display for Role {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Viewer => f.write_str("viewer"),
             Self::Deployer { groups } => write!(f, "deployer of {}", groups.join(", ")),
-            Self::Operator => f.write_str("operator"),
-            Self::Balancer => f.write_str("balancer"),
+            Self::Viewer | Self::Operator | Self::Balancer => f.write_str(self.name()),
         }
     }
 }
 
 /// Path of the sign-in page.
 pub const SIGN_IN_PAGE: &str = "/ui/sign-in";
+/// Path of the list of users. Each user's page is below it.
+pub const USERS_PAGE: &str = "/ui/users";
+/// Path from which those pages load their data.
+pub const CONSOLE_PATH: &str = "/ui/api/v1/users";
+/// How the paths of their forms begin.
+pub const FORMS_PREFIX: &str = "/ui/do/user-";

@@ -29,7 +29,8 @@ async fn every_kind_of_page_is_left_for_every_other_by_link_and_by_back() -> Res
         browser.go(&cluster.marathon(&format!("/ui/tasks/{task}/files/stdout"))).await?;
         let log = browser.script("return location.pathname + location.search").await?;
         // The kinds of pages to which the router follows no link.
-        let seeds = json!([log, "/ui/nowhere", "/ui/do/scale", "/ui/group/shop"]);
+        let seeds =
+            json!([log, "/ui/nowhere", "/ui/do/scale", "/ui/group/shop", "/ui/users/nobody"]);
         for (start, routes) in [cluster.master("/"), cluster.marathon("/ui")].iter().zip(&tables) {
             browser.go(start).await?;
             tour(browser, routes, &seeds).await.with_context(|| start.clone())?;
@@ -49,7 +50,7 @@ async fn tour(browser: &Browser, routes: &[&str], seeds: &Value) -> Result<()> {
     browser.script(include_str!("console_tour/tour.js")).await?;
     let pages = browser.script(&format!("return findPages({}, {seeds})", json!(routes))).await?;
     let pages = pages.as_array().context("no list of pages")?;
-    // Two of the seeds are meant to be answered with 404.
+    // Some of the seeds are meant to be answered with 404.
     let mut errors = browser.console_errors().await?;
     errors.retain(|error| !error.contains("status of 404"));
     for from in pages {

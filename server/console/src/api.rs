@@ -52,6 +52,15 @@ pub(super) fn public_refusal(error: &ConsoleError) -> Response {
     web::ApiError { status: refusal(error).status(), message: error.to_string() }.into_response()
 }
 
+/// The reverse of [`public_refusal`].
+pub(super) fn console_error(web::ApiError { status, message }: web::ApiError) -> ConsoleError {
+    match status {
+        StatusCode::FORBIDDEN => ConsoleError::Forbidden { message },
+        _ if status.is_server_error() => ConsoleError::Unavailable { reason: message },
+        _ => ConsoleError::Refused { message },
+    }
+}
+
 /// Fallback handler for unknown paths under `/ui/api`.
 pub(super) async fn unknown(uri: Uri) -> Response {
     refusal(&ConsoleError::NotFound { what: format!("`{}`", uri.path()) })
@@ -65,7 +74,7 @@ fn value(query: Option<&str>, name: &str) -> String {
         .unwrap_or_default()
 }
 
-fn list(query: Option<&str>, prefix: &str) -> ListQuery {
+pub(super) fn list(query: Option<&str>, prefix: &str) -> ListQuery {
     ListQuery::from_query(query.unwrap_or_default(), prefix)
 }
 

@@ -19,7 +19,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 13] = [
+const STYLES: [&str; 14] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -33,6 +33,7 @@ const STYLES: [&str; 13] = [
     include_str!("../../../style/logs.css"),
     include_str!("../../../style/terminal.css"),
     include_str!("../../../style/placement.css"),
+    include_str!("../../../style/accounts.css"),
 ];
 const MARK: &str = include_str!("../../../app/public/mark.svg");
 

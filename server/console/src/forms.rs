@@ -2,8 +2,9 @@
 //!
 //! A form is accepted only from a page of this server: the browser must report the same origin, and the form must
 //! contain the CSRF token. Each form is translated into requests to Marathon's public API, so it gets the same checks
-//! and the same responses. The cluster console's forms are in [`switches`].
+//! and the same responses. The cluster console's forms are in [`switches`], and those for users in [`accounts`].
 
+mod accounts;
 mod batch;
 pub(super) mod secrets;
 mod switches;
@@ -29,6 +30,7 @@ use model::{AppId, Timestamp};
 use subtle::ConstantTimeEq;
 use tower::ServiceExt as _;
 use web::audit::{self, Note};
+use web::auth::is_administration;
 
 use super::{Site, api, pages, request};
 
@@ -208,12 +210,28 @@ pub(super) async fn post(
         return refuse(site, boot, head, StatusCode::FORBIDDEN, Refused { message, again: None })
             .await;
     }
+    let registrar =
+        site.config.registrar.clone().filter(|_| is_administration(&head.method, head.uri.path()));
+    if let Some((registrar, form)) = registrar.zip(account_pages::Form::named(&action)) {
+        return Box::pin(accounts::post(&registrar, site, boot, head, form, &fields)).await;
+    }
     audit::note(
         Note::default().with_subjects(fields.app().ok().filter(|id| id == fields.get("subject"))),
     );
     if let Some(master) = site.config.master.clone() {
         return Box::pin(switches::post(&master, site, boot, head, &action, &fields)).await;
     }
+    Box::pin(post_to_marathon(site, boot, head, action, fields)).await
+}
+
+/// Handles a form of the application console whose origin has already been checked.
+async fn post_to_marathon(
+    site: Site,
+    boot: Boot,
+    head: Parts,
+    action: String,
+    fields: Fields,
+) -> Response {
     let Some(marathon) = site.config.marathon.clone() else {
         return api::refusal(&ConsoleError::NotFound { what: format!("`{}`", head.uri.path()) });
     };

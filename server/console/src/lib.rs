@@ -4,6 +4,7 @@
 //! the backend traits of `kit`, and nothing here makes decisions about the cluster.
 #![forbid(unsafe_code)]
 
+mod accounts;
 mod api;
 pub mod apps;
 pub mod assets;
@@ -66,6 +67,8 @@ pub struct ConsoleConfig {
     pub marathon: Option<Router>,
     /// The master to which the cluster console's forms send operator actions; `None` on the application console.
     pub master: Option<master_service::MasterHandle>,
+    /// Set on the console that has the pages of the accounts.
+    pub registrar: Option<web::auth::Registrar>,
     /// The cluster of masters that this process belongs to.
     pub masters: Option<coordination::Cluster>,
     /// Decides whether the start pages show a warning that the cluster is open to everybody.
@@ -183,6 +186,7 @@ fn router(
         .route("/ui/api/v1/use", get(api::charts))
         .route("/ui/preferences", get(request::preferences))
         .route("/ui/assets/{file}", get(assets::file))
+        .merge(accounts::routes())
         .with_state(site)
         .nest(
             "/ui/api/v1",

@@ -13,7 +13,7 @@ use kit::boot::Boot;
 use leptos::nonce::Nonce;
 use leptos::prelude::*;
 
-use super::{Backend, Site, api, forms, masters, request, security};
+use super::{Backend, Site, accounts, api, forms, masters, request, security};
 
 /// Serves any page of the console.
 pub(super) async fn page(State(site): State<Site>, request: Request) -> Response {
@@ -44,15 +44,14 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
     let nonce = security::nonce();
     let policy = security::page_policy(&nonce, &boot.masters);
     let (bundle, deadline) = (site.bundle.clone(), site.config.deadline);
-    let audit = crate::history::audit_backend(request.extensions());
+    let administers = web::auth::is_administration(request.method(), request.uri().path());
+    let audit = crate::history::audit_backend(request.extensions()).filter(|_| administers);
+    let accounts = accounts::backend(&site, &request).filter(|_| administers);
     let secrets = forms::secrets::backend(&site, &request);
     let context = move || {
-        if let Some(audit) = &audit {
-            provide_context(Arc::clone(audit));
-        }
-        if let Some(secrets) = &secrets {
-            provide_context(Arc::clone(secrets));
-        }
+        provide_if_some(&audit);
+        provide_if_some(&accounts);
+        provide_if_some(&secrets);
         provide_context(Nonce::from_value(nonce.as_str()));
         provide_context(Deadline(Arc::new(move || Box::pin(tokio::time::sleep(deadline)))));
         provide_context::<Arc<dyn FilesBackend>>(backend.files());
@@ -73,6 +72,12 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
         response.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);
     }
     response
+}
+
+fn provide_if_some<B: ?Sized + Send + Sync + 'static>(backend: &Option<Arc<B>>) {
+    if let Some(backend) = backend {
+        provide_context(Arc::clone(backend));
+    }
 }
 
 /// Whether the page can be refreshed without losing input. This is true if the page was requested with GET and shows no

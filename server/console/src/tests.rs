@@ -1,5 +1,6 @@
 //! Tests that send complete requests to the consoles, which answer from the sample cluster.
 
+mod accounts;
 mod audit;
 
 use std::sync::Arc;
@@ -26,6 +27,7 @@ pub(super) fn config() -> ConsoleConfig {
         stop: CancellationToken::new(),
         marathon: None,
         master: None,
+        registrar: None,
         masters: None,
         exposure: web::auth::Exposure::default(),
     }
@@ -46,7 +48,11 @@ pub(super) async fn get(router: Router, path: &str, headers: &[(&str, &str)]) ->
     for (name, value) in headers {
         request = request.header(*name, *value);
     }
-    let response = router.oneshot(request.body(Body::empty()).unwrap()).await.unwrap();
+    send(router, request.body(Body::empty()).unwrap()).await
+}
+
+async fn send(router: Router, request: Request<Body>) -> TestResponse {
+    let response = router.oneshot(request).await.unwrap();
     let (parts, body) = response.into_parts();
     let body = body.collect().await.unwrap().to_bytes();
     TestResponse {

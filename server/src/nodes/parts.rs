@@ -234,7 +234,11 @@ impl<'a> Parts<'a> {
         let backend =
             Arc::new(backend.with_neighbours(self.masters.clone(), self.marathon_leader()));
         process.spawn(attention::mark_changes(Arc::clone(&backend), feed));
-        let pages = ConsoleConfig { master: Some(service.handle.clone()), ..self.consoles(None) };
+        let pages = ConsoleConfig {
+            master: Some(service.handle.clone()),
+            registrar: Some(self.registrar(Election::Mesos)),
+            ..self.consoles(None)
+        };
         let console = console::cluster_router(backend, changes, pages);
         let is_ready = move || published.borrow().is_some();
         self.announce(Election::Mesos, flags.zk.clone(), is_ready.clone());
@@ -325,7 +329,9 @@ impl<'a> Parts<'a> {
             .with_neighbours(self.masters.clone(), Peer::new(Leader::Mesos, master, login), edge);
         let apps = Arc::new(apps);
         process.spawn(attention::mark_changes(Arc::clone(&apps), feed));
-        let console = console::apps_router(apps, changes, self.consoles(Some(router.clone())));
+        let registrar = is_alone.then(|| self.registrar(Election::Marathon));
+        let pages = ConsoleConfig { registrar, ..self.consoles(Some(router.clone())) };
+        let console = console::apps_router(apps, changes, pages);
         let is_ready = move || handle.snapshot().is_some();
         self.announce(Election::Marathon, zk, is_ready.clone());
         let router =
@@ -363,6 +369,7 @@ impl<'a> Parts<'a> {
     fn consoles(&self, marathon: Option<Router>) -> ConsoleConfig {
         ConsoleConfig {
             master: None,
+            registrar: None,
             masters: Some(self.node.cluster()),
             cluster_port: self.ports.cluster,
             apps_port: self.ports.apps,

@@ -2,25 +2,26 @@
 //! cluster has no accounts.
 
 use leptos::prelude::*;
-use wire::accounts::{Role, SIGN_IN_PAGE};
+use wire::accounts::SIGN_IN_PAGE;
 
 use crate::boot::Boot;
 use crate::components::{CopyButton, Icon};
 use crate::i18n::{AccountWords, ShellWords};
+use crate::link::Link;
 use crate::session;
-use crate::viewer::User;
+use crate::viewer::{self, User};
 
 #[component]
 pub(super) fn AccountMenu() -> impl IntoView {
-    let words = AccountWords::here();
-    Boot::here().user.map(|User { name, role }| {
-        let role = match role {
-            Role::Viewer => words.viewer.to_owned(),
-            Role::Deployer { groups } => format!("{} · {}", words.deployer, groups.join(", ")),
-            Role::Operator => words.operator.to_owned(),
-// The consoles admit no such user.
-Role::Balancer => Role::Balancer.to_string(),
+    let (words, boot) = (AccountWords::here(), Boot::here());
+    boot.user.clone().map(|User { name, role }| {
+        let role = console_data::shortened(&words.role_with_groups(&role));
+        let link = |path: &str, text: &'static str, test_id: &'static str| {
+            let Link { href, rel } = Link::to(&boot, boot.accounts_in, path);
+            view! { <a href=href rel=rel data-testid=test_id>{text}</a> }.into_any()
         };
+        let own = link(&format!("/users/{name}"), words.own_page, "own-account");
+        let users = viewer::may_operate().then(|| link("/users", words.users, "all-users"));
         let (label, shown) = (format!("{} {name}", words.account), name.clone());
         view! {
             <button type="button" class="nav-btn account" popovertarget="account" style="anchor-name:--account" aria-label=label data-testid="account">
@@ -30,6 +31,7 @@ Role::Balancer => Role::Balancer.to_string(),
             <form class="menu" popover="auto" id="account" style="position-anchor:--account" method="post" action="/ui/do/sign-out">
                 <p class="who"><b>{name}</b><span class="muted" data-testid="account-role">{role}</span></p>
                 <hr/>
+                {own}{users}
                 <button type="submit" data-testid="sign-out">{words.sign_out}</button>
             </form>
         }
@@ -60,13 +62,16 @@ pub(super) fn SessionNotice() -> impl IntoView {
 pub fn NoAuthNotice() -> impl IntoView {
     let (text, label) =
         (ShellWords::here().open_without_credentials, ShellWords::here().copy_command);
-    Boot::here().lock_command.map(|command| {
+    let boot = Boot::here();
+    let add = Link::to(&boot, boot.accounts_in, "/users?modal=user-add");
+    boot.lock_command.map(|command| {
         let shown = command.clone();
         view! {
             <div class="strip warn with-action" data-testid="open-strip">
                 <Icon name="warn"/>
                 <span>{text}</span>
                 <span class="row"><code>{shown}</code><CopyButton text=command label=label/></span>
+                <a class="btn sm" href=add.href rel=add.rel>{AccountWords::here().add_first}</a>
             </div>
         }
         .into_any()

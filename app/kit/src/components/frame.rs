@@ -3,6 +3,7 @@
 use console_data::Topic;
 use leptos::prelude::*;
 use leptos_router::hooks::use_location;
+use wire::accounts::USERS_PAGE;
 
 use crate::api;
 use crate::boot::{Boot, ConsoleKind};
@@ -15,7 +16,7 @@ use crate::components::outage::OutageNotice;
 use crate::components::palette::{Palette, PaletteHost, SearchButton};
 use crate::components::preferences::{LangToggle, ThemeToggle};
 use crate::i18n::masters::MasterWords;
-use crate::i18n::{ShellWords, phrases};
+use crate::i18n::{AccountWords, ShellWords, phrases};
 use crate::live::{Stream, StreamState};
 
 /// The logo: a relay runner's sash across a hexagon.
@@ -53,7 +54,7 @@ impl Tab {
 
 fn tabs(kind: ConsoleKind) -> Vec<Tab> {
     let words = ShellWords::here();
-    match kind {
+    let mut tabs = match kind {
         ConsoleKind::Cluster => {
             let mut tabs = vec![
                 Tab::new("/ui/frameworks", "nav-frameworks", words.frameworks, "framework"),
@@ -77,7 +78,11 @@ fn tabs(kind: ConsoleKind) -> Vec<Tab> {
             Tab::new("/ui/changes", "nav-changes", words.history, "clock"),
             Tab::new("/ui/secrets", "nav-secrets", words.secrets, "role"),
         ],
+    };
+    if crate::viewer::may_operate() && Boot::here().accounts_in == kind {
+        tabs.push(Tab::new(USERS_PAGE, "nav-users", AccountWords::here().users, "user"));
     }
+    tabs
 }
 
 /// Whether the page at `path` belongs to this navigation entry.

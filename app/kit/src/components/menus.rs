@@ -30,6 +30,18 @@ mod browser {
     /// Installs the key handler for the lifetime of the page.
     pub(in crate::components) fn listen() {
         let _ = window_event_listener(leptos::ev::keydown, |event| press(&event));
+        let _ = window_event_listener(leptos::ev::click, |event| {
+            close_behind_link(&event);
+        });
+    }
+
+    /// The router follows a link without loading a page, so a menu of the frame would stay open above the next one.
+    fn close_behind_link(event: &web_sys::Event) -> Option<()> {
+        let link = event.target()?.dyn_into::<Element>().ok()?.closest(".nav .menu a").ok()??;
+        match link.closest("details").ok()? {
+            Some(drawer) => drawer.remove_attribute("open").ok(),
+            None => link.closest(".menu").ok()??.dyn_ref::<HtmlElement>()?.hide_popover().ok(),
+        }
     }
 
     fn press(event: &KeyboardEvent) {

@@ -1,5 +1,7 @@
 //! Strings about signing in and roles.
 
+use wire::accounts::Role;
+
 use crate::words;
 
 words! {
@@ -21,6 +23,33 @@ words! {
         viewer: "Viewer", "只读用户";
         deployer: "Deployer", "部署人员";
         operator: "Operator", "运维人员";
+        balancer: "Balancer", "负载均衡器";
+        users: "Users", "用户";
+        own_page: "Password and tokens", "密码和令牌";
+        add_first: "Add a user…", "添加用户…";
+        first_added: "The cluster now requires credentials. Sign in as the user that you have added.", "集群已启用登录，请使用刚添加的用户登录。";
+        password_changed: "Your password has been changed. Sign in with the new one.", "密码已修改，请使用新密码登录。";
+        forbidden: "You do not have permission for this. Ask an operator of this cluster.", "你没有此权限，请联系本集群的运维人员。";
         refused: "This page cannot be shown", "无法显示此页面";
+    }
+}
+
+impl AccountWords {
+    /// The word for the role of this name.
+    pub fn role(&self, name: &str) -> &'static str {
+        match name {
+            "viewer" => self.viewer,
+            "deployer" => self.deployer,
+            "operator" => self.operator,
+            _ => self.balancer,
+        }
+    }
+
+    /// "Deployer · /shop, /blog".
+    pub fn role_with_groups(&self, role: &Role) -> String {
+        match role.groups() {
+            [] => self.role(role.name()).to_owned(),
+            groups => format!("{} · {}", self.role(role.name()), groups.join(", ")),
+        }
     }
 }

@@ -42,6 +42,10 @@ impl Recorder {
         router.layer(from_fn_with_state(Arc::clone(&self.trail), record))
     }
 
+    pub fn behind(&self, gate: Gate, router: Router) -> Router {
+        self.around(router.layer(from_fn_with_state(Some(Arc::new(gate)), identify)))
+    }
+
     pub fn without_accounts(&self, router: Router) -> Router {
         self.around(router.layer(from_fn_with_state(None::<Arc<Gate>>, identify)))
     }

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use http::Method;
 use percent_encoding::percent_decode_str;
-use wire::audit;
 use wire::members::{self, BACKUP_PATH, LEADER_PATH};
+use wire::{accounts, audit};
 
 use super::{Acls, Credentials, agents, sessions, task_sessions, users};
 use crate::libprocess;
@@ -63,11 +63,7 @@ impl Rules {
                 return Realm::Frameworks;
             }
         }
-        if path.starts_with(users::PATH)
-            || (path.starts_with(members::PATH) && !method.is_safe())
-            || [BACKUP_PATH, audit::PATH, audit::PAGE_PATH, audit::CONSOLE_PATH]
-                .contains(&path.trim_end_matches('/'))
-        {
+        if is_administration(method, path) {
             return Realm::Administration;
         }
         // Compat: Mesos changes the log level with a GET.
@@ -146,6 +142,19 @@ impl Rules {
             (Service::Agent, _) => "mesos-agent-readwrite",
         }
     }
+}
+
+/// Whether the gate treats a request as one that administers the cluster.
+///
+/// Routers also accept other spellings of a path. So whatever serves accounts or the audit trail at a path with a
+/// parameter must ask this first.
+pub fn is_administration(method: &Method, path: &str) -> bool {
+    let of_accounts =
+        [users::PATH, accounts::USERS_PAGE, accounts::CONSOLE_PATH, accounts::FORMS_PREFIX];
+    of_accounts.iter().any(|prefix| path.starts_with(prefix))
+        || (path.starts_with(members::PATH) && !method.is_safe())
+        || [BACKUP_PATH, audit::PATH, audit::PAGE_PATH, audit::CONSOLE_PATH]
+            .contains(&path.trim_end_matches('/'))
 }
 
 /// Whether `path` is `endpoint` or lies below it, in any of the spellings that the master accepts.

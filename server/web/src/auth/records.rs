@@ -251,7 +251,7 @@ fn store(name: &str, account: Account) -> Vec<RecordWrite> {
     vec![Record::User(account).at(&format!("users/{name}"))]
 }
 
-fn is_name(name: &str) -> bool {
+pub(super) fn is_name(name: &str) -> bool {
     name.len() <= 64
         && name.starts_with(|first: char| first.is_ascii_alphanumeric())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._@-".contains(&byte))

@@ -12,7 +12,7 @@ use super::accounts::Stored;
 use super::credentials::Presented;
 use super::gate::{Denied, client};
 use super::policy::{Action, Forbidden};
-use super::records::{Account, Basis, Checked, Records};
+use super::records::{Account, Basis, Checked, Records, is_name};
 use super::users::{NewPassword, NewRole, NewUser};
 use super::{Accounts, Caller, Credential, Credentials, Identity, Redacted, Refusal, Role};
 use crate::audit::{self, Note};
@@ -50,9 +50,14 @@ impl Registrar {
 
     pub async fn add(&self, caller: &Caller, new: NewUser) -> Result<Stored, Refusal> {
         let NewUser { name, password, role, groups } = new;
-        let role = self.grant("ADD_USER", caller, &name, &NewRole { role, groups })?;
+        let role = self.noted_role("ADD_USER", &name, &NewRole { role, groups });
+        caller.check(Action::Administer, None)?;
+        // Problems are reported in the order of a form's inputs: name, password, role.
+        if !is_name(&name) {
+            return Err(Problem::Name(name).into());
+        }
         let hash = self.accounts.passwords().hash(password).await?;
-        self.change(caller, |records| Ok(records.add(&name, role, hash)?)).await
+        self.change(caller, |records| Ok(records.add(&name, role?, hash)?)).await
     }
 
     pub async fn set_role(
@@ -61,8 +66,9 @@ impl Registrar {
         name: &str,
         new: &NewRole,
     ) -> Result<Stored, Refusal> {
-        let role = self.grant("SET_ROLE", caller, name, new)?;
-        self.change(caller, |records| Ok(records.set_role(name, role)?)).await
+        let role = self.noted_role("SET_ROLE", name, new);
+        caller.check(Action::Administer, None)?;
+        self.change(caller, |records| Ok(records.set_role(name, role?)?)).await
     }
 
     pub async fn remove(
@@ -129,19 +135,12 @@ impl Registrar {
         self.change(caller, |records| Ok(records.revoke_token(name, label)?)).await
     }
 
-    /// Checks that the caller may give `name` this role, and notes the attempt.
-    fn grant(
-        &self,
-        action: &str,
-        caller: &Caller,
-        name: &str,
-        new: &NewRole,
-    ) -> Result<Role, Refusal> {
+    /// Parses the role that `name` is to get, and notes the attempt.
+    fn noted_role(&self, action: &str, name: &str, new: &NewRole) -> Result<Role, Refusal> {
         let role = parse_role(&new.role, &new.groups);
         let subject =
             role.as_ref().map_or_else(|_| name.to_owned(), |role| format!("{name} ({role})"));
         audit::note(Note::new(action).with_subject(subject));
-        caller.check(Action::Administer, None)?;
         if role == Ok(Role::Balancer) {
             let format = Format { feature: "the role `balancer`", ..formats::OPERATION };
             self.cluster.require(format).map_err(|error| Refusal::Other(error.into()))?;

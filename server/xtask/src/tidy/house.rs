@@ -4,17 +4,18 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 40] = [
+const MAY_USE: [(&str, &[&str]); 41] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
     ("console-data", &["wire"]),
     // The pages. They know nothing of the server.
     ("kit", &["console-data"]),
+    ("account-pages", &["kit"]),
     ("apps-pages", &["kit"]),
     ("cluster-pages", &["kit"]),
     ("sandbox-pages", &["kit"]),
-    ("app", &["apps-pages", "cluster-pages", "sandbox-pages"]),
+    ("app", &["account-pages", "apps-pages", "cluster-pages", "sandbox-pages"]),
     ("frontend", &["app"]),
     ("terminal", &["wire"]),
     // The pure crates. No core knows another.
@@ -55,8 +56,16 @@ const MAY_USE: [(&str, &[&str]); 40] = [
 ];
 
 /// The crates that may name Leptos.
-const CONSOLES: [&str; 7] =
-    ["kit", "apps-pages", "cluster-pages", "sandbox-pages", "app", "frontend", "console"];
+const CONSOLES: [&str; 8] = [
+    "kit",
+    "account-pages",
+    "apps-pages",
+    "cluster-pages",
+    "sandbox-pages",
+    "app",
+    "frontend",
+    "console",
+];
 
 /// The most lines that a crate may have, without its tests and generated code.
 const MAX_LINES: usize = 20_000;

@@ -8,7 +8,7 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
 use axum::{Extension, Json, Router};
 use cluster_pages::api::audit::AuditBackend;
-use kit::backend::{BackendFuture, ConsoleError};
+use kit::backend::BackendFuture;
 use store::{AuditFilter, AuditRecord, History, Page};
 use web::ApiError;
 use web::auth::Caller;
@@ -16,6 +16,8 @@ use web::auth::policy::Action;
 use web::history::{QueryError, ms, number, parse};
 use wire::audit::{CONSOLE_PATH, Entry, Outcome, PATH};
 use wire::history::HistoryPage;
+
+use crate::api::console_error;
 
 /// The routes that read this master's copy of the trail.
 pub fn routes(history: History) -> Router {
@@ -73,14 +75,6 @@ async fn for_console(
 ) -> Response {
     let page = for_scripts(history, caller, query).await;
     page.map_err(|failure| (failure.status, Json(console_error(failure)))).into_response()
-}
-
-fn console_error(ApiError { status, message }: ApiError) -> ConsoleError {
-    if status.is_server_error() {
-        ConsoleError::Unavailable { reason: message }
-    } else {
-        ConsoleError::Refused { message }
-    }
 }
 
 async fn select(history: &History, query: Option<&str>) -> Result<Page<AuditRecord>, QueryError> {
