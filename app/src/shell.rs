@@ -41,8 +41,8 @@ pub fn Document(
     /// Whether the page reloads periodically in browsers without JavaScript. Must be off on pages where the user types
     /// input.
     refreshes: bool,
-    /// Whether to render the sign-in page instead of the app.
-    is_sign_in: bool,
+    /// Set to render the sign-in page instead of the app: the name that was last tried there.
+    sign_in: Option<String>,
 ) -> impl IntoView {
     let data = serde_json::to_string(&boot).unwrap_or_default();
     let script = if boot.has_script { "any" } else { "none" };
@@ -55,7 +55,7 @@ pub fn Document(
         .collect_view();
     let refresh = r#"<meta http-equiv="refresh" content="30">"#;
     let refresh = refreshes.then(|| view! { <noscript inner_html=refresh></noscript> });
-    let program = bundle.program.filter(|_| !is_sign_in);
+    let program = bundle.program.filter(|_| sign_in.is_none());
     view! {
         <!DOCTYPE html>
         <html lang=lang data-theme=theme data-boot=data data-script=script>
@@ -76,7 +76,7 @@ pub fn Document(
                     <a class="btn sm" href="">{words.reload}</a>
                 </div>
                 <div id="console">
-                    {if is_sign_in { view! { <SignInPage boot=boot/> }.into_any() } else { view! { <App boot=boot/> }.into_any() }}
+                    {if let Some(name) = sign_in { view! { <SignInPage boot=boot name=name/> }.into_any() } else { view! { <App boot=boot/> }.into_any() }}
                 </div>
             </body>
         </html>

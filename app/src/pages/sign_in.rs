@@ -11,7 +11,7 @@ use leptos_router::hooks::use_location;
 
 /// Renders the contents of the `<body>` element.
 #[component]
-pub fn SignInPage(boot: Boot) -> impl IntoView {
+pub fn SignInPage(boot: Boot, name: String) -> impl IntoView {
     provide_meta_context();
     let title = format!("{} · Ekiden", AccountWords::of(boot.lang).sign_in);
     provide_context(boot);
@@ -23,13 +23,13 @@ pub fn SignInPage(boot: Boot) -> impl IntoView {
                 <span class="grow"></span>
                 <div class="nav-end"><LangToggle/><ThemeToggle/></div>
             </header>
-            <main class="sign-in" id="main"><Credentials/></main>
+            <main class="sign-in" id="main"><Credentials name=name/></main>
         </Router>
     }
 }
 
 #[component]
-fn Credentials() -> impl IntoView {
+fn Credentials(name: String) -> impl IntoView {
     let words = AccountWords::here();
     let search = use_location().search.get_untracked();
     let parameter = |name: &str| {
@@ -50,6 +50,8 @@ fn Credentials() -> impl IntoView {
         _ => None,
     };
     let news = news.map(|text| view! { <p class="banner" role="status" data-testid="news"><Icon name="ok"/><span>{text}</span></p> });
+    let name = Some(name).filter(|name| problem.is_some() && !name.is_empty());
+    let has_name = name.is_some();
     let described_by = problem.map(|_| "problem");
     let problem = problem.map(|text| {
         view! { <p class="banner danger" id="problem" role="alert" data-testid="form-errors"><Icon name="warn"/><span>{text}</span></p> }.into_any()
@@ -61,11 +63,11 @@ fn Credentials() -> impl IntoView {
             <input type="hidden" name="next" value=next/>
             <div class="field">
                 <label for="name">{words.name}</label>
-                <input class="in" type="text" id="name" name="name" autocomplete="username" autocapitalize="off" spellcheck="false" required=true autofocus=true aria-describedby=described_by/>
+                <input class="in" type="text" id="name" name="name" value=name autocomplete="username" autocapitalize="off" spellcheck="false" required=true autofocus=!has_name aria-describedby=described_by/>
             </div>
             <div class="field">
                 <label for="password">{words.password}</label>
-                <input class="in" type="password" id="password" name="password" autocomplete="current-password" required=true/>
+                <input class="in" type="password" id="password" name="password" autocomplete="current-password" required=true autofocus=has_name aria-describedby=described_by/>
             </div>
             <button type="submit" class="btn primary" data-testid="sign-in">{words.sign_in}</button>
             <p class="muted">{words.help}</p>

@@ -70,3 +70,5 @@ pub const USERS_PAGE: &str = "/ui/users";
 pub const CONSOLE_PATH: &str = "/ui/api/v1/users";
 /// How the paths of their forms begin.
 pub const FORMS_PREFIX: &str = "/ui/do/user-";
+/// The cookie that brings the typed name back to the sign-in page after a failure.
+pub const TYPED_NAME_COOKIE: &str = "ekiden_typed_name";

@@ -52,7 +52,10 @@ async fn a_viewer_has_read_only_access(cluster: &Cluster, browser: &Browser) -> 
     sign_in(browser, "vera", "mistaken").await?;
     browser.text(&hook("form-errors"), |text| text.contains("wrong")).await?;
     browser.keep_screenshot("sign-in-wrong").await?;
-    sign_in(browser, "vera", PASSWORD).await?;
+    ensure!(browser.value("#name").await? == "vera", "the name must stay after a wrong password");
+    browser.find("#password:focus").await?;
+    browser.press(PASSWORD).await?;
+    browser.press(Key::Enter).await?;
     browser.find(&hook("tab-configuration")).await?;
     for button in ["btn-scale", "btn-gear", "btn-kill"] {
         browser.gone(&hook(button), Duration::ZERO).await?;

@@ -64,8 +64,9 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
         }
     };
     let refreshes = !is_sign_in && has_no_form(&request);
+    let sign_in = is_sign_in.then(|| request::typed_name(request.headers()).unwrap_or_default());
     let document = move || {
-        view! { <Document boot=boot.clone() bundle=bundle.clone() refreshes=refreshes is_sign_in=is_sign_in/> }
+        view! { <Document boot=boot.clone() bundle=bundle.clone() refreshes=refreshes sign_in=sign_in.clone()/> }
     };
     let mut response = leptos_axum::render_app_async_with_context(context, document)(request).await;
     if let Ok(policy) = HeaderValue::from_str(&policy) {

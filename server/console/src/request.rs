@@ -64,6 +64,12 @@ pub(super) fn user(request: &Request) -> Option<User> {
     Some(User { name: caller.name()?.to_owned(), role: caller.role()?.clone() })
 }
 
+/// The name with which signing in has just failed.
+pub(super) fn typed_name(headers: &HeaderMap) -> Option<String> {
+    let cookies = headers.get(COOKIE)?.to_str().ok()?;
+    cookie(cookies, wire::accounts::TYPED_NAME_COOKIE).map(console_data::unescape)
+}
+
 /// Value of a cookie.
 fn cookie<'a>(header: &'a str, name: &str) -> Option<&'a str> {
     header

@@ -18,6 +18,7 @@ use http::header::{COOKIE, ORIGIN, SET_COOKIE};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue};
 use serde_json::{Value, json};
+use wire::accounts::TYPED_NAME_COOKIE;
 use wire::audit::Outcome;
 
 use super::credentials::Presented;
@@ -76,7 +77,8 @@ async fn sign_in(
     let back_to_form = |problem: &str| {
         let outcome = if problem == "unavailable" { Outcome::Failed } else { Outcome::Refused };
         audit::note(Note::default().ended(outcome));
-        Redirect::to(&format!("{PAGE}?next={}&problem={problem}", escape(next))).into_response()
+        let page = Redirect::to(&format!("{PAGE}?next={}&problem={problem}", escape(next)));
+        ([(SET_COOKIE, typed_name(form.get("name").unwrap_or_default()))], page).into_response()
     };
     let given = Credential::new(
         form.get("name").unwrap_or_default(),
@@ -147,6 +149,12 @@ fn is_local(target: &str) -> bool {
 fn set_cookie(prefix: &str, value: &str, seconds: i64) -> String {
     let secure = if prefix == HTTPS_COOKIE_PREFIX { "; Secure" } else { "" };
     format!("{prefix}{value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}")
+}
+
+/// The name may be a password in the wrong field, so it stays out of the address, which histories and proxies keep.
+fn typed_name(name: &str) -> String {
+    let name = escape(&console_data::shortened(name));
+    format!("{TYPED_NAME_COOKIE}={name}; Path={PAGE}; Max-Age=60; HttpOnly; SameSite=Strict")
 }
 
 /// Redirects a browser to the sign-in page, which later redirects back to the requested page.
