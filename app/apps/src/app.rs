@@ -101,14 +101,17 @@ fn page(
 #[component]
 fn Gone(id: Memo<String>) -> impl IntoView {
     let words = AppWords::here();
+    let texts =
+        Memo::new(move |_| super::deployer::absence(&id.get(), [words.gone, words.gone_text]));
+    let [title, text] = [0, 1].map(|at| move || texts.with(|texts| texts[at].clone()));
     view! {
-        <PageTitle text=words.gone/>
+        <PageTitle text=title/>
         <div class="shell solo">
             <main class="main" id="main">
                 <section class="panel empty" data-testid="error-row">
-                    <h1>{words.gone}</h1>
+                    <h1>{title}</h1>
                     <p><code>{id}</code></p>
-                    <p>{words.gone_text}</p>
+                    <p>{text}</p>
                     <a class="btn" href="/ui/apps">{words.back_to_list}</a>
                 </section>
             </main>

@@ -170,6 +170,7 @@ pub(super) fn Editor(
     view! {
         <Dialog title=purpose.title(words).to_owned() size="wide" on_close=request_close head=switch>
             <form class="dialog-form" method="post" action="/ui/do/create" novalidate on:submit=submit>
+                {super::deployer::limits()}
                 <Problems editing=editing issues=form_state.issues/>
                 <UnknownMembers definition=draft.definition/>
                 <NoScriptFallback is_new=purpose == Purpose::Create definition=draft.definition command=command/>

@@ -1,6 +1,7 @@
 //! Strings for the application console.
 
 pub mod definition;
+pub mod deployer;
 pub mod deployments;
 pub mod fit;
 pub mod folders;

@@ -15,6 +15,7 @@ mod changes;
 mod configuration;
 mod debug;
 pub mod definition;
+mod deployer;
 mod deployments;
 mod editor;
 mod fit;

@@ -114,6 +114,9 @@ pub struct Fit {
     pub apps: Vec<AppFit>,
     /// Why Marathon would refuse the change. That is an ordinary answer, because the console asks while one types.
     pub refusal: Option<ErrorBody>,
+    /// Whether the refusal is for the caller's role.
+    #[serde(default)]
+    pub is_forbidden: bool,
     /// If this or `refusal` is set, the rest is empty.
     pub unforeseen: Option<Unforeseen>,
 }

@@ -144,6 +144,8 @@ pub struct Boot {
     pub accounts_in: ConsoleKind,
     /// The signed-in user; `None` for a caller without an account.
     pub user: Option<User>,
+    /// Marathon's `--trust_deployers`.
+    pub trusts_deployers: bool,
     /// The shell command that creates the first user account. Once that account exists, users must sign in. This field
     /// is set only while remote clients can change the cluster without signing in.
     pub lock_command: Option<String>,
@@ -185,6 +187,7 @@ impl Boot {
             accepted: None,
             accounts_in: ConsoleKind::Cluster,
             user: None,
+            trusts_deployers: false,
             lock_command: None,
             masters: Vec::new(),
             quorum: Quorum::default(),

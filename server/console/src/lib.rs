@@ -69,6 +69,8 @@ pub struct ConsoleConfig {
     pub master: Option<master_service::MasterHandle>,
     /// Set on the console that has the pages of the accounts.
     pub registrar: Option<web::auth::Registrar>,
+    /// Marathon's `--trust_deployers`, on the application console.
+    pub trusts_deployers: bool,
     /// The cluster of masters that this process belongs to.
     pub masters: Option<coordination::Cluster>,
     /// Decides whether the start pages show a warning that the cluster is open to everybody.

@@ -28,7 +28,7 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
     let is_sign_in = request.uri().path() == wire::accounts::SIGN_IN_PAGE;
     let boot = if is_sign_in {
         // The sign-in page is public, so it must not reveal the form token or the warning about unauthenticated ports.
-        Boot { form_token: String::new(), lock_command: None, ..boot }
+        Boot { form_token: String::new(), lock_command: None, trusts_deployers: false, ..boot }
     } else {
         let user = request::user(&request);
         let quorum = masters::quorum(&site).await;

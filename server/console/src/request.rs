@@ -52,6 +52,7 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
         accepted: None,
         accounts_in: if site.config.registrar.is_some() { kind } else { ConsoleKind::Cluster },
         user: None,
+        trusts_deployers: site.config.trusts_deployers,
         masters: Vec::new(),
         quorum: console_data::Quorum::default(),
         lock_command: site.config.exposure.lock_command().map(str::to_owned),

@@ -330,7 +330,9 @@ impl<'a> Parts<'a> {
         let apps = Arc::new(apps);
         process.spawn(attention::mark_changes(Arc::clone(&apps), feed));
         let registrar = is_alone.then(|| self.registrar(Election::Marathon));
-        let pages = ConsoleConfig { registrar, ..self.consoles(Some(router.clone())) };
+        let trusts_deployers = handle.config().core.trusts_deployers;
+        let pages =
+            ConsoleConfig { registrar, trusts_deployers, ..self.consoles(Some(router.clone())) };
         let console = console::apps_router(apps, changes, pages);
         let is_ready = move || handle.snapshot().is_some();
         self.announce(Election::Marathon, zk, is_ready.clone());
@@ -370,6 +372,7 @@ impl<'a> Parts<'a> {
         ConsoleConfig {
             master: None,
             registrar: None,
+            trusts_deployers: false,
             masters: Some(self.node.cluster()),
             cluster_port: self.ports.cluster,
             apps_port: self.ports.apps,

@@ -111,6 +111,10 @@ pub(super) fn NoRows(folder: Memo<Option<GroupRow>>) -> impl IntoView {
             Some(_) if !viewer::may_deploy_any() => (folder_words.empty, "", None),
             Some(_) => (folder_words.empty, folder_words.empty_text, None),
         };
+        let [title, text] = match query.get().group.filter(|_| folder.with(Option::is_none)) {
+            Some(group) => crate::deployer::absence(&group, [title, text]),
+            None => [title, text].map(str::to_owned),
+        };
         let link = link.map(|(href, label)| view! { <a class="btn" href=href>{label}</a> });
         view! { <div class="empty" data-testid="empty"><h2>{title}</h2><p>{text}</p>{link}</div> }
     }

@@ -201,7 +201,7 @@ pub fn fix_button(subject: &Subject, fix: &Fix, class: &'static str) -> Option<A
     )
 }
 
-fn folded(raw: String) -> AnyView {
+pub(super) fn folded(raw: String) -> AnyView {
     let summary = AttentionWords::here().details;
     view! { <details class="raw"><summary>{summary}</summary><pre class="code" tabindex="0" data-testid="raw">{raw}</pre></details> }
         .into_any()

@@ -57,7 +57,13 @@ pub fn NoData(
     if let Some(error) = error.get_untracked() {
         crate::components::set_response_status(&error);
     }
-    let text = move || error.with(|error| error.as_ref().map(reason).unwrap_or_default());
+    let text = move || match error.get() {
+        Some(ConsoleError::Forbidden { message }) => {
+            view! { <p>{AccountWords::here().forbidden}</p>{super::attention::folded(message)} }
+                .into_any()
+        }
+        error => view! { <p>{error.as_ref().map(reason)}</p> }.into_any(),
+    };
     let is_transient = Memo::new(move |_| {
         error.with(|error| error.as_ref().is_some_and(ConsoleError::is_transient))
     });
@@ -74,7 +80,7 @@ pub fn NoData(
             <main class="main" id="main">
                 <section class="panel empty" data-testid="error-row" role="status">
                     <h1>{title}</h1>
-                    <p>{text}</p>
+                    {text}
                     {home_link}
                 </section>
             </main>

@@ -40,6 +40,12 @@ impl AppsConsole {
             Err(refusal) => return Ok(Fit { refusal: Some(refusal), ..Fit::default() }),
         };
         let is_new = *query == FitQuery::New;
+        // What stands in for the missing parts of a new app is not the deployer's doing.
+        let is_complete = || !is_new || read(body).and_then(RunSpec::parse).is_ok();
+        if let Some(message) = self.objection(&snapshot, &specs).filter(|_| is_complete()) {
+            let refusal = Some(ErrorBody { message, ..ErrorBody::default() });
+            return Ok(Fit { refusal, is_forbidden: true, ..Fit::default() });
+        }
         let forecast = self.forecast(move |state, room| {
             // Whatever its id is so far, a new app has no instances.
             let nothing = Snapshot::default();
@@ -47,6 +53,15 @@ impl AppsConsole {
             Ok(summary(forecast::fit(state, room, &specs)?, room.open().count()))
         });
         Ok(forecast.await?.unwrap_or_else(|why| Fit { unforeseen: Some(why), ..Fit::default() }))
+    }
+
+    /// Why a deployer may not store these definitions.
+    fn objection(&self, snapshot: &Snapshot, specs: &[RunSpec]) -> Option<String> {
+        let scope =
+            self.scope.clone()?.with_agent_access(self.marathon.settings().trusts_deployers);
+        specs
+            .iter()
+            .find_map(|spec| Some(scope.check_definition(snapshot, spec).err()?.to_string()))
     }
 
     pub(super) async fn forecast_loss(&self, query: &LossQuery) -> Result<Loss, ConsoleError> {

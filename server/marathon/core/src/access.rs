@@ -19,6 +19,7 @@ use crate::document::{Collection, DocumentKey};
 use crate::edit::{Edit, Planned};
 use crate::effect::Refusal;
 use crate::identity::DeploymentId;
+use crate::run_spec::RunSpec;
 use crate::secret::SecretPath;
 use crate::snapshot::Snapshot;
 
@@ -142,6 +143,27 @@ impl Scope {
         }
     }
 
+    /// Checks that a deployer may store this definition.
+    ///
+    /// # Errors
+    /// If the app is outside the scope, or only operators may define it.
+    pub fn check_definition(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
+        self.check_id(spec.id())?;
+        self.check_confinement(state, spec)
+    }
+
+    fn check_confinement(&self, state: &Snapshot, spec: &RunSpec) -> Result<(), Refusal> {
+        // Check every upgrade, even if the app already has access to the host. The deployer could abuse that existing
+        // access by changing the app's command, image or variables.
+        if !self.may_access_agents
+            && state.tree.get(spec.id()).is_none_or(|current| spec.is_upgrade_from(&current.spec))
+            && let Some(access) = host::access_of(spec)
+        {
+            return Err(Forbidden::HostAccess(spec.id().clone(), access).into());
+        }
+        Ok(())
+    }
+
     fn check_plan(&self, state: &Snapshot, planned: &Planned, force: bool) -> Result<(), Refusal> {
         let too_wide = || Forbidden::ScopeTooWide(self.clone());
         for (id, group) in planned.groups.iter().filter(|(_, group)| group.is_structural()) {
@@ -158,18 +180,7 @@ impl Scope {
             require(self.contains(app) || planned.inherited.contains_key(app), too_wide)?;
         }
         for target in planned.plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {
-            let spec = &target.spec;
-            // Check every upgrade, even if the app already has access to the host. The deployer could abuse that
-            // existing access by changing the app's command, image or variables.
-            if !self.may_access_agents
-                && state
-                    .tree
-                    .get(spec.id())
-                    .is_none_or(|current| spec.is_upgrade_from(&current.spec))
-                && let Some(access) = host::access_of(spec)
-            {
-                return Err(Forbidden::HostAccess(spec.id().clone(), access).into());
-            }
+            self.check_confinement(state, &target.spec)?;
         }
         let conflicts = state.conflicts_of(&planned.plan);
         if !force && !conflicts.is_empty() {

@@ -41,6 +41,22 @@ async fn a_deployer_sees_only_its_own_apps_and_sandboxes() {
 }
 
 #[tokio::test]
+async fn a_deployer_is_told_its_limits_but_not_what_exists_beyond_them() {
+    let core = Core::new();
+    core.create(&command("/bank/vault"), 1);
+    let router = core.router().layer(Extension(auth::policy::samples::deployer()));
+    for (path, text) in [
+        ("/bank/vault", "Your role covers only /shop."),
+        ("/bank/nothing", "Your role covers only /shop."),
+        ("?group=/bank", "Your role covers only /shop."),
+        ("/shop/nothing", "destroyed or never existed"),
+        ("?modal=new-app", "Docker applications in /shop. Commands without an image"),
+    ] {
+        assert_has(&get(router.clone(), &format!("/ui/apps{path}"), &[]).await, &[text]);
+    }
+}
+
+#[tokio::test]
 async fn a_custom_executors_sandbox_belongs_to_the_group_of_its_app() {
     let core = Core::new();
     let app = br#"{"id": "/shop/custom", "cmd": "x", "executor": "/opt/run"}"#.to_vec();
