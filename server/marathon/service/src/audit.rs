@@ -31,6 +31,7 @@ pub(crate) async fn ask(
 /// The apps that a command affects without naming them, so that it is found in their history.
 fn unnamed_apps(command: &Command, state: &Snapshot) -> BTreeSet<AppId> {
     match command {
+        Command::Within { command, .. } => unnamed_apps(command, state),
         Command::ControlDeployment { deployment, .. }
         | Command::CancelDeployment { deployment, .. } => {
             state.deployments.get(deployment).iter().flat_map(|it| it.affected()).cloned().collect()
@@ -44,6 +45,7 @@ fn unnamed_apps(command: &Command, state: &Snapshot) -> BTreeSet<AppId> {
 
 fn command_note(command: &Command) -> Note {
     match command {
+        Command::Within { command, .. } => command_note(command),
         Command::ChangeApps(it) => Note::new(match it.changes.as_slice() {
             [AppChange::Create(_)] => "CREATE_APP",
             [AppChange::Put { .. }] => "UPDATE_APP",
@@ -105,4 +107,17 @@ fn change_note(reply: &Reply, state: &Snapshot) -> Option<Note> {
     let change = state.changes.get(&started.version)?;
     let note = Note::default().with_change(change.version.to_rfc3339_millis());
     Some(note.with_subjects(change.apps.keys()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_deployers_command_is_noted_like_anybody_elses() {
+        let (request, app) = (RequestId(1), AppId::parse("/shop/web").unwrap());
+        let command = Box::new(Command::ResetDelay { request, app: app.clone() });
+        let limited = Command::Within { request, scope: [app].into_iter().collect(), command };
+        assert_eq!(command_note(&limited), Note::new("RESET_DELAY").with_subject("/shop/web"));
+    }
 }

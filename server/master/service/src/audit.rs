@@ -1,5 +1,6 @@
 //! Audit notes for scheduler API and operator API calls.
 
+use master_core::{Snapshot, Switch};
 use proto::mesos::v1::{master, scheduler};
 use web::audit::{Note, note};
 
@@ -31,6 +32,30 @@ pub(crate) fn operator_call(call: &master::Call) {
         _ => None,
     };
     note(Note::new(name).with_subjects(subject));
+}
+
+/// Adds the host name of the agent that a switch concerns. Its id tells a reader nothing, least of all once it is gone.
+pub(crate) fn host_of(switch: &Switch, state: &Snapshot) {
+    let (Switch::MarkGone(id)
+    | Switch::Deactivate(id)
+    | Switch::Reactivate(id)
+    | Switch::Drain(id, _)
+    | Switch::CancelDrain(id)) = switch
+    else {
+        return;
+    };
+    let lost = state.unreachable_agents.get(id).map(|it| &it.record);
+    let absent = lost.or_else(|| state.recovered_agents.get(id).map(AsRef::as_ref));
+    let present = state.agents.get(id).map(|it| it.hostname());
+    note(
+        Note::default()
+            .with_subjects(present.or(absent.map(|it| it.description.info.hostname.as_str()))),
+    );
+}
+
+/// Adds the name of a framework that is about to be torn down.
+pub(crate) fn name_of(framework: &str, state: &Snapshot) {
+    note(Note::default().with_subjects(state.frameworks.get(framework).map(|it| &it.info.name)));
 }
 
 #[cfg(test)]

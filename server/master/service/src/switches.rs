@@ -32,8 +32,9 @@ impl MasterHandle {
 impl Shared {
     /// See [`MasterHandle::operate`].
     pub(super) async fn operate(&self, caller: &Caller, switch: Switch) -> Result<(), ApiError> {
+        let leading = self.leading().inspect(|it| crate::audit::host_of(&switch, &it.snapshot()));
         check(caller, &switch).map_err(|reason| failure(StatusCode::FORBIDDEN, reason))?;
-        let leading = self.leading().ok_or_else(not_leading)?;
+        let leading = leading.ok_or_else(not_leading)?;
         if let Some(reason) = self.storage.no_space() {
             return Err(unavailable(reason));
         }

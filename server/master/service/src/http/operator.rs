@@ -64,6 +64,7 @@ async fn serve(
         Type::Subscribe => Ok(subscribe::subscribe(leading, caller, media).await),
         Type::Teardown => {
             let id = required(call.teardown, "teardown")?.framework_id;
+            crate::audit::name_of(&id.value, &leading.snapshot());
             let unknown =
                 || Rejection::new(StatusCode::BAD_REQUEST, Refusal::NoSuchFramework.to_string());
             let framework = FrameworkId::named(&id.value).ok_or_else(unknown)?;

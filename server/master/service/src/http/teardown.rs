@@ -38,6 +38,7 @@ pub(super) async fn teardown(shared: Arc<Shared>, request: Request) -> Response 
         return responses::text(StatusCode::BAD_REQUEST, problem);
     };
     web::audit::note(web::audit::Note::new("TEARDOWN").with_subject(framework));
+    crate::audit::name_of(framework, &leading.snapshot());
     if let Err(forbidden) = access::check_teardown(&caller, framework, &leading.snapshot()) {
         return responses::text(StatusCode::FORBIDDEN, forbidden.to_string());
     }
