@@ -1,16 +1,21 @@
 //! The audit trail, `/ui/audit`. The page takes the same query parameters as the audit API.
 
+mod deed;
+
 use console_data::{escape, query_pairs};
 use kit::boot::Boot;
 use kit::components::{PageTitle, Status, TimeAgo, Tone};
 use kit::live::{Live, live_page};
 use leptos::prelude::*;
-use leptos_router::hooks::use_location;
+use leptos_router::NavigateOptions;
+use leptos_router::hooks::{use_location, use_navigate};
 use wire::audit::{Entry, Outcome, PAGE_PATH};
 use wire::history::HistoryPage;
 
+pub(crate) use self::deed::Deed;
 use crate::api;
 use crate::i18n::audit::AuditWords;
+use crate::i18n::deeds;
 
 /// The audit trail.
 #[component]
@@ -40,7 +45,7 @@ fn page(live: Live<HistoryPage<Entry>>, query: Memo<String>) -> AnyView {
                 <div class="page-head"><h1>{words.title}</h1></div>
                 {warning}
                 {filters(query)}
-                <section class="panel">{move || table(rows.get())}</section>
+                <section class="panel">{table(rows)}</section>
                 {move || paging(&query.get(), next.get())}
             </main>
         </div>
@@ -52,13 +57,28 @@ fn parameter(query: &str, name: &str) -> String {
     query_pairs(query).find(|(key, _)| key == name).map(|(_, value)| value).unwrap_or_default()
 }
 
+/// The address of the newest page, with the parameter `name` changed.
+fn address(query: &str, name: &str, value: String) -> String {
+    let kept = query_pairs(query).filter(|(key, _)| key != "cursor" && key != name);
+    let pairs = kept.chain([(name.to_owned(), value)]).filter(|(_, value)| !value.is_empty());
+    let pairs: Vec<_> =
+        pairs.map(|(key, value)| format!("{}={}", escape(&key), escape(&value))).collect();
+    format!("{PAGE_PATH}?{}", pairs.join("&"))
+}
+
 fn filters(query: Memo<String>) -> AnyView {
-    let words = AuditWords::here();
+    let (words, navigate) = (AuditWords::here(), use_navigate());
+    let set = Callback::new(move |(name, value): (&'static str, String)| {
+        let options =
+            NavigateOptions { replace: true, scroll: false, ..NavigateOptions::default() };
+        navigate(&address(&query.get_untracked(), name, value), options);
+    });
+    let follow = move |name| move |event| set.run((name, event_target_value(&event)));
     let current =
         move |name: &'static str| Memo::new(move |_| query.with(|query| parameter(query, name)));
     let field = |name: &'static str, label: &'static str| {
         let value = current(name);
-        view! { <label>{label}<input class="in" name=name autocomplete="off" prop:value=value value=value.get_untracked()/></label> }.into_any()
+        view! { <label>{label}<input class="in" name=name autocomplete="off" prop:value=value value=value.get_untracked() on:input=follow(name)/></label> }.into_any()
     };
     let fields = vec![
         field("q", words.search),
@@ -75,8 +95,8 @@ fn filters(query: Memo<String>) -> AnyView {
     view! {
         <form method="get" action=PAGE_PATH>
             {fields}
-            <label>{words.outcome}<select class="in" name="outcome"><option value="">{words.any}</option>{choices}</select></label>
-            <button type="submit" class="btn" data-testid="btn-filter">{words.filter}</button>
+            <label>{words.outcome}<select class="in" name="outcome" on:change=follow("outcome")><option value="">{words.any}</option>{choices}</select></label>
+            <button type="submit" class="btn unscripted" data-testid="btn-filter">{words.filter}</button>
         </form>
     }
     .into_any()
@@ -92,23 +112,21 @@ fn tone_and_label(outcome: Outcome) -> (Tone, &'static str) {
     }
 }
 
-fn table(rows: Vec<Entry>) -> AnyView {
+/// Rows keep their elements when new ones arrive, so that their details stay open.
+fn table(rows: Memo<Vec<Entry>>) -> AnyView {
     let words = AuditWords::here();
-    if rows.is_empty() {
-        return view! { <p class="panel-head muted" data-testid="empty">{words.empty}</p> }
-            .into_any();
-    }
-    let heads = [words.what, words.when, words.user, words.address, words.outcome];
+    let heads = [words.what, words.when, words.address, words.outcome];
     let heads = Vec::from(heads.map(|label| view! { <th scope="col">{label}</th> }));
-    let rows: Vec<_> = rows.into_iter().map(row).collect();
+    let key = |entry: &Entry| (entry.id.clone(), entry.at_ms);
     view! {
         <div class="scroll">
             <table class="tbl to-cards" data-testid="table-audit">
                 <caption class="sr">{words.title}</caption>
                 <thead><tr>{heads}</tr></thead>
-                <tbody>{rows}</tbody>
+                <tbody><For each=move || rows.get() key=key children=row/></tbody>
             </table>
         </div>
+        {move || rows.with(Vec::is_empty).then(|| view! { <p class="panel-head muted" data-testid="empty">{words.empty}</p> })}
     }
     .into_any()
 }
@@ -120,42 +138,45 @@ fn row(entry: Entry) -> AnyView {
     let (at, word) = (Signal::stored(Some(entry.at_ms)), word.to_owned());
     let cells = [
         (words.when, view! { <TimeAgo at=at/> }.into_any()),
-        (words.user, entry.user.unwrap_or_else(|| words.anonymous.to_owned()).into_any()),
         (words.address, entry.client_ip.unwrap_or_else(|| "-".to_owned()).into_any()),
         (words.outcome, view! { <Status tone=tone word=word/> }.into_any()),
     ];
-    let cells = Vec::from(cells.map(|(label, content)| view! { <td data-l=label>{content}</td> }));
+    let cells = Vec::from(
+        cells.map(|(label, content)| view! { <td class="nowrap" data-l=label>{content}</td> }),
+    );
     view! { <tr data-testid="row">{head}{cells}</tr> }.into_any()
 }
 
 fn action_cell(entry: &Entry) -> AnyView {
-    let (label, apps_url) = (AuditWords::here().change, Boot::here().apps_url);
-    let action = entry.action.clone().map(|action| view! { <b>{action}</b> }.into_any());
-    let omitted = (entry.omitted > 0).then(|| format!("+{}", entry.omitted));
-    let subjects = entry
-        .subjects
-        .iter()
-        .cloned()
-        .chain(omitted)
-        .map(|name| view! { <span>{name}</span> }.into_any());
-    let changes = entry.changes.iter().map(|version| {
+    let (label, Boot { apps_url, lang, .. }) = (AuditWords::here().change, Boot::here());
+    let mut changes = entry.changes.iter().map(|version| {
         let href = format!("{}/changes/{}", apps_url.trim_end_matches("/apps"), escape(version));
         view! { <a href=href rel="external">{label}</a> }.into_any()
     });
-    let parts: Vec<_> = action.into_iter().chain(subjects).chain(changes).collect();
     let status = entry.status.map(|status| format!(" → {status}")).unwrap_or_default();
-    let request = format!("{}{status}", entry.request);
-    view! { <td class="head"><div class="row">{parts}</div><div class="mono dim">{request}</div></td> }.into_any()
+    let only = if entry.changes.len() == 1 { changes.next() } else { None };
+    let omitted = (entry.omitted > 0).then(|| format!("+{}", entry.omitted));
+    let recorded: Vec<_> =
+        entry.action.iter().chain(&entry.subjects).cloned().chain(omitted).collect();
+    view! {
+        <td class="head">
+            <div class="deed">
+                <details>
+                    <summary><b>{deeds::actor(lang, entry)}</b>" "{deeds::predicate(lang, entry)}</summary>
+                    <p class="mono dim">{format!("{}{status}\n{}", entry.request, recorded.join("  "))}</p>
+                    <p class="row">{changes.collect_view()}</p>
+                </details>
+                {only}
+            </div>
+        </td>
+    }
+    .into_any()
 }
 
 fn paging(query: &str, next: Option<String>) -> AnyView {
     let words = AuditWords::here();
     let link = |label: &'static str, cursor: Option<String>| {
-        let kept = query_pairs(query).filter(|(key, value)| key != "cursor" && !value.is_empty());
-        let pairs = kept.chain(cursor.map(|cursor| ("cursor".to_owned(), cursor)));
-        let pairs: Vec<_> =
-            pairs.map(|(key, value)| format!("{}={}", escape(&key), escape(&value))).collect();
-        let href = format!("{PAGE_PATH}?{}", pairs.join("&"));
+        let href = address(query, "cursor", cursor.unwrap_or_default());
         view! { <a class="btn" href=href>{label}</a> }.into_any()
     };
     let newest = (!parameter(query, "cursor").is_empty()).then(|| link(words.newest, None));

@@ -1,6 +1,7 @@
 //! Strings for the cluster console.
 
 pub mod audit;
+pub mod deeds;
 pub mod map;
 pub mod switches;
 pub mod what_if;

@@ -8,14 +8,13 @@ kit::words! {
         user: "User", "用户";
         address: "Address", "来源地址";
         what: "What", "操作";
-        search: "App, agent or action", "应用、节点或操作";
+        search: "App, agent or other name", "应用、节点或其他名称";
         outcome: "Outcome", "结果";
         any: "Any", "全部";
         done: "Done", "成功";
         refused: "Refused", "已拒绝";
         failed: "Failed", "失败";
         unknown: "Unknown", "未知";
-        anonymous: "anonymous", "匿名";
         filter: "Filter", "筛选";
         change: "View change", "查看变更";
         newest: "Newest", "最新";

@@ -1,0 +1,88 @@
+//! Reads from an audit entry what was done, and to what.
+
+use console_data::unescape;
+use wire::audit::Entry;
+
+/// The actions of requests that ended before they noted one. `*` stands for the subject; the first match counts.
+const ROUTES: &[(&str, &str)] = &[
+    ("POST /v2/apps", "CREATE_APP"),
+    ("POST /v2/apps*/restart", "RESTART_APP"),
+    ("DELETE /v2/apps*/tasks", "KILL_TASKS"),
+    ("PUT /v2/apps*", "UPDATE_APP"),
+    ("PATCH /v2/apps*", "UPDATE_APP"),
+    ("DELETE /v2/apps*", "DELETE_APP"),
+    ("POST /v2/groups*", "CREATE_GROUP"),
+    ("PUT /v2/groups*", "UPDATE_GROUP"),
+    ("DELETE /v2/groups*", "DELETE_GROUP"),
+    ("POST /v2/tasks/delete", "KILL_TASKS"),
+    ("DELETE /v2/queue*/delay", "RESET_DELAY"),
+    ("DELETE /v2/leader", "ABDICATE"),
+    ("PUT /ekiden/v1/strategies*", "SET_STRATEGY"),
+    ("PUT /ekiden/v1/secrets*", "SET_SECRET"),
+    ("DELETE /ekiden/v1/secrets*", "REMOVE_SECRET"),
+    ("POST /ekiden/v1/users", "ADD_USER"),
+    ("PUT /ekiden/v1/users/*/role", "SET_ROLE"),
+    ("PUT /ekiden/v1/users/*/password", "SET_PASSWORD"),
+    ("POST /ui/do/user-add", "ADD_USER"),
+    ("POST /ui/do/user-password", "SET_PASSWORD"),
+    ("POST /ui/do/user-remove", "REMOVE_USER"),
+    ("POST /ekiden/v1/members/*/replace", "REPLACE_MASTER"),
+    ("POST /ekiden/v1/members/*/move", "MOVE_MASTER"),
+    ("DELETE /ekiden/v1/members/*", "REMOVE_MASTER"),
+    ("GET /ekiden/v1/backup", "DOWNLOAD_BACKUP"),
+];
+
+#[derive(Debug)]
+pub(crate) struct Deed<'a> {
+    /// Empty if it is not known.
+    pub(crate) action: &'a str,
+    /// The subjects that mean something to a reader, in alphabetical order: a group comes before its apps.
+    pub(crate) names: Vec<String>,
+    /// How many there are, including those that the entry omits.
+    pub(crate) count: u64,
+}
+
+impl<'a> Deed<'a> {
+    pub(crate) fn of(entry: &'a Entry) -> Self {
+        let (action, in_path) = match &entry.action {
+            Some(action) => (action.as_str(), None),
+            None => route(&entry.request).unwrap_or_default(),
+        };
+        let subjects =
+            entry.subjects.iter().cloned().chain(in_path.filter(|_| entry.subjects.is_empty()));
+        let (particulars, names): (Vec<_>, Vec<_>) = subjects.partition(|it| is_particular(it));
+        // Ids are sorted after paths. So where both are listed, only ids are omitted.
+        let omitted = if names.is_empty() || particulars.is_empty() { entry.omitted } else { 0 };
+        let names = if names.is_empty() { particulars } else { names };
+        Self { action, count: names.len() as u64 + u64::from(omitted), names }
+    }
+}
+
+fn route(request: &str) -> Option<(&'static str, Option<String>)> {
+    let line = unescape(request.split('?').next()?).replace("//", "/");
+    // The kill of one task reads like that of all.
+    let line = match line.rsplit_once('/') {
+        Some((tasks, _)) if tasks.ends_with("/tasks") && line.starts_with("DELETE /v2/apps/") => {
+            tasks
+        }
+        _ => line.trim_end_matches('/'),
+    };
+    ROUTES.iter().find_map(|&(pattern, action)| match pattern.split_once('*') {
+        None => (pattern == line).then_some((action, None)),
+        Some((before, after)) => {
+            let subject = line.strip_prefix(before)?.strip_suffix(after)?;
+            Some((action, (!subject.is_empty()).then(|| subject.to_owned())))
+        }
+    })
+}
+
+/// Whether a subject is a setting such as `label=ci`, or an id with a UUID in it.
+fn is_particular(subject: &str) -> bool {
+    let is_uuid = |it: &[u8]| {
+        it.iter().enumerate().all(|(at, byte)| {
+            if [8, 13, 18, 23].contains(&at) { *byte == b'-' } else { byte.is_ascii_hexdigit() }
+        })
+    };
+    !subject.starts_with('/')
+        && (subject.contains('=') || subject.as_bytes().windows(36).any(is_uuid))
+}
