@@ -6,10 +6,10 @@ use std::sync::Arc;
 use console_data::{
     AgentDetail, AgentMap, AgentRow, AppDetail, AppList, AppQuery, AppsQuery, ChangeList,
     ChangesQuery, Charts, DeploymentList, DeploymentsQuery, ExecutorDetail, ExecutorQuery,
-    FileEntry, FilePart, FindResults, Fit, FitQuery, Folder, Found, FrameworkDetail,
-    FrameworkQuery, Frameworks, Home, ListQuery, LogQuery, Loss, LossQuery, MaintenancePlan,
-    MaintenanceQuery, MapQuery, Overview, Page, PartQuery, Review, RoleList, SandboxPath,
-    SearchQuery, TaskRow, TaskScope, UseQuery, WhatIf, ZnodeLookup, ZnodeQuery,
+    FileEntry, FilePart, Fit, FitQuery, Folder, Found, FrameworkDetail, FrameworkQuery, Frameworks,
+    Home, ListQuery, LogQuery, Loss, LossQuery, MaintenancePlan, MaintenanceQuery, MapQuery,
+    Overview, Page, PartQuery, Review, RoleList, SandboxPath, SearchQuery, TaskRow, TaskScope,
+    UseQuery, WhatIf, ZnodeLookup, ZnodeQuery,
 };
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -95,8 +95,6 @@ pub trait UseBackend: Send + Sync + 'static {
 
 /// Provides the data for the cluster console (port 5050).
 pub trait ClusterBackend: FilesBackend + UseBackend {
-    /// Finds apps and agents whose names contain `text`.
-    fn find(&self, text: String) -> BackendFuture<'_, FindResults>;
     /// Returns the cluster summary shown next to the tables.
     fn overview(&self) -> BackendFuture<'_, Overview>;
     /// Returns the home page's three task lists from one consistent snapshot.
@@ -134,8 +132,6 @@ pub trait ClusterBackend: FilesBackend + UseBackend {
 
 /// Provides the data for the application console (port 8080).
 pub trait AppsBackend: FilesBackend + UseBackend {
-    /// Finds apps and agents whose names contain `text`.
-    fn find(&self, text: String) -> BackendFuture<'_, FindResults>;
     /// Lists apps.
     fn apps(&self, query: AppsQuery) -> BackendFuture<'_, AppList>;
     /// Returns one app, or `None` if it does not exist.

@@ -116,11 +116,7 @@ pub(super) fn cluster_routes() -> Router {
             }),
         }
     };
-    let find = |backend: Shared, RawQuery(query): RawQuery| async move {
-        reply(backend.find(value(query.as_deref(), "q")).await)
-    };
     Router::new()
-        .route("/find", get(find))
         .route("/cluster", get(|backend: Shared| async move { reply(backend.overview().await) }))
         .route("/home", get(home))
         .route("/tasks", get(tasks))
@@ -214,9 +210,6 @@ pub(super) fn apps_routes() -> Router {
         let query = DeploymentsQuery::from_query(query.as_deref().unwrap_or_default());
         reply(backend.deployments(query).await)
     };
-    let find = |backend: Shared, RawQuery(query): RawQuery| async move {
-        reply(backend.find(value(query.as_deref(), "q")).await)
-    };
     let review = |backend: Shared, RawQuery(query): RawQuery, update: Bytes| async move {
         let query = query.as_deref();
         let is_whole = value(query, "whole") == "true";
@@ -239,7 +232,6 @@ pub(super) fn apps_routes() -> Router {
         reply(backend.loss(query).await)
     };
     Router::new()
-        .route("/find", get(find))
         .route("/apps", get(apps))
         .route("/app", get(app))
         .route("/deployments", get(deployments))

@@ -8,6 +8,7 @@ mod changes;
 mod deployments;
 mod detail;
 mod difference;
+mod find;
 mod forecast;
 mod history;
 mod incidents;
@@ -35,9 +36,8 @@ use std::sync::Arc;
 use axum::response::Response;
 use console_data::{
     AppDetail, AppList, AppPart, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
-    DeploymentsQuery, FileEntry, FilePart, FindResults, Fit, FitQuery, Folder, Found, ListQuery,
-    LogQuery, Loss, LossQuery, MAX_RESULTS, PartQuery, Review, SandboxPath, SearchQuery,
-    TaskDetail,
+    DeploymentsQuery, FileEntry, FilePart, Fit, FitQuery, Folder, Found, ListQuery, LogQuery, Loss,
+    LossQuery, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail,
 };
 use coordination::NoSpace;
 use futures_util::{StreamExt as _, stream};
@@ -244,19 +244,6 @@ impl AppsConsole {
 }
 
 impl AppsBackend for AppsConsole {
-    fn find(&self, text: String) -> BackendFuture<'_, FindResults> {
-        Box::pin(async move {
-            let (snapshot, now) = self.state()?;
-            let by_name = ListQuery { q: text.clone(), size: MAX_RESULTS, ..ListQuery::default() };
-            let query = AppsQuery { list: by_name, ..AppsQuery::default() };
-            let found = list::apps(&snapshot, now, &query, Default::default()).page.rows;
-            let apps = found.into_iter().map(|app| app.id).collect();
-            // If there is no Mesos leader, the search still finds applications, but it finds no agents.
-            let agents = self.files.agents_named(&text).await.unwrap_or_default();
-            Ok(FindResults { apps, agents })
-        })
-    }
-
     fn apps(&self, query: AppsQuery) -> BackendFuture<'_, AppList> {
         let (disk_full, log_problem) = super::storage_problem(self.marathon.no_space());
         Box::pin(async move {

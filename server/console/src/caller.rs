@@ -12,6 +12,7 @@ use web::auth::Caller;
 use super::Backend;
 use super::attention::Diagnose;
 use super::files::Download;
+use super::find::Find;
 
 /// A backend whose responses depend on the caller's permissions.
 pub trait ForCaller {
@@ -23,13 +24,14 @@ pub trait ForCaller {
 /// trait objects, so it is inserted once for each of those traits.
 pub(super) fn provide<B>(router: Router, shared: Arc<B>, erase: fn(Arc<B>) -> Backend) -> Router
 where
-    B: ForCaller + Download + Diagnose,
+    B: ForCaller + Download + Diagnose + Find,
 {
     router.layer(map_request(move |mut request: Request| {
         let extensions = request.extensions_mut();
         let scoped = Arc::clone(&shared).for_caller(extensions.get_or_insert_default::<Caller>());
         extensions.insert(Arc::clone(&scoped) as Arc<dyn Download>);
         extensions.insert(Arc::clone(&scoped) as Arc<dyn Diagnose>);
+        extensions.insert(Arc::clone(&scoped) as Arc<dyn Find>);
         let backend = erase(scoped);
         extensions.insert(backend.files());
         match backend.clone() {

@@ -18,10 +18,10 @@ mod what_if;
 use std::sync::Arc;
 
 use console_data::{
-    AgentDetail, AgentMap, AgentRow, ExecutorDetail, ExecutorQuery, FileEntry, FilePart,
-    FindResults, Folder, Found, FrameworkDetail, FrameworkQuery, Frameworks, Home, ListQuery,
-    LossQuery, MaintenancePlan, MaintenanceQuery, MapQuery, Overview, Page, PartQuery, RoleList,
-    SandboxPath, SearchQuery, TaskRow, TaskScope, Topic, WhatIf, ZnodeLookup, ZnodeQuery,
+    AgentDetail, AgentMap, AgentRow, ExecutorDetail, ExecutorQuery, FileEntry, FilePart, Folder,
+    Found, FrameworkDetail, FrameworkQuery, Frameworks, Home, ListQuery, LossQuery,
+    MaintenancePlan, MaintenanceQuery, MapQuery, Overview, Page, PartQuery, RoleList, SandboxPath,
+    SearchQuery, TaskRow, TaskScope, Topic, WhatIf, ZnodeLookup, ZnodeQuery,
 };
 use kit::backend::{BackendFuture, ClusterBackend, ConsoleError, FilesBackend};
 use master_core::Snapshot;
@@ -272,10 +272,6 @@ impl Download for ClusterConsole {
 }
 
 impl ClusterBackend for ClusterConsole {
-    fn find(&self, text: String) -> BackendFuture<'_, FindResults> {
-        self.read(|snapshot| Ok(find::places(snapshot, &text)))
-    }
-
     fn overview(&self) -> BackendFuture<'_, Overview> {
         self.read(|snapshot| Ok(self.overview_of(snapshot)))
     }

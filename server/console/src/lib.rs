@@ -14,6 +14,7 @@ pub mod cluster;
 mod etag;
 mod events;
 pub(crate) mod files;
+mod find;
 mod forecast;
 mod forms;
 pub mod history;
@@ -47,6 +48,7 @@ use attention::Diagnose;
 pub(crate) use caller::ForCaller;
 pub use events::{ChangeFeed, Changes};
 use files::Download;
+use find::Find;
 
 /// Configuration shared by both consoles.
 #[derive(Clone)]
@@ -136,7 +138,7 @@ struct Site {
 /// The cluster console, `/` and `/ui/…`, for port 5050.
 pub fn cluster_router<B>(backend: Arc<B>, changes: Changes, config: ConsoleConfig) -> Router
 where
-    B: ClusterBackend + Diagnose + Download + ForCaller,
+    B: ClusterBackend + Diagnose + Download + Find + ForCaller,
 {
     let api = api::cluster_routes();
     let pages = Router::new().route("/", get(pages::page));
@@ -195,6 +197,7 @@ fn router(
             api.merge(files).merge(events::routes(changes, stop)).fallback(api::unknown),
         )
         .merge(attention::routes())
+        .merge(find::routes())
         .route("/ui/api/{*path}", axum::routing::any(api::unknown))
         .layer(CatchPanicLayer::new())
         .layer(middleware::map_response(security::harden))

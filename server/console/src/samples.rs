@@ -6,7 +6,7 @@ use crate::attention::{About, Diagnose, Reader};
 use axum::response::IntoResponse;
 use console_data::{
     AgentCounts, AgentDetail, AgentMatch, AgentRow, AgentState, Amount, ClusterResources,
-    ExecutorDetail, ExecutorQuery, FileEntry, FilePart, FindResults, Folder, Found,
+    ExecutorDetail, ExecutorQuery, FileEntry, FilePart, FindQuery, FindResults, Folder, Found,
     FrameworkDetail, FrameworkQuery, FrameworkRow, Frameworks, Home, ListQuery, MaintenancePlan,
     Overview, Page, PartQuery, RoleList, SandboxPath, SearchQuery, TaskCounts, TaskRow, TaskScope,
     ZnodeLookup, ZnodeQuery,
@@ -251,13 +251,19 @@ impl FilesBackend for SampleCluster {
     }
 }
 
-impl ClusterBackend for SampleCluster {
-    fn find(&self, text: String) -> BackendFuture<'_, FindResults> {
-        let agents = agents().into_iter().filter(|agent| agent.host.contains(&text));
+impl crate::Find for SampleCluster {
+    fn find_own(&self, query: &FindQuery) -> Result<FindResults, ConsoleError> {
+        let agents = agents().into_iter().filter(|agent| agent.host.contains(&query.text));
         let agents = agents.map(|agent| AgentMatch { id: agent.id, host: agent.host }).collect();
-        ready(Ok(FindResults { agents, ..FindResults::default() }))
+        Ok(FindResults { agents, ..FindResults::default() })
     }
 
+    fn find(&self, query: FindQuery) -> BackendFuture<'_, FindResults> {
+        ready(self.find_own(&query))
+    }
+}
+
+impl ClusterBackend for SampleCluster {
     fn overview(&self) -> BackendFuture<'_, Overview> {
         ready(Ok(facts()))
     }

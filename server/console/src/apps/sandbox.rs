@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use axum::response::Response;
 use console_data::{
-    AgentMatch, FileEntry, FilePart, FindResults, Folder, Found, ListQuery, PartQuery, SandboxPath,
-    SearchQuery, escape,
+    FileEntry, FilePart, Folder, Found, ListQuery, PartQuery, SandboxPath, SearchQuery, escape,
 };
 use kit::backend::{BackendFuture, ConsoleError};
 use web::auth::Login;
@@ -73,12 +72,6 @@ impl MasterFiles {
             let (files, path, query) = (self.files(&agent)?, escape(&path), query.to_query(""));
             self.client.json(&format!("{files}/folder?path={path}&{query}")).await
         })
-    }
-
-    /// Agents whose names contain `text`.
-    pub(super) async fn agents_named(&self, text: &str) -> Result<Vec<AgentMatch>, ConsoleError> {
-        let url = format!("{}/find?q={}", self.master()?, escape(text));
-        Ok(self.client.json::<FindResults>(&url).await?.agents)
     }
 
     /// Part of a file on an agent.

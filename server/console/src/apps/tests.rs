@@ -4,6 +4,7 @@ mod attention;
 mod definitions;
 mod ended;
 mod failing;
+mod find;
 mod folders;
 mod forms;
 mod history;

@@ -1,35 +1,98 @@
-//! Search for applications and agents by part of their name. Pure functions.
+//! The master's half of the search: agents, and the tasks of all frameworks.
 
 use std::collections::BTreeSet;
 
-use console_data::{AgentMatch, FindResults, MAX_RESULTS, app_of_task};
-use master_core::Snapshot;
+use console_data::{
+    AgentMatch, FindQuery, FindResults, TaskMatch, app_of_task, executor_path, shortened,
+};
+use kit::backend::{BackendFuture, ConsoleError};
+use master_core::{Snapshot, Task};
+use web::auth::policy::Action;
 
-/// Applications and agents whose names contain `text`. The master knows Marathon's applications only through their
-/// running tasks.
-pub(super) fn places(snapshot: &Snapshot, text: &str) -> FindResults {
-    let text = text.trim().to_lowercase();
-    if text.is_empty() {
-        return FindResults::default();
+use super::{ClusterConsole, executors, rows};
+use crate::find::{Find, ask, best, best_ids};
+
+impl Find for ClusterConsole {
+    fn find_own(&self, query: &FindQuery) -> Result<FindResults, ConsoleError> {
+        let (snapshot, mut found) = (self.visible()?, FindResults::default());
+        (found.agents, found.more.agents) = agents(&snapshot, query);
+        (found.tasks, found.more.tasks) = tasks(&snapshot, query);
+        Ok(found)
     }
-    let limit = MAX_RESULTS as usize;
-    // Convert the search text to the form used in task ids, which have `_` where app ids have `/`. A simple substring
-    // test can then rule out most task ids, so that only the remaining ids need to be parsed.
-    let in_task = text.trim_start_matches('/').replace('/', "_");
-    let tasks = snapshot.tasks().filter(|task| !task.state.is_terminal());
-    let tasks = tasks.map(|task| task.id.to_string()).filter(|id| id.contains(&in_task));
-    let apps: BTreeSet<String> =
-        tasks.filter_map(|id| app_of_task(&id)).filter(|app| app.contains(&text)).collect();
-    let agents = snapshot.agents.values().filter(|agent| {
-        agent.hostname().to_lowercase().contains(&text)
-            || agent.id.to_string().to_lowercase().contains(&text)
-    });
-    let place = |agent: &std::sync::Arc<master_core::Agent>| AgentMatch {
-        id: agent.id.to_string(),
-        host: agent.hostname().to_owned(),
+
+    fn find(&self, query: FindQuery) -> BackendFuture<'_, FindResults> {
+        Box::pin(async move {
+            let mut found = self.find_own(&query)?;
+            if let Some(theirs) = self.ask_marathon(&query).await {
+                (found.apps, found.more.apps) = (theirs.apps, theirs.more.apps);
+                (found.groups, found.more.groups) = (theirs.groups, theirs.more.groups);
+            } else {
+                let snapshot = self.visible()?;
+                let tasks = snapshot.tasks().filter(|task| !task.state.is_terminal());
+                let apps: BTreeSet<_> =
+                    tasks.filter_map(|it| app_of_task(it.id.as_str())).collect();
+                (found.apps, found.more.apps) = best_ids(&query, apps.iter().map(String::as_str));
+            }
+            Ok(found)
+        })
+    }
+}
+
+impl ClusterConsole {
+    async fn ask_marathon(&self, query: &FindQuery) -> Option<FindResults> {
+        let sees_apps = [Action::ViewFramework, Action::ViewTask]
+            .into_iter()
+            .all(|it| self.caller.may_on_all(it));
+        let within = self.caller.role().map(|role| role.groups().to_vec()).unwrap_or_default();
+        ask(self.marathon.as_ref().filter(|_| sees_apps), &FindQuery { within, ..query.clone() })
+            .await
+    }
+}
+
+fn agents(snapshot: &Snapshot, query: &FindQuery) -> (Vec<AgentMatch>, usize) {
+    let present = snapshot.agents.iter().map(|(id, it)| (id, it.hostname()));
+    let lost = snapshot
+        .unreachable_agents
+        .iter()
+        .map(|(id, it)| (id, it.record.description.info.hostname.as_str()));
+    let (agents, more) =
+        best(query, present.chain(lost), |pattern, (id, host)| pattern.of_agent(id.as_str(), host));
+    let agents = agents
+        .into_iter()
+        .map(|(id, host)| AgentMatch { id: id.to_string(), host: host.to_owned() });
+    (agents.collect(), more)
+}
+
+fn tasks(snapshot: &Snapshot, query: &FindQuery) -> (Vec<TaskMatch>, usize) {
+    let live = snapshot.tasks().filter(|task| !task.state.is_terminal());
+    let lost = snapshot.frameworks.values().flat_map(|it| it.unreachable_tasks.values());
+    let (tasks, more) =
+        best(query, live.chain(lost).chain(rows::ended(snapshot)), |pattern, task| {
+            let id = task.id.as_str();
+            // Only its id finds a task that has ended, or a crashing app would bury everything else.
+            if task.state.is_terminal() {
+                return pattern.of_task(id, "");
+            }
+            pattern.of_task(id, app_of_task(id).as_deref().unwrap_or(task.name()))
+        });
+    (tasks.into_iter().map(|task| described(snapshot, task)).collect(), more)
+}
+
+fn described(snapshot: &Snapshot, task: &Task) -> TaskMatch {
+    let id = task.id.to_string();
+    let (name, executor) = match app_of_task(&id) {
+        Some(_) => Default::default(),
+        None => (
+            shortened(task.name()),
+            executor_path(task.agent.as_str(), task.framework.as_str(), executors::id_of(task)),
+        ),
     };
-    FindResults {
-        apps: apps.into_iter().take(limit).collect(),
-        agents: agents.take(limit).map(place).collect(),
+    let host = snapshot.agents.get(&task.agent).map(|it| it.hostname().to_owned());
+    TaskMatch {
+        id,
+        name,
+        host: host.unwrap_or_default(),
+        has_ended: task.state.is_terminal(),
+        executor,
     }
 }

@@ -152,7 +152,7 @@ fn with_ended(mut counts: TaskCounts, state: TaskState) -> TaskCounts {
 }
 
 /// Ended tasks across all frameworks, including those whose final update is still unacknowledged.
-fn ended(snapshot: &Snapshot) -> impl Iterator<Item = &Arc<Task>> {
+pub(super) fn ended(snapshot: &Snapshot) -> impl Iterator<Item = &Arc<Task>> {
     let unacknowledged = snapshot.tasks().filter(|task| task.state.is_terminal());
     let frameworks = snapshot.frameworks.values().chain(&snapshot.completed_frameworks);
     unacknowledged.chain(frameworks.flat_map(|framework| &framework.completed_tasks))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use console_data::{AgentMatch, AgentState};
+use console_data::{AgentMatch, AgentState, FindQuery, FindResults};
 use master_core::{Command, Config, LinkId, Master, StreamId};
 use model::{Epoch, Instant, Resources, Timestamp};
 use proto::link::{self, AgentDescription, AgentFrame, agent_frame};
@@ -11,6 +11,7 @@ use proto::mesos::v1 as pb;
 use proto::mesos::v1::scheduler::call;
 
 use super::*;
+use crate::Find as _;
 
 const SECOND: u64 = 1_000_000_000;
 const WALL: i64 = 1_795_356_131_000;
@@ -219,9 +220,9 @@ fn completed_tasks_are_sorted_by_end_time_by_default() {
 #[tokio::test]
 async fn agents_and_apps_are_found_by_a_part_of_their_names() {
     let (console, _publish) = console(Some(&master()));
-    let found = console.find("ODE1".to_owned()).await.unwrap();
+    let found = console.find(FindQuery::new("ODE1")).await.unwrap();
     assert_eq!(found.agents, [AgentMatch { id: "m-S1".to_owned(), host: "node1".to_owned() }]);
-    assert_eq!(console.find(String::new()).await.unwrap(), FindResults::default());
+    assert_eq!(console.find(FindQuery::new("")).await.unwrap(), FindResults::default());
 }
 
 #[tokio::test]

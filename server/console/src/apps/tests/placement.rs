@@ -23,14 +23,14 @@ use crate::cluster::tests::{apply, console, description, frame};
 use crate::cluster_router;
 
 /// Both consoles of one cluster.
-struct Consoles {
-    apps: Router,
-    cluster: Router,
+pub(super) struct Consoles {
+    pub(super) apps: Router,
+    pub(super) cluster: Router,
     /// What keeps them serving.
     _parts: Box<dyn Send>,
 }
 
-fn app(id: &str, instances: u32, mem: u32) -> Value {
+pub(super) fn app(id: &str, instances: u32, mem: u32) -> Value {
     json!({"id": id, "cmd": "true", "cpus": 0.1, "mem": mem, "instances": instances, "portDefinitions": []})
 }
 
@@ -122,12 +122,16 @@ fn mesos(agents: usize, core: &Core) -> Master {
 }
 
 impl Consoles {
-    async fn of(agents: usize, apps: &[Value]) -> Self {
+    pub(super) async fn of(agents: usize, apps: &[Value]) -> Self {
         Self::with_servers(agents, apps, |router| router).await
     }
 
     /// `served` makes of each console's router what answers the other leader.
-    async fn with_servers(agents: usize, apps: &[Value], served: fn(Router) -> Router) -> Self {
+    pub(super) async fn with_servers(
+        agents: usize,
+        apps: &[Value],
+        served: fn(Router) -> Router,
+    ) -> Self {
         let listen = async |leader| {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = listener.local_addr().unwrap().to_string();
@@ -154,7 +158,7 @@ impl Consoles {
         Self { apps, cluster, _parts: Box::new((servers, publish)) }
     }
 
-    fn seen_by(self, caller: &auth::Caller) -> Self {
+    pub(super) fn seen_by(self, caller: &auth::Caller) -> Self {
         let [apps, cluster] =
             [self.apps, self.cluster].map(|it| it.layer(Extension(caller.clone())));
         Self { apps, cluster, ..self }

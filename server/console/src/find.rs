@@ -1,0 +1,86 @@
+//! The search of both consoles.
+//!
+//! The Mesos master answers for agents and tasks, and Marathon for apps and groups. Each asks the other, and makes do
+//! with what it knows itself if no answer comes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::RawQuery;
+use axum::http::{Request, StatusCode};
+use axum::routing::get;
+use axum::{Extension, Router};
+use bytes::Bytes;
+use console_data::{Closeness, FindQuery, FindResults, Pattern};
+use kit::backend::{BackendFuture, ConsoleError};
+use marathon_core::access::Scope;
+use model::PathId;
+use tokio::time::timeout;
+
+use crate::api;
+use crate::attention::Peer;
+
+/// Where the leaders ask each other. It is no parameter of `/find`, because a leader that did not know it would ask back.
+const OWN_PATH: &str = "/ui/api/v1/find/own";
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// A console's search, among what the caller may see.
+pub trait Find: Send + Sync + 'static {
+    /// The kinds that this leader answers for.
+    fn find_own(&self, query: &FindQuery) -> Result<FindResults, ConsoleError>;
+    /// All kinds.
+    fn find(&self, query: FindQuery) -> BackendFuture<'_, FindResults>;
+}
+
+pub(crate) fn routes() -> Router {
+    let route = |is_own: bool| {
+        get(move |backend: Extension<Arc<dyn Find>>, RawQuery(query): RawQuery| async move {
+            match FindQuery::from_query(&query.unwrap_or_default()) {
+                Ok(query) if is_own => api::reply(backend.find_own(&query)),
+                Ok(query) => api::reply(backend.find(query).await),
+                Err(message) => api::refusal(&ConsoleError::Refused { message }),
+            }
+        })
+    };
+    Router::new().route("/ui/api/v1/find", route(false)).route(OWN_PATH, route(true))
+}
+
+/// Asks with the cluster's own rights, so the answer may hold more than the caller may see.
+pub(crate) async fn ask(peer: Option<&Peer>, query: &FindQuery) -> Option<FindResults> {
+    let other = &peer?.other;
+    let request =
+        Request::get(format!("{OWN_PATH}?{}", query.to_query())).body(Bytes::new()).ok()?;
+    let answer = timeout(PATIENCE, other.send(&(other.address)()?, request)).await;
+    let Ok(Ok((StatusCode::OK, body))) = answer else { return None };
+    serde_json::from_slice(&body).ok()
+}
+
+/// The best matches, and how many more there are. Equally close ones keep their order.
+pub(crate) fn best<T>(
+    query: &FindQuery,
+    all: impl Iterator<Item = T>,
+    judge: impl Fn(&Pattern, &T) -> Option<Closeness>,
+) -> (Vec<T>, usize) {
+    let pattern = Pattern::new(&query.text);
+    let mut found: Vec<_> = all.filter_map(|it| Some((judge(&pattern, &it)?, it))).collect();
+    if !query.typos || found.iter().any(|(closeness, _)| *closeness < Closeness::Typo) {
+        found.retain(|(closeness, _)| *closeness < Closeness::Typo);
+    }
+    found.sort_by_key(|(closeness, _)| *closeness);
+    let more = found.len().saturating_sub(query.limit);
+    (found.into_iter().take(query.limit).map(|(_, it)| it).collect(), more)
+}
+
+/// The best of some apps or groups. Short ids come first, so that `/web` is never hidden behind `/a/web`.
+pub(crate) fn best_ids<'a>(
+    query: &FindQuery,
+    ids: impl Iterator<Item = &'a str>,
+) -> (Vec<String>, usize) {
+    let scope: Scope = query.within.iter().filter_map(|it| PathId::parse(it).ok()).collect();
+    let mut ids: Vec<_> = ids.collect();
+    ids.sort_by_key(|id| id.len());
+    let (ids, more) = best(query, ids.into_iter(), |pattern, id| {
+        pattern.of_name(id).filter(|_| query.within.is_empty() || scope.shows(id))
+    });
+    (ids.into_iter().map(str::to_owned).collect(), more)
+}
