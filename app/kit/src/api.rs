@@ -11,7 +11,7 @@ mod failed_change;
 pub mod fetch;
 pub(crate) mod form;
 
-use console_data::{Charts, DeploymentList, FindResults, UseQuery};
+use console_data::{Charts, DeploymentList, FindQuery, FindResults, UseQuery};
 use futures_util::future::BoxFuture;
 
 pub use self::failed_change::FailedChange;
@@ -20,14 +20,14 @@ use crate::backend::ConsoleError;
 /// A boxed `'static` future that resolves to the requested data or an error.
 pub type Pending<T> = BoxFuture<'static, Result<T, ConsoleError>>;
 
-/// Searches for apps and agents whose names contain `text`.
-pub fn find(text: &str) -> Pending<FindResults> {
+/// Searches for apps, groups, agents and tasks.
+pub(crate) fn find(query: &FindQuery) -> Pending<FindResults> {
     #[cfg(feature = "hydrate")]
-    return fetch::json(format!("/ui/api/v1/find?q={}", console_data::escape(text)));
+    return fetch::json(format!("/ui/api/v1/find?{}", query.to_query()));
     #[cfg(not(feature = "hydrate"))]
     {
         // Never called on the server: only typing in the browser triggers a search.
-        let _ = text;
+        let _ = query;
         Box::pin(std::future::ready(Ok(FindResults::default())))
     }
 }

@@ -6,6 +6,7 @@ use console_data::Quorum;
 use console_data::forms::Accepted;
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
+use wire::accounts::Role;
 
 use crate::viewer::User;
 
@@ -168,6 +169,11 @@ impl Boot {
     /// The current page's boot data, from the leptos context.
     pub fn here() -> Self {
         expect_context::<Self>()
+    }
+
+    /// The user's role. Somebody without an account is treated as an operator.
+    pub fn role(&self) -> Role {
+        self.user.as_ref().map_or(Role::Operator, |user| user.role.clone())
     }
 
     /// Sample boot data for an English page of the given console, for tests.

@@ -19,6 +19,7 @@ pub mod account;
 pub mod attention;
 pub mod forecast;
 pub mod masters;
+pub(crate) mod palette;
 pub mod phrases;
 pub mod shell;
 mod states;

@@ -11,6 +11,12 @@ pub struct Link {
 }
 
 impl Link {
+    /// The same address, to be loaded as a new document.
+    #[must_use]
+    pub fn loaded(self) -> Self {
+        Self { rel: Some("external"), ..self }
+    }
+
     /// `path` is below `/ui`.
     pub fn to(boot: &Boot, console: ConsoleKind, path: &str) -> Self {
         let origin = match console {

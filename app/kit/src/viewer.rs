@@ -13,9 +13,8 @@ pub struct User {
     pub role: Role,
 }
 
-/// The current user's role. A user who is not signed in to an account is treated as an operator.
 fn role() -> Role {
-    Boot::here().user.map_or(Role::Operator, |user| user.role)
+    Boot::here().role()
 }
 
 /// Whether `name` is the current user's own account.

@@ -98,7 +98,6 @@ async fn search_finds_an_app_by_name(browser: &Browser) -> Result<()> {
     browser.find(&hook("palette-input")).await?;
     browser.press("web").await?;
     browser.text(&format!("{} .menu", hook("palette")), |text| text.contains("/shop/web")).await?;
-    browser.press(Key::Down).await?;
     browser.press(Key::Enter).await?;
     browser.find(&hook("btn-scale")).await?;
     browser.gone(&hook("palette"), TIMEOUT).await

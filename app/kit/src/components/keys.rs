@@ -5,12 +5,16 @@ use leptos::prelude::*;
 use crate::boot::ConsoleKind;
 use crate::components::Icon;
 #[cfg(feature = "hydrate")]
-use crate::components::{palette::Palette, time::Times};
+use crate::components::{
+    palette::{Palette, element},
+    time::Times,
+};
 use crate::i18n::ShellWords;
 use crate::viewer;
 
 /// URL that the `c` shortcut opens on pages without a button for creating an app.
-pub(super) const NEW_APP: &str = "/ui/apps?modal=new-app";
+#[cfg(any(feature = "hydrate", test))]
+const NEW_APP: &str = "/ui/apps?modal=new-app";
 
 /// The action of a shortcut.
 #[cfg(any(feature = "hydrate", test))]
@@ -123,10 +127,6 @@ fn listen(kind: ConsoleKind) {
     use leptos_router::NavigateOptions;
     use leptos_router::hooks::use_navigate;
     use web_sys::{HtmlDialogElement, HtmlElement};
-
-    fn element(css: &str) -> Option<HtmlElement> {
-        document().query_selector(css).ok()??.dyn_into().ok()
-    }
 
     let navigate = use_navigate();
     let (palette, times) = (Palette::here(), Times::here());

@@ -9,8 +9,7 @@ pub(super) use browser::listen;
 pub(super) fn listen() {}
 
 /// Which of `count` menu entries to focus after a key press. `focused` is the currently focused entry.
-#[cfg(any(feature = "hydrate", test))]
-fn step(key: &str, focused: Option<usize>, count: usize) -> Option<usize> {
+pub(super) fn step(key: &str, focused: Option<usize>, count: usize) -> Option<usize> {
     let last = count.checked_sub(1)?;
     match (key, focused) {
         ("ArrowDown", Some(focused)) if focused < last => Some(focused + 1),
@@ -62,20 +61,17 @@ mod browser {
         }
     }
 
-    /// Finds the menu associated with an element, which may be a menu entry, the menu's button or its filter field.
+    /// Finds the menu associated with an element, which may be a menu entry or the menu's button.
     fn menu_of(element: &Element) -> Option<Element> {
         if let Some(menu) = element.closest(".menu").ok().flatten() {
             // A field within a menu needs these keys itself.
             return (element.tag_name() != "INPUT").then_some(menu);
         }
-        if let Some(id) = element.get_attribute("popovertarget") {
-            let menu = document().get_element_by_id(&id)?;
-            if !menu.matches(":popover-open").ok()? {
-                element.dyn_ref::<HtmlElement>()?.click();
-            }
-            return Some(menu);
+        let menu = document().get_element_by_id(&element.get_attribute("popovertarget")?)?;
+        if !menu.matches(":popover-open").ok()? {
+            element.dyn_ref::<HtmlElement>()?.click();
         }
-        element.closest("[data-menu]").ok()??.query_selector(".menu").ok()?
+        Some(menu)
     }
 
     fn entries(menu: &Element) -> Vec<HtmlElement> {

@@ -1,15 +1,28 @@
-//! The search dialog, which finds apps, agents and console pages by name. Ctrl+K opens it on every page.
+//! The palette, which finds things by name and runs commands on them. Ctrl+K opens it on every page.
+//!
+//! The focus stays in its input, and the arrow keys move a mark through the entries.
 
-use console_data::{FindResults, escape};
+mod entries;
+mod places;
+mod search;
+#[cfg(test)]
+mod tests;
+mod things;
+mod verbs;
+
+use leptos::ev::{KeyboardEvent, MouseEvent};
 use leptos::html;
 use leptos::prelude::*;
-use wire::accounts::Role;
+use leptos::wasm_bindgen::JsCast as _;
+use web_sys::HtmlElement;
 
-use crate::api;
-use crate::boot::{Boot, ConsoleKind, Lang};
-use crate::components::Icon;
-use crate::components::keys::NEW_APP;
+use self::entries::{Entry, Step, listing};
+use self::search::Search;
+use crate::boot::Boot;
+use crate::components::preferences::current_url;
+use crate::components::{Icon, focus_on, menus, return_focus};
 use crate::i18n::ShellWords;
+use crate::i18n::palette::PaletteWords;
 
 /// Whether the search dialog is open.
 #[derive(Debug, Clone, Copy)]
@@ -33,93 +46,6 @@ impl Palette {
     }
 }
 
-/// A search result with its link.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Entry {
-    icon: &'static str,
-    name: String,
-    kind: &'static str,
-    href: String,
-}
-
-/// A page of a console: its translated name, icon and path.
-type PageLink = (fn(&ShellWords) -> &'static str, &'static str, &'static str);
-
-const CLUSTER_PAGES: &[PageLink] = &[
-    (|words| words.key_home, "cluster", "/"),
-    (|words| words.frameworks, "framework", "/ui/frameworks"),
-    (|words| words.agents, "agent", "/ui/agents"),
-    (|words| words.agent_map, "columns", "/ui/agents/map"),
-    (|words| words.roles, "role", "/ui/roles"),
-    (|words| words.maintenance, "wrench", "/ui/maintenance"),
-    (|words| words.zookeeper, "tree", "/ui/zookeeper"),
-];
-const APPS_PAGES: &[PageLink] = &[
-    (|words| words.applications, "app", "/ui/apps"),
-    (|words| words.deployments, "deploy", "/ui/deployments"),
-    (|words| words.secrets, "role", "/ui/secrets"),
-    (|words| words.key_create, "plus", NEW_APP),
-];
-
-/// The pages whose English or Chinese name contains `text`. Pages of the current console are listed before those of the
-/// other console.
-fn pages(boot: &Boot, text: &str) -> Vec<Entry> {
-    let text = text.to_lowercase();
-    let contains_text = |word: &str| word.to_lowercase().contains(&text);
-    let words = ShellWords::of(boot.lang);
-    let matching_entries = |pages: &[PageLink], origin: &str| {
-        let pages = pages.iter().copied().filter(|(word, ..)| {
-            [Lang::En, Lang::ZhCn].into_iter().any(|lang| contains_text(word(ShellWords::of(lang))))
-        });
-        let entries = pages.map(|(word, icon, path)| Entry {
-            icon,
-            name: word(words).to_owned(),
-            kind: words.page,
-            href: format!("{origin}{path}"),
-        });
-        entries.collect::<Vec<_>>()
-    };
-    let (cluster, apps) = origins(boot);
-    let (mut first, second) = match boot.kind {
-        ConsoleKind::Cluster => {
-            (matching_entries(CLUSTER_PAGES, cluster), matching_entries(APPS_PAGES, apps))
-        }
-        ConsoleKind::Apps => {
-            (matching_entries(APPS_PAGES, apps), matching_entries(CLUSTER_PAGES, cluster))
-        }
-    };
-    first.extend(second);
-    if boot.user.as_ref().is_some_and(|user| user.role == Role::Viewer) {
-        first.retain(|entry| !entry.href.ends_with(NEW_APP));
-    }
-    first
-}
-
-/// URL origins for links to the two consoles. The current console's origin is empty, so its links are relative.
-fn origins(boot: &Boot) -> (&str, &str) {
-    let apps = boot.apps_url.strip_suffix("/ui/apps").unwrap_or(&boot.apps_url);
-    (boot.cluster_url.trim_end_matches('/'), apps)
-}
-
-/// Converts matching apps and agents to search results.
-fn entries(boot: &Boot, found: FindResults) -> Vec<Entry> {
-    let words = ShellWords::of(boot.lang);
-    let (cluster, apps) = origins(boot);
-    let apps = found.apps.into_iter().map(|id| Entry {
-        icon: "app",
-        href: format!("{apps}/ui/apps{id}"),
-        name: id,
-        kind: words.app,
-    });
-    let agents = found.agents.into_iter().map(|agent| Entry {
-        icon: "agent",
-        name: agent.host,
-        kind: words.agent,
-        href: format!("{cluster}/ui/agents/{}", escape(&agent.id)),
-    });
-    apps.chain(agents).collect()
-}
-
 /// The search button in the navigation.
 #[component]
 pub(super) fn SearchButton() -> impl IntoView {
@@ -138,112 +64,119 @@ pub(super) fn SearchButton() -> impl IntoView {
 #[component]
 pub(super) fn PaletteHost() -> impl IntoView {
     let Palette(is_open) = Palette::here();
-    move || is_open.get().then(|| view! { <Search is_open=is_open/> })
+    move || is_open.get().then(|| dialog(is_open))
 }
 
-#[component]
-fn Search(is_open: RwSignal<bool>) -> impl IntoView {
-    let words = ShellWords::here();
-    let boot = StoredValue::new(Boot::here());
-    let typed = RwSignal::new(String::new());
-    let found = RwSignal::new(FindResults::default());
+fn dialog(is_open: RwSignal<bool>) -> AnyView {
+    let (words, boot, address) = (ShellWords::here(), Boot::here(), current_url().get_untracked());
+    let (search, marked, is_entered) = (Search::new(), RwSignal::new(0), RwSignal::new(false));
+    let listing = Memo::new(move |_| search.answer.with(|answer| listing(&boot, &address, answer)));
+    let count = Memo::new(move |_| listing.with(|it| it.entries.len()));
+    let current = Memo::new(move |_| Some(marked.get().min(count.get().checked_sub(1)?)));
     let dialog_ref = NodeRef::<html::Dialog>::new();
-    #[cfg(feature = "hydrate")]
+    return_focus();
+    Effect::new(move |_| dialog_ref.get().map(|dialog| dialog.show_modal().is_ok()));
+    Effect::new(move |_| current.get().and_then(reveal));
+    // Enter waits for the answer to all that was typed before it, and for its entries to be in the document.
     Effect::new(move |_| {
-        if let Some(dialog) = dialog_ref.get() {
-            let _ = dialog.show_modal();
+        if is_entered.get() && !search.is_behind.get() {
+            is_entered.set(false);
+            set_timeout(|| click(".palette .at"), std::time::Duration::ZERO);
         }
     });
+    let type_in = move |text| {
+        marked.set(0);
+        is_entered.set(false);
+        search.look_for(text);
+    };
+    let on_keydown = move |event: KeyboardEvent| {
+        match event.key().as_str() {
+            _ if event.is_composing() => return,
+            "Enter" => is_entered.set(true),
+            key @ ("ArrowDown" | "ArrowUp") => marked
+                .set(menus::step(key, current.get_untracked(), count.get_untracked()).unwrap_or(0)),
+            _ => return,
+        }
+        event.prevent_default();
+    };
     let close = move || {
         is_open.try_set(false);
     };
-    let search = move |event| {
-        let text = event_target_value(&event).trim().to_owned();
-        typed.set(text.clone());
-        leptos::task::spawn_local(async move {
-            let response =
-                if text.is_empty() { Ok(FindResults::default()) } else { api::find(&text).await };
-            // Ignore stale results if the search text has changed.
-            if let Ok(places) = response
-                && typed.try_get_untracked().as_ref() == Some(&text)
-            {
-                found.try_set(places);
-            }
-        });
-    };
-    let all = Memo::new(move |_| {
-        boot.with_value(|boot| {
-            let mut all = entries(boot, found.get());
-            all.extend(typed.with(|text| pages(boot, text)));
-            all
-        })
+    let choose = Callback::new(move |step: Step| match step {
+        Step::Go(_) => close(),
+        Step::Type(text) => type_in(text),
+        Step::ShowMore => search.show_more(),
+        Step::SignOut => click("#account [type=submit]"),
     });
-    let on_keydown = move |event: leptos::ev::KeyboardEvent| {
-        if event.key() == "Enter" && !event.is_composing() {
-            event.prevent_default();
-            go_to_first(dialog_ref);
+    let rows = move || {
+        listing
+            .get()
+            .entries
+            .into_iter()
+            .enumerate()
+            .map(|(at, it)| row(at, it, current, choose))
+            .collect_view()
+    };
+    // Only the backdrop has the dialog itself as its target.
+    let on_click = move |event: MouseEvent| {
+        if event_target::<web_sys::Element>(&event).tag_name() == "DIALOG" {
+            close();
         }
     };
-    let row = |entry: Entry| {
-        let rel_attribute = entry.href.starts_with("//").then_some("external");
-        view! { <a href=entry.href rel=rel_attribute><Icon name=entry.icon/>{entry.name}<span class="sub">{entry.kind}</span></a> }
-    };
-    let rows = move || all.get().into_iter().map(row).collect_view();
-    let none = move || {
-        all.with(Vec::is_empty).then(|| view! { <p class="empty sm">{words.nothing_found}</p> })
-    };
     view! {
-        <dialog node_ref=dialog_ref class="dialog modal palette" aria-label=words.search_all data-menu="" data-testid="palette" on:close=move |_| close()>
-            <label class="find">
+        <dialog node_ref=dialog_ref class="dialog modal palette" aria-label=words.search_all data-testid="palette" on:close=move |_| close() on:click=on_click>
+            <div class="find">
                 <Icon name="search"/>
-                <input type="text" placeholder=words.search_all autocomplete="off" autofocus=true data-testid="palette-input" on:input=search on:keydown=on_keydown/>
-            </label>
-            <div class="menu" on:click=move |_| close()>{rows}{none}</div>
+                <input
+                    type="text" role="combobox" maxlength="500" autocomplete="off" autocapitalize="off" spellcheck="false" autofocus=true
+                    placeholder=words.search_all aria-label=words.search_all aria-controls="palette-entries" aria-autocomplete="list"
+                    aria-expanded=move || current.get().is_some().to_string() aria-activedescendant=move || current.get().map(id_of)
+                    data-testid="palette-input" prop:value=move || search.text() on:input=move |event| type_in(event_target_value(&event)) on:keydown=on_keydown
+                />
+                <button type="button" class="btn quiet icon sm" aria-label=words.close on:click=move |_| close()><Icon name="x"/></button>
+            </div>
+            <div role="status">{move || listing.with(|it| it.remark).map(|text| view! { <p class="remark">{text}</p> })}</div>
+            <div class="menu" id="palette-entries" role="listbox" tabindex="-1" aria-label=PaletteWords::here().results aria-busy=move || search.is_behind.get().to_string() hidden=move || count.get() == 0>{rows}</div>
         </dialog>
     }
+    .into_any()
 }
 
-/// Opens the first result.
-#[cfg(feature = "hydrate")]
-fn go_to_first(dialog_ref: NodeRef<html::Dialog>) {
-    use leptos::wasm_bindgen::JsCast;
+fn row(at: usize, entry: Entry, current: Memo<Option<usize>>, choose: Callback<Step>) -> AnyView {
+    let Entry { icon, name, note, step } = entry;
+    let (href, rel) =
+        if let Step::Go(link) = &step { (Some(link.href.clone()), link.rel) } else { (None, None) };
+    let is_marked = move || current.get() == Some(at);
+    let on_click = move |_| {
+        choose.run(step.clone());
+        focus_on(".palette input");
+    };
+    view! {
+        <a id=id_of(at) role="option" tabindex="-1" href=href rel=rel class:at=is_marked aria-selected=move || is_marked().to_string() on:click=on_click>
+            <Icon name=icon/><span class="name">{name}</span><span class="sub">{note}</span>
+        </a>
+    }
+    .into_any()
+}
 
-    let dialog = dialog_ref.get_untracked();
-    let link = dialog.and_then(|dialog| dialog.query_selector(".menu a").ok().flatten());
-    if let Some(link) = link.and_then(|link| link.dyn_into::<web_sys::HtmlElement>().ok()) {
-        link.click();
+fn id_of(at: usize) -> String {
+    format!("palette-entry-{at}")
+}
+
+pub(super) fn element(css: &str) -> Option<HtmlElement> {
+    document().query_selector(css).ok()??.dyn_into().ok()
+}
+
+fn click(css: &str) {
+    if let Some(element) = element(css) {
+        element.click();
     }
 }
 
-#[cfg(not(feature = "hydrate"))]
-fn go_to_first(_place: NodeRef<html::Dialog>) {}
-
-#[cfg(test)]
-mod tests {
-    use console_data::AgentMatch;
-
-    use super::*;
-
-    fn hrefs(entries: Vec<Entry>) -> Vec<String> {
-        entries.into_iter().map(|entry| entry.href).collect()
-    }
-
-    #[test]
-    fn pages_are_found_in_both_languages() {
-        let boot = Boot { cluster_url: "//h:5050/".to_owned(), ..Boot::sample(ConsoleKind::Apps) };
-        assert_eq!(hrefs(pages(&boot, "FRAME")), ["//h:5050/ui/frameworks"]);
-        assert_eq!(hrefs(pages(&boot, "部署")), ["/ui/deployments"]);
-        assert_eq!(hrefs(pages(&boot, "map")), ["//h:5050/ui/agents/map"]);
-        assert_eq!(pages(&boot, "").len(), 11);
-        assert_eq!(pages(&boot, "")[0].href, "/ui/apps");
-    }
-
-    #[test]
-    fn search_results_link_to_the_console_that_shows_them() {
-        let boot =
-            Boot { apps_url: "//h:8080/ui/apps".to_owned(), ..Boot::sample(ConsoleKind::Cluster) };
-        let agent = AgentMatch { id: "m-S1".to_owned(), host: "agent-1".to_owned() };
-        let found = FindResults { apps: vec!["/prod/web".to_owned()], agents: vec![agent] };
-        assert_eq!(hrefs(entries(&boot, found)), ["//h:8080/ui/apps/prod/web", "/ui/agents/m-S1"]);
-    }
+/// Scrolls the list just far enough to show an entry.
+fn reveal(at: usize) -> Option<()> {
+    let (list, row) = (element("#palette-entries")?, element(&format!("#{}", id_of(at)))?);
+    let least = row.offset_top() + row.offset_height() - list.client_height();
+    list.set_scroll_top(list.scroll_top().max(least).min(row.offset_top()));
+    Some(())
 }

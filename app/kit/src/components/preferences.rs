@@ -10,7 +10,7 @@ use crate::components::Icon;
 use crate::i18n::ShellWords;
 
 /// Path of the current page. The user returns to it after changing the theme or language.
-fn current_url() -> Signal<String> {
+pub(super) fn current_url() -> Signal<String> {
     let location = use_location();
     Signal::derive(move || {
         let (path, search) = (location.pathname.get(), location.search.get());

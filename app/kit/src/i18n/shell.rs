@@ -26,11 +26,7 @@ words! {
         key_close: "Close a dialog, leave a field", "关闭对话框，离开输入框";
         key_help: "Show this list", "显示此列表";
         search: "Search", "搜索";
-        search_all: "Search apps, agents and pages", "搜索应用、节点和页面";
-        nothing_found: "Nothing found.", "没有找到任何内容。";
-        page: "Page", "页面";
-        app: "Application", "应用";
-        agent: "Agent", "节点 Agent";
+        search_all: "Search, or type a command", "搜索或输入命令";
         frameworks: "Frameworks", "框架 Frameworks";
         agents: "Agents", "节点 Agents";
         agent_map: "Map of the agents", "节点分布图";

@@ -1,0 +1,77 @@
+//! Keeps the server's answer in step with the typing, with one request under way at a time.
+
+use console_data::{DEFAULT_RESULTS, FindQuery, FindResults, MAX_RESULTS};
+use leptos::prelude::*;
+
+use super::entries::Answer;
+use super::verbs::Order;
+use crate::api;
+use crate::backend::ConsoleError;
+
+#[derive(Clone, Copy)]
+pub(super) struct Search {
+    /// The text, and how many results of each kind are wanted.
+    wanted: RwSignal<(String, usize)>,
+    pub(super) answer: RwSignal<Answer>,
+    /// Whether `answer` is for an earlier text.
+    pub(super) is_behind: RwSignal<bool>,
+}
+
+impl Search {
+    pub(super) fn new() -> Self {
+        Self {
+            wanted: RwSignal::default(),
+            answer: RwSignal::default(),
+            is_behind: RwSignal::new(false),
+        }
+    }
+
+    pub(super) fn text(self) -> String {
+        self.wanted.get().0
+    }
+
+    pub(super) fn look_for(self, text: String) {
+        self.ask((text, DEFAULT_RESULTS));
+    }
+
+    pub(super) fn show_more(self) {
+        self.ask((self.wanted.get_untracked().0, MAX_RESULTS));
+    }
+
+    fn ask(self, wanted: (String, usize)) {
+        self.wanted.set(wanted);
+        if self.is_behind.get_untracked() {
+            return;
+        }
+        self.is_behind.set(true);
+        leptos::task::spawn_local(async move {
+            let mut asked = None;
+            while let Some(wanted) =
+                self.wanted.try_get_untracked().filter(|it| Some(it) != asked.as_ref())
+            {
+                self.answer.try_set(answer(&wanted.0, wanted.1).await);
+                asked = Some(wanted);
+            }
+            self.is_behind.try_set(false);
+        });
+    }
+}
+
+async fn answer(text: &str, limit: usize) -> Answer {
+    let target = Order::parse(text).map(|order| order.target).unwrap_or_default();
+    let (named, targets) = (find(text, limit).await, find(&target, limit).await);
+    let has_failed = named.is_err() || targets.is_err();
+    Answer {
+        text: text.to_owned(),
+        named: named.unwrap_or_default(),
+        targets: targets.unwrap_or_default(),
+        has_failed,
+    }
+}
+
+async fn find(text: &str, limit: usize) -> Result<FindResults, ConsoleError> {
+    if text.trim().is_empty() {
+        return Ok(FindResults::default());
+    }
+    api::find(&FindQuery { limit, typos: true, ..FindQuery::new(text) }).await
+}
