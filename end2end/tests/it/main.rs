@@ -59,6 +59,7 @@ mod timeline;
 mod tls;
 mod toil;
 mod usage;
+mod users;
 mod xtask_up;
 mod zk_command;
 mod zookeeper;

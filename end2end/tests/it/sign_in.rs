@@ -135,7 +135,7 @@ async fn an_operator_needs_no_scripts(cluster: &Cluster, browser: &Browser) -> R
     browser.find(&hook("sign-in")).await.map(drop)
 }
 
-async fn sign_in(browser: &Browser, name: &str, password: &str) -> Result<()> {
+pub(crate) async fn sign_in(browser: &Browser, name: &str, password: &str) -> Result<()> {
     browser.type_into("#name", name).await?;
     browser.press(Key::Tab).await?;
     browser.press(password).await?;
