@@ -12,6 +12,7 @@ mod disk_latency;
 mod engine;
 mod executors;
 mod failover;
+mod find;
 mod fleet;
 mod generated_data;
 mod groups;
@@ -63,6 +64,7 @@ enum Journey {
     Logs,
     Terminal,
     Placement,
+    Find,
     /// This benchmark runs only when it is named on the command line, because it needs an older build to upgrade from.
     Upgrade,
     /// The comparison with Apache ZooKeeper, which prints separate tables instead of adding rows to the main table.
@@ -70,7 +72,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 20] = [
+    const ALL: [Self; 21] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -90,6 +92,7 @@ impl Journey {
         Self::Logs,
         Self::Terminal,
         Self::Placement,
+        Self::Find,
         Self::ZooKeeper,
     ];
 
@@ -114,6 +117,7 @@ impl Journey {
             Self::Logs => "logs",
             Self::Terminal => "terminal",
             Self::Placement => "placement",
+            Self::Find => "find",
             Self::Upgrade => "upgrade",
             Self::ZooKeeper => "zookeeper",
         }
@@ -140,6 +144,7 @@ impl Journey {
             Self::Logs => Box::pin(logs::rows()).await,
             Self::Terminal => Box::pin(terminal::rows()).await,
             Self::Placement => Box::pin(placement::rows()).await,
+            Self::Find => Box::pin(find::rows()).await,
             Self::Upgrade => upgrade::rows().await,
             Self::ZooKeeper => zookeeper::print_tables().await.map(|()| Vec::new()),
         }

@@ -71,7 +71,7 @@ async fn with_agents(agents: usize) -> Result<Vec<Row>> {
 }
 
 /// The median of a request whose answer must contain `proof`.
-async fn time(
+pub(crate) async fn time(
     authority: &str,
     method: &str,
     path: &str,

@@ -13,7 +13,8 @@ const STATE: &str = "state";
 const SPARK: &str = "spark";
 /// The benchmark that needs a browser.
 const CONSOLES: &str = "consoles";
-const WITHOUT_DOCKER: [&str; 6] = [ZOOKEEPER, STATE, SPARK, "reregister", "executors", "placement"];
+const WITHOUT_DOCKER: [&str; 7] =
+    [ZOOKEEPER, STATE, SPARK, "reregister", "executors", "placement", "find"];
 
 /// Runs the benchmarks named in `journeys`, or all benchmarks if `journeys` is empty. Prints the results as tables for
 /// `end2end/bench/README.md`.
