@@ -78,7 +78,7 @@ fn filters(query: Memo<String>) -> AnyView {
         move |name: &'static str| Memo::new(move |_| query.with(|query| parameter(query, name)));
     let field = |name: &'static str, label: &'static str| {
         let value = current(name);
-        view! { <label>{label}<input class="in" name=name autocomplete="off" prop:value=value value=value.get_untracked() on:input=follow(name)/></label> }.into_any()
+        view! { <label>{label}<input class="in" name=name autocomplete="off" data-testid=(name == "q").then_some("filter-input") prop:value=value value=value.get_untracked() on:input=follow(name)/></label> }.into_any()
     };
     let fields = vec![
         field("q", words.search),

@@ -9,6 +9,8 @@ pub const PATH: &str = "/ekiden/v1/audit";
 pub const PAGE_PATH: &str = "/ui/audit";
 /// Path from which the console's audit page loads its data.
 pub const CONSOLE_PATH: &str = "/ui/api/v1/audit";
+/// A subject of the removal of the last user.
+pub const OPENS_CLUSTER: &str = "open_cluster=true";
 
 /// A request that changed something, or tried to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

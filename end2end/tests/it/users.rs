@@ -38,7 +38,7 @@ async fn accounts_are_managed_and_commands_run_by_keyboard_and_the_trail_tells_i
         for sentence in [
             "ann added user dan (deployer of /shop)",
             "dan tried to create /shop/script",
-            "ann changed /shop/nginx",
+            "ann scaled /shop/nginx",
             "ann destroyed /staging (2 apps)",
             &format!("ann deactivated agent {}", cluster.agent_host(1)),
         ] {

@@ -48,7 +48,8 @@ pub struct AuditFilter {
     pub user: Option<String>,
     /// Requests from this address.
     pub client_ip: Option<String>,
-    /// Selects records whose request, action or subjects contain this text, ignoring ASCII case.
+    /// Selects records whose request, action or subjects contain this text, ignoring ASCII case. An id also
+    /// selects the records of a group above it that omit subjects, since it may be among those.
     pub text: Option<String>,
     /// Selects the requests about this app or group that made no change record, except those that were refused for lack
     /// of credentials. The root is the empty string.
@@ -75,7 +76,8 @@ impl History {
         let rows = sqlx::query_as::<_, AuditRecord>(
             "SELECT * FROM audit WHERE (recorded_ms, id) < ($1, $2) \
              AND ($3 IS NULL OR user = $3) AND ($4 IS NULL OR client_ip = $4) \
-             AND ($5 IS NULL OR instr(lower(request || ' ' || coalesce(action, '') || subjects), lower($5))) \
+             AND ($5 IS NULL OR instr(lower(request || ' ' || coalesce(action, '') || subjects), lower($5)) \
+                  OR (omitted > 0 AND EXISTS (SELECT 1 FROM json_each(subjects) WHERE instr($5, rtrim(value, '/') || '/') = 1))) \
              AND ($6 IS NULL OR outcome = $6) \
              AND ($7 IS NULL OR recorded_ms >= $7) AND ($8 IS NULL OR recorded_ms < $8) \
              AND ($10 IS NULL OR (changes = '[]' AND (user IS NOT NULL OR outcome != 'refused') \

@@ -1,7 +1,7 @@
 //! Reads from an audit entry what was done, and to what.
 
 use console_data::unescape;
-use wire::audit::Entry;
+use wire::audit::{Entry, OPENS_CLUSTER};
 
 /// The actions of requests that ended before they noted one. `*` stands for the subject; the first match counts.
 const ROUTES: &[(&str, &str)] = &[
@@ -40,11 +40,19 @@ pub(crate) struct Deed<'a> {
     pub(crate) names: Vec<String>,
     /// How many there are, including those that the entry omits.
     pub(crate) count: u64,
+    /// The label of the token, if there is one.
+    pub(crate) token: Option<String>,
 }
 
 impl<'a> Deed<'a> {
     pub(crate) fn of(entry: &'a Entry) -> Self {
         let (action, in_path) = match &entry.action {
+            Some(action)
+                if action == "REMOVE_USER"
+                    && entry.subjects.iter().any(|it| it == OPENS_CLUSTER) =>
+            {
+                ("OPEN_CLUSTER", None)
+            }
             Some(action) => (action.as_str(), None),
             None => route(&entry.request).unwrap_or_default(),
         };
@@ -54,7 +62,10 @@ impl<'a> Deed<'a> {
         // Ids are sorted after paths. So where both are listed, only ids are omitted.
         let omitted = if names.is_empty() || particulars.is_empty() { entry.omitted } else { 0 };
         let names = if names.is_empty() { particulars } else { names };
-        Self { action, count: names.len() as u64 + u64::from(omitted), names }
+        let of_form = entry.subjects.iter().find_map(|it| it.strip_prefix("label="));
+        let token = of_form.or_else(|| Some(entry.request.rsplit_once("/tokens/")?.1));
+        let token = token.filter(|_| action.ends_with("_TOKEN")).map(unescape);
+        Self { action, token, count: names.len() as u64 + u64::from(omitted), names }
     }
 }
 

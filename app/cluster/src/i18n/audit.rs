@@ -19,7 +19,7 @@ kit::words! {
         change: "View change", "查看变更";
         newest: "Newest", "最新";
         older: "Older", "更早";
-        empty: "No entries found.", "没有找到记录。";
+        empty: "No entries found. User and address have to be typed in full.", "没有找到记录。用户和来源地址需要完整输入。";
         incomplete: "This master could not store some of its history, so entries may be missing.", "此 Master 未能保存部分历史，记录可能不完整。";
     }
 }

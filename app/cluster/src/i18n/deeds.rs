@@ -63,7 +63,8 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("SIGN_OUT", USER, "signed", "sign out", "退出登录"),
     ("ADD_USER", USER, "added", "add {}", "添加{}"),
     ("REMOVE_USER", USER, "removed", "remove {}", "删除{}"),
-    ("SET_ROLE", USER, "changed", "change the role of {}", "更改{}的角色"),
+    ("OPEN_CLUSTER", USER, "opened", "open the cluster to everybody by removing {}", "删除{}并向所有人开放集群"),
+    ("SET_ROLE", USER, "gave", "give a new role to {}", "授予新角色给{}"),
     ("SET_PASSWORD", USER, "changed", "change the password of {}", "修改{}的密码"),
     ("ADD_TOKEN", USER, "created", "create a token for {}", "为{}创建令牌"),
     ("REVOKE_TOKEN", USER, "revoked", "revoke a token of {}", "吊销{}的令牌"),
@@ -126,7 +127,9 @@ pub(crate) fn predicate(lang: Lang, entry: &Entry) -> String {
         Outcome::Refused | Outcome::Failed => say!(lang, "tried to {en}", "尝试{zh}"),
         Outcome::Unknown => say!(lang, "asked to {en}", "请求{zh}"),
     };
+    let token = deed.token.as_ref().map(|label| say!(lang, ": {label}", "：{label}"));
     phrase.replace("{}", &object(lang, noun, &deed)).trim_end().to_owned()
+        + &token.unwrap_or_default()
 }
 
 /// In Chinese, names have spaces around them.
@@ -239,8 +242,8 @@ mod tests {
             ),
             (
                 done("ADD_TOKEN", &["label=ci", "vic"], 0),
-                "created a token for user vic",
-                "已为用户 vic 创建令牌",
+                "created a token for user vic: ci",
+                "已为用户 vic 创建令牌：ci",
             ),
             (done("NOVELTY", &[], 0), "sent NOVELTY", "发送了请求 NOVELTY"),
         ] {
@@ -256,7 +259,7 @@ mod tests {
             ("DELETE /v2/apps//shop/web/?force=true", "tried to destroy /shop/web"),
             ("DELETE /v2/apps/web/tasks/web.1", "tried to kill instances of /web"),
             ("POST /v2/apps/a%2Fb/restart", "tried to restart /a/b"),
-            ("PUT /ekiden/v1/users/ann/role", "tried to change the role of user ann"),
+            ("PUT /ekiden/v1/users/ann/role", "tried to give a new role to user ann"),
             ("POST /api/v1", "sent POST /api/v1"),
         ] {
             assert_eq!(predicate(Lang::En, &refused(request)), sentence);

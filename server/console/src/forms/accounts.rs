@@ -33,7 +33,7 @@ pub(super) async fn post(
     fields: &Fields,
 ) -> Response {
     if let Some(why) = slip(boot.lang, form, fields) {
-        audit::note(Note::default().with_subject(fields.get("user")));
+        audit::note(Note::default().with_subjects((form != Form::Add).then(|| fields.get("user"))));
         return reject(site, boot, head, StatusCode::UNPROCESSABLE_ENTITY, why).await;
     }
     let next = destination(form, fields, &Caller::of(&head.extensions), registrar.count());
@@ -79,10 +79,9 @@ async fn apply(
     let (caller, name, label) =
         (Caller::of(&head.extensions), fields.get("user").trim(), fields.get("label").trim());
     let secret = |field| Redacted(fields.get(field).to_owned());
-    // The API has these in its address, which the audit trail records.
-    let given = ["label", "open_cluster"].into_iter().filter(|it| !fields.get(it).is_empty());
+    // The API has the label in its path, which the audit trail records.
     audit::note(
-        Note::default().with_subjects(given.map(|it| format!("{it}={}", fields.get(it).trim()))),
+        Note::default().with_subjects((!label.is_empty()).then(|| format!("label={label}"))),
     );
     let stored = match form {
         Form::Add => {

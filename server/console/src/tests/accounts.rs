@@ -134,6 +134,10 @@ async fn wrong_input_is_explained_at_its_field_and_changes_nothing() {
         assert!(!page.body.contains(&why.message) && !page.body.contains("long enough"), "{body}");
     }
     assert_eq!(console.users().await, before);
+    assert!(
+        !console.trail.lines(30).await.concat().contains("张三"),
+        "an invalid name was recorded"
+    );
 }
 
 #[tokio::test]
@@ -205,6 +209,11 @@ async fn removing_the_last_user_opens_the_cluster_only_on_request() {
     assert_eq!(console.post(&ann, "user-remove", "user=ann&typed=ann", JSON).await.status, 409);
     console.accepts(&ann, "remove", "user=ann&typed=ann&open_cluster=true").await;
     assert_has(&console.get(&Login::None, "/ui/users").await, &["No users yet"]);
+    console.trail.lines(5).await;
+    assert_has(
+        &console.get(&Login::None, "/ui/audit").await,
+        &["tried to remove user ann", "opened the cluster to everybody by removing user ann"],
+    );
 }
 
 #[tokio::test]

@@ -74,3 +74,17 @@ async fn a_viewer_cannot_read_the_audit_trail() {
         );
     }
 }
+
+#[tokio::test]
+async fn an_app_is_found_in_a_change_that_was_too_large_to_list_it() {
+    let (site, recorder) = site(Role::Operator).await;
+    let subjects = vec!["/big".to_owned()];
+    let large =
+        AuditRecord { id: 4, recorded_ms: 4, subjects, omitted: 1_900, ..AuditRecord::default() };
+    recorder.history.record(Record::Audit(Box::new(large)));
+    recorder.lines(4).await;
+    for (app, rows) in [("/big/z", 1), ("/bigger/z", 0), ("/first/z", 0)] {
+        let answer = get(site.clone(), &format!("/ekiden/v1/audit?q={app}"), &[]).await;
+        assert_eq!(answer.body.matches("at_ms").count(), rows, "{app}");
+    }
+}

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use marathon_core::command::{AppChange, Control, GroupChange, KillTasks, TaskSelection};
 use marathon_core::document::Collection;
 use marathon_core::effect::Reply;
+use marathon_core::run_spec::RunSpec;
 use marathon_core::{Command, Snapshot};
 use model::identity::{app_of, instance_of};
 use model::{AppId, RequestId};
@@ -19,8 +20,8 @@ pub(crate) async fn ask(
 ) -> Result<Reply, AskError> {
     let make_and_note = |request| {
         let command = make_command(request);
-        let apps = marathon.snapshot().map(|state| unnamed_apps(&command, &state));
-        note(command_note(&command).with_subjects(apps.unwrap_or_default()));
+        let state = marathon.snapshot().unwrap_or_default();
+        note(command_note(&command, &state).with_subjects(unnamed_apps(&command, &state)));
         command
     };
     let reply = marathon.ask(make_and_note).await?;
@@ -43,11 +44,18 @@ fn unnamed_apps(command: &Command, state: &Snapshot) -> BTreeSet<AppId> {
     }
 }
 
-fn command_note(command: &Command) -> Note {
+/// Clients scale an app by updating its definition.
+fn only_scales(spec: &RunSpec, state: &Snapshot) -> bool {
+    let current = state.apps.get(spec.id()).map(|app| &app.definition.spec);
+    current.is_some_and(|current| spec != current && !spec.is_upgrade_from(current))
+}
+
+fn command_note(command: &Command, state: &Snapshot) -> Note {
     match command {
-        Command::Within { command, .. } => command_note(command),
+        Command::Within { command, .. } => command_note(command, state),
         Command::ChangeApps(it) => Note::new(match it.changes.as_slice() {
             [AppChange::Create(_)] => "CREATE_APP",
+            [AppChange::Put { spec, .. }] if only_scales(spec, state) => "SCALE_APP",
             [AppChange::Put { .. }] => "UPDATE_APP",
             [AppChange::Scale { .. }] => "SCALE_APP",
             [AppChange::Restart(_)] => "RESTART_APP",
@@ -118,6 +126,9 @@ mod tests {
         let (request, app) = (RequestId(1), AppId::parse("/shop/web").unwrap());
         let command = Box::new(Command::ResetDelay { request, app: app.clone() });
         let limited = Command::Within { request, scope: [app].into_iter().collect(), command };
-        assert_eq!(command_note(&limited), Note::new("RESET_DELAY").with_subject("/shop/web"));
+        assert_eq!(
+            command_note(&limited, &Snapshot::default()),
+            Note::new("RESET_DELAY").with_subject("/shop/web")
+        );
     }
 }

@@ -77,7 +77,8 @@ impl Registrar {
         name: &str,
         may_open_cluster: bool,
     ) -> Result<Stored, Refusal> {
-        audit::note(Note::new("REMOVE_USER").with_subject(name));
+        let opens = (may_open_cluster && self.count() == 1).then_some(wire::audit::OPENS_CLUSTER);
+        audit::note(Note::new("REMOVE_USER").with_subject(name).with_subjects(opens));
         caller.check(Action::Administer, None)?;
         self.change(caller, |records| Ok(records.remove(name, may_open_cluster)?)).await
     }
@@ -135,12 +136,13 @@ impl Registrar {
         self.change(caller, |records| Ok(records.revoke_token(name, label)?)).await
     }
 
-    /// Parses the role that `name` is to get, and notes the attempt.
+    /// Parses the role that `name` is to get, and notes the attempt. An invalid name is left out, since it may hold a
+    /// password that was pasted into the wrong field.
     fn noted_role(&self, action: &str, name: &str, new: &NewRole) -> Result<Role, Refusal> {
         let role = parse_role(&new.role, &new.groups);
         let subject =
             role.as_ref().map_or_else(|_| name.to_owned(), |role| format!("{name} ({role})"));
-        audit::note(Note::new(action).with_subject(subject));
+        audit::note(Note::new(action).with_subjects(is_name(name).then_some(subject)));
         if role == Ok(Role::Balancer) {
             let format = Format { feature: "the role `balancer`", ..formats::OPERATION };
             self.cluster.require(format).map_err(|error| Refusal::Other(error.into()))?;
