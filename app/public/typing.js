@@ -5,7 +5,7 @@
   // Browsers put the caret before a prefilled text, but it is continued at its end...
   addEventListener("focusin", function (event) {
     var field = event.target;
-    if (field.matches && field.matches("input[autofocus]") && field.selectionEnd === 0) field.selectionStart = field.value.length;
+    if (field.matches && field.matches("input[autofocus]") && field.value === field.defaultValue && field.selectionEnd === 0) field.selectionStart = field.value.length;
   });
   addEventListener("input", function (event) {
     var field = event.target;

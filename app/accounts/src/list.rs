@@ -76,7 +76,7 @@ fn row(user: &User) -> AnyView {
     };
     view! {
         <tr data-testid="row" data-key=user.name.clone()>
-            <td class="head"><a href=user_url(&user.name)>{user.name.clone()}</a>{you}</td>
+            <td class="head"><a href=user_url(&user.name)>{user.name.clone()}{you}</a></td>
             <td class="nowrap" data-l=words.role>{AccountWords::here().role(user.role.name())}</td>
             {list(words.groups, user.role.groups())}
             {list(words.tokens, &user.tokens)}

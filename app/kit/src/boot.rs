@@ -139,6 +139,8 @@ pub struct Boot {
     pub form_token: String,
     /// The reason for the rejection, if the user just submitted a form and it was rejected.
     pub refused: Option<Refused>,
+    /// The address of that form, if it is known.
+    pub refused_form: Option<String>,
     /// The answer to a form that the user just submitted, if it has something to show that no other page has.
     pub accepted: Option<Accepted>,
     /// The console that has the pages of the accounts.
@@ -190,6 +192,7 @@ impl Boot {
             has_script: true,
             form_token: String::new(),
             refused: None,
+            refused_form: None,
             accepted: None,
             accounts_in: ConsoleKind::Cluster,
             user: None,

@@ -34,6 +34,10 @@ pub fn RefusedPage() -> impl IntoView {
             </form>
         }
     });
+    let way_back = match Boot::here().refused_form {
+        Some(href) => view! { <a class="btn" href=href>{words.back_to_form}</a> }.into_any(),
+        None => view! { <HomeLink/> }.into_any(),
+    };
     view! {
         <PageTitle text=title/>
         <div class="shell solo">
@@ -42,7 +46,7 @@ pub fn RefusedPage() -> impl IntoView {
                     <h1>{title}</h1>
                     <p class="banner danger lines" role="alert"><Icon name="warn"/><span>{message}</span></p>
                     {force_form}
-                    <HomeLink/>
+                    {way_back}
                 </section>
             </main>
         </div>

@@ -41,6 +41,7 @@ fn Credentials(name: String) -> impl IntoView {
         "wrong" => Some(words.wrong),
         "throttled" => Some(words.throttled),
         "unavailable" => Some(words.unavailable),
+        "balancer" => Some(words.not_for_balancers),
         "unsaved" => Some(words.unsaved),
         _ => None,
     };

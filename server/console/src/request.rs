@@ -49,6 +49,7 @@ pub(super) fn boot(site: &Site, headers: &HeaderMap) -> Boot {
         has_script: site.bundle.program.is_some(),
         form_token: site.config.form_token.to_string(),
         refused: None,
+        refused_form: None,
         accepted: None,
         accounts_in: if site.config.registrar.is_some() { kind } else { ConsoleKind::Cluster },
         user: None,

@@ -31,7 +31,7 @@ pub fn to_problem(lang: Lang, problem: &Problem) -> Rejected {
 #[rustfmt::skip]
 fn sentence(lang: Lang, problem: &Problem) -> String {
     match problem {
-        Problem::Name(_) | Problem::Label(_) => say!(lang, "A name has 1 to 64 letters (A to Z), digits or . _ @ - and begins with a letter or digit.", "名称须为 1 到 64 个英文字母、数字或 . _ @ -，并以字母或数字开头。"),
+        Problem::Name(_) | Problem::Label(_) => say!(lang, "Use 1 to 64 letters (A to Z), digits or . _ @ - and begin with a letter or digit.", "名称须为 1 到 64 个英文字母、数字或 . _ @ -，并以字母或数字开头。"),
         Problem::PasswordLength => say!(lang, "A password has 8 to 256 characters.", "密码须为 8 到 256 个字符。"),
         Problem::NoOldPassword => say!(lang, "Enter your current password.", "请输入当前密码。"),
         Problem::WrongOldPassword => say!(lang, "This is not your current password.", "当前密码不正确。"),

@@ -17,6 +17,7 @@ words! {
         throttled: "Too many wrong passwords. Wait a minute, then try again.", "密码错误次数过多，请一分钟后重试。";
         unavailable: "The cluster cannot sign you in right now. Try again shortly.", "集群暂时无法处理登录，请稍后重试。";
         unsaved: "Your session had ended, so nothing was changed. Sign in and submit the form again.", "会话已结束，因此未做任何更改。请登录后重新提交表单。";
+        not_for_balancers: "That account is for a load balancer, and cannot use the consoles. Sign in with another.", "该账户供负载均衡器使用，不能访问控制台。请使用其他账户登录。";
         ended: "Your session has ended.", "会话已结束。";
         keep_input: "Your session has ended. Keep this tab open so that you do not lose your input.", "会话已结束。请不要关闭此标签页，以免丢失已输入的内容。";
         in_new_tab: "Sign in from a new tab", "在新标签页中登录";

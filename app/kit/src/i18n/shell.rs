@@ -54,6 +54,7 @@ words! {
         not_found_text: "The requested page does not exist.", "请求的页面不存在。";
         back_to_cluster: "Go to the cluster", "返回集群首页";
         back_to_apps: "Go to Applications", "返回应用列表";
+        back_to_form: "Back to the form", "返回表单";
         refused: "Nothing was changed", "未做任何更改";
         stale_form: "The server did not accept the form. Reload the page and try again.", "服务器未接受此表单，请刷新页面后重试。";
         force: "Stop the deployment and continue", "停止该部署并继续";

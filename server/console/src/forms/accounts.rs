@@ -32,6 +32,8 @@ pub(super) async fn post(
     form: Form,
     fields: &Fields,
 ) -> Response {
+    let page = if form == Form::Add { USERS_PAGE.to_owned() } else { user_url(fields.get("user")) };
+    let boot = Boot { refused_form: Some(format!("{page}?modal={}", form.name())), ..boot };
     if let Some(why) = slip(boot.lang, form, fields) {
         audit::note(Note::default().with_subjects((form != Form::Add).then(|| fields.get("user"))));
         return reject(site, boot, head, StatusCode::UNPROCESSABLE_ENTITY, why).await;

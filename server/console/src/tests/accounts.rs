@@ -130,7 +130,7 @@ async fn wrong_input_is_explained_at_its_field_and_changes_nothing() {
             "{body}"
         );
         let page = console.post(&ann, &action, &body, ("accept-language", "zh")).await;
-        assert_has(&page, &["未做任何更改"]);
+        assert_has(&page, &["未做任何更改", "返回表单", &format!("?modal={action}")]);
         assert!(!page.body.contains(&why.message) && !page.body.contains("long enough"), "{body}");
     }
     assert_eq!(console.users().await, before);
@@ -231,4 +231,15 @@ async fn no_spelling_of_an_address_gets_around_the_credentials_for_administratio
         let page = console.get(&Login::None, &format!("/ui/{path}")).await.body;
         assert!(!page.contains("open-user-add") && !page.contains("btn-filter"), "{path}");
     }
+}
+
+#[tokio::test]
+async fn a_balancer_that_opens_a_page_is_led_back_to_the_sign_in() {
+    let console = Console::with_users().await;
+    console.accepts(&login("ann"), "role", "user=vic&role=balancer").await;
+    assert_eq!(console.get(&login("vic"), "/ui/api/v1/cluster").await.status, 403);
+    let request = Request::get("/").header("accept", "text/html").body(Body::empty()).unwrap();
+    let answer = send(console.router.clone(), login("vic").sign(request)).await;
+    let page = console.get(&login("vic"), answer.headers["location"].to_str().unwrap()).await;
+    assert_has(&page, &["cannot use the consoles", "current-password"]);
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use axum::body::{Body, HttpBody as _};
 use axum::extract::{ConnectInfo, Request, State};
 use axum::middleware::Next;
-use axum::response::{IntoResponse as _, Response};
+use axum::response::{IntoResponse as _, Redirect, Response};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, StreamExt as _};
 use host::clock::Clock;
@@ -155,9 +155,7 @@ impl Gate {
             return response;
         }
         if self.rules.service != Service::Agent && self.has_accounts() {
-            let is_console = head.uri.path() == "/" || head.uri.path().starts_with("/ui");
-            let accepted = head.headers.get(ACCEPT).and_then(|kinds| kinds.to_str().ok());
-            if is_console && accepted.is_some_and(|kinds| kinds.contains("text/html")) {
+            if wants_page(head) {
                 return sessions::redirect_to_sign_in(head);
             }
             // A `WWW-Authenticate` challenge would make the browser open its own password dialog over the console.
@@ -184,6 +182,13 @@ impl Gate {
             .await;
         }
     }
+}
+
+/// Whether a browser asks for a page of a console.
+fn wants_page(head: &Parts) -> bool {
+    let is_console = head.uri.path() == "/" || head.uri.path().starts_with("/ui");
+    let accepted = head.headers.get(ACCEPT).and_then(|kinds| kinds.to_str().ok());
+    is_console && accepted.is_some_and(|kinds| kinds.contains("text/html"))
 }
 
 /// Resolves when the credentials become invalid or the user's role changes. A role change must end any open streams,
@@ -222,6 +227,9 @@ pub(crate) async fn identify(
     if !matches!(realm, Realm::Public)
         && let Err(forbidden) = caller.check_balancer(&head.method, head.uri.path())
     {
+        if head.method.is_safe() && wants_page(&head) && gate.rules.service != Service::Agent {
+            return Redirect::to(&format!("{}?problem=balancer", sessions::PAGE)).into_response();
+        }
         return ApiError::from(forbidden).into_response();
     }
     if realm == Realm::Administration
