@@ -1,9 +1,8 @@
 //! Tells a deployer about the limits of that role before they run into them.
 
-use console_data::shortened;
 use kit::boot::Boot;
 use kit::components::Icon;
-use kit::viewer;
+use kit::{format, viewer};
 use leptos::prelude::*;
 
 use crate::i18n::deployer;
@@ -11,7 +10,7 @@ use crate::i18n::deployer;
 /// The groups of the current user, if that is a deployer.
 fn groups(boot: &Boot) -> Option<String> {
     let groups = boot.user.as_ref()?.role.groups();
-    (!groups.is_empty()).then(|| shortened(&groups.join(", ")))
+    (!groups.is_empty()).then(|| format::clipped(&groups.join(", "), 60))
 }
 
 /// Stands at the top of the editor.

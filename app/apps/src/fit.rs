@@ -55,7 +55,7 @@ pub(crate) fn WhereItFits(changes: Signal<Vec<Change>>) -> impl IntoView {
 
 fn line(lang: Lang, result: &Result<Fit, FailedChange>) -> AnyView {
     let (tone, icon) = match result {
-        Ok(fit) if fit.is_forbidden || fit.placed < fit.needed => ("is-warn", "warn"),
+        Ok(fit) if fit.beyond.is_some() || fit.placed < fit.needed => ("is-warn", "warn"),
         Ok(fit) if fit.needed > 0 => ("is-ok", "ok"),
         Ok(_) | Err(_) => ("muted", "info"),
     };

@@ -114,11 +114,22 @@ pub struct Fit {
     pub apps: Vec<AppFit>,
     /// Why Marathon would refuse the change. That is an ordinary answer, because the console asks while one types.
     pub refusal: Option<ErrorBody>,
-    /// Whether the refusal is for the caller's role.
-    #[serde(default)]
-    pub is_forbidden: bool,
-    /// If this or `refusal` is set, the rest is empty.
+    /// Why the caller, a deployer, may not make the change.
+    pub beyond: Option<BeyondRole>,
+    /// If this, `beyond` or `refusal` is set, the rest is empty.
     pub unforeseen: Option<Unforeseen>,
+}
+
+/// What only an operator may define.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum BeyondRole {
+    /// An app in another team's group.
+    Outside { app: String },
+    /// An app without a Docker image.
+    Command,
+    /// A container that could reach its agent through `setting`, such as "a privileged container".
+    HostAccess { setting: String },
 }
 
 /// How the new definition of one app fits.

@@ -1,5 +1,6 @@
 //! The sentences about what a deployer may do.
 
+use console_data::BeyondRole;
 use kit::boot::Lang;
 use kit::say;
 
@@ -27,4 +28,22 @@ pub fn outside(lang: Lang, groups: &str) -> [String; 2] {
             "你的角色只能访问 {groups}。如需其他应用组，请联系运维人员。"
         ),
     ]
+}
+
+pub fn beyond(lang: Lang, beyond: &BeyondRole) -> String {
+    match beyond {
+        BeyondRole::Outside { app } => {
+            say!(lang, "{app} is outside your groups.", "{app} 不在你的应用组内。")
+        }
+        BeyondRole::Command => say!(
+            lang,
+            "Only an operator may define a command without a Docker image.",
+            "只有运维人员可以定义不使用 Docker 镜像的命令。"
+        ),
+        BeyondRole::HostAccess { setting } => say!(
+            lang,
+            "Only an operator may define an application with {setting}.",
+            "只有运维人员可以定义能访问节点的应用（{setting}）。"
+        ),
+    }
 }

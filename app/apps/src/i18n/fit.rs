@@ -17,16 +17,15 @@ pub fn sentences(lang: Lang, fit: &Fit) -> (String, Vec<String>) {
     if let Some(why) = fit.unforeseen {
         return (unforeseen(lang, why, Leader::Mesos), Vec::new());
     }
+    if let Some(beyond) = &fit.beyond {
+        return (super::deployer::beyond(lang, beyond), Vec::new());
+    }
     if let Some(refusal) = fit.refusal.clone() {
-        let verdict = if fit.is_forbidden {
-            say!(lang, "Only an operator may do this.", "只有运维人员可以执行此操作。")
-        } else {
-            say!(
-                lang,
-                "No forecast, because this would be refused.",
-                "无法预测，因为此更改会被拒绝。"
-            )
-        };
+        let verdict = say!(
+            lang,
+            "No forecast, because this would be refused.",
+            "无法预测，因为此更改会被拒绝。"
+        );
         let refusal = FailedChange::of(422, refusal);
         let path = refusal
             .violations

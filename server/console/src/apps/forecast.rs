@@ -5,10 +5,12 @@ mod worker;
 use std::collections::BTreeSet;
 
 use console_data::{
-    Amount, AppFit, Fate, Fit, FitQuery, Landing, Loss, LossQuery, Outlook, Unforeseen,
+    Amount, AppFit, BeyondRole, Fate, Fit, FitQuery, Landing, Loss, LossQuery, Outlook, Unforeseen,
 };
 use kit::backend::ConsoleError;
+use marathon_core::access::Forbidden;
 use marathon_core::command::GroupChange;
+use marathon_core::effect::Refusal;
 use marathon_core::forecast::{self, Leaving, MAX_ATTEMPTS, Room, TooLarge};
 use marathon_core::run_spec::{InvalidDefinition, RunSpec, name_networks, read};
 use marathon_core::{Settings, Snapshot};
@@ -40,11 +42,11 @@ impl AppsConsole {
             Err(refusal) => return Ok(Fit { refusal: Some(refusal), ..Fit::default() }),
         };
         let is_new = *query == FitQuery::New;
-        // What stands in for the missing parts of a new app is not the deployer's doing.
-        let is_complete = || !is_new || read(body).and_then(RunSpec::parse).is_ok();
-        if let Some(message) = self.objection(&snapshot, &specs).filter(|_| is_complete()) {
-            let refusal = Some(ErrorBody { message, ..ErrorBody::default() });
-            return Ok(Fit { refusal, is_forbidden: true, ..Fit::default() });
+        let draft = is_new.then(|| read(body).ok()).flatten();
+        if let Some(beyond) =
+            specs.iter().find_map(|it| self.beyond_role(&snapshot, it, draft.as_ref()))
+        {
+            return Ok(Fit { beyond: Some(beyond), ..Fit::default() });
         }
         let forecast = self.forecast(move |state, room| {
             // Whatever its id is so far, a new app has no instances.
@@ -55,13 +57,29 @@ impl AppsConsole {
         Ok(forecast.await?.unwrap_or_else(|why| Fit { unforeseen: Some(why), ..Fit::default() }))
     }
 
-    /// Why a deployer may not store these definitions.
-    fn objection(&self, snapshot: &Snapshot, specs: &[RunSpec]) -> Option<String> {
+    /// Why a deployer may not store a definition. What only stands in for the missing parts of a `draft` does not count.
+    fn beyond_role(
+        &self,
+        snapshot: &Snapshot,
+        spec: &RunSpec,
+        draft: Option<&PostedApp>,
+    ) -> Option<BeyondRole> {
         let scope =
             self.scope.clone()?.with_agent_access(self.marathon.settings().trusts_deployers);
-        specs
-            .iter()
-            .find_map(|spec| Some(scope.check_definition(snapshot, spec).err()?.to_string()))
+        let Err(Refusal::Forbidden(why)) = scope.check_definition(snapshot, spec) else {
+            return None;
+        };
+        match why {
+            Forbidden::HostAccess(_, setting) if spec.docker().is_some() => {
+                Some(BeyondRole::HostAccess { setting })
+            }
+            Forbidden::HostAccess(..) => draft
+                .is_none_or(|it| RunSpec::parse(it.clone()).is_ok())
+                .then_some(BeyondRole::Command),
+            _ => draft
+                .is_none_or(|it| it.id.as_deref().is_some_and(is_app_id))
+                .then(|| BeyondRole::Outside { app: spec.id().to_string() }),
+        }
     }
 
     pub(super) async fn forecast_loss(&self, query: &LossQuery) -> Result<Loss, ConsoleError> {
@@ -135,11 +153,14 @@ fn new_app(settings: &Settings, body: &[u8]) -> Result<RunSpec, InvalidDefinitio
     if let Some(name) = &settings.default_network_name {
         name_networks(&mut posted, name);
     }
-    let is_named = |id: &String| AppId::parse(id).is_ok_and(|id| !id.is_root());
-    posted.id = posted.id.filter(is_named).or_else(|| Some("/new".to_owned()));
+    posted.id = posted.id.filter(|id| is_app_id(id)).or_else(|| Some("/new".to_owned()));
     RunSpec::parse(posted.clone()).or_else(|invalid| {
         RunSpec::parse(PostedApp { cmd: Some("true".to_owned()), ..posted }).map_err(|_| invalid)
     })
+}
+
+fn is_app_id(id: &str) -> bool {
+    AppId::parse(id).is_ok_and(|id| !id.is_root())
 }
 
 fn scaled_group(snapshot: &Snapshot, id: &str, body: &[u8]) -> Result<Vec<RunSpec>, ErrorBody> {

@@ -388,19 +388,19 @@ async fn without_the_other_leader_there_is_no_forecast_but_a_drain_can_be_confir
 async fn a_deployer_learns_before_the_click_what_only_an_operator_may_define() {
     let consoles = Consoles::of(3, &small()).await.seen_by(&deployer());
     let docker = |id| json!({"id": id, "container": {"docker": {"image": "nginx"}}});
-    for (query, body, is_forbidden) in [
-        ("", json!({"id": "/shop/new"}), false),
-        ("", docker("/shop/new"), false),
-        ("", docker("/bank/new"), true),
-        ("", app("/shop/new", 1, 10), true),
-        ("id=/shop/web", json!({"instances": 2}), false),
-        ("id=/shop/web", json!({"mem": 64}), true),
+    let privileged =
+        json!({"id": "/shop/new", "container": {"docker": {"image": "a", "privileged": true}}});
+    for (query, body, kind) in [
+        ("", json!({"id": ""}), None),
+        ("", json!({"id": "/shop/new"}), None),
+        ("", docker("/shop/new"), None),
+        ("", json!({"id": "/bank/new"}), Some("outside")),
+        ("", privileged, Some("host_access")),
+        ("", app("/shop/new", 1, 10), Some("command")),
+        ("id=/shop/web", json!({"instances": 2}), None),
+        ("id=/shop/web", json!({"mem": 64}), Some("command")),
     ] {
         let fit = consoles.fit(query, &body).await;
-        assert_eq!(
-            (fit.is_forbidden, fit.refusal.is_some()),
-            (is_forbidden, is_forbidden),
-            "{body}"
-        );
+        assert_eq!((json!(fit.beyond)["kind"].as_str(), fit.refusal), (kind, None), "{body}");
     }
 }
