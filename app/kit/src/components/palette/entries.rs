@@ -65,16 +65,24 @@ pub(super) fn listing(boot: &Boot, address: &str, answer: &Answer) -> Listing {
             .extend(here.map(|app| (Closeness::Whole, commands(boot, &Verb::COMMON, &app, None))));
         blocks.push((Closeness::Whole, places::all(boot, boot.lang, address)));
     } else {
+        let alone = order.as_ref().filter(|it| it.target.is_empty()).zip(here);
+        blocks.extend(
+            alone.map(|(it, app)| (it.closeness, commands(boot, &it.verbs, &app, it.instances))),
+        );
         blocks.extend(named(boot, answer));
         blocks.extend(matching_places(boot, address, &Pattern::new(&answer.text)));
-        blocks.extend(order.iter().flat_map(|order| ordered(boot, order, answer, here.as_ref())));
+        blocks.extend(order.iter().flat_map(|order| ordered(boot, order, answer)));
     }
     blocks.retain(|(_, entries)| !entries.is_empty());
     let is_guess = blocks.iter().all(|(closeness, _)| *closeness == Closeness::Typo);
     blocks.retain(|(closeness, _)| is_guess || *closeness < Closeness::Typo);
     blocks.sort_by_key(|(closeness, _)| *closeness);
-    let entries: Vec<_> =
-        blocks.into_iter().flat_map(|(_, it)| it).map(|it| leaving(path, it)).collect();
+    let mut entries = Vec::new();
+    for entry in blocks.into_iter().flat_map(|(_, it)| it).map(|it| leaving(path, it)) {
+        if !entries.contains(&entry) {
+            entries.push(entry);
+        }
+    }
     let order = order.filter(|it| it.closeness == Closeness::Whole && entries.is_empty());
     let remark = match order {
         _ if answer.has_failed => Some(words.failed),
@@ -116,7 +124,7 @@ fn named(boot: &Boot, answer: &Answer) -> Vec<Block> {
     blocks
 }
 
-fn ordered(boot: &Boot, order: &Order, answer: &Answer, here: Option<&Thing>) -> Vec<Block> {
+fn ordered(boot: &Boot, order: &Order, answer: &Answer) -> Vec<Block> {
     let for_thing = |thing: &Thing| commands(boot, &order.verbs, thing, order.instances);
     if !order.target.is_empty() {
         let blocks = by_kind(boot, &answer.targets, &Pattern::new(&order.target), &for_thing);
@@ -136,9 +144,7 @@ fn ordered(boot: &Boot, order: &Order, answer: &Answer, here: Option<&Thing>) ->
             Step::Type(format!("{name} ")),
         )
     });
-    let mut entries: Vec<_> = here.into_iter().flat_map(for_thing).chain(beginnings).collect();
-    entries.dedup();
-    vec![(order.closeness, entries)]
+    vec![(order.closeness, beginnings.collect())]
 }
 
 /// A block for each kind that has entries, which ends with the number of its further matches.
@@ -165,7 +171,8 @@ fn by_kind(
 fn commands(boot: &Boot, verbs: &[Verb], thing: &Thing, instances: Option<u32>) -> Vec<Entry> {
     let command = |verb: &Verb| {
         let (link, (word, icon, _)) = (verb.link(boot, thing, instances)?, verb.look(boot.lang));
-        let mut name = match instances {
+        // A group is scaled by a factor, which its dialog asks for.
+        let mut name = match instances.filter(|_| matches!(thing, Thing::App(_))) {
             Some(count) => scale_to(boot.lang, &thing.name(), count),
             None => format!("{word} {}", thing.name()),
         };
@@ -200,7 +207,7 @@ fn leaving(path: &str, entry: Entry) -> Entry {
         .iter()
         .any(|it| path.starts_with(it) && target.starts_with(it));
     // The router also decodes a path twice.
-    if (is_same_kind && target != path) || target.contains("%25") {
+    if (is_same_kind && without_tab(target) != without_tab(path)) || target.contains("%25") {
         return Entry { step: Step::Go(link.clone().loaded()), ..entry };
     }
     entry
@@ -208,4 +215,11 @@ fn leaving(path: &str, entry: Entry) -> Entry {
 
 fn without_query(address: &str) -> &str {
     address.split('?').next().unwrap_or_default()
+}
+
+/// The tabs of an app share their subject, but each of its tasks is another.
+fn without_tab(path: &str) -> &str {
+    path.split_once("/-/")
+        .filter(|(_, rest)| !rest.starts_with("tasks/"))
+        .map_or(path, |(app, _)| app)
 }

@@ -62,6 +62,8 @@ fn enter_leads_to_what_was_meant() {
         ("Sacle ngnx to 3", "/ui/apps/nginx?modal=scale&instances=3"),
         ("扩容nginx 0", "/ui/apps/nginx?modal=scale&instances=0"),
         ("scale shop", "/ui/apps?group=/shop&modal=scale-group"),
+        ("scale shop 2", "/ui/apps?group=/shop&modal=scale-group"),
+        ("web scale 3", "/ui/apps/shop/web?modal=scale&instances=3"),
         ("stop web", "/ui/apps/shop/web?modal=suspend"),
         ("shop web logs", "/ui/apps/shop/web/-/logs"),
         ("term nginx", "/ui/apps/nginx/-/tasks/TASK/terminal"),
@@ -85,6 +87,7 @@ fn further_matches_are_counted_and_guesses_are_called_so() {
         names(Role::Operator, "shop"),
         ["/shop", "/shop/web", "More applications (14)", "Scale /shop…"]
     );
+    assert_eq!(names(Role::Viewer, "logs logs"), ["/logs", "Logs /logs"]);
     let remark = |text| listed(Role::Operator, "/ui/apps", text).remark.unwrap_or_default();
     assert_eq!(
         [remark("nginx"), remark("qqq"), remark("scale ")],
@@ -97,6 +100,7 @@ fn further_matches_are_counted_and_guesses_are_called_so() {
 fn a_verb_alone_means_the_open_app_and_another_apps_dialog_gets_a_page_of_its_own() {
     let link = |href: &str| Link { href: href.to_owned(), rel: None };
     assert_eq!(first("/ui/apps/nginx", "scale 2"), link("/ui/apps/nginx?modal=scale&instances=2"));
+    assert_eq!(first("/ui/apps/nginx", "logs"), link("/ui/apps/nginx/-/logs"));
     assert_eq!(first("/ui/apps/nginx", "edit web"), link("/ui/apps/shop/web?modal=edit").loaded());
 }
 

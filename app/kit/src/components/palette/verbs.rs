@@ -112,7 +112,6 @@ impl Verb {
             (Thing::App(_), Self::Scale, Some(count)) => {
                 page(format!("?modal=scale&instances={count}"))
             }
-            (_, _, Some(_)) => return None,
             (
                 Thing::App(_),
                 Self::Scale | Self::Edit | Self::Restart | Self::Suspend | Self::Destroy,
@@ -165,17 +164,21 @@ impl Order {
         if let Some(at) = first.find(|it: char| it.is_ascii()).filter(|at| *at > 0) {
             words.splice(..1, [&first[..at], &first[at..]]);
         }
-        let ends = [0, words.len() - 1]
+        let number = words.last().and_then(|it| it.parse().ok());
+        let mut before = words[..words.len() - 1].to_vec();
+        before.pop_if(|word| matches!(*word, "to" | "到"));
+        match Self::of(before).filter(|it| number.is_some() && it.verbs == [Verb::Scale]) {
+            Some(order) => Some(Self { instances: number, ..order }),
+            None => Self::of(words),
+        }
+    }
+
+    fn of(mut words: Vec<&str>) -> Option<Self> {
+        let ends = [0, words.len().checked_sub(1)?]
             .into_iter()
             .filter_map(|at| Some((Verb::meant_by(words[at])?, at)));
         let ((closeness, verbs), at) = ends.min_by_key(|((closeness, _), _)| *closeness)?;
         words.remove(at);
-        let instances =
-            words.last().and_then(|it| it.parse().ok()).filter(|_| verbs == [Verb::Scale]);
-        if instances.is_some() {
-            words.pop();
-            words.pop_if(|word| matches!(*word, "to" | "到"));
-        }
-        Some(Self { verbs, closeness, target: words.join(" "), instances })
+        Some(Self { verbs, closeness, target: words.join(" "), instances: None })
     }
 }
