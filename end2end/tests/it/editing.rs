@@ -65,6 +65,8 @@ async fn open_the_form(cluster: &Cluster, browser: &Browser) -> Result<()> {
 /// ports.
 async fn every_field_accepts_typing(cluster: &Cluster, browser: &Browser) -> Result<()> {
     open_the_form(cluster, browser).await?;
+    // The error of an empty id would move the buttons while they are clicked.
+    browser.type_into(&hook("field-appId"), "a").await?;
     // Most of the form is the same in both modes.
     let mut seen = BTreeSet::new();
     for network in ["bridge", "host"] {

@@ -25,18 +25,21 @@ const LISTS: [(&str, &str, &[&str]); 2] = [
     ("containerVolumes", "/container/volumes", &["containerPath", "hostPath"]),
 ];
 
-/// Types a definition into the form, key by key.
+/// Types a definition into the form, key by key and from the top.
+///
+/// No field is left while it is empty. Its error would appear a moment later, and move the target of the next click.
 pub(super) async fn fill_in(browser: &Browser, definition: &Value) -> Result<()> {
-    if is_bridged(definition) {
-        browser.choose(&hook("field-dockerNetwork"), "bridge").await?;
-    }
-    for (list, pointer, _) in LISTS {
-        for _ in definition.pointer(pointer).and_then(Value::as_array).into_iter().flatten() {
+    for (field, value) in field_values(definition)? {
+        let begun = LISTS
+            .iter()
+            .find(|(list, _, columns)| field.contains(list) && field.ends_with(columns[0]));
+        if let Some((list, ..)) = begun {
             browser.click(&hook(&format!("add-{list}"))).await?;
         }
-    }
-    for (field, value) in field_values(definition)? {
         browser.type_into(&hook(&field), &value).await?;
+        if field == "field-dockerImage" && is_bridged(definition) {
+            browser.choose(&hook("field-dockerNetwork"), "bridge").await?;
+        }
     }
     Ok(())
 }
