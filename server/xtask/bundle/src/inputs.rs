@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 use crate::{Options, style};
 
 /// Increment this whenever a change to this tool alters its output for the same inputs.
-const EDITION: &str = "2";
+const EDITION: &str = "3";
 
 /// Contents of all inputs.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub(crate) struct Inputs {
     pub(crate) style: String,
     /// Static assets, each with its path relative to the folder, sorted by name.
     pub(crate) public: Vec<(String, Vec<u8>)>,
-    wasm: Vec<Vec<u8>>,
+    pub(crate) wasm: Vec<Vec<u8>>,
     settings: String,
 }
 

@@ -15,7 +15,11 @@ use std::{
 use anyhow::{Context, Result, bail, ensure};
 
 mod assets;
+mod compact;
 mod inputs;
+mod packs;
+mod prune;
+mod split;
 mod style;
 mod wasm;
 
@@ -97,17 +101,18 @@ fn make(options: &Options, inputs: Inputs) -> Result<Assets> {
     let sheet = style::with_hashed_addresses(&inputs.style, &assets);
     assets.add("main.css", sheet.into_bytes());
     let scratch = options.out.with_extension("scratch");
-    for module in &options.wasm {
+    for (module, code) in options.wasm.iter().zip(inputs.wasm) {
         let program = module.file_stem().unwrap_or_default().to_string_lossy();
-        let (bound, plain) =
-            (wasm::bind(module, &program, &scratch)?, format!("{program}_bg.wasm"));
-        let hashed = assets.add(&plain, bound.wasm);
+        let (bound, plain) = (wasm::bind(&code, &program, &scratch)?, format!("{program}_bg.wasm"));
+        let mut javascript = bound.javascript.replace(&plain, &assets.add(&plain, bound.wasm));
+        if let Some(split) = bound.split {
+            javascript = split.add_to(&mut assets, &program, &javascript);
+        }
         for (name, content) in bound.snippets {
             // The JavaScript imports the snippets by their original names.
             assets.add_unhashed(&name, content);
         }
-        assets
-            .add(&format!("{program}.js"), bound.javascript.replace(&plain, &hashed).into_bytes());
+        assets.add(&format!("{program}.js"), javascript.into_bytes());
     }
     Ok(assets)
 }
