@@ -1,13 +1,13 @@
 //! The HTML document around the app. Only the server renders it.
 
-use kit::boot::Boot;
+use kit::boot::{Boot, ConsoleKind};
+use kit::components::console;
 use kit::i18n::ShellWords;
 use leptos::nonce::use_nonce;
 use leptos::prelude::*;
 use leptos_meta::MetaTags;
 
-use crate::App;
-use crate::pages::sign_in::SignInPage;
+use crate::sign_in::SignInPage;
 
 /// All icons, embedded once in every page.
 const SPRITE: &str = include_str!("../public/icons.svg");
@@ -55,6 +55,10 @@ pub fn Document(
         .collect_view();
     let refresh = r#"<meta http-equiv="refresh" content="30">"#;
     let refresh = refreshes.then(|| view! { <noscript inner_html=refresh></noscript> });
+    let routes = match boot.kind {
+        ConsoleKind::Cluster => cluster_pages::routes,
+        ConsoleKind::Apps => apps_pages::routes,
+    };
     let program = bundle.program.filter(|_| sign_in.is_none());
     view! {
         <!DOCTYPE html>
@@ -76,7 +80,7 @@ pub fn Document(
                     <a class="btn sm" href="">{words.reload}</a>
                 </div>
                 <div id="console">
-                    {if let Some(name) = sign_in { view! { <SignInPage boot=boot name=name/> }.into_any() } else { view! { <App boot=boot/> }.into_any() }}
+                    {if let Some(name) = sign_in { view! { <SignInPage boot=boot name=name/> }.into_any() } else { console(boot, routes) }}
                 </div>
             </body>
         </html>
@@ -101,7 +105,8 @@ fn Scripts(
     });
     let program = program.map(|(module, wasm)| {
         let start = format!(
-            "import start, {{ hydrate }} from {module:?}; start({{ module_or_path: {wasm:?} }}).then(() => keepingInput(hydrate));{terminal}"
+            "import start, {{ hydrate, withParts }} from {module:?}; \
+             withParts(start({{ module_or_path: {wasm:?} }})).then(() => keepingInput(hydrate));{terminal}"
         );
         view! {
             <link rel="modulepreload" href=module nonce=nonce.clone()/>

@@ -1,13 +1,13 @@
-//! The WebAssembly entry point of the web consoles. It only hydrates the server-rendered page.
+//! What the WebAssembly programs of the two consoles share.
+//!
+//! **Invariant.** It names no pages, which would then be linked into both.
 
 use leptos::mount::hydrate_from;
 use leptos::prelude::*;
 use leptos::wasm_bindgen::JsCast;
-use wasm_bindgen::prelude::wasm_bindgen;
 
 /// Hydrates the page that the server has sent.
-#[wasm_bindgen]
-pub fn hydrate() {
+pub fn hydrate(routes: fn() -> AnyView) {
     std::panic::set_hook(Box::new(|panic| {
         console_error_panic_hook::hook(panic);
         // `stopped.js` tells the user and reloads the page.
@@ -18,5 +18,5 @@ pub fn hydrate() {
     let Some(boot) = kit::boot::read() else { return };
     let root = document().get_element_by_id("console").and_then(|element| element.dyn_into().ok());
     let Some(root) = root else { return };
-    hydrate_from(root, move || view! { <app::App boot=boot/> }).forget();
+    hydrate_from(root, move || kit::components::console(boot, routes)).forget();
 }

@@ -8,7 +8,7 @@ use console_data::RollbackPreview;
 use kit::api::FailedChange;
 use kit::boot::{Boot, Lang};
 use kit::components::{Command, Dialog, FormFields, Icon, Modal, Toasts};
-use kit::{format, viewer};
+use kit::{format, lazy_dialog, viewer};
 use leptos::html;
 use leptos::prelude::*;
 use leptos_router::NavigateOptions;
@@ -79,9 +79,8 @@ pub(super) fn ActionDialogs(
     });
     move || {
         let (action, subject) = action.get()?;
-        Some(
-            view! { <ActionDialog action=action subject=subject close=modal.closing() preview=preview/> },
-        )
+        let props = ActionDialogProps { action, subject, close: modal.closing(), preview };
+        Some(lazy_dialog!(dialogs, ActionDialog(props: ActionDialogProps)))
     }
 }
 

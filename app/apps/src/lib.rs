@@ -31,6 +31,7 @@ mod logs;
 mod new;
 mod overview;
 mod review;
+mod routes;
 mod secrets;
 mod state;
 mod step_bar;
@@ -41,8 +42,4 @@ mod timeline;
 mod urls;
 mod waiting;
 
-pub use app::AppPage;
-pub use changes::{ChangePage, ChangesPage};
-pub use deployments::DeploymentsPage;
-pub use list::AppsPage;
-pub use secrets::SecretsPage;
+pub use routes::routes;

@@ -2,7 +2,7 @@
 
 use console_data::AppDetail;
 use kit::components::Modal;
-use kit::viewer;
+use kit::{lazy_dialog, viewer};
 use leptos::prelude::*;
 
 use super::editor::{Editor, Running, Start, Subject};
@@ -22,11 +22,17 @@ pub(super) fn NewApp(
     let is_open = Memo::new(move |_| kind.with(|kind| kind == "new-app"));
     move || {
         is_open.get().then(|| {
-            let name = name.get_untracked();
-            let initial = prefix_id_with_group(&viewer::group_for_new(&group.get_untracked()), template(&name));
-            view! { <Editor subject=Subject::New initial=initial is_json=name == "json" close=modal.closing()/> }
+            let (group, name, close) =
+                (group.get_untracked(), name.get_untracked(), modal.closing());
+            lazy_dialog!(editor, new_app(group: String, name: String, close: Callback<()>))
         })
     }
+}
+
+/// The editor with the template `name`.
+fn new_app(group: String, name: String, close: Callback<()>) -> impl IntoView {
+    let initial = prefix_id_with_group(&viewer::group_for_new(&group), template(&name));
+    view! { <Editor subject=Subject::New initial=initial is_json=name == "json" close=close/> }
 }
 
 /// Prefixes the template's app id with `group`, and returns the resulting definition.
@@ -45,10 +51,6 @@ pub(super) fn EditApp(detail: Memo<AppDetail>) -> impl IntoView {
     let modal = Modal::here();
     let kind = modal.value("modal");
     let (version, fix) = (modal.value("version"), modal.value("fix"));
-    // The app's current definition. It includes any changes that other users make while the dialog is open.
-    let latest = Memo::new(move |_| {
-        detail.with(|detail| detail.versions.first().map(|newest| text(&newest.definition)))
-    });
     let request = Memo::new(move |_| match kind.get().as_str() {
         "edit" => Some((false, version.get(), fix.get())),
         "apply" => Some((true, version.get(), String::new())),
@@ -56,19 +58,33 @@ pub(super) fn EditApp(detail: Memo<AppDetail>) -> impl IntoView {
     });
     move || {
         let (is_applied, version, fix) = request.get()?;
-        let running =
-            untrack(|| detail.with(|detail| running(detail, latest, &version, is_applied)));
-        let (mut initial, mut running) = running?;
-        let proposed = serde_json::from_str(&fix).ok().and_then(|fix| fixed(&running.now, &fix));
-        if let Some(proposed) = proposed.filter(|proposed| *proposed != running.now) {
-            initial = text(&proposed);
-            running.start = Start::Fixing(proposed);
-        }
-        let subject = Subject::Running(Box::new(running));
+        let close = modal.closing();
         Some(
-            view! { <Editor subject=subject initial=initial is_json=false close=modal.closing()/> },
+            lazy_dialog!(editor, edit_app(detail: Memo<AppDetail>, is_applied: bool, version: String, fix: String, close: Callback<()>)),
         )
     }
+}
+
+fn edit_app(
+    detail: Memo<AppDetail>,
+    is_applied: bool,
+    version: String,
+    fix: String,
+    close: Callback<()>,
+) -> Option<impl IntoView> {
+    // The app's current definition. It includes any changes that other users make while the dialog is open.
+    let latest = Memo::new(move |_| {
+        detail.with(|detail| detail.versions.first().map(|newest| text(&newest.definition)))
+    });
+    let running = untrack(|| detail.with(|detail| running(detail, latest, &version, is_applied)));
+    let (mut initial, mut running) = running?;
+    let proposed = serde_json::from_str(&fix).ok().and_then(|fix| fixed(&running.now, &fix));
+    if let Some(proposed) = proposed.filter(|proposed| *proposed != running.now) {
+        initial = text(&proposed);
+        running.start = Start::Fixing(proposed);
+    }
+    let subject = Subject::Running(Box::new(running));
+    Some(view! { <Editor subject=subject initial=initial is_json=false close=close/> })
 }
 
 /// Returns the editor's initial JSON and the app being edited; `None` if the requested version no longer exists.

@@ -20,5 +20,6 @@ pub mod format;
 pub mod i18n;
 pub mod link;
 pub mod live;
+pub mod on_demand;
 pub mod session;
 pub mod viewer;

@@ -12,7 +12,10 @@ use end2end::{
 };
 use serde_json::{Value, json};
 
-const ROUTER: &str = include_str!("../../../app/src/app.rs");
+const ROUTERS: [&str; 2] = [
+    include_str!("../../../app/cluster/src/routes.rs"),
+    include_str!("../../../app/apps/src/routes.rs"),
+];
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
@@ -20,11 +23,8 @@ async fn every_kind_of_page_is_left_for_every_other_by_link_and_by_back() -> Res
     let cluster = cluster().await?;
     let task = &cluster.app("shop/web").await?["tasks"][0];
     let task = task["id"].as_str().context("the app has no task")?;
-    let tables: Vec<_> = ROUTER.split("<Routes ").skip(1).map(routes).collect();
-    ensure!(
-        tables.len() == 2 && ROUTER.matches("<Route ").count() == tables.concat().len(),
-        "{tables:?}"
-    );
+    let tables = ROUTERS.map(routes);
+    ensure!(ROUTERS.concat().matches("<Route ").count() == tables.concat().len(), "{tables:?}");
     Browser::run("tour", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&cluster.marathon(&format!("/ui/tasks/{task}/files/stdout"))).await?;
         let log = browser.script("return location.pathname + location.search").await?;

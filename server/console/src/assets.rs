@@ -12,6 +12,7 @@ use axum::extract::Path;
 use axum::http::header::{CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, VARY};
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
+use kit::boot::ConsoleKind;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use web::accepts;
@@ -57,7 +58,9 @@ struct Asset {
 #[derive(Debug)]
 struct Assets {
     files: BTreeMap<String, Asset>,
-    bundle: Bundle,
+    /// Maps plain names to hashed names.
+    names: BTreeMap<String, String>,
+    style: String,
 }
 
 static ASSETS: OnceLock<Assets> = OnceLock::new();
@@ -79,13 +82,13 @@ fn assets() -> &'static Assets {
     ASSETS.get_or_init(|| Assets::of(&[]))
 }
 
-/// URLs of the files that every page loads.
-pub(super) fn bundle() -> Bundle {
-    FOLDERS.get().map_or_else(|| assets().bundle.clone(), Folders::bundle)
+/// URLs of the files that every page of a console loads.
+pub(super) fn bundle(kind: ConsoleKind) -> Bundle {
+    FOLDERS.get().map_or_else(|| assets().bundle(kind), |folders| folders.bundle(kind))
 }
 
 /// The URLs of a style sheet, and of the programs whose files have `hashed` names.
-fn addresses(style: String, hashed: impl Fn(&str) -> Option<String>) -> Bundle {
+fn addresses(kind: ConsoleKind, style: String, hashed: impl Fn(&str) -> Option<String>) -> Bundle {
     let address = |name| format!("/ui/assets/{name}");
     let program = |name| {
         let file = |ending| hashed(&format!("{name}{ending}")).map(address);
@@ -93,7 +96,10 @@ fn addresses(style: String, hashed: impl Fn(&str) -> Option<String>) -> Bundle {
     };
     Bundle {
         styles: vec![address(style)],
-        program: program("frontend"),
+        program: program(match kind {
+            ConsoleKind::Cluster => "cluster_console",
+            ConsoleKind::Apps => "apps_console",
+        }),
         terminal: program("terminal"),
     }
 }
@@ -120,17 +126,19 @@ impl Assets {
             };
             files.insert(hashed.clone(), asset);
         }
-        let hashed =
-            |plain: &str| manifest.as_ref().and_then(|manifest| manifest.files.get(plain)).cloned();
-        let style =
-            hashed("main.css").filter(|name| files.contains_key(name)).unwrap_or_else(|| {
-                let (name, asset) = fallback_style();
-                files.insert(name.clone(), asset);
-                name
-            });
-        let bundle = addresses(style, |plain| hashed(plain).filter(|it| files.contains_key(it)));
+        let mut names = manifest.map(|it| it.files).unwrap_or_default();
+        names.retain(|_, hashed| files.contains_key(hashed));
+        let style = names.get("main.css").cloned().unwrap_or_else(|| {
+            let (name, asset) = fallback_style();
+            files.insert(name.clone(), asset);
+            name
+        });
         files.insert("mark.svg".to_owned(), Asset::plain(MARK.as_bytes(), "image/svg+xml"));
-        Self { files, bundle }
+        Self { files, names, style }
+    }
+
+    fn bundle(&self, kind: ConsoleKind) -> Bundle {
+        addresses(kind, self.style.clone(), |plain| self.names.get(plain).cloned())
     }
 }
 
@@ -206,13 +214,13 @@ mod tests {
     use super::*;
 
     const BUNDLE: &[(&str, &[u8])] = &[
-        ("frontend-1.js", b"js"),
-        ("frontend-1.js.br", b"js, small"),
-        ("frontend_bg-2.wasm", b"wasm"),
-        ("frontend_bg-2.wasm.gz", b"wasm, small"),
+        ("apps_console-1.js", b"js"),
+        ("apps_console-1.js.br", b"js, small"),
+        ("apps_console_bg-2.wasm", b"wasm"),
+        ("apps_console_bg-2.wasm.gz", b"wasm, small"),
         (
             "manifest.json",
-            br#"{"files":{"frontend.js":"frontend-1.js","frontend_bg.wasm":"frontend_bg-2.wasm","main.css":"main-3.css"}}"#,
+            br#"{"files":{"apps_console.js":"apps_console-1.js","apps_console_bg.wasm":"apps_console_bg-2.wasm","main.css":"main-3.css"}}"#,
         ),
     ];
 
@@ -227,9 +235,10 @@ mod tests {
     #[test]
     fn without_a_bundle_there_is_a_style_sheet_but_no_client_code() {
         let assets = Assets::of(&[]);
-        assert_eq!(assets.bundle.program, None);
-        assert!(assets.bundle.styles[0].starts_with("/ui/assets/main-"));
-        let name = assets.bundle.styles[0].trim_start_matches("/ui/assets/");
+        let bundle = assets.bundle(ConsoleKind::Apps);
+        assert_eq!(bundle.program, None);
+        assert!(bundle.styles[0].starts_with("/ui/assets/main-"));
+        let name = bundle.styles[0].trim_start_matches("/ui/assets/");
         assert!(assets.files[name].body.len() > 10_000);
     }
 
@@ -241,9 +250,11 @@ mod tests {
 
     #[test]
     fn a_bundle_provides_the_client_code_and_a_missing_style_sheet_falls_back() {
-        let bundle = Assets::of(BUNDLE).bundle;
-        let program =
-            ("/ui/assets/frontend-1.js".to_owned(), "/ui/assets/frontend_bg-2.wasm".to_owned());
+        let bundle = Assets::of(BUNDLE).bundle(ConsoleKind::Apps);
+        let program = (
+            "/ui/assets/apps_console-1.js".to_owned(),
+            "/ui/assets/apps_console_bg-2.wasm".to_owned(),
+        );
         assert_eq!(bundle.program, Some(program));
         assert_ne!(
             bundle.styles[0], "/ui/assets/main-3.css",
@@ -253,9 +264,9 @@ mod tests {
 
     #[test]
     fn a_compressed_variant_is_sent_when_it_exists_and_is_accepted() {
-        assert_eq!(encoding_of("frontend-1.js", "gzip, br").as_deref(), Some("br"));
-        assert_eq!(encoding_of("frontend-1.js", "gzip, br;q=0"), None);
-        assert_eq!(encoding_of("frontend_bg-2.wasm", "br, gzip").as_deref(), Some("gzip"));
-        assert_eq!(encoding_of("frontend_bg-2.wasm", ""), None);
+        assert_eq!(encoding_of("apps_console-1.js", "gzip, br").as_deref(), Some("br"));
+        assert_eq!(encoding_of("apps_console-1.js", "gzip, br;q=0"), None);
+        assert_eq!(encoding_of("apps_console_bg-2.wasm", "br, gzip").as_deref(), Some("gzip"));
+        assert_eq!(encoding_of("apps_console_bg-2.wasm", ""), None);
     }
 }

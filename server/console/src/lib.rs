@@ -173,7 +173,7 @@ fn router(
     let _ = any_spawner::Executor::init_tokio();
     let stop = config.stop.clone();
     let files = api::files_routes().merge(api::download_routes());
-    let site = Site { kind, config, bundle: assets::bundle() };
+    let site = Site { kind, config, bundle: assets::bundle(kind) };
     root.route("/ui", get(pages::page))
         .route("/ui/", get(pages::page))
         .route("/ui/{*path}", get(pages::page))

@@ -15,8 +15,8 @@ use crate::{
 };
 
 const TARGET: &str = "wasm32-unknown-unknown";
-/// The packages that become a WebAssembly file each.
-const PROGRAMS: [&str; 2] = ["frontend", "terminal"];
+/// The WebAssembly files that the packages `frontend` and `terminal` become.
+const PROGRAMS: [&str; 3] = ["apps_console", "cluster_console", "terminal"];
 
 /// The packages of Debian's own Rust toolchain. If rustup cannot download the wasm target, the browser code is built
 /// with Debian's toolchain instead.
@@ -87,7 +87,7 @@ pub(crate) fn compile(workspace: &Workspace, profile: Profile, run: Runner<'_>) 
         Compiler::Debian => (debian_cargo(workspace), debian_target(workspace)),
     };
     cargo.args(["build", "--target", TARGET, "--profile", profile.wasm()]);
-    cargo.args(PROGRAMS.iter().flat_map(|program| ["--package", program]));
+    cargo.args(["--package", "frontend", "--package", "terminal"]);
     if target != workspace.target() {
         cargo.arg("-Zbuild-std=std,panic_abort");
     }

@@ -5,6 +5,7 @@ mod parts;
 use console_data::{AppsQuery, GroupRow};
 use kit::boot::{Boot, Lang};
 use kit::components::{Dialog, FormFields, Modal, Toasts, focus_on};
+use kit::lazy_dialog;
 use leptos::ev::SubmitEvent;
 use leptos::prelude::*;
 use leptos_router::NavigateOptions;
@@ -54,7 +55,8 @@ pub(crate) fn BatchDialogs(
     });
     move || {
         let state = State::new(shown.get()?, on_accepted, finish);
-        Some(view! { <BatchDialog state=state list=list group=group close=close/> }.into_any())
+        let props = BatchDialogProps { state, list, group, close };
+        Some(lazy_dialog!(dialogs, BatchDialog(props: BatchDialogProps)))
     }
 }
 

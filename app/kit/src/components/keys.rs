@@ -148,8 +148,8 @@ fn listen(kind: ConsoleKind) {
             }
             return;
         }
-        // An open dialog handles its own keys.
-        if is_chord || element("dialog[open]").is_some() {
+        // An open dialog handles its own keys, and those for one that is still loading are no shortcuts either.
+        if is_chord || element("dialog[open], [data-awaited=dialog]").is_some() {
             return;
         }
         let focused =

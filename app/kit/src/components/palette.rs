@@ -16,7 +16,7 @@ use leptos::prelude::*;
 use leptos::wasm_bindgen::JsCast as _;
 use web_sys::HtmlElement;
 
-use self::entries::{Entry, Step, listing};
+use self::entries::{Entry, Step};
 use self::search::Search;
 use crate::boot::Boot;
 use crate::components::preferences::current_url;
@@ -69,8 +69,9 @@ pub(super) fn PaletteHost() -> impl IntoView {
 
 fn dialog(is_open: RwSignal<bool>) -> AnyView {
     let (words, boot, address) = (ShellWords::here(), Boot::here(), current_url().get_untracked());
-    let (search, marked, is_entered) = (Search::new(), RwSignal::new(0), RwSignal::new(false));
-    let listing = Memo::new(move |_| search.answer.with(|answer| listing(&boot, &address, answer)));
+    let (search, marked, is_entered) =
+        (Search::start(boot, address), RwSignal::new(0), RwSignal::new(false));
+    let listing = Memo::new(move |_| search.listing.get());
     let count = Memo::new(move |_| listing.with(|it| it.entries.len()));
     let current = Memo::new(move |_| Some(marked.get().min(count.get().checked_sub(1)?)));
     let dialog_ref = NodeRef::<html::Dialog>::new();
@@ -136,7 +137,7 @@ fn dialog(is_open: RwSignal<bool>) -> AnyView {
                 <button type="button" class="btn quiet icon sm" aria-label=words.close on:click=move |_| close()><Icon name="x"/></button>
             </div>
             <div role="status">{move || listing.with(|it| it.remark).map(|text| view! { <p class="remark">{text}</p> })}</div>
-            <div class="menu" id="palette-entries" role="listbox" tabindex="-1" aria-label=PaletteWords::here().results aria-busy=move || search.is_behind.get().to_string() hidden=move || count.get() == 0>{rows}</div>
+            <div class="menu" id="palette-entries" role="listbox" tabindex="-1" aria-label=PaletteWords::here().results aria-busy=move || search.is_behind.get().to_string() data-awaited=move || search.is_behind.get() hidden=move || count.get() == 0>{rows}</div>
         </dialog>
     }
     .into_any()

@@ -1,6 +1,6 @@
 //! Table rows that each have their own memo, so that an update changes only the cells that differ.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::time::Duration;
 
 use leptos::prelude::*;
@@ -34,10 +34,7 @@ where
     // Build a map from each row's key to its position. Every row looks up its data after each change. With a linear
     // search, an update would therefore take quadratic time.
     let indices = Memo::new(move |_| {
-        let indices =
-            rows.with(|rows| (0..).zip(rows).map(|(position, row)| (key(row), position)).collect());
-        let indices: BTreeMap<String, usize> = indices;
-        indices
+        rows.with(|rows| rows.iter().map(key).zip(0..).collect::<HashMap<_, usize>>())
     });
     let row = move |row_key: String| {
         let row = Memo::new(move |previous: Option<&T>| {

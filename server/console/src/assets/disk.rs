@@ -8,6 +8,7 @@ use app::Bundle;
 use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
+use kit::boot::ConsoleKind;
 
 use super::{Manifest, addresses, content_type};
 
@@ -24,10 +25,10 @@ impl Folders {
     }
 
     /// The style sheet is the source, whose imports the browser follows.
-    pub(super) fn bundle(&self) -> Bundle {
+    pub(super) fn bundle(&self, kind: ConsoleKind) -> Bundle {
         let manifest: Option<Manifest> =
             self.read("manifest.json").and_then(|text| serde_json::from_slice(&text).ok());
-        addresses("main.css".to_owned(), |plain| manifest.as_ref()?.files.get(plain).cloned())
+        addresses(kind, "main.css".to_owned(), |plain| manifest.as_ref()?.files.get(plain).cloned())
     }
 
     pub(super) fn answer(&self, name: &str) -> Response {
@@ -69,10 +70,10 @@ mod tests {
         assert_eq!(folders.answer("main.css").headers()[CACHE_CONTROL], "no-store");
         write(
             "bundle/manifest.json",
-            r#"{"files": {"frontend.js": "a.js", "frontend_bg.wasm": "b.wasm"}}"#,
+            r#"{"files": {"cluster_console.js": "a.js", "cluster_console_bg.wasm": "b.wasm"}}"#,
         );
         assert_eq!(
-            folders.bundle().program,
+            folders.bundle(ConsoleKind::Cluster).program,
             Some(("/ui/assets/a.js".into(), "/ui/assets/b.wasm".into()))
         );
         write("secret", "");

@@ -12,11 +12,11 @@ const MAY_USE: [(&str, &[&str]); 41] = [
     // The pages. They know nothing of the server.
     ("kit", &["console-data"]),
     ("account-pages", &["kit"]),
-    ("apps-pages", &["kit"]),
-    ("cluster-pages", &["kit"]),
     ("sandbox-pages", &["kit"]),
-    ("app", &["account-pages", "apps-pages", "cluster-pages", "sandbox-pages"]),
-    ("frontend", &["app"]),
+    ("apps-pages", &["account-pages", "sandbox-pages"]),
+    ("cluster-pages", &["account-pages", "sandbox-pages"]),
+    ("app", &["apps-pages", "cluster-pages"]),
+    ("frontend", &["apps-pages", "cluster-pages"]),
     ("terminal", &["wire"]),
     // The pure crates. No core knows another.
     ("model", &["proto"]),

@@ -45,7 +45,7 @@ pub(super) struct Answer {
     pub(super) has_failed: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Listing {
     pub(super) entries: Vec<Entry>,
     pub(super) remark: Option<&'static str>,

@@ -1,29 +1,36 @@
-//! Keeps the server's answer in step with the typing, with one request under way at a time.
+//! Keeps the list in step with the typing, with one request under way at a time.
 
 use console_data::{DEFAULT_RESULTS, FindQuery, FindResults, MAX_RESULTS};
+use futures_util::future::LocalBoxFuture;
 use leptos::prelude::*;
 
-use super::entries::Answer;
+use super::entries::{Answer, Listing, listing};
 use super::verbs::Order;
 use crate::api;
 use crate::backend::ConsoleError;
+use crate::boot::Boot;
 
 #[derive(Clone, Copy)]
 pub(super) struct Search {
     /// The text, and how many results of each kind are wanted.
     wanted: RwSignal<(String, usize)>,
-    pub(super) answer: RwSignal<Answer>,
-    /// Whether `answer` is for an earlier text.
+    /// The open page and its address.
+    page: StoredValue<(Boot, String)>,
+    pub(super) listing: RwSignal<Listing>,
+    /// Whether `listing` is for an earlier text.
     pub(super) is_behind: RwSignal<bool>,
 }
 
 impl Search {
-    pub(super) fn new() -> Self {
-        Self {
+    pub(super) fn start(boot: Boot, address: String) -> Self {
+        let search = Self {
             wanted: RwSignal::default(),
-            answer: RwSignal::default(),
+            page: StoredValue::new((boot, address)),
+            listing: RwSignal::default(),
             is_behind: RwSignal::new(false),
-        }
+        };
+        search.look_for(String::new());
+        search
     }
 
     pub(super) fn text(self) -> String {
@@ -44,17 +51,25 @@ impl Search {
             return;
         }
         self.is_behind.set(true);
+        let (boot, address) = self.page.get_value();
         leptos::task::spawn_local(async move {
             let mut asked = None;
             while let Some(wanted) =
                 self.wanted.try_get_untracked().filter(|it| Some(it) != asked.as_ref())
             {
-                self.answer.try_set(answer(&wanted.0, wanted.1).await);
+                let loaded = list(boot.clone(), address.clone(), wanted.clone()).await;
+                self.listing.try_set(loaded.await);
                 asked = Some(wanted);
             }
             self.is_behind.try_set(false);
         });
     }
+}
+
+/// Its code is loaded on demand. The field is not, so that no key is lost.
+#[leptos::wasm_split::wasm_split(palette, wasm_split_path = ::leptos::wasm_split)]
+fn list(boot: Boot, address: String, wanted: (String, usize)) -> LocalBoxFuture<'static, Listing> {
+    Box::pin(async move { listing(&boot, &address, &answer(&wanted.0, wanted.1).await) })
 }
 
 async fn answer(text: &str, limit: usize) -> Answer {
