@@ -7,6 +7,7 @@ use leptos::nonce::use_nonce;
 use leptos::prelude::*;
 use leptos_meta::MetaTags;
 
+use crate::manual::{self, Chapter};
 use crate::sign_in::SignInPage;
 
 /// All icons, embedded once in every page.
@@ -31,6 +32,18 @@ pub struct Bundle {
     pub terminal: Option<(String, String)>,
 }
 
+/// What a document shows. Only a console has a program.
+#[derive(Debug, Clone)]
+pub enum Content {
+    Console {
+        /// Whether the page reloads periodically in browsers without JavaScript. Must be off where the user types.
+        refreshes: bool,
+    },
+    /// With the name that was last tried.
+    SignIn(String),
+    Manual(Chapter),
+}
+
 /// The whole document.
 #[component]
 pub fn Document(
@@ -38,11 +51,7 @@ pub fn Document(
     boot: Boot,
     /// Files to load.
     bundle: Bundle,
-    /// Whether the page reloads periodically in browsers without JavaScript. Must be off on pages where the user types
-    /// input.
-    refreshes: bool,
-    /// Set to render the sign-in page instead of the app: the name that was last tried there.
-    sign_in: Option<String>,
+    content: Content,
 ) -> impl IntoView {
     let data = serde_json::to_string(&boot).unwrap_or_default();
     let script = if boot.has_script { "any" } else { "none" };
@@ -54,12 +63,13 @@ pub fn Document(
         .map(|href| view! { <link rel="stylesheet" href=href.clone()/> })
         .collect_view();
     let refresh = r#"<meta http-equiv="refresh" content="30">"#;
-    let refresh = refreshes.then(|| view! { <noscript inner_html=refresh></noscript> });
+    let refresh = matches!(content, Content::Console { refreshes: true })
+        .then(|| view! { <noscript inner_html=refresh></noscript> });
     let routes = match boot.kind {
         ConsoleKind::Cluster => cluster_pages::routes,
         ConsoleKind::Apps => apps_pages::routes,
     };
-    let program = bundle.program.filter(|_| sign_in.is_none());
+    let program = bundle.program.filter(|_| matches!(content, Content::Console { .. }));
     view! {
         <!DOCTYPE html>
         <html lang=lang data-theme=theme data-boot=data data-script=script>
@@ -80,7 +90,11 @@ pub fn Document(
                     <a class="btn sm" href="">{words.reload}</a>
                 </div>
                 <div id="console">
-                    {if let Some(name) = sign_in { view! { <SignInPage boot=boot name=name/> }.into_any() } else { console(boot, routes) }}
+                    {match content {
+                        Content::Console { .. } => console(boot, routes),
+                        Content::SignIn(name) => view! { <SignInPage boot=boot name=name/> }.into_any(),
+                        Content::Manual(chapter) => manual::page(boot, chapter),
+                    }}
                 </div>
             </body>
         </html>

@@ -20,7 +20,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 14] = [
+const STYLES: [&str; 15] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -35,6 +35,7 @@ const STYLES: [&str; 14] = [
     include_str!("../../../style/terminal.css"),
     include_str!("../../../style/placement.css"),
     include_str!("../../../style/accounts.css"),
+    include_str!("../../../style/manual.css"),
 ];
 const MARK: &str = include_str!("../../../app/public/mark.svg");
 

@@ -19,6 +19,7 @@ mod forecast;
 mod forms;
 pub mod history;
 pub(crate) mod lists;
+mod manual;
 mod masters;
 mod other_leader;
 mod pages;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use app::Document;
+use app::{Content, Document};
 use axum::extract::{Extension, Path, Request, State};
 use axum::http::header::CONTENT_SECURITY_POLICY;
 use axum::http::{HeaderValue, Method};
@@ -13,7 +13,7 @@ use kit::boot::Boot;
 use leptos::nonce::Nonce;
 use leptos::prelude::*;
 
-use super::{Backend, Site, accounts, api, forms, masters, request, security};
+use super::{Backend, Site, accounts, api, forms, manual, masters, request, security};
 
 /// Serves any page of the console.
 pub(super) async fn page(State(site): State<Site>, request: Request) -> Response {
@@ -63,16 +63,23 @@ pub(super) async fn render(site: Site, boot: Boot, request: Request) -> Response
             Backend::Apps(backend) => provide_context::<Arc<dyn AppsBackend>>(Arc::clone(backend)),
         }
     };
-    let refreshes = !is_sign_in && has_no_form(&request);
-    let sign_in = is_sign_in.then(|| request::typed_name(request.headers()).unwrap_or_default());
+    let content = content(&request, is_sign_in);
     let document = move || {
-        view! { <Document boot=boot.clone() bundle=bundle.clone() refreshes=refreshes sign_in=sign_in.clone()/> }
+        view! { <Document boot=boot.clone() bundle=bundle.clone() content=content.clone()/> }
     };
     let mut response = leptos_axum::render_app_async_with_context(context, document)(request).await;
     if let Ok(policy) = HeaderValue::from_str(&policy) {
         response.headers_mut().insert(CONTENT_SECURITY_POLICY, policy);
     }
     response
+}
+
+fn content(request: &Request, is_sign_in: bool) -> Content {
+    if is_sign_in {
+        return Content::SignIn(request::typed_name(request.headers()).unwrap_or_default());
+    }
+    let console = Content::Console { refreshes: has_no_form(request) };
+    manual::chapter(request.uri().path()).map_or(console, Content::Manual)
 }
 
 fn provide_if_some<B: ?Sized + Send + Sync + 'static>(backend: &Option<Arc<B>>) {

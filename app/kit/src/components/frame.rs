@@ -9,7 +9,7 @@ use crate::api;
 use crate::boot::{Boot, ConsoleKind};
 use crate::components::Icon;
 use crate::components::account::{AccountMenu, SessionNotice};
-use crate::components::keys::Keys;
+use crate::components::keys::{Keys, help_links};
 use crate::components::menus;
 use crate::components::notice::ScriptNotice;
 use crate::components::outage::OutageNotice;
@@ -229,7 +229,7 @@ pub fn Frame(children: Children) -> impl IntoView {
             <a class="skip" href="#main">{words.skip}</a>
             <details class="drawer">
                 <summary class="nav-btn burger" aria-label=words.menu><Icon name="menu"/></summary>
-                <nav class="menu" aria-label=words.menu><ConsoleSwitch/><hr/><Tabs place=Placement::Menu/></nav>
+                <nav class="menu" aria-label=words.menu><ConsoleSwitch/><hr/><Tabs place=Placement::Menu/><hr/>{help_links(boot.kind)}</nav>
             </details>
             <a class="brand" href=home><Mark/>"Ekiden"</a>
             <nav class="switch" aria-label=words.console_switch><ConsoleSwitch/></nav>

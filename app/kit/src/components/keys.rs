@@ -1,4 +1,4 @@
-//! Keyboard shortcuts and the dialog that lists them.
+//! Keyboard shortcuts and the help menu that lists them.
 
 use leptos::prelude::*;
 
@@ -98,7 +98,7 @@ fn shortcuts(kind: ConsoleKind, words: &ShellWords) -> Vec<(&'static str, &'stat
 /// HTML id of the list of shortcuts.
 const LIST: &str = "keys";
 
-/// The button that opens the list of shortcuts. In a browser, this also installs the key handler.
+/// The button that opens the help menu. In a browser, this also installs the key handler.
 #[component]
 pub(super) fn Keys(kind: ConsoleKind) -> impl IntoView {
     let words = ShellWords::here();
@@ -111,14 +111,26 @@ pub(super) fn Keys(kind: ConsoleKind) -> impl IntoView {
         view! { <dt>{keys}</dt><dd>{meaning}</dd> }
     });
     view! {
-        <button type="button" class="nav-btn needs-js wide-only" popovertarget=LIST style="anchor-name:--keys" aria-label=words.keys title=words.keys data-testid="keys-button">
+        <button type="button" class="nav-btn wide-only" popovertarget=LIST style="anchor-name:--keys" aria-label=words.help title=words.help data-testid="keys-button">
             <Icon name="help"/>
         </button>
         <div class="menu keys" popover="auto" id=LIST style="position-anchor:--keys" data-testid="keys">
-            <h2>{words.keys}</h2>
-            <dl class="facts">{rows.collect_view()}</dl>
+            {help_links(kind)}
+            <h2 class="needs-js">{words.keys}</h2>
+            <dl class="facts needs-js">{rows.collect_view()}</dl>
         </div>
     }
+}
+
+pub(super) fn help_links(kind: ConsoleKind) -> Vec<AnyView> {
+    let words = ShellWords::here();
+    let api = match kind {
+        ConsoleKind::Cluster => "/ui/manual/operator-api",
+        ConsoleKind::Apps => "/ui/manual/marathon-api",
+    };
+    [("/ui/manual", words.manual), (api, words.api_reference), ("/ui/manual#about", words.about)]
+        .map(|(href, label)| view! { <a href=href rel="external">{label}</a> }.into_any())
+        .into()
 }
 
 #[cfg(feature = "hydrate")]

@@ -12,6 +12,10 @@ words! {
         main_navigation: "Main", "主导航";
         breadcrumb: "Breadcrumb", "当前位置";
         menu: "Menu", "菜单";
+        help: "Help", "帮助";
+        manual: "Manual", "手册（英文）";
+        api_reference: "API reference", "API 参考";
+        about: "About Ekiden", "关于 Ekiden";
         keys: "Keyboard shortcuts", "键盘快捷键";
         key_find: "Filter the table", "筛选表格";
         key_create: "Create Application", "创建应用";
