@@ -82,7 +82,29 @@ fn Notices(facts: Memo<Overview>) -> impl IntoView {
     };
     let log_warning =
         move || facts.with(|facts| log_warning(facts.disk_full, facts.log_problem.clone()));
-    view! { {no_leader}{log_warning}<NoAuthNotice/>{no_history} }
+    let opened = opened_server();
+    let elsewhere = Memo::new(move |_| facts.with(|facts| other_leader(facts, &opened)));
+    let not_leading = move || {
+        let href = format!("//{}/", elsewhere.get()?);
+        Some(view! {
+            <div class="strip with-action" role="status" data-testid="leader-strip">
+                <Icon name="info"/><span>{words.not_leading}</span><a class="btn sm" href=href rel="external">{words.go_to_leader}</a>
+            </div>
+        })
+    };
+    view! { {no_leader}{not_leading}{log_warning}<NoAuthNotice/>{no_history} }
+}
+
+/// The host and port in the browser's address. The data cannot tell, because it always comes from the leader.
+fn opened_server() -> String {
+    Boot::here().origin.rsplit('/').next().unwrap_or_default().to_owned()
+}
+
+/// The leader, if `opened` is the address of another master. A proxy's address, or a name, could be any of them.
+fn other_leader(facts: &Overview, opened: &str) -> Option<String> {
+    let host = |address| str::rsplit_once(address, ':').map(|(host, _)| host);
+    let mut here = facts.masters.iter().filter(|it| host(&it.address) == host(opened)).peekable();
+    facts.leader.clone().filter(|_| here.peek().is_some() && here.all(|it| !it.leads_mesos))
 }
 
 #[component]
@@ -99,7 +121,7 @@ fn Facts(facts: Memo<Overview>) -> impl IntoView {
                     <Count label=words.unreachable count=move || facts.with(|facts| facts.agents.unreachable) is_alarm=true/>
                 </dl>
             </section>
-            <TaskNumbers counts=Signal::derive(move || facts.with(|facts| facts.tasks))/>
+            <TaskNumbers counts=Signal::derive(move || facts.with(|facts| facts.tasks)) note=words.since_election/>
             <ResourceTable facts=facts/>
         </aside>
     }
@@ -129,12 +151,12 @@ fn Identity(facts: Memo<Overview>) -> impl IntoView {
     };
     view! {
         <section class="side-card" data-testid="sidebar-cluster">
-            <h2 class="sr">{words.master}</h2>
+            <h2>{words.masters}" "<a href="/ui/masters">{ShellWords::here().view}</a></h2>
             <dl class="facts">
                 <dt>{words.cluster}</dt><dd>{name}</dd>
                 <dt>{words.leader}</dt><dd>{leader}</dd>
-                <dt>{words.server}</dt><dd>{move || facts.with(|facts| facts.server.clone())}</dd>
-                <dt>{words.version}</dt><dd>{move || facts.with(|facts| facts.version.clone())}</dd>
+                <dt>{words.server}</dt><dd>{opened_server()}</dd>
+                <dt>{words.version}</dt><dd>{move || facts.with(|facts| format!("Mesos API {}", facts.version))}</dd>
                 <dt>{words.built}</dt><dd><TimeAgo at=fact(|facts| facts.built_ms)/>{by}</dd>
                 <dt>{words.started_fact}</dt><dd><TimeAgo at=fact(|facts| Some(facts.started_ms))/></dd>
                 <dt>{words.elected}</dt><dd><TimeAgo at=fact(|facts| facts.elected_ms)/></dd>
@@ -164,7 +186,10 @@ where
 
 /// Task counts by state. Uncommon states are listed only if their count is not zero.
 #[component]
-pub(super) fn TaskNumbers(counts: Signal<TaskCounts>) -> impl IntoView {
+pub(super) fn TaskNumbers(
+    counts: Signal<TaskCounts>,
+    #[prop(optional)] note: Option<&'static str>,
+) -> impl IntoView {
     let words = ClusterWords::here();
     let count_of = move |pick: fn(&TaskCounts) -> u64| move || counts.with(pick);
     let rare = move |label: &'static str, pick: fn(&TaskCounts) -> u64| {
@@ -187,6 +212,7 @@ pub(super) fn TaskNumbers(counts: Signal<TaskCounts>) -> impl IntoView {
                 {rare(words.dropped, |tasks| tasks.dropped)}
                 {rare(words.gone, |tasks| tasks.gone)}
             </dl>
+            {note.map(|note| view! { <p class="note">{note}</p> })}
         </section>
     }
 }

@@ -15,7 +15,7 @@ words! {
     ClusterWords {
         master: "Master", "主节点 Master";
         cluster: "Cluster:", "集群：";
-        leader: "Leader:", "当前主节点（Leader）：";
+        leader: "Leader:", "当前主节点：";
         server: "Server:", "服务器：";
         version: "Version:", "版本：";
         built: "Built:", "构建：";
@@ -26,6 +26,11 @@ words! {
         unknown: "(Unknown)", "（未知）";
         no_leader: "No master is currently leading ...", "当前没有主节点（Leader）…";
         masters: "Masters", "主节点 Masters";
+        only_master: "This is the only master. With three, the cluster can lose any one of them.", "这是唯一的主节点。有三个主节点时，集群可以承受其中任意一个故障。";
+        about_masters: "How to add or replace one", "如何添加或替换";
+        not_leading: "This master does not lead. It shows the leader's data.", "此主节点不是当前主节点（Leader），显示的是 Leader 的数据。";
+        go_to_leader: "Go to the leader", "前往 Leader";
+        since_election: "Ended tasks are counted since the election.", "已结束的任务自本次当选起计数。";
         facts: "Cluster facts", "集群概况";
         agents: "Agents", "节点 Agents";
         activated: "Activated", "已激活";

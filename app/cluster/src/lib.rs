@@ -22,6 +22,7 @@ mod i18n;
 mod links;
 mod maintenance;
 mod map;
+mod masters;
 mod roles;
 mod routes;
 mod settings;

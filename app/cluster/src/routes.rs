@@ -17,6 +17,7 @@ use crate::frameworks::FrameworksPage;
 use crate::home::HomePage;
 use crate::maintenance::MaintenancePage;
 use crate::map::MapPage;
+use crate::masters::MastersPage;
 use crate::roles::RolesPage;
 use crate::zookeeper::ZooKeeperPage;
 
@@ -35,6 +36,7 @@ pub fn routes() -> AnyView {
             <Route path=path!("/ui/agents/:id/frameworks/:framework/executors/:executor") view=lazy_page!(pages, ExecutorPage)/>
             <Route path=path!("/ui/frameworks") view=lazy_page!(pages, FrameworksPage)/>
             <Route path=path!("/ui/frameworks/:framework") view=lazy_page!(pages, FrameworkPage)/>
+            <Route path=path!("/ui/masters") view=lazy_page!(pages, MastersPage)/>
             <Route path=path!("/ui/roles") view=lazy_page!(pages, RolesPage)/>
             <Route path=path!("/ui/maintenance") view=lazy_page!(pages, MaintenancePage)/>
             <Route path=path!("/ui/users") view=lazy_page!(accounts, UsersPage)/>

@@ -130,6 +130,16 @@ async fn concurrently_rendered_pages_all_have_their_title() {
 }
 
 #[tokio::test]
+async fn the_home_page_names_the_server_that_was_opened_and_what_its_figures_mean() {
+    let page = get(cluster(), "/", &[("host", "10.0.0.2:5050")]).await;
+    assert_has(
+        &page,
+        &["<dd>10.0.0.2:5050</dd>", "Mesos API 1.11", "since the election", "/ui/masters"],
+    );
+    assert_has(&get(cluster(), "/ui/masters", &[]).await, &["This is the only master."]);
+}
+
+#[tokio::test]
 async fn language_and_theme_come_from_the_request() {
     let page =
         get(cluster(), "/", &[("accept-language", "zh-CN,zh;q=0.9"), ("cookie", "theme=dark")])

@@ -10,7 +10,13 @@ use crate::i18n::masters::MasterWords;
 /// A panel listing all masters, hidden if there are none. The `leads` predicate selects the master to show as leader. A
 /// notification appears when the leader changes.
 #[component]
-pub fn Masters(masters: Memo<Vec<Member>>, leads: fn(&Member) -> bool) -> impl IntoView {
+pub fn Masters(
+    masters: Memo<Vec<Member>>,
+    leads: fn(&Member) -> bool,
+    /// Whether the table is unfolded even while all is well.
+    #[prop(optional)]
+    is_open: bool,
+) -> impl IntoView {
     let (words, toasts) = (MasterWords::here(), Toasts::here());
     Effect::new(move |before: Option<Option<u64>>| {
         let before = before.flatten();
@@ -21,7 +27,7 @@ pub fn Masters(masters: Memo<Vec<Member>>, leads: fn(&Member) -> bool) -> impl I
         Some(leader.id)
     });
     let has_masters = Memo::new(move |_| masters.with(|all| !all.is_empty()));
-    move || has_masters.get().then(|| panel(words, masters, leads))
+    move || has_masters.get().then(|| panel(words, masters, leads, is_open))
 }
 
 fn host(member: &Member) -> &str {
@@ -39,6 +45,7 @@ fn panel(
     words: &'static MasterWords,
     masters: Memo<Vec<Member>>,
     leads: fn(&Member) -> bool,
+    is_open: bool,
 ) -> AnyView {
     let counts = Memo::new(move |_| masters.with(|all| voters_in_service(all)));
     let is_short = Memo::new(move |_| counts.with(|(serving, voters)| serving < voters));
@@ -55,7 +62,7 @@ fn panel(
         masters.with(|all| all.iter().map(|it| row(words, it, leads(it))).collect::<Vec<_>>())
     };
     view! {
-        <details class="panel masters" open=move || is_short.get() data-testid="masters">
+        <details class="panel masters" open=move || is_open || is_short.get() data-testid="masters">
             <summary class="panel-head">
                 <Icon name="right"/>
                 <h2>{words.masters}</h2>

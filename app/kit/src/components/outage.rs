@@ -5,7 +5,7 @@ use leptos::prelude::*;
 use leptos_router::hooks::use_location;
 
 use crate::boot::Boot;
-use crate::components::Icon;
+use crate::components::{Icon, Toasts};
 use crate::i18n::masters::{self, MasterWords};
 use crate::live::Stream;
 
@@ -14,6 +14,14 @@ use crate::live::Stream;
 pub(super) fn OutageNotice() -> impl IntoView {
     let stream = Stream::here();
     let is_lost = Memo::new(move |_| stream.lost_for.with(Option::is_some));
+    let (toasts, words) = (Toasts::here(), MasterWords::here());
+    Effect::new(move |was_cut_off: Option<bool>| {
+        let is_cut_off = is_lost.get() || stream.quorum.with(Quorum::is_lost);
+        if was_cut_off == Some(true) && !is_cut_off {
+            toasts.show(words.reconnected.to_owned(), None);
+        }
+        is_cut_off
+    });
     move || {
         if is_lost.get() {
             Some(no_answer(stream))

@@ -14,7 +14,7 @@ crate::words! {
         member_role: "Role", "角色";
         member_leads: "Leads", "主导的服务";
         member_lag: "Log lag", "日志延迟";
-        member_version: "Version", "版本";
+        member_version: "Ekiden version", "Ekiden 版本";
         role_leader: "Log leader", "日志领导者";
         role_follower: "Log follower", "日志跟随者";
         role_observer: "Observer (no vote)", "观察者（不参与投票）";
@@ -26,6 +26,7 @@ crate::words! {
         unreachable: "Unreachable", "失联";
         no_answer: "This master does not answer.", "此主节点没有响应。";
         other_masters: "Unless a form is open, the page moves to a master that does:", "若没有打开的表单，本页将转到有响应的主节点：";
+        reconnected: "Reconnected.", "已重新连接。";
         no_quorum: "No quorum", "未达法定数量";
         runs: "Runs", "运行中";
         silent: "Does not answer", "无响应";

@@ -6,6 +6,7 @@ use wire::accounts::Role;
 use super::entries::{Entry, Step};
 use crate::boot::ConsoleKind::{Apps, Cluster};
 use crate::boot::{Boot, Lang};
+use crate::i18n::masters::MasterWords;
 use crate::i18n::palette::PaletteWords;
 use crate::i18n::{AccountWords, ShellWords};
 use crate::link::Link;
@@ -24,6 +25,7 @@ fn pages(boot: &Boot, lang: Lang) -> Vec<Entry> {
         (true, Apps, "clock", shell.history, "/changes"),
         (true, Apps, "role", shell.secrets, "/secrets"),
         (true, Cluster, "cluster", shell.key_home, ""),
+        (true, Cluster, "cluster", MasterWords::of(lang).masters, "/masters"),
         (true, Cluster, "framework", shell.frameworks, "/frameworks"),
         (true, Cluster, "agent", shell.agents, "/agents"),
         (true, Cluster, "columns", shell.agent_map, "/agents/map"),
