@@ -94,13 +94,15 @@ pub(super) fn menu(agent: Memo<AgentRow>) -> Option<AnyView> {
 /// CSS class of both elements.
 pub(super) fn notes(agent: Memo<AgentRow>, class: &'static str) -> AnyView {
     let (lang, maintenance) = (Boot::here().lang, ShellWords::here().maintenance);
+    let zone = kit::components::zone_or_utc();
     let drain = move || {
-        let text = agent
-            .with(|agent| Some(switches::draining(lang, agent.tasks, agent.switches.drain?)))?;
+        let text = agent.with(|agent| {
+            Some(switches::draining(lang, agent.tasks, agent.switches.drain?, zone.get()))
+        })?;
         Some(view! { <p class=class data-testid="drain-note">{text}</p> })
     };
     let window = move || {
-        let text = switches::period(lang, agent.with(|agent| agent.switches.window)?);
+        let text = switches::period(lang, agent.with(|agent| agent.switches.window)?, zone.get());
         Some(
             view! { <p class=class data-testid="window-note"><a href="/ui/maintenance">{maintenance}</a>" "{text}</p> },
         )

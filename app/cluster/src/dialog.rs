@@ -1,5 +1,6 @@
 //! The confirmation dialog for an operator action. Its form can be submitted with or without JavaScript.
 
+use console_data::forms::Accepted;
 use kit::boot::Boot;
 use kit::components::{FormDialog, Modal, Toasts};
 use kit::i18n::ShellWords;
@@ -103,8 +104,8 @@ pub(super) fn dialogs(
 fn dialog(action: Action, fields: AnyView, close: Callback<()>) -> AnyView {
     let (lang, toasts) = (Boot::here().lang, Toasts::here());
     let [title, effect, done] = action.texts();
-    let on_accepted = move |_| {
-        toasts.show(done.to_owned(), None);
+    let on_accepted = move |accepted: Accepted| {
+        toasts.show(accepted.notice.unwrap_or_else(|| done.to_owned()), None);
         close.try_run(());
     };
     let confirmation = action.is_dangerous().then(|| {

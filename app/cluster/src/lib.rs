@@ -30,4 +30,5 @@ mod tasks;
 mod what_if;
 mod zookeeper;
 
+pub use i18n::switches::scheduled_notice;
 pub use routes::routes;

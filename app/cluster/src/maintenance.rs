@@ -5,10 +5,12 @@ mod forms;
 
 use console_data::{
     DEFAULT_PAGE_SIZE, FrameworkAnswer, MachineRow, MaintenancePlan, MaintenanceQuery, PageNumbers,
-    Topic,
+    Topic, Zone,
 };
 use kit::boot::{Boot, Now};
-use kit::components::{Crumb, Crumbs, Find, ListLinks, Modal, PageTitle, Pager, Status, Tone};
+use kit::components::{
+    Crumb, Crumbs, Find, ListLinks, Modal, PageTitle, Pager, Status, Tone, zone_or_utc,
+};
 use kit::format;
 use kit::i18n::ShellWords;
 use kit::live::{Live, Rows, live_page};
@@ -24,18 +26,23 @@ use crate::i18n::switches::{self, SwitchWords};
 /// The maintenance schedule.
 #[component]
 pub fn MaintenancePage() -> impl IntoView {
-    let modal = Modal::here();
+    let (modal, zone) = (Modal::here(), zone_or_utc());
     let (list, subject, month) =
-        (ListLinks::here("").query(), modal.value("subject"), calendar::month(modal));
+        (ListLinks::here("").query(), modal.value("subject"), calendar::month(modal, zone));
     let query = Memo::new(move |_| {
         let mut list = list.get();
         list.size = if list.size == 0 { DEFAULT_PAGE_SIZE } else { list.size };
-        MaintenanceQuery { list, from: Some(month.get().first_day()), subject: subject.get() }
+        MaintenanceQuery {
+            list,
+            from: Some(month.get().first_day()),
+            zone: zone.get(),
+            subject: subject.get(),
+        }
     });
-    live_page(query, &[Topic::Agent], api::maintenance, maintenance)
+    live_page(query, &[Topic::Agent], api::maintenance, move |live| maintenance(live, zone))
 }
 
-fn maintenance(live: Live<MaintenancePlan>) -> AnyView {
+fn maintenance(live: Live<MaintenancePlan>, zone: Memo<Zone>) -> AnyView {
     let (title, lang, modal) = (ShellWords::here().maintenance, Boot::here().lang, Modal::here());
     let rows = live.pick(|plan| plan.scheduled.clone());
     let interval = live.pick(move |plan| switches::limit(lang, plan.removal_interval_ms));
@@ -50,17 +57,22 @@ fn maintenance(live: Live<MaintenancePlan>) -> AnyView {
                     <Find links=ListLinks::here("")/>
                     {Action::AddWindow.link(Action::AddWindow.href(modal, ""), "btn primary")}
                 </div>
-                {calendar::calendar(live.pick(|plan| plan.calendar.clone()), modal)}
-                {table(rows, live.pick(|plan| plan.numbers), modal)}
+                {calendar::calendar(live.pick(|plan| plan.calendar.clone()), modal, zone)}
+                {table(rows, live.pick(|plan| plan.numbers), modal, zone)}
                 {settings(vec![(SwitchWords::here().removal_interval, "--agent_removal_rate_limit", interval)])}
             </main>
         </div>
-        {forms::forms(live.pick(MaintenancePlan::clone))}
+        {forms::forms(live.pick(MaintenancePlan::clone), zone)}
     }
     .into_any()
 }
 
-fn table(rows: Memo<Vec<MachineRow>>, numbers: Memo<PageNumbers>, modal: Modal) -> AnyView {
+fn table(
+    rows: Memo<Vec<MachineRow>>,
+    numbers: Memo<PageNumbers>,
+    modal: Modal,
+    zone: Memo<Zone>,
+) -> AnyView {
     let (cluster, words) = (ClusterWords::here(), SwitchWords::here());
     let heads =
         [words.machine, words.window, cluster.state, cluster.agents, cluster.tasks, words.answers];
@@ -77,7 +89,7 @@ fn table(rows: Memo<Vec<MachineRow>>, numbers: Memo<PageNumbers>, modal: Modal) 
                 <table class="tbl to-cards tall" data-testid="table-machines">
                     <caption class="sr">{words.machines}</caption>
                     <thead><tr>{heads}<th scope="col" class="act"><span class="sr">{words.actions}</span></th></tr></thead>
-                    <tbody><Rows rows=rows key=|row: &MachineRow| row.name.key() cells=move |row| cells(row, modal)/></tbody>
+                    <tbody><Rows rows=rows key=|row: &MachineRow| row.name.key() cells=move |row| cells(row, modal, zone)/></tbody>
                 </table>
             </div>
             {empty}
@@ -87,7 +99,7 @@ fn table(rows: Memo<Vec<MachineRow>>, numbers: Memo<PageNumbers>, modal: Modal) 
     .into_any()
 }
 
-fn cells(row: Memo<MachineRow>, modal: Modal) -> AnyView {
+fn cells(row: Memo<MachineRow>, modal: Modal, zone: Memo<Zone>) -> AnyView {
     let (cluster, words, lang) = (ClusterWords::here(), SwitchWords::here(), Boot::here().lang);
     let (name, now) = (row.get_untracked().name, Now::here());
     let (key, label) = (name.key(), name.label().to_owned());
@@ -116,8 +128,8 @@ fn cells(row: Memo<MachineRow>, modal: Modal) -> AnyView {
         agents.into_iter().map(link).collect_view().into_any()
     };
     view! {
-        <td class="head"><span class="name">{label}</span><span class="sub">{name.ip}</span></td>
-        <td data-l=words.window data-testid="cell-window">{move || row.with(|row| switches::period(lang, row.window))}</td>
+        <td class="head"><span class="name">{label}</span><span class="sub">{name.detail().to_owned()}</span></td>
+        <td data-l=words.window data-testid="cell-window">{move || row.with(|row| switches::period(lang, row.window, zone.get()))}</td>
         <td data-l=cluster.state data-testid="cell-state">
             <Status tone=Signal::derive(move || state.get().0) word=Signal::derive(move || state.get().1.to_owned())/>
         </td>

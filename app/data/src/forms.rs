@@ -11,6 +11,9 @@ pub struct Accepted {
     /// Whether that page has to be loaded anew, because the user's own session or role has changed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reloads: bool,
+    /// What has been done, if the page cannot say it as exactly.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub notice: Option<String>,
     /// A new token, which is never sent again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,

@@ -28,6 +28,7 @@ pub mod rollout;
 pub mod search;
 pub mod timeline;
 pub mod usage;
+mod zone;
 pub mod zookeeper;
 
 pub use addresses::*;
@@ -49,4 +50,5 @@ pub use rollout::*;
 pub use timeline::*;
 pub use usage::*;
 pub use wire::mesos::v0::FileEntry;
+pub use zone::Zone;
 pub use zookeeper::*;

@@ -1,9 +1,9 @@
 //! Strings for drains, maintenance and roles.
 
-use console_data::{Period, RunningDrain};
+use console_data::{Period, RunningDrain, Zone};
 use kit::boot::Lang;
 use kit::i18n::phrases::duration;
-use kit::{format, words};
+use kit::{format, say, words};
 
 words! {
     /// Strings for drains, maintenance and roles.
@@ -29,7 +29,7 @@ words! {
         confirm: "I understand that any remaining tasks will be killed.", "我已了解剩余任务将被终止。";
         add_window: "Schedule maintenance", "安排维护";
         add_window_effect: "Frameworks are asked to leave these machines. The machines stay up until you take them down.", "框架将收到撤离这些机器的通知。在手动下线之前，机器保持在线。";
-        add_window_done: "The window has been added.", "已添加维护窗口。";
+        add_window_done: "The maintenance is scheduled.", "已安排维护。";
         cancel_window: "Cancel window", "取消维护";
         cancel_window_effect: "The selected machines are removed from the schedule.", "所选机器将从维护计划中移除。";
         cancel_window_done: "The machines have been removed from the schedule.", "已从维护计划中移除所选机器。";
@@ -39,7 +39,7 @@ words! {
         bring_up: "Bring up", "上线";
         bring_up_effect: "This ends the maintenance of these machines. Start their agents afterwards.", "结束这些机器的维护。之后请启动其上的 Agent。";
         bring_up_done: "The machines are up.", "机器已上线。";
-        start: "Start (UTC)", "开始时间（UTC）";
+        start: "Start", "开始时间";
         hours: "Duration in hours", "时长（小时）";
         hours_hint: "If empty, the window lasts until further notice.", "留空表示不设结束时间。";
         machine: "Machine", "机器";
@@ -77,26 +77,40 @@ words! {
     }
 }
 
-/// A time in UTC: "2026-11-22 14:02".
-fn minute(ms: u64) -> String {
-    format::iso(ms)[..16].replace('T', " ")
+/// "2026-11-22 14:02".
+fn minute(ms: u64, zone: Zone) -> String {
+    format::iso(zone.local(ms))[..16].replace('T', " ")
 }
 
 /// "2026-11-22 14:00 – 2026-11-22 16:00 UTC".
-pub fn period(lang: Lang, period: Period) -> String {
-    let start = minute(period.start_ms);
+pub fn period(lang: Lang, period: Period, zone: Zone) -> String {
+    let start = minute(period.start_ms, zone);
     match (period.end_ms, lang) {
-        (Some(end), _) => format!("{start} – {} UTC", minute(end)),
-        (None, Lang::En) => format!("{start} UTC until further notice"),
-        (None, Lang::ZhCn) => format!("{start} UTC 起，无结束时间"),
+        (Some(end), _) => format!("{start} – {} {zone}", minute(end, zone)),
+        (None, Lang::En) => format!("{start} {zone} until further notice"),
+        (None, Lang::ZhCn) => format!("{start} {zone} 起，无结束时间"),
     }
 }
 
+/// "Maintenance of node1 is scheduled for 2026-12-27 06:00 UTC+8."
+pub fn scheduled_notice(lang: Lang, machines: &[&str], start: &str, zone: Zone) -> String {
+    let count = format::count(machines.len() as u64);
+    let subject = match machines {
+        [one] => (*one).to_owned(),
+        _ => say!(lang, "{count} machines", "{count} 台机器"),
+    };
+    say!(
+        lang,
+        "Maintenance of {subject} is scheduled for {start} {zone}.",
+        "已安排在 {start} {zone} 维护 {subject}。"
+    )
+}
+
 /// Names the calendar's time zone and gives the current time in that zone.
-pub fn time_zone(lang: Lang, now_ms: u64) -> String {
+pub fn time_zone(lang: Lang, now_ms: u64, zone: Zone) -> String {
     match lang {
-        Lang::En => format!("All times are in UTC, where it is now {}.", minute(now_ms)),
-        Lang::ZhCn => format!("时间均为 UTC，当前为 {}。", minute(now_ms)),
+        Lang::En => format!("All times are in {zone}, where it is now {}.", minute(now_ms, zone)),
+        Lang::ZhCn => format!("时间均为 {zone}，当前为 {}。", minute(now_ms, zone)),
     }
 }
 
@@ -111,18 +125,18 @@ pub fn month(lang: Lang, year: usize, month: usize) -> String {
 
 /// Describes a drain in progress, for example "3 tasks left · deadline 2026-11-22 14:12 UTC", followed by the drain's
 /// settings.
-pub fn draining(lang: Lang, tasks: u64, drain: RunningDrain) -> String {
-    let deadline = minute(drain.deadline_ms);
+pub fn draining(lang: Lang, tasks: u64, drain: RunningDrain, zone: Zone) -> String {
+    let deadline = minute(drain.deadline_ms, zone);
     let grace = drain.max_grace_ms.map(|ms| duration(lang, ms));
     let noun = if tasks == 1 { "task" } else { "tasks" };
     let parts = match lang {
         Lang::En => [
-            Some(format!("{tasks} {noun} left · deadline {deadline} UTC")),
+            Some(format!("{tasks} {noun} left · deadline {deadline} {zone}")),
             grace.map(|grace| format!("grace period up to {grace}")),
             drain.mark_gone.then(|| "marked gone afterwards".to_owned()),
         ],
         Lang::ZhCn => [
-            Some(format!("剩余 {tasks} 个任务 · 截止 {deadline} UTC")),
+            Some(format!("剩余 {tasks} 个任务 · 截止 {deadline} {zone}")),
             grace.map(|grace| format!("宽限期最长 {grace}")),
             drain.mark_gone.then(|| "排空后永久移除".to_owned()),
         ],

@@ -1,6 +1,6 @@
-//! One month of maintenance windows, in UTC. Days are counted from the Unix epoch, and weeks start on Monday.
+//! One month of maintenance windows. Days are counted from the Unix epoch, and weeks start on Monday.
 
-use console_data::{CalendarDay, DAY, MachineName, Period, escape};
+use console_data::{CalendarDay, DAY, MachineName, Period, Zone, escape};
 use kit::boot::{Boot, Now};
 use kit::components::Modal;
 use kit::format;
@@ -9,17 +9,19 @@ use leptos::prelude::*;
 use crate::i18n::switches::{self, SwitchWords};
 
 /// The month given in the URL, or else the current one.
-pub(super) fn month(modal: Modal) -> Memo<Month> {
+pub(super) fn month(modal: Modal, zone: Memo<Zone>) -> Memo<Month> {
     let (param, now) = (modal.value("month"), Now::here());
-    Memo::new(move |_| Month::parse(&param.get()).unwrap_or_else(|| Month::at(now.get())))
+    Memo::new(move |_| {
+        Month::parse(&param.get()).unwrap_or_else(|| Month::at(zone.get().local(now.get())))
+    })
 }
 
 /// Renders the calendar for the month given in the URL, defaulting to the current month.
-pub(super) fn calendar(days: Memo<Vec<CalendarDay>>, modal: Modal) -> AnyView {
+pub(super) fn calendar(days: Memo<Vec<CalendarDay>>, modal: Modal, zone: Memo<Zone>) -> AnyView {
     let (words, lang, now) = (SwitchWords::here(), Boot::here().lang, Now::here());
-    let (month, filter) = (month(modal), modal.value("q"));
-    let today = Memo::new(move |_| now.get() / DAY);
-    let current = move || Month::at(now.get());
+    let (month, filter) = (month(modal, zone), modal.value("q"));
+    let today = Memo::new(move |_| zone.get().local(now.get()) / DAY);
+    let current = move || Month::at(zone.get().local(now.get()));
     let link = move |label: &'static str, test_id: &'static str, target: Signal<Month>| {
         let href = move || {
             format!("/ui/maintenance?month={}&q={}", target.get().name(), escape(&filter.get()))
@@ -31,7 +33,8 @@ pub(super) fn calendar(days: Memo<Vec<CalendarDay>>, modal: Modal) -> AnyView {
     let weeks = move || {
         let (busy, today) = (days.get(), today.get());
         let week = |days: &[Option<u64>]| {
-            let cells: Vec<_> = days.iter().map(|day| cell(*day, today, &busy)).collect();
+            let cells: Vec<_> =
+                days.iter().map(|day| cell(*day, today, &busy, zone.get())).collect();
             view! { <tr>{cells}</tr> }.into_any()
         };
         month.get().grid().chunks(7).map(week).collect::<Vec<_>>()
@@ -40,7 +43,7 @@ pub(super) fn calendar(days: Memo<Vec<CalendarDay>>, modal: Modal) -> AnyView {
         <section class="panel">
             <div class="panel-head">
                 <h2 id="month" aria-live="polite">{move || month.with(|month| switches::month(lang, month.year(), month.number()))}</h2>
-                <span class="muted">{move || switches::time_zone(lang, now.get())}</span>
+                <span class="muted">{move || switches::time_zone(lang, now.get(), zone.get())}</span>
                 <span class="grow"></span>
                 <div class="btn-group">
                     {link(words.previous_month, "previous-month", Signal::derive(move || Month(month.get().0 - 1)))}
@@ -54,13 +57,13 @@ pub(super) fn calendar(days: Memo<Vec<CalendarDay>>, modal: Modal) -> AnyView {
     .into_any()
 }
 
-fn cell(day: Option<u64>, today: u64, days: &[CalendarDay]) -> AnyView {
+fn cell(day: Option<u64>, today: u64, days: &[CalendarDay], zone: Zone) -> AnyView {
     let Some(day) = day else { return view! { <td class="outside"></td> }.into_any() };
     let number = format::iso(day * DAY)[8..10].trim_start_matches('0').to_owned();
     let found = days.iter().find(|it| it.day == day);
     let windows = found.iter().flat_map(|found| &found.windows);
     let shown: Vec<_> =
-        windows.map(|(window, first, others)| entry(*window, first, *others, day)).collect();
+        windows.map(|(window, first, others)| entry(*window, first, *others, day, zone)).collect();
     let (more, current) =
         (found.and_then(|found| plus(found.more)), (day == today).then_some("date"));
     view! { <td aria-current=current><span class="day">{number}</span>{shown}{more}</td> }
@@ -68,11 +71,11 @@ fn cell(day: Option<u64>, today: u64, days: &[CalendarDay]) -> AnyView {
 }
 
 /// Renders a maintenance window's calendar entry for one day, labelled with the window's first machine.
-fn entry(window: Period, first: &MachineName, others: usize, day: u64) -> AnyView {
-    let start = format::iso(window.start_ms);
-    let time = if window.start_ms / DAY == day { &start[11..16] } else { "…" };
+fn entry(window: Period, first: &MachineName, others: usize, day: u64, zone: Zone) -> AnyView {
+    let start = format::iso(zone.local(window.start_ms));
+    let time = if zone.local(window.start_ms) / DAY == day { &start[11..16] } else { "…" };
     let text = format!("{time} {}", first.label());
-    let title = switches::period(Boot::here().lang, window);
+    let title = switches::period(Boot::here().lang, window, zone);
     view! { <p title=title data-testid="calendar-window">{text}{plus(others)}</p> }.into_any()
 }
 
@@ -145,9 +148,16 @@ mod tests {
 
     #[test]
     fn a_window_covers_the_days_from_its_start_to_its_end() {
-        let days = |end_ms| [0, 1, 2].map(|day| Period { start_ms: DAY, end_ms }.covers_day(day));
+        let days = |end_ms| {
+            [0, 1, 2].map(|day| Period { start_ms: DAY, end_ms }.covers_day(day, Zone::default()))
+        };
         assert_eq!(days(Some(DAY)), [false, true, false]);
         assert_eq!(days(Some(2 * DAY)), [false, true, false]);
         assert_eq!(days(None), [false, true, true]);
+        let evening = Period { start_ms: DAY - 2, end_ms: Some(DAY - 1) };
+        assert_eq!(
+            [0, 1].map(|day| evening.covers_day(day, Zone::east(480).unwrap())),
+            [false, true]
+        );
     }
 }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Amount;
+use crate::Zone;
 use crate::list::{ListQuery, PageNumbers, escape, query_pairs};
 
 /// A day in milliseconds.
@@ -43,9 +44,11 @@ pub struct Period {
 
 impl Period {
     /// Whether the window is shown on a day since the Unix epoch. One that ends at midnight is not shown on the next.
-    pub fn covers_day(self, day: u64) -> bool {
-        let first = self.start_ms / DAY;
-        first == day || (first < day && self.end_ms.is_none_or(|end| end > day.saturating_mul(DAY)))
+    pub fn covers_day(self, day: u64, zone: Zone) -> bool {
+        let first = zone.local(self.start_ms) / DAY;
+        first == day
+            || (first < day
+                && self.end_ms.is_none_or(|end| zone.local(end) > day.saturating_mul(DAY)))
     }
 }
 
@@ -68,6 +71,11 @@ impl MachineName {
     pub fn from_key(key: &str) -> Option<Self> {
         let (hostname, ip) = key.rsplit_once('@')?;
         Some(Self { hostname: hostname.to_owned(), ip: ip.to_owned() })
+    }
+
+    /// The address, unless it is the label.
+    pub fn detail(&self) -> &str {
+        if self.label() == self.ip { "" } else { &self.ip }
     }
 
     /// The host name, or the address if there is none.
@@ -109,6 +117,8 @@ pub struct MaintenanceQuery {
     pub list: ListQuery,
     /// The first of the 31 days of a calendar, counted from the Unix epoch.
     pub from: Option<u64>,
+    /// The zone whose days those are.
+    pub zone: Zone,
     /// The key of a machine whose window is to be listed in full.
     pub subject: String,
 }
@@ -122,13 +132,17 @@ impl MaintenanceQuery {
         Self {
             list: ListQuery::from_query(query, ""),
             from,
+            zone: value("zone").and_then(|it| Zone::parse(&it)).unwrap_or_default(),
             subject: value("subject").unwrap_or_default(),
         }
     }
 
     /// Formats the request as a query string without `?`.
     pub fn to_query(&self) -> String {
-        let from = self.from.map(|day| format!("&from={day}")).unwrap_or_default();
+        let from = self
+            .from
+            .map(|day| format!("&from={day}&zone={}", self.zone.minutes_east()))
+            .unwrap_or_default();
         format!("{}&subject={}{from}", self.list.to_query(""), escape(&self.subject))
     }
 }

@@ -1,6 +1,7 @@
 //! Relative or exact timestamps. Clicking any timestamp switches the format of all of them, and the browser remembers
 //! the choice.
 
+use console_data::Zone;
 use leptos::prelude::*;
 
 use crate::boot::{Boot, Now};
@@ -58,6 +59,12 @@ pub fn zone() -> Signal<Option<i64>> {
     #[cfg(feature = "hydrate")]
     Effect::new(move |_| minutes.set(Some(browser::minutes_east(crate::boot::browser_clock()))));
     minutes.into()
+}
+
+/// Like [`zone`], with UTC until it is known.
+pub fn zone_or_utc() -> Memo<Zone> {
+    let minutes = zone();
+    Memo::new(move |_| minutes.get().and_then(Zone::east).unwrap_or_default())
 }
 
 /// The exact time in the user's time zone.

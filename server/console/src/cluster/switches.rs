@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use console_data::{
     AgentState, AgentSwitches, Amount, CalendarDay, FrameworkAnswer, MachineName, MachineRow,
-    MaintenancePlan, MaintenanceQuery, Page, Period, RoleList, RoleRow, RunningDrain,
+    MaintenancePlan, MaintenanceQuery, Page, Period, RoleList, RoleRow, RunningDrain, Zone,
 };
 use master_core::{Agent, Machine, Snapshot};
 use model::{AgentId, FrameworkId};
@@ -84,7 +84,7 @@ pub(super) fn maintenance(snapshot: &Snapshot, query: MaintenanceQuery) -> Maint
     scheduled.sort_by_key(|row| row.window);
     let mut others = machines.keys().map(name).filter(|name| name.key().contains(&filter));
     let days = query.from.into_iter().flat_map(|first| first..first.saturating_add(31));
-    let calendar = days.filter_map(|day| calendar_day(&scheduled, day)).collect();
+    let calendar = days.filter_map(|day| calendar_day(&scheduled, day, query.zone)).collect();
     let window = scheduled.iter().find(|row| row.name.key() == query.subject).map(|row| row.window);
     let same_window = scheduled.iter().filter(|row| Some(row.window) == window).cloned().collect();
     let matching = scheduled.len() as u64;
@@ -109,9 +109,10 @@ pub(super) fn maintenance(snapshot: &Snapshot, query: MaintenanceQuery) -> Maint
 }
 
 /// The windows of a day, if it has any. `rows` are sorted by window.
-fn calendar_day(rows: &[MachineRow], day: u64) -> Option<CalendarDay> {
-    let mut all =
-        rows.chunk_by(|a, b| a.window == b.window).filter(|rows| rows[0].window.covers_day(day));
+fn calendar_day(rows: &[MachineRow], day: u64, zone: Zone) -> Option<CalendarDay> {
+    let mut all = rows
+        .chunk_by(|a, b| a.window == b.window)
+        .filter(|rows| rows[0].window.covers_day(day, zone));
     let shown = all.by_ref().take(WINDOWS_SHOWN);
     let windows: Vec<_> =
         shown.map(|rows| (rows[0].window, rows[0].name.clone(), rows.len() - 1)).collect();

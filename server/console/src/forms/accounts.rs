@@ -139,7 +139,7 @@ fn destination(form: Form, fields: &Fields, caller: &Caller, users: usize) -> Ac
         Form::Role => (page, is_own),
         Form::Add | Form::Password | Form::Token | Form::Revoke => (page, false),
     };
-    Accepted { next: Some(next), reloads, token: None }
+    Accepted { next: Some(next), reloads, ..Accepted::default() }
 }
 
 fn explained(lang: Lang, refusal: Refusal) -> (StatusCode, Rejected) {

@@ -6,9 +6,10 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::{Extension, Json};
+use cluster_pages::scheduled_notice;
 use console_data::forms::Accepted;
-use console_data::{MachineName, escape};
-use kit::boot::Boot;
+use console_data::{MachineName, Zone, escape};
+use kit::boot::{Boot, Lang};
 use master_core::Switch;
 use master_service::MasterHandle;
 use master_service::switches::note;
@@ -39,11 +40,21 @@ pub(super) async fn post(
         Err(message) => (None, Err(ApiError { status: StatusCode::UNPROCESSABLE_ENTITY, message })),
     };
     let response = match outcome {
-        Ok(()) if is_scripted(&head) => Json(Accepted::default()).into_response(),
+        Ok(()) if is_scripted(&head) => {
+            let notice = scheduled(boot.lang, fields).filter(|_| action == "add-window");
+            Json(Accepted { notice, ..Accepted::default() }).into_response()
+        }
         Ok(()) => Redirect::to(&redirect_target(action, fields)).into_response(),
         Err(ApiError { status, message }) => reject(site, boot, head, status, message.into()).await,
     };
     (note, response).into_response()
+}
+
+fn scheduled(lang: Lang, fields: &Fields) -> Option<String> {
+    let (machines, zone) = (machines(fields).ok()?, Zone::parse(fields.get("zone"))?);
+    let names: Vec<_> =
+        machines.iter().filter_map(|it| it.hostname.as_deref().or(it.ip.as_deref())).collect();
+    Some(scheduled_notice(lang, &names, &fields.get("start").replace('T', " "), zone))
 }
 
 /// The URL to redirect to after a form is handled: the page that shows the result of the form's action.
@@ -92,15 +103,20 @@ fn switch(action: &str, fields: &Fields, now_ms: u64) -> Result<Switch, String> 
 
 fn window(fields: &Fields, now_ms: u64) -> Result<Window, String> {
     let text = fields.get("start").trim();
+    let zone = fields.get("zone");
+    let zone = Zone::parse(zone).ok_or_else(|| {
+        format!("the zone is `{zone}`, but must be the minutes east of UTC, such as 480")
+    })?;
     let start = Timestamp::parse(&format!("{text}:00.000Z")).ok();
-    let nanoseconds = start.and_then(|start| start.as_millis().checked_mul(1_000_000)).ok_or_else(|| {
+    let start = start.map(|start| start.as_millis() - zone.minutes_east() * 60_000);
+    let nanoseconds = start.and_then(|start| start.checked_mul(1_000_000)).ok_or_else(|| {
         format!("the start is `{text}`, but must be a time such as 2030-01-31T22:00, before the year 2262")
     })?;
     let duration = duration(fields.get("hours"), "the duration", 3_600.0)?;
     let end = duration.map(|duration| nanoseconds.saturating_add(duration.nanoseconds));
     if end.is_some_and(|end| i128::from(end / 1_000_000) < i128::from(now_ms)) {
         return Err(format!(
-            "the window starting at {text} UTC would already be over; choose a later start"
+            "the window starting at {text} {zone} would already be over; choose a later start"
         ));
     }
     let unavailability = Unavailability { start: TimeInfo { nanoseconds }, duration };
@@ -174,6 +190,17 @@ mod tests {
     }
 
     #[test]
+    fn a_window_is_entered_and_confirmed_in_the_users_zone() {
+        let local = "start=2030-01-01T06:00&zone=480&machine=a@";
+        assert_eq!(
+            read("add-window", local).unwrap(),
+            read("add-window", "start=2029-12-31T22:00&machine=a@").unwrap()
+        );
+        let notice = scheduled(Lang::En, &Fields::of(local.as_bytes())).unwrap();
+        assert_eq!(notice, "Maintenance of a is scheduled for 2030-01-01 06:00 UTC+8.");
+    }
+
+    #[test]
     fn errors_name_the_invalid_field() {
         for (action, body, expected) in [
             ("drain", "agent=S1&grace=-1", "0 or more"),
@@ -186,6 +213,7 @@ mod tests {
             ("add-window", "start=2030-02-30T00:00&machine=a@", "the start"),
             ("add-window", "start=2300-01-01T00:00&machine=a@", "the start"),
             ("add-window", "start=2020-01-01T00:00&hours=1&machine=a@", "already be over"),
+            ("add-window", "start=2030-01-01T00:00&zone=CET&machine=a@", "the zone"),
             ("weight", "role=a&weight=0", "above 0"),
             ("scale", "", "no form"),
         ] {
