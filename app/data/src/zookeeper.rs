@@ -163,6 +163,9 @@ pub struct ZnodeData {
     pub format: DataFormat,
     /// The formatted data.
     pub text: String,
+    /// The data with line breaks and indentation, if it is a JSON object or array and is shown whole.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub json: Option<String>,
     /// Number of data bytes that are shown in `text`.
     pub shown: u64,
     /// Length of the whole data in bytes.

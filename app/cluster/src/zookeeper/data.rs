@@ -1,4 +1,4 @@
-//! Shows a znode's data, with a switch between text and hex display.
+//! Shows a znode's data, with a switch between JSON, text and hex display.
 
 use console_data::{DataFormat, ZnodeData, ZnodeQuery};
 use kit::boot::Boot;
@@ -15,29 +15,41 @@ pub(super) fn DataPanel(query: Memo<ZnodeQuery>, data: Memo<Option<ZnodeData>>) 
     let (words, lang) = (ZnodeWords::here(), Boot::here().lang);
     // Keep the format and the placeholder in separate memos, so that a data update does not rebuild the whole panel.
     // Rebuilding it would reset the focus and the scroll position.
-    let current = Memo::new(move |_| data.with(|data| data.as_ref().map(|value| value.format)));
+    let json = Memo::new(move |_| data.get()?.json);
+    let has_json = Memo::new(move |_| json.with(Option::is_some));
+    // `None` is JSON, which is shown unless the address asks for something else.
+    let current = Memo::new(move |_| {
+        data.with(|it| Some(it.as_ref()?.format))
+            .filter(|_| !has_json.get() || query.get().format.is_some())
+    });
     let placeholder = Memo::new(move |_| {
         data.with(|data| match data {
             None => Some(words.null_data),
             Some(data) => (data.length == 0).then_some(words.empty_data),
         })
     });
-    let choice = move |format: DataFormat, label: &'static str, test_id: &'static str| {
+    let choice = move |format: Option<DataFormat>, label: &'static str, test_id: &'static str| {
         let href = move || {
-            let query = ZnodeQuery { format: Some(format), ..query.get() };
+            let query = ZnodeQuery { format, ..query.get() };
             format!("{}?{}", links::ZOOKEEPER, query.to_query())
         };
-        let is_current = move || (current.get() == Some(format)).then_some("true");
+        let is_current = move || (current.get() == format).then_some("true");
         view! { <a class="btn sm" href=href aria-current=is_current data-testid=test_id>{label}</a> }
     };
     let switch = move || {
         placeholder.get().is_none().then(|| {
-            let text = choice(DataFormat::Text, words.text, "format-text");
-            let hex = choice(DataFormat::Hex, words.hex, "format-hex");
-            view! { <div class="btn-group" role="group" aria-label=words.data_format>{text}{hex}</div> }
+            let json = has_json.get().then(|| choice(None, "JSON", "format-json"));
+            let text = choice(Some(DataFormat::Text), words.text, "format-text");
+            let hex = choice(Some(DataFormat::Hex), words.hex, "format-hex");
+            view! { <div class="btn-group" role="group" aria-label=words.data_format>{json}{text}{hex}</div> }
         })
     };
-    let text = move || data.get().map(|value| value.text).unwrap_or_default();
+    let text = move || {
+        json.get()
+            .filter(|_| current.get().is_none())
+            .or_else(|| Some(data.get()?.text))
+            .unwrap_or_default()
+    };
     let is_hex = move || current.get() == Some(DataFormat::Hex);
     let shown = move || {
         match placeholder.get() {

@@ -1,4 +1,4 @@
-//! Formats the data of a znode as text or as a hex dump.
+//! Formats the data of a znode as text, as JSON or as a hex dump.
 
 use console_data::{DataFormat, ZnodeData};
 
@@ -17,7 +17,15 @@ pub(super) fn excerpt(data: &[u8], format: Option<DataFormat>) -> ZnodeData {
         DataFormat::Hex => head.chunks(LINE).enumerate().map(hex_line).collect(),
     };
     let is_lossy = format == DataFormat::Text && !is_text;
-    ZnodeData { format, text, shown: head.len() as u64, length: data.len() as u64, is_lossy }
+    let json = if is_text && head == data { indented(data) } else { None };
+    ZnodeData { format, text, json, shown: head.len() as u64, length: data.len() as u64, is_lossy }
+}
+
+/// Deep nesting can make the result a hundred times as long, and then there is none.
+fn indented(data: &[u8]) -> Option<String> {
+    let text = str::from_utf8(data).ok().filter(|it| it.trim_start().starts_with(['{', '[']))?;
+    serde_json::from_str::<serde::de::IgnoredAny>(text).ok()?;
+    apps_pages::json::pretty(text).filter(|it| it.len() <= 4 * MAX_SHOWN)
 }
 
 /// Truncates `data` to `MAX_SHOWN` bytes. Never splits a UTF-8 character, because that would make text look binary.
@@ -56,6 +64,17 @@ mod tests {
         assert_eq!(excerpt(data, None).text, lines.concat());
         let text = excerpt(data, Some(DataFormat::Text));
         assert_eq!((&*text.text, text.is_lossy), ("0123456789abcdef\u{fffd}\u{fffd}", true));
+    }
+
+    #[test]
+    fn json_is_also_offered_indented_with_its_order_and_its_numbers_as_written() {
+        let data = excerpt(br#"{"z":1.50,"a":12345678901234567890123}"#, None);
+        assert_eq!(data.json.unwrap(), "{\n  \"z\": 1.50,\n  \"a\": 12345678901234567890123\n}\n");
+        assert!(!data.text.contains('\n'));
+        let deep = format!("{}{}0{}", "[".repeat(100), "0,".repeat(2_000), "]".repeat(100));
+        for other in ["12", "{\"a\":", "[a]", &deep] {
+            assert_eq!(excerpt(other.as_bytes(), None).json, None);
+        }
     }
 
     #[test]
