@@ -2,6 +2,7 @@
 
 mod input;
 mod rows;
+mod secrets;
 
 use kit::components::Icon;
 use leptos::prelude::*;

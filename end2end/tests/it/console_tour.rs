@@ -126,6 +126,15 @@ async fn a_password_moves_to_a_secret(cluster: &Cluster, browser: &Browser) -> R
     browser
         .text(&hook("configuration"), |text| text.contains("$DB_PASSWORD ← /shop/web.DB_PASSWORD"))
         .await?;
+    browser.go(&cluster.marathon("/ui/apps/shop/web?modal=edit")).await?;
+    until("the form offers the secret", TIMEOUT, async || {
+        let offered = browser
+            .script("return document.querySelector('input[list]').list.options[0].value")
+            .await?;
+        ensure!(offered == "/shop/web.DB_PASSWORD", "it offers {offered}");
+        Ok(())
+    })
+    .await?;
     cluster.settled("shop/web", 1).await.map(drop)
 }
 

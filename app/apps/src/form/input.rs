@@ -4,7 +4,7 @@ use kit::components::Icon;
 use leptos::prelude::*;
 
 use super::FormState;
-use crate::definition::{Field, Kind, Place};
+use crate::definition::{Field, Kind, List, Place};
 use crate::i18n::FormWords;
 
 /// A field with its label and, below it, help text or an error.
@@ -178,6 +178,7 @@ fn element(control: Control, has_error: Memo<bool>, note: String) -> AnyView {
                 placeholder=place.default()
                 readonly=control.is_read_only
                 autofocus=control.has_focus
+                list=matches!(place, Place::Cell(List::Secrets, _, 0)).then_some(super::secrets::CHOICES)
                 data-path=place == Place::Field(Field::Id)
                 aria-describedby=note
                 aria-invalid=is_invalid

@@ -28,6 +28,7 @@ pub(super) fn Rows(form_state: FormState, list: List) -> impl IntoView {
     let words = FormWords::here();
     let is_visible = Memo::new(move |_| form.with(|form| form.has(list)));
     let keys = Memo::new(move |_| form.with(|form| form.keys(list)));
+    let has_secrets = Memo::new(move |_| list == List::Secrets && !keys.get().is_empty());
     let (title, help, add) = words.list(list);
     let add_row = move |_| {
         if let Some(key) = form.try_update(|form| form.add(list)) {
@@ -69,6 +70,7 @@ pub(super) fn Rows(form_state: FormState, list: List) -> impl IntoView {
                         </button>
                     </div>
                     {help}
+                    {move || has_secrets.get().then(|| super::secrets::choices(form_state))}
                 </div>
             }
         })
