@@ -1,5 +1,7 @@
 //! Roles with their weights and allocations, `/ui/roles`.
 
+mod columns;
+
 use console_data::{Amount, RoleList, RoleRow, Topic};
 use kit::boot::Boot;
 use kit::components::{Crumb, Crumbs, Modal, PageTitle, ResourceBar};
@@ -7,6 +9,7 @@ use kit::format;
 use kit::live::{Live, Rows, live_page};
 use leptos::prelude::*;
 
+use self::columns::Columns;
 use super::dialog::{Action, dialogs, input};
 use super::settings::settings;
 use crate::api;
@@ -32,25 +35,22 @@ fn roles(live: Live<RoleList>) -> AnyView {
         }
     });
     let timeout = live.pick(move |list| switches::limit(lang, list.offer_timeout_ms));
-    let heads = [
-        cluster.role,
-        words.weight,
-        cluster.frameworks,
-        cluster.cpus,
-        cluster.gpus,
-        cluster.mem,
-        cluster.disk,
-        cluster.max_share,
-    ];
-    let heads = heads.into_iter().map(|head| view! { <th scope="col">{head}</th> }).collect_view();
-    let table = view! {
-        <table class="tbl to-cards tall" data-testid="table-roles">
-            <caption class="sr">{cluster.roles}</caption>
-            <thead><tr>{heads}<th scope="col" class="act"><span class="sr">{words.actions}</span></th></tr></thead>
-            <tbody><Rows rows=rows key=|row: &RoleRow| row.name.clone() cells=move |row| cells(row, total, modal)/></tbody>
-        </table>
-    }
-    .into_any();
+    let columns = Columns::here();
+    let table = move |columns: Columns| {
+        let heads = columns
+            .of(columns::labels())
+            .into_iter()
+            .map(|head| view! { <th scope="col">{head}</th> })
+            .collect_view();
+        view! {
+            <table class="tbl to-cards tall" data-testid="table-roles">
+                <caption class="sr">{cluster.roles}</caption>
+                <thead><tr><th scope="col">{cluster.role}</th>{heads}<th scope="col" class="act"><span class="sr">{words.actions}</span></th></tr></thead>
+                <tbody><Rows rows=rows key=|row: &RoleRow| row.name.clone() cells=move |row| cells(row, total, modal, columns)/></tbody>
+            </table>
+        }
+    .into_any()
+    };
     view! {
         <PageTitle text=cluster.roles/>
         <div class="shell solo">
@@ -62,7 +62,8 @@ fn roles(live: Live<RoleList>) -> AnyView {
                     {Action::SetWeight.link(Action::SetWeight.href(modal, ""), "btn primary")}
                 </div>
                 <section class="panel">
-                    <div class="scroll">{table}</div>
+                    {columns::switches(columns)}
+                    <div class="scroll"><For each=move || [columns.get()] key=|it| *it children=table/></div>
                     {move || rows.with(Vec::is_empty).then(|| view! { <p class="empty sm" data-testid="empty">{words.no_roles}</p> })}
                 </section>
                 {settings(vec![(words.allowed_roles, "--roles", allowed), (words.offer_timeout, "--offer_timeout", timeout)])}
@@ -73,7 +74,7 @@ fn roles(live: Live<RoleList>) -> AnyView {
     .into_any()
 }
 
-fn cells(row: Memo<RoleRow>, total: Memo<Amount>, modal: Modal) -> AnyView {
+fn cells(row: Memo<RoleRow>, total: Memo<Amount>, modal: Modal, columns: Columns) -> AnyView {
     let cluster = ClusterWords::here();
     let RoleRow { name, is_allowed, .. } = row.get_untracked();
     let edit = Action::SetWeight
@@ -87,15 +88,18 @@ fn cells(row: Memo<RoleRow>, total: Memo<Amount>, modal: Modal) -> AnyView {
         view! { <td data-l=label><ResourceBar part=part whole=whole values=values/></td> }
             .into_any()
     };
+    let cells = columns.of([
+        view! { <td data-l=SwitchWords::here().weight data-testid="cell-weight">{move || row.with(|row| row.weight.to_string())}</td> }.into_any(),
+        view! { <td data-l=cluster.frameworks>{move || row.with(|row| row.frameworks.join(", "))}</td> }.into_any(),
+        bar(cluster.cpus, |amount| amount.cpus, format::number),
+        bar(cluster.gpus, |amount| amount.gpus, format::number),
+        bar(cluster.mem, |amount| amount.mem, format::mebibytes),
+        bar(cluster.disk, |amount| amount.disk, format::mebibytes),
+        view! { <td data-l=cluster.max_share>{move || row.with(|row| format::share(row.max_share))}</td> }.into_any(),
+    ]);
     view! {
         <td class="head"><span class="name">{name}</span></td>
-        <td data-l=SwitchWords::here().weight data-testid="cell-weight">{move || row.with(|row| row.weight.to_string())}</td>
-        <td data-l=cluster.frameworks>{move || row.with(|row| row.frameworks.join(", "))}</td>
-        {bar(cluster.cpus, |amount| amount.cpus, format::number)}
-        {bar(cluster.gpus, |amount| amount.gpus, format::number)}
-        {bar(cluster.mem, |amount| amount.mem, format::mebibytes)}
-        {bar(cluster.disk, |amount| amount.disk, format::mebibytes)}
-        <td data-l=cluster.max_share>{move || row.with(|row| format::share(row.max_share))}</td>
+        {cells}
         <td class="act">{edit}</td>
     }
     .into_any()

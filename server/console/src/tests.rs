@@ -131,12 +131,19 @@ async fn concurrently_rendered_pages_all_have_their_title() {
 
 #[tokio::test]
 async fn the_home_page_names_the_server_that_was_opened_and_what_its_figures_mean() {
-    let page = get(cluster(), "/", &[("host", "10.0.0.2:5050")]).await;
+    let page = get(cluster(), "/", &[]).await;
     assert_has(
         &page,
-        &["<dd>10.0.0.2:5050</dd>", "Mesos API 1.11", "since the election", "/ui/masters"],
+        &["<dd>127.0.0.1:5050<", "Mesos API 1.11", "since the election", "/ui/masters"],
     );
     assert_has(&get(cluster(), "/ui/masters", &[]).await, &["This is the only master."]);
+}
+
+#[tokio::test]
+async fn the_address_chooses_the_columns_of_the_roles() {
+    let page = get(cluster(), "/ui/roles?hide=gpus,nothing", &[]).await;
+    assert_has(&page, &["CPUs<!></th>", "/ui/roles?hide=gpus,disk\"", "/ui/roles?hide=\""]);
+    assert!(!page.body.contains("GPUs<!></th>"));
 }
 
 #[tokio::test]

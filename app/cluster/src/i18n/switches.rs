@@ -62,6 +62,7 @@ words! {
         next_month: "Next month", "下个月";
         weekdays: "Mon Tue Wed Thu Fri Sat Sun", "周一 周二 周三 周四 周五 周六 周日";
         months: "January February March April May June July August September October November December", "1 2 3 4 5 6 7 8 9 10 11 12";
+        columns: "Columns:", "显示列：";
         weight: "Weight", "权重";
         weight_hint: "A number above 0. The default is 1.", "须大于 0，默认为 1。";
         set_weight: "Set weight", "设置权重";
