@@ -31,8 +31,9 @@ pub(crate) fn opener(form: Form, class: &'static str, label: &str) -> Option<Any
     let (modal, label, title) = (Modal::here(), label.to_owned(), UserWords::here().title(form));
     let name = (!label.is_empty()).then(|| format!("{title} {label}"));
     let href = move || modal.href_with(form.name(), "subject", &label);
+    let dots = if matches!(form, Form::Remove | Form::Revoke) { "…" } else { "" };
     is_allowed(form).then(|| {
-        view! { <a class=class href=href aria-label=name data-noscroll="" data-testid=format!("open-{}", form.name())>{format!("{title}…")}</a> }.into_any()
+        view! { <a class=class href=href aria-label=name data-noscroll="" data-testid=format!("open-{}", form.name())>{format!("{title}{dots}")}</a> }.into_any()
     })
 }
 

@@ -34,12 +34,12 @@ words! {
         copy_now: "Copy this token now. It will not be shown again.", "请立即复制此令牌，之后将无法再次查看。";
         copy_token: "Copy token", "复制令牌";
         try_token: "To try it, put it into the variable EKIDEN_TOKEN and run:", "如需试用，请将其存入环境变量 EKIDEN_TOKEN，然后运行：";
-        add: "Add user", "添加用户";
-        set_role: "Change role", "更改角色";
-        set_password: "Change password", "修改密码";
-        remove: "Remove user", "删除用户";
-        add_token: "Create token", "创建令牌";
-        revoke: "Revoke token", "吊销令牌";
+        add: "Add User", "添加用户";
+        set_role: "Change Role", "更改角色";
+        set_password: "Change Password", "修改密码";
+        remove: "Remove User", "删除用户";
+        add_token: "Create Token", "创建令牌";
+        revoke: "Revoke Token", "吊销令牌";
         added: "The user has been added.", "用户已添加。";
         role_set: "The role has been changed.", "角色已更改。";
         password_set: "The password has been changed.", "密码已修改。";

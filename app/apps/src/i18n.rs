@@ -106,7 +106,7 @@ words! {
         killing: "Killing", "终止中";
         unreachable: "Unreachable", "失联";
         no_instances: "No instance is running", "没有运行中的实例";
-        no_instances_text: "Instances appear here once they have a place on an agent.", "实例被调度到 Agent 后会显示在这里。";
+        no_instances_text: "Instances appear here once they have a place on an agent.", "实例被调度到节点后会显示在这里。";
         sandbox: "Sandbox", "沙箱 Sandbox";
         gone: "This application does not exist", "该应用不存在";
         gone_text: "It was destroyed or never existed.", "它已被销毁，或从未创建。";

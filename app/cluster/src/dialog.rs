@@ -75,7 +75,9 @@ impl Action {
     /// A link that opens the action's dialog; `None` unless the user is an operator.
     pub(super) fn link(self, href: Signal<String>, class: &str) -> Option<AnyView> {
         let class = if self.is_dangerous() { format!("{class} danger") } else { class.to_owned() };
-        let (label, test_id) = (format!("{}…", self.texts()[0]), format!("open-{}", self.name()));
+        let dots = if self.is_dangerous() { "…" } else { "" };
+        let (label, test_id) =
+            (format!("{}{dots}", self.texts()[0]), format!("open-{}", self.name()));
         may_operate().then(|| {
             view! { <a class=class href=href data-noscroll="" data-testid=test_id>{label}</a> }
                 .into_any()
@@ -117,7 +119,7 @@ fn dialog(action: Action, fields: AnyView, close: Callback<()>) -> AnyView {
         }
         .into_any()
     });
-    // "Cancel" beside "Cancel drain" would be a riddle.
+    // "Cancel" beside "Cancel Drain" would be a riddle.
     let leave = match action {
         Action::CancelDrain | Action::CancelWindow => ShellWords::of(lang).close,
         _ => ShellWords::of(lang).cancel,

@@ -80,7 +80,7 @@ words! {
         stopped: "Stopped", "结束时间";
         host: "Host", "主机";
         sandbox: "Sandbox", "沙箱 Sandbox";
-        agent_offline: "Agent offline", "Agent 离线";
+        agent_offline: "Agent offline", "节点离线";
         id: "ID", "ID";
         name: "Name", "名称";
         user: "User", "用户";
@@ -99,7 +99,7 @@ words! {
         agent_draining: "Draining", "排空中";
         agent_drained: "Drained", "已排空";
         agent_unreachable: "Unreachable", "失联";
-        no_agents: "No agents have registered yet.", "还没有 Agent 注册。";
+        no_agents: "No agents have registered yet.", "还没有节点注册。";
         agent: "Agent", "节点 Agent";
         agent_fact: "Agent:", "节点（Agent）：";
         master_fact: "Master:", "主节点（Master）：";

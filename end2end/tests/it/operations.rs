@@ -80,8 +80,7 @@ async fn instances_are_killed_and_the_deployment_appears_in_the_history() -> Res
         let task = ids(&scaled).pop().context("no task is left")?;
         browser.click(&format!("{} {} .name", row(&task), hook("cell-id"))).await?;
         let host = scaled["tasks"][0]["host"].as_str().context("no host")?;
-        let shows_state_and_host =
-            |text: &str| text.contains("TASK_RUNNING") && text.contains(host);
+        let shows_state_and_host = |text: &str| text.contains("Running") && text.contains(host);
         browser.text(&hook("task-facts"), shows_state_and_host).await?;
         browser.click(&hook("sandbox-link")).await?;
         browser.find(&format!("{} [data-key$=\"stdout\"]", hook("table-files"))).await?;

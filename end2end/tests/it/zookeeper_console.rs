@@ -70,7 +70,7 @@ async fn page_and_filter(browser: &Browser, page: &str) -> Result<()> {
     open_live(browser, page).await?;
     browser.attribute(&hook("nav-zookeeper"), "aria-current", "page", TIMEOUT).await?;
     browser.click(&format!("{} a", row("/jobs"))).await?;
-    shows(browser, "pager", "1-50 of 100000").await?;
+    shows(browser, "pager", "1-50 of 100,000").await?;
     browser.click(&format!("{} a:last-of-type", hook("pager"))).await?;
     browser.find(&row("/jobs/job-99999")).await?;
     browser.press("/").await?;

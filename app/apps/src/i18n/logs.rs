@@ -52,17 +52,17 @@ pub fn unanswered(lang: Lang, agents: &[Unanswered]) -> String {
         1 => say!(
             lang,
             "No lines from {hosts}: its agent does not answer.",
-            "缺少来自 {hosts} 的日志：其 Agent 没有应答。"
+            "缺少来自 {hosts} 的日志：其节点没有应答。"
         ),
         _ if more == 0 => say!(
             lang,
             "No lines from {hosts}: their agents do not answer.",
-            "缺少来自 {hosts} 的日志：这些 Agent 没有应答。"
+            "缺少来自 {hosts} 的日志：这些节点没有应答。"
         ),
         _ => say!(
             lang,
             "No lines from {hosts} and {more} more: their agents do not answer.",
-            "缺少来自 {hosts} 及另外 {more} 台主机的日志：这些 Agent 没有应答。"
+            "缺少来自 {hosts} 及另外 {more} 台主机的日志：这些节点没有应答。"
         ),
     }
 }

@@ -31,7 +31,7 @@ words! {
         events: "Latest events", "最近事件";
         output: "Last log lines", "最新日志";
         no_output: "It has written nothing yet.", "尚无输出。";
-        output_late: "Its agent has not answered yet.", "其 Agent 尚未应答。";
+        output_late: "Its agent has not answered yet.", "其节点尚未应答。";
         newest_instances: "Instances", "实例";
     }
 }

@@ -288,7 +288,7 @@ pub fn reject_reason(lang: Lang, reason: &str) -> String {
         "UnfulfilledRole" => ("no resources of its role", "没有该角色的资源"),
         "UnfulfilledConstraint" => ("does not meet a constraint", "不满足约束"),
         "NoCorrespondingReservationFound" => ("no matching reservation", "没有匹配的预留"),
-        "AgentMaintenance" => ("the agent is in maintenance", "Agent 正在维护"),
+        "AgentMaintenance" => ("the agent is in maintenance", "节点正在维护"),
         "InsufficientCpus" => ("too few CPUs", "CPU 不足"),
         "InsufficientMemory" => ("too little memory", "内存不足"),
         "InsufficientDisk" => ("too little disk", "磁盘不足"),

@@ -74,7 +74,7 @@ pub fn end(lang: Lang, end: &End) -> String {
             "无法启动该程序。请通过“更换 Shell…”另选一个。"
         ),
         Reason::AgentLost => {
-            say!(lang, "The instance's agent does not answer.", "该实例所在的 Agent 没有应答。")
+            say!(lang, "The instance's agent does not answer.", "该实例所在的节点没有应答。")
         }
         Reason::Disconnected => {
             say!(lang, "The connection to the master was lost.", "与 Master 的连接已中断。")

@@ -194,7 +194,7 @@ fn Details(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> i
         <section class="panel">
             <dl class="facts panel-body task-facts" data-testid="task-facts">
                 {fact(words.task, "task-id", Some(view! { <span class="mono">{row.task.clone()}</span> }.into_any()))}
-                {fact(words.state, "state", text(&row.state))}
+                {fact(words.state, "state", text(&kit::i18n::task_state(kit::boot::Boot::here().lang, &row.state)))}
                 {fact(words.health, "health", health)}
                 {fact(words.host, "host", text(&row.host))}
                 {fact(words.endpoints, "endpoints", ports)}

@@ -121,7 +121,7 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         }
         Cause::Unreachable { instances: count } => {
             let count = instances(lang, *count);
-            say!(lang, "has {count} on a lost agent", "有 {count}位于失联的 Agent 上")
+            say!(lang, "has {count} on a lost agent", "有 {count}位于失联的节点上")
         }
         Cause::AgentLost { .. } | Cause::MasterDown { .. } => {
             say!(lang, "does not answer", "没有响应")
@@ -298,7 +298,7 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
             say!(
                 lang,
                 "An agent with a full disk starts no tasks. Free some space there.",
-                "Agent 的磁盘写满后将无法启动任务。请在该机器上释放空间。"
+                "节点的磁盘写满后将无法启动任务。请在该机器上释放空间。"
             )
         }
         Cause::MasterDown { in_service, needed } => {
@@ -374,7 +374,7 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
             say!(
                 lang,
                 "Port {port} is in use on every available agent.",
-                "端口 {port} 在每个可用 Agent 上都已被占用。"
+                "端口 {port} 在每个可用节点上都已被占用。"
             )
         }
         Shortage::Ports => say!(lang, "Too few ports are free.", "空闲端口不足。"),
@@ -382,25 +382,25 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
             say!(
                 lang,
                 "Every available agent already runs one (hostname:UNIQUE).",
-                "每个可用 Agent 上都已有一个实例（hostname:UNIQUE）。"
+                "每个可用节点上都已有一个实例（hostname:UNIQUE）。"
             )
         }
         Shortage::Constraints { constraints } => {
             let all = constraints.join(", ");
-            say!(lang, "No available agent meets {all}.", "没有满足 {all} 的可用 Agent。")
+            say!(lang, "No available agent meets {all}.", "没有满足 {all} 的可用节点。")
         }
         Shortage::Role => {
-            say!(lang, "No agent has resources of its role.", "没有 Agent 提供其角色的资源。")
+            say!(lang, "No agent has resources of its role.", "没有节点提供其角色的资源。")
         }
         Shortage::Maintenance => {
             say!(
                 lang,
                 "The agents that fit are due for maintenance.",
-                "符合条件的 Agent 即将进行维护。"
+                "符合条件的节点即将进行维护。"
             )
         }
         Shortage::NoOffer => {
-            say!(lang, "No agent has anything to offer.", "没有 Agent 能提供资源。")
+            say!(lang, "No agent has anything to offer.", "没有节点能提供资源。")
         }
     }
 }
@@ -436,9 +436,9 @@ pub fn label(lang: Lang, fix: &Fix) -> String {
         Fix::RollBack { .. } => say!(lang, "Roll back…", "回滚…"),
         Fix::Edit => say!(lang, "Edit…", "编辑…"),
         Fix::SeeChange { .. } => say!(lang, "See the change", "查看更改"),
-        Fix::AddAgent => say!(lang, "See agents", "查看 Agent 列表"),
-        Fix::MarkGone => say!(lang, "Mark gone…", "永久移除…"),
-        Fix::CancelDrain => say!(lang, "Cancel drain…", "取消排空…"),
+        Fix::AddAgent => say!(lang, "See agents", "查看节点列表"),
+        Fix::MarkGone => say!(lang, "Mark Gone…", "永久移除…"),
+        Fix::CancelDrain => say!(lang, "Cancel Drain…", "取消排空…"),
         Fix::Run { command } => command.clone(),
     }
 }
@@ -459,7 +459,7 @@ pub fn effect(lang: Lang, fix: &Fix) -> String {
         Fix::AnyPort => say!(
             lang,
             "Let the agent give each instance a free port. Instances restart.",
-            "由 Agent 为每个实例分配空闲端口。实例会重启。"
+            "由节点为每个实例分配空闲端口。实例会重启。"
         ),
         Fix::Edit => say!(
             lang,
@@ -469,7 +469,7 @@ pub fn effect(lang: Lang, fix: &Fix) -> String {
         Fix::AddAgent => say!(
             lang,
             "Add an agent that fits. Its first offer is used right away.",
-            "添加符合条件的 Agent，它的第一个 Offer 会立即被使用。"
+            "添加符合条件的节点，它的第一个 Offer 会立即被使用。"
         ),
         Fix::RollBack { .. } => {
             say!(lang, "Go back to the version that runs.", "回到正在运行的版本。")
@@ -500,7 +500,7 @@ pub fn unanswered(lang: Lang, leader: Leader) -> String {
         Leader::Mesos => say!(
             lang,
             "The Mesos master has not answered, so agents are missing here.",
-            "Mesos 主节点尚未响应，因此这里缺少 Agent 的问题。"
+            "Mesos 主节点尚未响应，因此这里缺少节点的问题。"
         ),
         Leader::Marathon => say!(
             lang,

@@ -38,12 +38,12 @@ words! {
         drain: "Drain", "排空";
         deactivate: "Deactivate", "停用";
         reactivate: "Reactivate", "重新启用";
-        create: "Create application…", "创建应用…";
+        create: "Create Application…", "创建应用…";
         create_json: "Create application from JSON…", "从 JSON 创建应用…";
-        set_secret: "Set secret…", "设置密钥…";
-        add_user: "Add user…", "添加用户…";
-        set_password: "Change password…", "修改密码…";
-        add_token: "Create token…", "创建令牌…";
+        set_secret: "Set Secret…", "设置密钥…";
+        add_user: "Add User…", "添加用户…";
+        set_password: "Change Password…", "修改密码…";
+        add_token: "Create Token…", "创建令牌…";
         light: "Switch to the light theme", "切换到浅色主题";
         dark: "Switch to the dark theme", "切换到深色主题";
         system: "Switch to the system's theme", "切换到系统主题";

@@ -4,6 +4,7 @@ use crate::boot::Lang;
 
 /// "1-50 of 120".
 pub fn range_of(lang: Lang, first: u64, last: u64, total: u64) -> String {
+    let [first, last, total] = [first, last, total].map(crate::format::count);
     match lang {
         Lang::En => format!("{first}-{last} of {total}"),
         Lang::ZhCn => format!("第 {first}-{last} 项，共 {total} 项"),
@@ -18,11 +19,15 @@ pub fn built_by(lang: Lang, user: &str) -> String {
     }
 }
 
-/// "agent `S1` does not exist".
+/// "There is no agent “S1”." `what` is worded for the API, such as "agent `S1`" or "Task 'a'".
 pub fn not_found(lang: Lang, what: &str) -> String {
-    match lang {
-        Lang::En => format!("{what} does not exist"),
-        Lang::ZhCn => format!("{what} 不存在"),
+    let quoted =
+        ['`', '\''].into_iter().find_map(|quote| what.strip_suffix(quote)?.split_once(quote));
+    let (kind, name) = quoted.unwrap_or(("", what));
+    match kind.to_ascii_lowercase().as_str() {
+        "agent " => say!(lang, "There is no agent “{name}”.", "节点“{name}”不存在。"),
+        "task " => say!(lang, "There is no task “{name}”.", "任务“{name}”不存在。"),
+        _ => say!(lang, "“{name}” does not exist.", "“{name}”不存在。"),
     }
 }
 
@@ -123,6 +128,13 @@ pub fn duration(lang: Lang, ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn what_is_missing_is_told_in_a_sentence_without_backticks() {
+        assert_eq!(not_found(Lang::ZhCn, "agent `S1`"), "节点“S1”不存在。");
+        assert_eq!(not_found(Lang::En, "Task 'a'"), "There is no task “a”.");
+        assert_eq!(not_found(Lang::En, "`it's`"), "“it's” does not exist.");
+    }
 
     #[test]
     fn durations_have_two_units_at_most() {

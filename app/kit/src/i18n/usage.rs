@@ -10,7 +10,7 @@ crate::words! {
     /// Strings for the charts of use.
     UseWords {
         title: "Use", "实际用量";
-        of_sum: "All tasks together, against what the agents offer", "全部任务的合计，对比 Agent 提供的资源";
+        of_sum: "All tasks together, against what the agents offer", "全部任务的合计，对比节点提供的资源";
         of_app: "The line is the busiest instance; the band reaches to the quietest", "曲线为最忙的实例，色带延伸至最闲的实例";
         of_versions: "Each line is the busiest instance of its version", "每条曲线为该版本中最忙的实例";
         old: "Old", "旧";
@@ -32,7 +32,7 @@ crate::words! {
         memory_used: "Memory used", "内存用量";
         no_figures_yet: "No figures. A task must run for up to 45 s to be measured.", "暂无数据。任务需运行至多 45 秒才会被测量。";
         no_figures: "No figures in this period", "此时间范围内没有数据";
-        shares_network: "It uses the machine's network. See its agent.", "使用所在机器的网络，请查看其 Agent。";
+        shares_network: "It uses the machine's network. See its agent.", "使用所在机器的网络，请查看其节点。";
         problem: "Some figures are missing:", "部分数据缺失：";
     }
 }

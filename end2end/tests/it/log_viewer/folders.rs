@@ -23,8 +23,7 @@ async fn a_folder_of_twenty_thousand_files_is_read_in_pages() -> Result<()> {
             let folder = sandbox.folder.display();
             let page = format!("{console}/ui/agents/{}/browse?path={folder}", sandbox.agent);
             browser.go(&page).await?;
-            let total = FILES + 3;
-            browser.text(&hook("pager"), |text| text.contains(&format!("of {total}"))).await?;
+            browser.text(&hook("pager"), |text| text.contains("of 20,003")).await?;
             browser.go(&format!("{page}&q=.txt&size=60")).await?;
             let name = format!("{} {} a", hook("table-files"), hook("cell-name"));
             browser.text(&name, |text| text == "\u{fffd}C8\u{fffd}D5.txt").await?;

@@ -112,7 +112,7 @@ fn commands_follow_the_role() {
     for (role, text) in [(Role::Viewer, "scale nginx"), (deployer(), "drain node")] {
         assert_eq!(listed(role, "/", text).remark, Some("Your role does not allow this command."));
     }
-    for hidden in ["Users", "Audit", "Add user…", "Create application…"] {
+    for hidden in ["Users", "Audit", "Add User…", "Create Application…"] {
         let has = |role| names(role, "").iter().any(|name| name == hidden);
         assert!(has(Role::Operator) && !has(Role::Viewer), "{hidden}");
     }
