@@ -170,6 +170,11 @@ pub(super) fn sandbox(task: &str) -> String {
     format!("/ui/tasks/{}/sandbox", escape(task))
 }
 
+/// Leads to the page of a task's executor in the cluster console.
+pub(super) fn executor(task: &str) -> String {
+    format!("/ui/tasks/{}/executor", escape(task))
+}
+
 /// The first segment of a UUID.
 pub(super) fn short(id: &str) -> &str {
     id.split('-').next().unwrap_or(id)

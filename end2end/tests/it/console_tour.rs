@@ -26,6 +26,9 @@ async fn every_kind_of_page_is_left_for_every_other_by_link_and_by_back() -> Res
     let tables = ROUTERS.map(routes);
     ensure!(ROUTERS.concat().matches("<Route ").count() == tables.concat().len(), "{tables:?}");
     Browser::run("tour", BrowserProfile::ENGLISH, async |browser| {
+        browser.go(&cluster.marathon(&format!("/ui/apps/shop/web/-/tasks/{task}"))).await?;
+        browser.follow(&hook("executor-link")).await?;
+        browser.text("h1", |text| text.contains("Executor")).await?;
         browser.go(&cluster.marathon(&format!("/ui/tasks/{task}/files/stdout"))).await?;
         let log = browser.script("return location.pathname + location.search").await?;
         // The kinds of pages to which the router follows no link.

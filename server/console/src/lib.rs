@@ -157,7 +157,9 @@ pub fn apps_router(
     let logs = apps::log_routes(Arc::clone(&backend), config.stop.clone());
     let logs =
         logs.layer(middleware::map_response(security::harden)).merge(apps::task_file_routes());
-    let pages = Router::new().route("/", get(|| async { Redirect::to("/ui/") }));
+    let pages = Router::new()
+        .route("/", get(|| async { Redirect::to("/ui/") }))
+        .route("/ui/tasks/{task}/executor", get(pages::task_executor));
     let router = router(ConsoleKind::Apps, pages, api, changes, config).merge(logs);
     caller::provide(router, backend, |backend| Backend::Apps(backend))
 }

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use app::{Content, Document};
 use axum::extract::{Extension, Path, Request, State};
 use axum::http::header::CONTENT_SECURITY_POLICY;
-use axum::http::{HeaderValue, Method};
+use axum::http::{HeaderMap, HeaderValue, Method};
 use axum::response::{IntoResponse, Redirect, Response};
-use console_data::{DeploymentsQuery, escape, query_pairs};
+use console_data::{DeploymentsQuery, escape, executor_path, query_pairs};
 use kit::backend::{AppsBackend, ClusterBackend, Deadline, FilesBackend};
-use kit::boot::Boot;
+use kit::boot::{Boot, ConsoleKind};
+use kit::link::Link;
 use leptos::nonce::Nonce;
 use leptos::prelude::*;
 
@@ -127,6 +128,25 @@ pub(super) async fn task_sandbox(
     Path((agent, framework, executor, _task)): Path<(String, String, String, String)>,
 ) -> Response {
     to_sandbox(&backend, agent, framework, executor).await
+}
+
+/// `/ui/tasks/{task}/executor`: redirects to the task's executor in the cluster console.
+pub(super) async fn task_executor(
+    State(site): State<Site>,
+    Extension(backend): Extension<Arc<dyn AppsBackend>>,
+    Path(task): Path<String>,
+    headers: HeaderMap,
+) -> Response {
+    match backend.log_location(task).await {
+        Ok(at) => {
+            let path = executor_path(&at.agent, &at.framework, &at.executor);
+            Redirect::to(
+                &Link::to(&request::boot(&site, &headers), ConsoleKind::Cluster, &path).href,
+            )
+            .into_response()
+        }
+        Err(error) => api::refusal(&error),
+    }
 }
 
 async fn to_sandbox(

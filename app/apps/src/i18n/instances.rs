@@ -29,6 +29,7 @@ words! {
         ended_at: "Ended", "结束";
         version: "Version", "版本";
         attempt: "Attempt", "第几次启动";
+        mesos_details: "Mesos details", "Mesos 详情";
         sandbox: "Sandbox", "沙箱 Sandbox";
         message: "Message", "消息";
         failure: "Why it ended", "结束原因";

@@ -142,6 +142,7 @@ fn tabs(app: Memo<String>, task: Memo<String>, is_terminal: Memo<bool>) -> AnyVi
             <a href=href(urls::task_logs) data-testid="task-logs">{LogWords::here().logs}</a>
             <a href=href(urls::terminal) aria-current=current(true) data-noscroll="" data-testid="task-terminal">{words.terminal}</a>
             <a href=href(|_, task| urls::sandbox(task)) rel="external" data-testid="sandbox-link">{InstanceWords::here().sandbox}</a>
+            <a href=href(|_, task| urls::executor(task)) rel="external" data-testid="executor-link">{InstanceWords::here().mesos_details}</a>
         </nav>
     }
     .into_any()
