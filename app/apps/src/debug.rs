@@ -155,7 +155,7 @@ fn Agents(item: Memo<QueueItem>) -> impl IntoView {
     };
     view! {
         <div class="panel-head"><h2>{words.agents}</h2><span class="muted">{words.what_it_meets}</span></div>
-        <div class="scroll">
+        <div class="scroll" tabindex="0">
             <table class="tbl mx to-cards" data-testid="table-offers">
                 <caption class="sr">{words.what_it_meets}</caption>
                 <thead>

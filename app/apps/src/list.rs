@@ -117,7 +117,7 @@ fn list(live: Live<AppList>) -> impl IntoView {
     let is_connected = live.pick(|list| list.is_connected);
     let notice = move || {
         (!is_connected.get()).then(|| {
-            view! { <div class="strip warn" data-testid="leader-strip"><Icon name="warn"/><span>{words.not_connected}</span></div> }
+            view! { <div class="strip warn" role="status" data-testid="leader-strip"><Icon name="warn"/><span>{words.not_connected}</span></div> }
         })
     };
     let storage = live.pick(|list| (list.disk_full, list.log_problem.clone()));

@@ -67,13 +67,13 @@ fn Notices(facts: Memo<Overview>) -> impl IntoView {
     let words = ClusterWords::here();
     let no_leader = move || {
         facts.with(|facts| facts.leader.is_none()).then(|| {
-            view! { <div class="strip warn" data-testid="leader-strip"><Icon name="warn"/><span>{words.no_leader}</span></div> }
+            view! { <div class="strip warn" role="status" data-testid="leader-strip"><Icon name="warn"/><span>{words.no_leader}</span></div> }
         })
     };
     let no_history = move || {
         facts.with(|facts| facts.history_problem.clone()).map(|problem| {
             view! {
-                <div class="strip warn" data-testid="history-strip">
+                <div class="strip warn" role="status" data-testid="history-strip">
                     <Icon name="warn"/>
                     <span>{words.no_history}" "{problem}</span>
                 </div>

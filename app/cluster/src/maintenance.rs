@@ -85,7 +85,7 @@ fn table(
     };
     view! {
         <section class="panel">
-            <div class="scroll">
+            <div class="scroll" tabindex="0">
                 <table class="tbl to-cards tall" data-testid="table-machines">
                     <caption class="sr">{words.machines}</caption>
                     <thead><tr>{heads}<th scope="col" class="act"><span class="sr">{words.actions}</span></th></tr></thead>

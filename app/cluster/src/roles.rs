@@ -63,7 +63,7 @@ fn roles(live: Live<RoleList>) -> AnyView {
                 </div>
                 <section class="panel">
                     {columns::switches(columns)}
-                    <div class="scroll"><For each=move || [columns.get()] key=|it| *it children=table/></div>
+                    <div class="scroll" tabindex="0"><For each=move || [columns.get()] key=|it| *it children=table/></div>
                     {move || rows.with(Vec::is_empty).then(|| view! { <p class="empty sm" data-testid="empty">{words.no_roles}</p> })}
                 </section>
                 {settings(vec![(words.allowed_roles, "--roles", allowed), (words.offer_timeout, "--offer_timeout", timeout)])}

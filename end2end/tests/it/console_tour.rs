@@ -1,6 +1,9 @@
 //! The consoles never die unnoticed: every page can be left for every other, input outlasts a slow start, and a panic is
 //! reported.
 
+mod accessibility;
+mod parts;
+
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -28,12 +31,8 @@ async fn every_kind_of_page_is_left_for_every_other_by_link_and_by_back() -> Res
     Browser::run("tour", BrowserProfile::ENGLISH, async |browser| {
         browser.go(&cluster.marathon(&format!("/ui/apps/shop/web/-/tasks/{task}"))).await?;
         browser.follow(&hook("executor-link")).await?;
-        browser.text("h1", |text| text.contains("Executor")).await?;
-        browser.go(&cluster.marathon(&format!("/ui/tasks/{task}/files/stdout"))).await?;
-        let log = browser.script("return location.pathname + location.search").await?;
-        // The kinds of pages to which the router follows no link.
-        let seeds =
-            json!([log, "/ui/nowhere", "/ui/do/scale", "/ui/group/shop", "/ui/users/nobody"]);
+        browser.text("h1", |text| text == task).await?;
+        let seeds = seeds(&cluster, browser).await?;
         for (start, routes) in [cluster.master("/"), cluster.marathon("/ui")].iter().zip(&tables) {
             browser.go(start).await?;
             tour(browser, routes, &seeds).await.with_context(|| start.clone())?;
@@ -41,6 +40,15 @@ async fn every_kind_of_page_is_left_for_every_other_by_link_and_by_back() -> Res
         Ok(())
     })
     .await
+}
+
+/// The kinds of pages to which the router follows no link.
+async fn seeds(cluster: &Cluster, browser: &Browser) -> Result<Value> {
+    let task = &cluster.app("shop/web").await?["tasks"][0];
+    let task = task["id"].as_str().context("the app has no task")?;
+    browser.go(&cluster.marathon(&format!("/ui/tasks/{task}/files/stdout"))).await?;
+    let log = browser.script("return location.pathname + location.search").await?;
+    Ok(json!([log, "/ui/nowhere", "/ui/do/scale", "/ui/group/shop", "/ui/users/nobody"]))
 }
 
 /// The paths in the source of a table of routes.
@@ -81,6 +89,7 @@ async fn input_is_not_lost_or_misread_and_a_panic_reloads_the_page_once() -> Res
     Browser::run("input", BrowserProfile::ENGLISH, async |browser| {
         paths_and_names_are_understood(&cluster, browser).await.context("paths and names")?;
         a_password_moves_to_a_secret(&cluster, browser).await.context("the password")?;
+        parts::are_loaded_when_needed(&cluster, browser).await.context("parts")?;
         a_window_is_added_and_cancelled(&cluster, browser).await.context("maintenance")?;
         early_input_is_kept(&cluster, browser).await.context("early input")?;
         a_panic_reloads_the_page_once(&cluster, browser).await.context("the panic")

@@ -175,7 +175,7 @@ pub(crate) fn install_clients(workspace: &Workspace) -> Result<()> {
         // A temporary failure of PyPI should not fail the run.
         install().or_else(|_| install()).or_else(|_| install())?;
     }
-    Ok(())
+    python::ensure_axe(workspace)
 }
 
 /// Compiles and lints these targets of the workspace.

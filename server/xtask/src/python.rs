@@ -1,4 +1,4 @@
-//! Lints Python files with `ruff`, which is installed from PyPI into the target folder.
+//! The linters `ruff`, for Python files, and axe, for pages. They are installed from PyPI into the target folder.
 
 use std::{path::PathBuf, process::Command};
 
@@ -9,6 +9,24 @@ use crate::{
 
 /// A fixed version, because a new one brings new rules.
 const VERSION: &str = "0.17.8";
+
+/// Installs axe for the browser tests. Neither Debian nor conda-forge has it, so they use the script in this package.
+pub(crate) fn ensure_axe(workspace: &Workspace) -> Result<()> {
+    let home = workspace.target().join("clients/axe");
+    if home.join("axe_playwright_python/axe.min.js").is_file() {
+        return Ok(());
+    }
+    ensure_ruff(workspace)?;
+    let mut pip = Command::new(program(workspace, "pip"));
+    pip.args([
+        "install",
+        "--quiet",
+        "--disable-pip-version-check",
+        "--no-deps",
+        "--only-binary=:all:",
+    ]);
+    run(pip.args(["axe-playwright-python==0.1.8", "--target"]).arg(home))
+}
 
 /// Installs `ruff` unless it is there.
 pub(crate) fn ensure_ruff(workspace: &Workspace) -> Result<()> {

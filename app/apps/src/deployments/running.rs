@@ -7,6 +7,7 @@ use leptos::prelude::*;
 
 use super::super::urls;
 use super::controls::{Controls, Waits};
+use crate::i18n::DeploymentWords;
 use crate::i18n::{AppWords, deployments, phrases};
 use crate::step_bar::{StepBar, StepState, step_states};
 
@@ -78,6 +79,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
         <StepBar deployment=row/>
         <Steps row=row/>
         <Waits row=row/>
+        <h2 class="sr" hidden=move || concerns.with(Vec::is_empty)>{DeploymentWords::here().held_up}</h2>
         <Concerns concerns=concerns/>
     }
 }

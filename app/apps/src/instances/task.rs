@@ -276,7 +276,7 @@ fn Checks(checks: Vec<HealthCheckResult>) -> impl IntoView {
         view! {
             <section class="panel">
                 <div class="panel-head"><h2>{words.checks}</h2></div>
-                <div class="scroll">
+                <div class="scroll" tabindex="0">
                     <table class="tbl" data-testid="table-checks">
                         <thead>
                             <tr>

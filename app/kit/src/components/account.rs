@@ -67,7 +67,7 @@ pub fn NoAuthNotice() -> impl IntoView {
     boot.lock_command.map(|command| {
         let shown = command.clone();
         view! {
-            <div class="strip warn with-action" data-testid="open-strip">
+            <div class="strip warn with-action" role="status" data-testid="open-strip">
                 <Icon name="warn"/>
                 <span>{text}</span>
                 <span class="row"><code>{shown}</code><CopyButton text=command label=label/></span>

@@ -253,7 +253,7 @@ pub fn Pager(
         })
     };
     view! {
-        <nav class="pager" class:none=move || numbers.get().matching == 0 aria-label=words.pages data-testid="pager"><span>{text}</span>{links_to_pages}</nav>
+        <div class="pager" role="group" class:none=move || numbers.get().matching == 0 aria-label=words.pages data-testid="pager"><span>{text}</span>{links_to_pages}</div>
     }
 }
 

@@ -115,7 +115,7 @@ pub(super) fn ScriptNotice() -> impl IntoView {
         <noscript>
             <div class="strip">{words.no_script}</div>
         </noscript>
-        {(!has_script).then(|| view! { <div class="strip" data-testid="no-bundle">{words.no_bundle}</div> })}
+        {(!has_script).then(|| view! { <div class="strip" role="status" data-testid="no-bundle">{words.no_bundle}</div> })}
     }
 }
 
@@ -128,6 +128,6 @@ pub fn log_warning(is_disk_full: bool, problem: Option<String>) -> Option<impl I
         None => return None,
     };
     Some(
-        view! { <div class="strip warn" data-testid="disk-strip"><Icon name="warn"/><span>{message}</span></div> },
+        view! { <div class="strip warn" role="status" data-testid="disk-strip"><Icon name="warn"/><span>{message}</span></div> },
     )
 }

@@ -79,6 +79,8 @@ async fn a_tab_leaves_a_silent_master_and_explains_a_lost_quorum() -> Result<()>
     let mut cluster = Ensemble::prepare().await?;
     let first = cluster.start_all("mesos").await?.mesos;
     Browser::run("outage", BrowserProfile::ENGLISH, async |browser| {
+        browser.go(&format!("http://{}/", address(first % 3 + 1, 5050))).await?;
+        browser.text(&hook("leader-strip"), |text| text.contains("does not lead")).await?;
         browser.go(&format!("http://{}/?q=kept", address(first, 5050))).await?;
         browser.attribute(&hook("live-dot"), "class", "live", TIMEOUT).await?;
         // The page moves on by itself, so it records the notice, and hands it over in the window's name.
@@ -109,8 +111,12 @@ async fn a_tab_leaves_a_silent_master_and_explains_a_lost_quorum() -> Result<()>
         browser.text(&hook("no-quorum"), explains).await?;
         browser.text(&hook("live-dot"), |text| text == "No quorum").await?;
         browser.mark().await?;
+        let record = "new MutationObserver(() => window.told ||= document.body.textContent.includes('Reconnected.'))
+            .observe(document.body, {subtree: true, childList: true}); return null";
+        browser.script(record).await?;
         cluster.heal().await?;
         browser.gone(&hook("no-quorum"), TIMEOUT).await?;
+        ensure!(browser.script("return window.told").await? == true, "the end of the outage was not announced");
 
         // A dialog covers the page's notice, and keeps the page from moving.
         browser.click(&hook("btn-create-app")).await?;

@@ -1,0 +1,87 @@
+//! Every kind of page is opened by its address, and checked with axe.
+
+use anyhow::{Context as _, Result, ensure};
+use end2end::{
+    browser::{Browser, BrowserProfile},
+    cluster::Cluster,
+    curl::send,
+};
+use serde_json::json;
+use xtask::Workspace;
+
+use super::{ROUTERS, cluster, routes, seeds};
+
+/// What the tour leaves out, in the order of [`ROUTERS`].
+const MORE: [&[&str]; 2] = [
+    &["/ui/manual/consoles", "/ui/maintenance?modal=add-window"],
+    &[
+        "/ui/manual",
+        "/ui/apps?modal=new-app",
+        "/ui/apps/shop/web?modal=scale",
+        "/ui/apps/huge/-/debug",
+    ],
+];
+/// Colours are judged as they are when all animations have ended.
+const CHECK: &str = "
+    const still = new CSSStyleSheet();
+    still.replaceSync('* { animation: none !important; transition: none !important }');
+    document.adoptedStyleSheets = [still];
+    const root = document.documentElement, wide = root.scrollWidth > root.clientWidth ? ['wider than the window'] : [];
+    return axe.run({ resultTypes: ['violations'], preload: false }).then(({ violations }) =>
+        wide.concat(violations.map(it => `${it.id}: ${it.nodes[0].html} ${it.nodes[0].failureSummary}`)))";
+
+#[tokio::test]
+async fn axe_finds_nothing_on_any_page_wide_and_light_or_narrow_and_dark() -> Result<()> {
+    let cluster = cluster().await?;
+    let waiting = json!({"id": "huge", "cmd": "true", "cpus": 1000});
+    send("POST", &cluster.marathon("/v2/apps"), &waiting).await?.expect(201)?;
+    let axe = Workspace::locate()?.target().join("clients/axe/axe_playwright_python/axe.min.js");
+    let axe =
+        std::fs::read_to_string(axe).context("axe is missing; `cargo xtask test` installs it")?;
+    let (mut pages, mut findings) = (Vec::new(), Vec::new());
+    for profile in [
+        BrowserProfile::ENGLISH,
+        BrowserProfile { window: (390, 844), ..BrowserProfile::CHINESE_DARK },
+    ] {
+        Browser::run("axe", profile, async |browser| {
+            if pages.is_empty() {
+                pages = addresses(&cluster, browser).await?;
+            }
+            browser.before_every_page(&axe).await?;
+            for page in &pages {
+                browser.go(page).await?;
+                browser.find("main h1").await?;
+                let found: Vec<String> = serde_json::from_value(browser.script(CHECK).await?)?;
+                findings
+                    .extend(found.iter().map(|it| format!("{page} in {}: {it}", profile.language)));
+            }
+            Ok(())
+        })
+        .await?;
+    }
+    ensure!(findings.is_empty(), "{findings:#?}");
+    Ok(())
+}
+
+async fn addresses(cluster: &Cluster, browser: &Browser) -> Result<Vec<String>> {
+    let (seeds, mut all) = (seeds(cluster, browser).await?, Vec::new());
+    for ((origin, router), more) in
+        [cluster.master(""), cluster.marathon("")].iter().zip(ROUTERS).zip(MORE)
+    {
+        browser.go(origin).await?;
+        browser.script(include_str!("tour.js")).await?;
+        let find = format!(
+            "return findPages({}, {seeds}).then(all => all.map(it => it.url))",
+            json!(routes(router))
+        );
+        let found: Vec<String> = serde_json::from_value(browser.script(&find).await?)?;
+        all.extend(
+            found
+                .iter()
+                .map(String::as_str)
+                .chain(more.iter().copied())
+                .map(|path| format!("{origin}{path}")),
+        );
+    }
+    Ok(all)
+}

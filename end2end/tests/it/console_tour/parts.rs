@@ -1,0 +1,46 @@
+//! Code that is loaded on demand.
+
+use anyhow::{Result, ensure};
+use end2end::{
+    browser::{Browser, hook},
+    cluster::Cluster,
+};
+use serde_json::json;
+
+pub(super) async fn are_loaded_when_needed(cluster: &Cluster, browser: &Browser) -> Result<()> {
+    let code = r"return performance.getEntriesByType('resource').flatMap(it => /(\w+)-\w+\.(wasm|pack)$/.exec(it.name)?.[1] ?? [])";
+    let apps = cluster.marathon("/ui/apps");
+    for (start, program) in
+        [(&cluster.master("/"), "cluster_console_bg"), (&apps, "apps_console_bg")]
+    {
+        browser.go(start).await?;
+        let loaded = browser.script(code).await?;
+        ensure!(loaded == json!([program]), "{start} has loaded {loaded}");
+    }
+
+    // The network fails for a while. Meanwhile, what is typed for the editor is no shortcut.
+    create_while_packs(browser, "Promise.reject(new TypeError())").await?;
+    browser.find("[data-awaited=dialog]").await?;
+    browser.keys("gd").await?;
+    browser.script("window.fetch = realFetch; return null").await?;
+    browser.find("[data-testid=field-appId]:focus").await?;
+    browser.ensure_not_reloaded().await?;
+
+    // An upgrade has taken the files away.
+    browser.go(&apps).await?;
+    create_while_packs(browser, "realFetch('/ui/assets/former.pack')").await?;
+    browser.find("html[data-hydrated] dialog:modal [data-testid=field-appId]").await?;
+    ensure!(browser.ensure_not_reloaded().await.is_err(), "the old program has opened the editor");
+    Ok(())
+}
+
+async fn create_while_packs(browser: &Browser, answer: &str) -> Result<()> {
+    let script = format!(
+        "window.realFetch = fetch.bind(window);
+        window.fetch = (url, options) => String(url).endsWith('.pack') ? {answer} : realFetch(url, options);
+        return null"
+    );
+    browser.script(&script).await?;
+    browser.mark().await?;
+    browser.click(&hook("btn-create-app")).await
+}
