@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use crate::fleet::{Master, messages};
 use crate::journeys::authority;
 use crate::zookeeper::usage::{cpu, cpu_since};
-use crate::{Row, client, median};
+use crate::{Row, client, first_visit, median};
 
 const CONTAINERS: usize = 100;
 const AGENTS: usize = 100;
@@ -39,7 +39,9 @@ db.close()
 ";
 
 pub(crate) async fn rows() -> Result<Vec<Row>> {
-    let mut rows = Box::pin(agent_and_tab()).await?;
+    let mut rows = Box::pin(first_visit::bytes()).await?;
+    rows.extend(Box::pin(first_visit::paint()).await?);
+    rows.extend(Box::pin(agent_and_tab()).await?);
     rows.extend(Box::pin(full_series()).await?);
     Ok(rows)
 }
@@ -71,27 +73,32 @@ async fn agent_and_tab() -> Result<Vec<Row>> {
     curl::send("POST", &cluster.marathon("/v2/apps"), &app(CONTAINERS)).await?.expect(201)?;
     cluster.settled("bench", CONTAINERS as u64).await?;
     wait_for_figures(&cluster.marathon("/ui/api/v1/use?app=/bench"), 0.0).await?;
-    let mut rows = vec![Row {
+    let agent = Row {
         what: format!("an agent that samples {CONTAINERS} containers"),
         ours: agent_cpu(&cluster).await?,
         floor: format!("goal 1 %; without containers {empty}"),
-    }];
+    };
+    Ok(vec![agent, idle_tab("that app's overview", &authority(&cluster)?).await?])
+}
+
+async fn idle_tab(what: &str, marathon: &str) -> Result<Row> {
+    let mut ours = String::new();
     Browser::run("bench", BrowserProfile::ENGLISH, async |browser| {
-        browser.go(&cluster.marathon("/ui/apps/bench?use=day")).await?;
+        browser.go(&format!("http://{marathon}/ui/apps/bench?use=day")).await?;
         browser.find(&hook("use")).await?;
         let fetched = "return performance.getEntriesByType('resource').reduce((sum, it) => sum + it.transferSize, 0);";
         let bytes = async || browser.script(fetched).await?.as_u64().context("the browser counts no bytes");
         let (busy, before) = (browser.busy().await?, bytes().await?);
-        let sent = event_bytes(&authority(&cluster)?).await? + bytes().await? - before;
-        rows.push(Row {
-            what: "an idle tab with an app's overview".to_owned(),
-            ours: format!("{}, {} B/s", percent(browser.busy().await? - busy), sent / WINDOW.as_secs()),
-            floor: "goal 2 %, 2,000 B/s".to_owned(),
-        });
+        let sent = event_bytes(marathon).await? + bytes().await? - before;
+        ours = format!("{}, {} B/s", percent(browser.busy().await? - busy), sent / WINDOW.as_secs());
         Ok(())
     })
     .await?;
-    Ok(rows)
+    Ok(Row {
+        what: format!("an idle tab with {what}"),
+        ours,
+        floor: "goal 2 %, 2,000 B/s".to_owned(),
+    })
 }
 
 /// What a page's event stream gets in one window. Browsers do not count that while the stream is open.
@@ -152,6 +159,7 @@ async fn full_series() -> Result<Vec<Row>> {
             ours: time_page(&marathon).await?,
             floor: format!("goal 100 ms; with one point {empty}"),
         },
+        idle_tab("those charts", &marathon).await?,
     ])
 }
 

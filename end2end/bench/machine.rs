@@ -1,9 +1,7 @@
-//! Reports the machine's hardware and load, the memory use of our processes, and the size of the browser bundle.
+//! Reports the machine's hardware and load, and the memory use of our processes.
 
-use std::env;
 use std::fmt::Display;
 use std::fs;
-use std::path::Path;
 
 use anyhow::{Context, Result};
 use end2end::cluster::Cluster;
@@ -54,38 +52,4 @@ pub(crate) fn pss_mib(pid: impl Display) -> Result<f64> {
         .find_map(|line| line.strip_prefix("Pss:")?.split_whitespace().next()?.parse().ok())
         .context("/proc/PID/smaps_rollup has no line `Pss`")?;
     Ok(kib / 1024.0)
-}
-
-/// Measures how many bytes of wasm and JavaScript a browser downloads for the consoles.
-pub(crate) fn bundle_bytes() -> Result<Vec<Row>> {
-    let folder = env::var("EKIDEN_BUNDLE_DIR")
-        .context("EKIDEN_BUNDLE_DIR is not set; it names the folder of the bundle")?;
-    let bytes = |program: &str, suffix: &str| -> Result<u64> {
-        let mut sum = 0;
-        for entry in fs::read_dir(Path::new(&folder))? {
-            let entry = entry?;
-            if entry
-                .file_name()
-                .to_str()
-                .is_some_and(|it| it.starts_with(program) && it.ends_with(suffix))
-            {
-                sum += entry.metadata()?.len();
-            }
-        }
-        Ok(sum)
-    };
-    let row = |program, what: &str| {
-        anyhow::Ok(Row {
-            what: what.to_owned(),
-            ours: format!("{} KiB with brotli", bytes(program, ".br")? >> 10),
-            floor: format!(
-                "{} KiB plain",
-                (bytes(program, ".wasm")? + bytes(program, ".js")?) >> 10
-            ),
-        })
-    };
-    Ok(vec![
-        row("frontend", "wasm + JS that a browser loads")?,
-        row("terminal", "what a terminal adds")?,
-    ])
 }

@@ -13,6 +13,7 @@ mod engine;
 mod executors;
 mod failover;
 mod find;
+mod first_visit;
 mod fleet;
 mod generated_data;
 mod groups;
@@ -139,7 +140,7 @@ impl Journey {
             Self::Reregister => reregister::rows().await,
             Self::Groups => groups::rows().await,
             Self::Failover => failover::rows().await,
-            Self::Bundle => machine::bundle_bytes(),
+            Self::Bundle => first_visit::bytes().await,
             Self::Consoles => consoles::rows().await,
             Self::Logs => Box::pin(logs::rows()).await,
             Self::Terminal => Box::pin(terminal::rows()).await,

@@ -36,7 +36,7 @@ pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
         if is_selected(journeys.iter().any(|journey| journey == SPARK)) {
             packages::ensure(&["python3-venv", "default-jdk-headless"], "Spark")?;
         }
-        if is_selected(journeys.iter().any(|journey| journey == CONSOLES)) {
+        if is_selected(journeys.iter().any(|journey| journey == CONSOLES || journey == "bundle")) {
             packages::ensure(
                 &["chromium-driver", "chromium-headless-shell", "python3"],
                 "the consoles",
