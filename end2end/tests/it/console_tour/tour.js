@@ -29,6 +29,20 @@ function follow(page, how) {
   return arrival(page, how);
 }
 
+// Chromium aborts its requests whenever another test's container adds a network interface, and a busy server sends a
+// page without its data.
+async function read(url) {
+  for (const deadline = Date.now() + 20000; ;) {
+    try {
+      const html = new DOMParser().parseFromString(await (await fetchNow(url)).text(), "text/html");
+      if (html.title.startsWith("No data right now")) throw new Error("it has no data");
+      return html;
+    } catch (error) {
+      if (Date.now() > deadline) throw new Error(`could not read ${url}: ${error.message}`);
+    }
+  }
+}
+
 // One page of each kind: of each route, and of each part behind `/-/` that a link leads to.
 window.findPages = async (routes, seeds) => {
   const pattern = route => new RegExp("^" + route.replace(/:\w+/g, "[^/]+").replace(/\*\w+/, ".+") + "$");
@@ -37,10 +51,7 @@ window.findPages = async (routes, seeds) => {
     const path = url.split("?")[0], route = routes.find(route => pattern(route).test(path));
     const part = /\/-\/\w+/.exec(path)?.[0] ?? "", kind = (route ?? "other") + part;
     if (pages.has(kind)) continue;
-    let html;
-    // A busy server sends a page without its data.
-    do html = new DOMParser().parseFromString(await (await fetchNow(url)).text(), "text/html");
-    while (html.title.startsWith("No data right now"));
+    const html = await read(url);
     pages.set(kind, { url, title: html.title, look: [html.title, html.querySelector("h1")?.textContent, part].join() });
     const links = [...html.querySelectorAll("a[href^='/ui']:not([rel])")].map(link => link.getAttribute("href"));
     queue.push(...links.filter(link => !link.includes("modal=")));
