@@ -77,7 +77,7 @@ pub fn show(kind: Kind, part: &'static str, mut code: LocalBoxFuture<'static, Co
     view.into_any()
 }
 
-/// The loader and the shortcuts look for `data-awaited`.
+/// The loader, the shortcuts and `typing.js` look for `data-awaited`.
 fn placeholder(kind: Kind) -> AnyView {
     let loading = ShellWords::here().loading;
     match kind {

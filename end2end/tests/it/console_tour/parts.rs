@@ -6,6 +6,7 @@ use end2end::{
     cluster::Cluster,
 };
 use serde_json::json;
+use thirtyfour::Key;
 
 pub(super) async fn are_loaded_when_needed(cluster: &Cluster, browser: &Browser) -> Result<()> {
     let code = r"return performance.getEntriesByType('resource').flatMap(it => /(\w+)-\w+\.(wasm|pack)$/.exec(it.name)?.[1] ?? [])";
@@ -18,12 +19,14 @@ pub(super) async fn are_loaded_when_needed(cluster: &Cluster, browser: &Browser)
         ensure!(loaded == json!([program]), "{start} has loaded {loaded}");
     }
 
-    // The network fails for a while. Meanwhile, what is typed for the editor is no shortcut.
+    // The network fails for a while. Meanwhile, what is typed for the editor is kept, and is no shortcut.
     create_while_packs(browser, "Promise.reject(new TypeError())").await?;
     browser.find("[data-awaited=dialog]").await?;
-    browser.keys("gd").await?;
+    browser.keys(&format!("gdx{}-1{}", Key::Backspace.value(), Key::Enter.value())).await?;
     browser.script("window.fetch = realFetch; return null").await?;
     browser.find("[data-testid=field-appId]:focus").await?;
+    browser.keys("0").await?;
+    super::expect_value(browser, &hook("field-appId"), "gd-10").await?;
     browser.ensure_not_reloaded().await?;
 
     // An upgrade has taken the files away.
