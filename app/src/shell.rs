@@ -120,7 +120,7 @@ fn Scripts(
     let program = program.map(|(module, wasm)| {
         let start = format!(
             "import start, {{ hydrate, withParts }} from {module:?}; \
-             withParts(start({{ module_or_path: {wasm:?} }})).then(() => keepingInput(hydrate));{terminal}"
+             withParts(start, {wasm:?}).then(() => keepingInput(hydrate));{terminal}"
         );
         view! {
             <link rel="modulepreload" href=module nonce=nonce.clone()/>

@@ -28,7 +28,7 @@ const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
 /// How long to wait for a page to show the expected content.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for hydration before loading the page again. A network change can abort the download of the
-/// WebAssembly file, and the page does not retry it.
+/// script that loads the program, and browsers do not retry that.
 const HYDRATION_TIMEOUT: Duration = Duration::from_secs(20);
 /// Chromium without its own tabs and toolbars. It needs half the processor time to start and to load a page.
 const HEADLESS_SHELL: &str = "/usr/lib/chromium/chromium-headless-shell";
@@ -444,7 +444,7 @@ impl Browser {
     pub async fn console_errors(&self) -> Result<Vec<String>> {
         let entries = self.driver.browser_log().await?;
         let errors = entries.into_iter().filter(|entry| entry.level == "SEVERE");
-        Ok(without_network_changes(errors.map(|entry| entry.message).collect()))
+        Ok(errors.map(|entry| entry.message).filter(|it| !it.contains(NETWORK_CHANGED)).collect())
     }
 
     /// Saves a screenshot in the target folder, outside the checkout, and returns its path.
@@ -495,21 +495,6 @@ pub fn row(key: &str) -> String {
     format!("[data-testid=\"row\"][data-key=\"{key}\"]")
 }
 
-/// Drops the errors that network changes have caused. An aborted download of the WebAssembly file also makes the script
-/// that loads it throw, with a message that does not name the cause.
-fn without_network_changes(mut errors: Vec<String>) -> Vec<String> {
-    let has_lost_wasm =
-        errors.iter().any(|error| error.contains(NETWORK_CHANGED) && error.contains(".wasm"));
-    let is_from_loader = |error: &str| {
-        error.contains("Uncaught TypeError: Failed to fetch")
-            || error.contains("WebAssembly compilation aborted")
-    };
-    errors.retain(|error| {
-        !(error.contains(NETWORK_CHANGED) || has_lost_wasm && is_from_loader(error))
-    });
-    errors
-}
-
 fn capabilities(
     profile: BrowserProfile,
     hosts: Option<&HostsFile>,
@@ -551,20 +536,4 @@ fn capabilities(
     }
     chrome.set_browser_log_level(thirtyfour::LoggingPrefsLogLevel::Severe)?;
     Ok(chrome)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_failed_fetch_is_excused_only_if_a_network_change_has_aborted_the_webassembly() {
-        let thrown = "/frontend.js 1627:25 Uncaught TypeError: Failed to fetch";
-        let left = |file: &str| {
-            let aborted = format!("{file} - Failed to load resource: net::{NETWORK_CHANGED}");
-            without_network_changes(vec![aborted, thrown.to_owned(), "panicked".to_owned()])
-        };
-        assert_eq!(left("/frontend.wasm"), ["panicked"]);
-        assert_eq!(left("/main.css"), [thrown, "panicked"]);
-    }
 }

@@ -34,7 +34,11 @@ pub(super) async fn are_loaded_when_needed(cluster: &Cluster, browser: &Browser)
     create_while_packs(browser, "realFetch('/ui/assets/former.pack')").await?;
     browser.find("html[data-hydrated] dialog:modal [data-testid=field-appId]").await?;
     ensure!(browser.ensure_not_reloaded().await.is_err(), "the old program has opened the editor");
-    Ok(())
+
+    // The download of the program itself breaks off.
+    let broken = "if (location.hash === '#broken') WebAssembly.instantiateStreaming = () => Promise.reject(new TypeError())";
+    browser.before_every_page(broken).await?;
+    browser.go(&cluster.master("/#broken")).await
 }
 
 async fn create_while_packs(browser: &Browser, answer: &str) -> Result<()> {

@@ -36,9 +36,10 @@ function partLoaders() {
   }]));
 }
 
-// Waits for the program to start, and loads meanwhile the parts that the server has rendered.
-export function withParts(starting) {
-  program = starting;
+// Starts the program, and loads meanwhile the parts that the server has rendered. The first attempt compiles while it
+// downloads.
+export function withParts(start, file) {
+  program = start({ module_or_path: file }).catch(() => start({ module_or_path: download(file) }));
   const marks = document.querySelectorAll("[data-part]");
-  return Promise.all([starting, ...Array.from(marks, mark => loadPart(mark.dataset.part))]);
+  return Promise.all([program, ...Array.from(marks, mark => loadPart(mark.dataset.part))]);
 }
