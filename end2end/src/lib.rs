@@ -6,6 +6,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod axe;
 pub mod balancer;
 pub mod browser;
 pub mod builds;

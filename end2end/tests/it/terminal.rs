@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use base64::prelude::*;
+use end2end::axe;
 use end2end::browser::{Browser, BrowserProfile, hook};
 use end2end::cluster::Cluster;
 use end2end::curl::{curl, delete, get, send};
@@ -145,6 +146,7 @@ impl Journey {
     async fn write_chinese(&self, browser: &Browser) -> Result<()> {
         let path =
             format!("shop/command/-/tasks/{}", self.command["id"].as_str().context("no id")?);
+        axe::install(browser).await?;
         browser.go(&format!("{}/ui/apps/{path}/terminal", self.origin)).await?;
         prompt(browser).await?;
         browser.keys("echo [").await?;
@@ -154,6 +156,7 @@ impl Journey {
         browser.click("[data-key='^D']").await?;
         prompt(browser).await?;
         browser.keep_screenshot("terminal-phone").await?;
+        axe::check(browser).await?;
 
         delete(&format!("{}/v2/apps/shop/command", self.origin)).await?.expect(200)?;
         browser.text(&hook("terminal-ending"), |text| text == "该实例已结束。").await?;

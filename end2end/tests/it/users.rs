@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use end2end::axe;
 use end2end::browser::{Browser, BrowserProfile, hook, row};
 use end2end::cluster::Cluster;
 use end2end::curl::{Reply, curl, get, send};
@@ -31,6 +32,7 @@ async fn accounts_are_managed_and_commands_run_by_keyboard_and_the_trail_tells_i
     let follower = if members["members"][0]["leads_mesos"] == true { 2 } else { 1 };
     let host = format!("http://{}", cluster.network().address(follower));
     Browser::run("users", BrowserProfile::ENGLISH, async |browser| {
+        axe::install(browser).await?;
         the_first_user_locks_the_cluster(&host, browser).await.context("the first user")?;
         a_deployer_gets_a_token(&host, browser).await.context("the deployer")?;
         commands_run(browser, task, &cluster.agent_host(1)).await.context("commands")?;
@@ -48,6 +50,7 @@ async fn accounts_are_managed_and_commands_run_by_keyboard_and_the_trail_tells_i
         browser.text(&hook("table-audit"), |text| !text.contains("ann")).await?;
         command(browser, "sign out").await?;
         browser.find(&hook("sign-in")).await?;
+        axe::check(browser).await?;
         let mut errors = browser.console_errors().await?;
         errors.retain(|error| !error.contains("status of 401") && !error.contains("status of 422"));
         ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");
@@ -81,6 +84,7 @@ async fn a_deployer_gets_a_token(host: &str, browser: &Browser) -> Result<()> {
     fill(browser, "groups", "/shop\n").await?;
     browser.text(&hook("user-role"), |text| text == "Deployer · /shop").await?;
     let token = new_token(browser).await?;
+    axe::check(browser).await?;
     create_script(host, &token).await?.expect(403)?;
     browser.click(&hook("open-user-revoke")).await?;
     browser.click(&hook("dialog-confirm")).await?;

@@ -1,13 +1,13 @@
 //! Every kind of page is opened by its address, and checked with axe.
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Result, ensure};
 use end2end::{
+    axe,
     browser::{Browser, BrowserProfile},
     cluster::Cluster,
     curl::send,
 };
 use serde_json::json;
-use xtask::Workspace;
 
 use super::{ROUTERS, cluster, routes, seeds};
 
@@ -21,23 +21,12 @@ const MORE: [&[&str]; 2] = [
         "/ui/apps/huge/-/debug",
     ],
 ];
-/// Colours are judged as they are when all animations have ended.
-const CHECK: &str = "
-    const still = new CSSStyleSheet();
-    still.replaceSync('* { animation: none !important; transition: none !important }');
-    document.adoptedStyleSheets = [still];
-    const root = document.documentElement, wide = root.scrollWidth > root.clientWidth ? ['wider than the window'] : [];
-    return axe.run({ resultTypes: ['violations'], preload: false }).then(({ violations }) =>
-        wide.concat(violations.map(it => `${it.id}: ${it.nodes[0].html} ${it.nodes[0].failureSummary}`)))";
 
 #[tokio::test]
 async fn axe_finds_nothing_on_any_page_wide_and_light_or_narrow_and_dark() -> Result<()> {
     let cluster = cluster().await?;
     let waiting = json!({"id": "huge", "cmd": "true", "cpus": 1000});
     send("POST", &cluster.marathon("/v2/apps"), &waiting).await?.expect(201)?;
-    let axe = Workspace::locate()?.target().join("clients/axe/axe_playwright_python/axe.min.js");
-    let axe =
-        std::fs::read_to_string(axe).context("axe is missing; `cargo xtask test` installs it")?;
     let (mut pages, mut findings) = (Vec::new(), Vec::new());
     for profile in [
         BrowserProfile::ENGLISH,
@@ -47,19 +36,18 @@ async fn axe_finds_nothing_on_any_page_wide_and_light_or_narrow_and_dark() -> Re
             if pages.is_empty() {
                 pages = addresses(&cluster, browser).await?;
             }
-            browser.before_every_page(&axe).await?;
+            axe::install(browser).await?;
             for page in &pages {
                 browser.go(page).await?;
                 browser.find("main h1").await?;
-                let found: Vec<String> = serde_json::from_value(browser.script(CHECK).await?)?;
-                findings
-                    .extend(found.iter().map(|it| format!("{page} in {}: {it}", profile.language)));
+                let found = axe::check(browser).await.err();
+                findings.extend(found.map(|it| format!("{page} in {}: {it}", profile.language)));
             }
             Ok(())
         })
         .await?;
     }
-    ensure!(findings.is_empty(), "{findings:#?}");
+    ensure!(findings.is_empty(), "{}", findings.join("\n"));
     Ok(())
 }
 
