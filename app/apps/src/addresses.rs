@@ -95,8 +95,8 @@ fn entry(line: Line) -> AnyView {
     .into_any()
 }
 
-fn url(endpoint: &String) -> String {
-    format!("http://{endpoint}/")
+fn direct(port: &PortAddresses, endpoint: &str) -> String {
+    if port.lacks_http { endpoint.to_owned() } else { format!("http://{endpoint}/") }
 }
 
 fn lines(lang: Lang, all: &Addresses, newest: Option<String>) -> Vec<Line> {
@@ -108,7 +108,8 @@ fn lines(lang: Lang, all: &Addresses, newest: Option<String>) -> Vec<Line> {
             port_lines(lang, all, port).into_iter().map(|line| Line { port: heading(), ..line }),
         );
     }
-    lines.extend(newest.map(|endpoint| Line::open("new", words.only_new, &[url(&endpoint)])));
+    let newest = all.ports.first().zip(newest).map(|(port, endpoint)| direct(port, &endpoint));
+    lines.extend(newest.map(|address| Line::open("new", words.only_new, &[address])));
     let note = if all.name_servers > 0 { words.dns_help } else { words.no_name_server };
     lines.push(Line::closed("dns", words.dns_name, std::slice::from_ref(&all.dns_name), note));
     lines
@@ -128,7 +129,7 @@ fn port_lines(lang: Lang, all: &Addresses, port: &PortAddresses) -> Vec<Line> {
         let note = words.virtual_host_help.to_owned();
         lines.push(Line { note, ..Line::open("vhost", words.virtual_host, &port.served_hosts) });
     }
-    let endpoints: Vec<String> = port.endpoints.iter().map(url).collect();
+    let endpoints: Vec<String> = port.endpoints.iter().map(|it| direct(port, it)).collect();
     lines.push(Line {
         more: port.endpoint_count.saturating_sub(LISTED),
         note: if endpoints.is_empty() { words.no_endpoint } else { "" }.to_owned(),

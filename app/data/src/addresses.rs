@@ -35,6 +35,9 @@ pub struct PortAddresses {
     pub endpoints: Vec<String>,
     /// Total number of instances that receive traffic.
     pub endpoint_count: usize,
+    /// Whether the port is known not to speak HTTP: it has only UDP, or a label sets its mode to TCP.
+    #[serde(default)]
+    pub lacks_http: bool,
     /// The port on which load balancers accept connections for this port of the app; `None` if no load balancer would
     /// serve it.
     pub service_port: Option<u16>,

@@ -34,6 +34,8 @@ pub fn addresses(app: &App, balancers: &[(&str, &Balancer)]) -> Addresses {
         let mut addresses = PortAddresses {
             endpoints: port.targets.iter().take(PortAddresses::ENDPOINTS).map(endpoint).collect(),
             endpoint_count: port.targets.len(),
+            lacks_http: !port.is_tcp
+                || service.as_ref().is_some_and(|it| it.options.is_http == Some(false)),
             service_port: service.as_ref().map(|service| service.port),
             groups: (!groups.is_empty()).then(|| groups.to_owned()),
             virtual_hosts: service.map(|it| urls(&it.options, (80, 443))).unwrap_or_default(),
@@ -172,6 +174,7 @@ mod tests {
         assert_eq!(port.served_hosts, ["http://a.test:8000/"]);
         let plain = through(&balancers[3..], &[("0_MODE", "tcp")]).ports.remove(0);
         assert_eq!(plain.served_ports, ["d:10000"]);
+        assert!(plain.lacks_http && !port.lacks_http);
     }
 
     #[test]

@@ -109,6 +109,17 @@ async fn the_address_is_a_link_or_says_what_is_missing() {
 }
 
 #[tokio::test]
+async fn the_address_of_a_udp_port_is_no_link() {
+    let core = Core::new();
+    core.create(
+        br#"{"id": "/dns", "cmd": "x", "portDefinitions": [{"port": 0, "protocol": "udp"}]}"#,
+        1,
+    );
+    core.run_on("S0");
+    assert_has(&get(core.router(), "/ui/apps/dns", &[]).await, &["<span>host-S0:31"]);
+}
+
+#[tokio::test]
 async fn the_overview_of_a_large_app_has_its_newest_instances_and_events() {
     let core = Core::new();
     core.create(&command("/web"), 40);
