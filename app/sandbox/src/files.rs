@@ -1,8 +1,7 @@
 //! The list of files in a folder.
 
 use console_data::{FileEntry, ListQuery, Page};
-use kit::boot::{Boot, Now};
-use kit::components::{CopyButton, Find, Icon, ListLinks, Pager, SortHead};
+use kit::components::{CopyButton, Find, Icon, ListLinks, Pager, SortHead, TimeAgo};
 use kit::format;
 use kit::i18n::ShellWords;
 use kit::live::Rows;
@@ -73,7 +72,6 @@ pub(super) fn Files(
 #[component]
 fn FileCells(query: Memo<SandboxQuery>, entry: Memo<FileEntry>) -> impl IntoView {
     let shell = ShellWords::here();
-    let (lang, now) = (Boot::here().lang, Now::here());
     let agent = move || query.with(|query| query.agent.clone());
     let entry_name = Memo::new(move |_| entry.with(|entry| name(entry).to_owned()));
     let is_dir = Memo::new(move |_| entry.with(is_folder));
@@ -111,7 +109,7 @@ fn FileCells(query: Memo<SandboxQuery>, entry: Memo<FileEntry>) -> impl IntoView
         <td class="mono muted small" data-testid="cell-mode">{move || entry.with(|entry| entry.mode.clone())}</td>
         <td class="num" data-testid="cell-size">{move || entry.with(|entry| size(entry.size))}</td>
         <td class="num muted" data-testid="cell-modified">
-            {move || entry.with(|entry| format::file_time(lang, now.get(), modified(entry.mtime)))}
+            <TimeAgo at=Signal::derive(move || entry.with(|entry| Some(modified(entry.mtime))))/>
         </td>
         <td class="act" data-testid="cell-download">{download}</td>
     }

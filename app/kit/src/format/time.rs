@@ -134,17 +134,6 @@ pub(crate) fn day(lang: Lang, ms: u64) -> String {
     }
 }
 
-/// Formats a file's modification time. Dates in the current year show the time ("Nov 22 10:00"); others show the year
-/// ("Nov 22 2025").
-pub fn file_time(lang: Lang, now_ms: u64, ms: u64) -> String {
-    let (day, year) = (day(lang, ms), civil(ms).year);
-    match lang {
-        _ if civil(now_ms).year == year => format!("{day} {}", clock_time(ms, false)),
-        Lang::En => format!("{day} {year}"),
-        Lang::ZhCn => format!("{year}年{day}"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -187,12 +176,5 @@ mod tests {
         assert_eq!(ago(Lang::ZhCn, T, T), "刚刚");
         assert_eq!(ago(Lang::ZhCn, T, T - MINUTE), "1 分钟前");
         assert_eq!(ago(Lang::ZhCn, T, T - 30 * HOUR), "昨天");
-    }
-
-    #[test]
-    fn file_times_show_the_year_only_if_it_is_not_the_current_year() {
-        assert_eq!(file_time(Lang::En, T, T), "Nov 22 14:02");
-        assert_eq!(file_time(Lang::En, T, T - 365 * DAY), "Nov 22 2025");
-        assert_eq!(file_time(Lang::ZhCn, T, T), "11月22日 14:02");
     }
 }
