@@ -125,12 +125,14 @@ fn numbers(tally: Tally, has_checks: bool) -> impl IntoView {
         segments(tally).into_iter().filter(|part| !["ok", "bad", "unk"].contains(&part.class));
     let others = others.map(|part| (part.class, part.number));
     let numbers = always.chain(others).map(|(class, number)| {
-        let percent = (number > 0 && tally.wanted > 0).then(|| {
-            let percent = (100 * number + tally.wanted / 2) / tally.wanted;
+        // Those over capacity are also counted by their health, so they have no share of their own.
+        let percent = (number > 0 && class != "ovr").then(|| {
+            let all = tally.wanted + tally.over();
+            let percent = (100 * number + all / 2) / all;
             view! { " "<span class="muted">{format!("({percent}%)")}</span> }
         });
         let dot_class = format!("dot {}", class.trim_end_matches(" go"));
-        view! { <span class:muted=number == 0><i class=dot_class></i>{format!("{number} {}", segment_label(class))}{percent}</span> }
+        view! { <span class:muted=number == 0><i class=dot_class></i>{format!("{} {}", kit::format::count(number.into()), segment_label(class))}{percent}</span> }
     });
     view! { {unchecked}{numbers.collect_view()} }
 }

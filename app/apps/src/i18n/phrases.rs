@@ -14,6 +14,7 @@ use crate::api::Control;
 pub fn of_instances(lang: Lang, running: u32, wanted: u32) -> String {
     let (present, surplus) = (running.min(wanted), running.saturating_sub(wanted));
     let surplus = if surplus > 0 { format!(" +{surplus}") } else { String::new() };
+    let [present, wanted] = counts([present, wanted]);
     match lang {
         Lang::En => format!("{present} of {wanted}{surplus}"),
         Lang::ZhCn => format!("{present} / {wanted}{surplus}"),
@@ -23,6 +24,7 @@ pub fn of_instances(lang: Lang, running: u32, wanted: u32) -> String {
 /// Formats instance counts in brackets, such as "(1 of 2 instances)" or "(3 of 3 instances, 2 more are stopping)".
 pub fn instances_in_brackets(lang: Lang, running: u32, wanted: u32) -> String {
     let (present, surplus) = (running.min(wanted), running.saturating_sub(wanted));
+    let [present, wanted] = counts([present, wanted]);
     match (lang, surplus) {
         (Lang::En, 0) => format!("({present} of {wanted} instances)"),
         (Lang::En, 1) => format!("({present} of {wanted} instances, 1 more is stopping)"),
@@ -46,6 +48,7 @@ pub fn apps_in_groups(lang: Lang, apps: u64, groups: u64) -> String {
 
 /// Formats the totals line: "Requested: CPU 6.8, memory 916 MiB. 3 of 4 instances are running."
 pub fn totals(lang: Lang, cpus: &str, mem: &str, running: u64, wanted: u64) -> String {
+    let [running, wanted] = [running, wanted].map(format::count);
     match lang {
         Lang::En => {
             format!(
@@ -263,8 +266,9 @@ pub fn each(lang: Lang, instances: &str, cpus: &str, mem: &str) -> String {
 
 /// "3 of 4 instances are running. One cannot be placed yet."
 pub fn waiting_sentence(lang: Lang, running: u32, wanted: u32, waiting: u32) -> String {
+    let [running, wanted, waiting] = counts([running, wanted, waiting]);
     match lang {
-        Lang::En if waiting == 1 => {
+        Lang::En if waiting == "1" => {
             format!("{running} of {wanted} instances are running. One cannot be placed yet.")
         }
         Lang::En => {
@@ -347,16 +351,17 @@ pub fn offered(lang: Lang, amount: &str) -> String {
 /// Progress of an action: "1 of 3 new instances are ready".
 pub fn action_progress(lang: Lang, action: &ActionRow) -> String {
     let (ready, (from, to)) = (action.ready, action.instances);
+    let [arrived, ready, from, to] = counts([ready.min(to), ready, from, to]);
     match (lang, action.action.as_str()) {
         (Lang::En, "RestartApplication") => format!("{ready} of {to} new instances are ready"),
         (Lang::ZhCn, "RestartApplication") => format!("{ready} / {to} 个新实例已就绪"),
         (Lang::En, "StopApplication") => format!("{ready} of {from} instances are left"),
         (Lang::ZhCn, "StopApplication") => format!("还剩 {ready} / {from} 个实例"),
         (Lang::En, _) if from != to => {
-            format!("instances {from} → {to}, {} of {to} ready", ready.min(to))
+            format!("instances {from} → {to}, {arrived} of {to} ready")
         }
         (Lang::ZhCn, _) if from != to => {
-            format!("实例 {from} → {to}，{} / {to} 已就绪", ready.min(to))
+            format!("实例 {from} → {to}，{arrived} / {to} 已就绪")
         }
         (Lang::En, _) => format!("{ready} of {to} instances are ready"),
         (Lang::ZhCn, _) => format!("{ready} / {to} 个实例已就绪"),
@@ -379,6 +384,10 @@ pub fn progress_label(lang: Lang, step: u32, steps: u32, percent: u32) -> String
     }
 }
 
+fn counts<const N: usize>(numbers: [u32; N]) -> [String; N] {
+    numbers.map(|number| format::count(number.into()))
+}
+
 pub(super) fn counted(number: u64, word: &str) -> String {
     if number == 1 { format!("1 {word}") } else { format!("{} {word}s", format::count(number)) }
 }
@@ -393,5 +402,6 @@ mod tests {
         assert_eq!(each(Lang::En, "2", "0.5", "32"), "2 × 0.5 CPUs, 32 MiB");
         assert!(waiting_sentence(Lang::En, 0, 1, 1).contains("One cannot be placed yet"));
         assert!(waiting_sentence(Lang::En, 0, 2, 2).contains("2 cannot be placed yet"));
+        assert_eq!(instances_in_brackets(Lang::En, 1_000, 2_000), "(1,000 of 2,000 instances)");
     }
 }

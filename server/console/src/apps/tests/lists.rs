@@ -13,7 +13,11 @@ async fn a_thousand_instances_are_paginated() {
     assert_eq!(page.body.matches("data-testid=\"row\"").count(), 50);
     assert_has(
         &page,
-        &["1-50 of 1,000", "href=\"/ui/apps/many/-/instances?page=2\"", "(1000 of 1000 instances)"],
+        &[
+            "1-50 of 1,000",
+            "href=\"/ui/apps/many/-/instances?page=2\"",
+            "(1,000 of 1,000 instances)",
+        ],
     );
     assert!(page.body.len() < 400_000, "{} bytes", page.body.len());
     let detail = async |query: &str| {
