@@ -22,6 +22,11 @@ async fn a_deployer_sees_only_its_own_apps_and_sandboxes() {
         assert!(!page.body.contains("bank"), "{path}: {}", page.body);
     }
 
+    for (task, status) in [(&own, 303), (&foreign, 404)] {
+        let answer = get(router.clone(), &format!("/ui/tasks/{task}/executor"), &[]).await;
+        assert_eq!(answer.status, status, "{task}");
+    }
+
     let sandbox = |task: &TaskId| format!("/frameworks/F-0000/executors/{task}/runs/latest");
     let (own, foreign) = (sandbox(&own), sandbox(&foreign));
     let (forwarded, refused) = ("no leading Mesos master", "do not allow you to read");
