@@ -112,7 +112,10 @@ fn Gone(id: Memo<String>) -> impl IntoView {
                     <h1>{title}</h1>
                     <p><code>{id}</code></p>
                     <p>{text}</p>
-                    <a class="btn" href="/ui/apps">{words.back_to_list}</a>
+                    <div class="row">
+                        <a class="btn" href="/ui/apps">{words.back_to_list}</a>
+                        <a class="btn" href=move || id.with(|id| urls::changes(id))>{HistoryWords::here().title}</a>
+                    </div>
                 </section>
             </main>
         </div>

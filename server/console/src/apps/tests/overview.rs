@@ -120,6 +120,12 @@ async fn the_address_of_a_udp_port_is_no_link() {
 }
 
 #[tokio::test]
+async fn the_page_of_a_destroyed_app_leads_to_its_history() {
+    let page = get(Core::new().router(), "/ui/apps/former", &[]).await;
+    assert_has(&page, &["/ui/changes?scope=%2Fformer"]);
+}
+
+#[tokio::test]
 async fn the_overview_of_a_large_app_has_its_newest_instances_and_events() {
     let core = Core::new();
     core.create(&command("/web"), 40);
