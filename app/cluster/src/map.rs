@@ -148,7 +148,7 @@ fn aside(map: &AgentMap, imagined: &Imagined) -> AnyView {
         <section class="panel whatif" id="whatif" tabindex="-1" aria-labelledby="whatif-title" data-testid="what-if">
             <div class="panel-head">
                 <h2 id="whatif-title">{heading}</h2>
-                <a class="btn quiet icon sm" href=links::map(&closed) data-noscroll="" aria-label=close title=close data-testid="close-what-if">
+                <a class="btn quiet icon sm" href=links::map(&closed) data-noscroll="" aria-label=close title=close aria-keyshortcuts="Escape" data-testid="close-what-if">
                     <Icon name="x"/>
                 </a>
             </div>

@@ -109,6 +109,9 @@ async fn before_a_drain(browser: &Browser, cluster: &Cluster) -> Result<()> {
     browser.find("#whatif:focus").await?;
     browser.text(".block.arrives", |text| text == "+ db").await?;
     browser.keep_screenshot("map").await?;
+    browser.press(Key::Escape).await?;
+    browser.gone("#whatif", TIMEOUT).await?;
+    browser.back().await?;
 
     browser.click(&hook("open-drain")).await?;
     browser.text("dialog .verdict", |text| text.contains("for lack of a place: /nginx")).await?;

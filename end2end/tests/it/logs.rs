@@ -91,7 +91,7 @@ async fn search_and_link(browser: &Browser) -> Result<()> {
     finds("0 lines").await?;
     browser.click(&format!("{} a", hook("empty"))).await?;
     finds("2 lines").await?;
-    browser.click(&format!("{} > :last-child .facet", hook("log-tasks"))).await?;
+    browser.press_in(&format!("{} > :last-child .facet", hook("log-tasks")), " ").await?;
     finds("1 line").await?;
     browser.click(&format!("{LINES} a.when")).await?;
     is_in_view(browser, LINES, "li.at.e").await?;

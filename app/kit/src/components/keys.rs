@@ -28,6 +28,10 @@ enum Action {
     Help,
     /// Leave the focused field.
     Leave,
+    /// Close the page's side panel.
+    Close,
+    /// Tick the focused filter, which is a link that looks like a checkbox.
+    Tick,
     /// Open the search.
     Search,
     /// Switch between relative and exact times.
@@ -60,6 +64,8 @@ fn act(kind: ConsoleKind, key: &str, is_after_g: bool, is_in_field: bool) -> Opt
         (_, _, true) => None,
         (ConsoleKind::Apps, "c", false) => Some(Action::Go(NEW_APP)),
         (_, "/" | "s", false) => Some(Action::Find),
+        (_, "Escape", false) => Some(Action::Close),
+        (_, " ", false) => Some(Action::Tick),
         (_, "t", false) => Some(Action::Times),
         (_, "?", false) => Some(Action::Help),
         (_, "g", false) => Some(Action::Prefix),
@@ -172,6 +178,12 @@ fn listen(kind: ConsoleKind) {
         let was_g = is_after_g.get_value();
         let act = act(kind, &event.key(), was_g, is_in_field);
         is_after_g.set_value(act == Some(Action::Prefix));
+        let click = |css| {
+            if let Some(target) = element(css) {
+                event.prevent_default();
+                target.click();
+            }
+        };
         match act {
             Some(Action::Find) => {
                 if let Some(field) = element("[data-testid='log-search']")
@@ -191,12 +203,12 @@ fn listen(kind: ConsoleKind) {
                     None => navigate(url, NavigateOptions::default()),
                 }
             }
-            Some(Action::Help) => {
-                if let Some(button) = element("[popovertarget='keys']") {
-                    event.prevent_default();
-                    button.click();
-                }
+            Some(Action::Help) => click("[popovertarget='keys']"),
+            // An open menu takes the key first.
+            Some(Action::Close) => {
+                click("body:not(:has(:popover-open)) [aria-keyshortcuts=Escape]")
             }
+            Some(Action::Tick) => click("a.facet:focus"),
             Some(Action::Search) => palette.open(),
             Some(Action::Times) => times.toggle(),
             Some(Action::Leave) => {
