@@ -40,22 +40,24 @@ async fn the_command_tests_also_pass_under_cgroup_v2() {
     let kernel = env::var("EKIDEN_TEST_KERNEL")
         .expect("EKIDEN_TEST_KERNEL must name a Linux kernel; `cargo xtask test` provides one");
     let folder = TempDir::new().expect("a folder");
-    let files = folder.path().join("files");
+    let [files, log] = ["files", "console"].map(|name| folder.path().join(name));
     fs::write(&files, build_initramfs().await).expect("the files must be writable");
     let emulator = Command::new("qemu-system-x86_64")
-        .args(["-accel", "tcg,thread=multi", "-cpu", "max", "-smp", "2", "-m", "1024"])
+        // With two emulated processors, QEMU is known to hang now and then while Linux boots.
+        .args(["-accel", "tcg", "-cpu", "max", "-smp", "1", "-m", "1024"])
         .args(["-display", "none", "-monitor", "none", "-serial", "stdio", "-no-reboot"])
         .args(["-nic", "none", "-kernel", &kernel, "-initrd"])
         .arg(&files)
         .args(["-append", "console=ttyS0 quiet panic=-1"])
         .stdin(Stdio::null())
+        .stdout(fs::File::create(&log).expect("the log must be writable"))
         .kill_on_drop(true)
-        .output();
-    let console = tokio::time::timeout(TIMEOUT, emulator)
-        .await
-        .expect("the emulated machine must stop in time");
-    let console = console.expect("Debian's package qemu-system-x86 must be installed");
-    let console = String::from_utf8_lossy(&console.stdout);
+        .status();
+    let end = tokio::time::timeout(TIMEOUT, emulator).await;
+    let console = fs::read(&log).expect("the log must be readable");
+    let console = String::from_utf8_lossy(&console);
+    end.unwrap_or_else(|_| panic!("the emulated machine did not stop in time:\n{console}"))
+        .expect("Debian's package qemu-system-x86 must be installed");
     let controllers = console.lines().find_map(|line| line.split_once("controllers: "));
     let controllers =
         controllers.unwrap_or_else(|| panic!("the emulated machine did not boot:\n{console}")).1;
