@@ -22,6 +22,7 @@ mod log_tail;
 mod logs;
 mod lost_containers;
 mod machine;
+mod open_tab;
 mod placement;
 mod reregister;
 mod restarts;
@@ -62,6 +63,7 @@ enum Journey {
     Failover,
     Bundle,
     Consoles,
+    OpenTab,
     Logs,
     Terminal,
     Placement,
@@ -73,7 +75,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 21] = [
+    const ALL: [Self; 22] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -90,6 +92,7 @@ impl Journey {
         Self::Failover,
         Self::Bundle,
         Self::Consoles,
+        Self::OpenTab,
         Self::Logs,
         Self::Terminal,
         Self::Placement,
@@ -115,6 +118,7 @@ impl Journey {
             Self::Failover => "failover",
             Self::Bundle => "bundle",
             Self::Consoles => "consoles",
+            Self::OpenTab => "open-tab",
             Self::Logs => "logs",
             Self::Terminal => "terminal",
             Self::Placement => "placement",
@@ -142,6 +146,7 @@ impl Journey {
             Self::Failover => failover::rows().await,
             Self::Bundle => first_visit::bytes().await,
             Self::Consoles => consoles::rows().await,
+            Self::OpenTab => Box::pin(open_tab::rows()).await,
             Self::Logs => Box::pin(logs::rows()).await,
             Self::Terminal => Box::pin(terminal::rows()).await,
             Self::Placement => Box::pin(placement::rows()).await,

@@ -440,6 +440,14 @@ impl Browser {
         ))
     }
 
+    /// What the page's scripts and elements hold after a garbage collection.
+    pub async fn heap_bytes(&self) -> Result<f64> {
+        self.driver.cdp().send_raw("HeapProfiler.collectGarbage", json!({})).await?;
+        let usage = self.driver.cdp().send_raw("Runtime.getHeapUsage", json!({})).await?;
+        let sizes = ["usedSize", "embedderHeapUsedSize"].iter().map(|name| usage[name].as_f64());
+        sizes.sum::<Option<f64>>().with_context(|| format!("a size is missing in {usage}"))
+    }
+
     /// Errors in the browser's console, excluding those about requests that a network change aborted.
     pub async fn console_errors(&self) -> Result<Vec<String>> {
         let entries = self.driver.browser_log().await?;

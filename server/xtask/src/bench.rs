@@ -11,8 +11,7 @@ const ZOOKEEPER: &str = "zookeeper";
 const STATE: &str = "state";
 /// The benchmark that needs Java.
 const SPARK: &str = "spark";
-/// The benchmark that needs a browser.
-const CONSOLES: &str = "consoles";
+const WITH_A_BROWSER: [&str; 3] = ["consoles", "bundle", "open-tab"];
 const WITHOUT_DOCKER: [&str; 7] =
     [ZOOKEEPER, STATE, SPARK, "reregister", "executors", "placement", "find"];
 
@@ -36,7 +35,7 @@ pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
         if is_selected(journeys.iter().any(|journey| journey == SPARK)) {
             packages::ensure(&["python3-venv", "default-jdk-headless"], "Spark")?;
         }
-        if is_selected(journeys.iter().any(|journey| journey == CONSOLES || journey == "bundle")) {
+        if is_selected(journeys.iter().any(|journey| WITH_A_BROWSER.contains(&journey.as_str()))) {
             packages::ensure(
                 &["chromium-driver", "chromium-headless-shell", "python3"],
                 "the consoles",
