@@ -34,6 +34,20 @@ impl Shared {
         usize::try_from(self.period().steps()).unwrap_or(1) - 1
     }
 
+    fn first_step(self) -> usize {
+        self.charts.with(geometry::first_step)
+    }
+
+    /// In steps.
+    fn width(self) -> usize {
+        self.last_step() - self.first_step()
+    }
+
+    /// The times at the left and at the right edge.
+    fn edges(self) -> [u64; 2] {
+        [self.first_step(), self.last_step()].map(|step| self.start_of(step))
+    }
+
     fn local(self, at_ms: u64) -> u64 {
         at_ms.saturating_add_signed(self.zone.get().unwrap_or(0) * 60_000)
     }
@@ -52,7 +66,7 @@ impl Shared {
     fn step(self) -> Option<usize> {
         let at_ms = self.cursor.get()?;
         let step = self.charts.with(|it| at_ms.saturating_sub(it.start_ms) / it.step_ms.max(1));
-        Some(usize::try_from(step).unwrap_or(usize::MAX).min(self.last_step()))
+        Some(usize::try_from(step).unwrap_or(usize::MAX).clamp(self.first_step(), self.last_step()))
     }
 
     fn start_of(self, step: usize) -> u64 {
@@ -90,7 +104,8 @@ impl Shared {
         if let Ok(x) = usize::try_from(event.offset_x()) {
             let width = usize::try_from(event_target::<web_sys::Element>(event).client_width())
                 .unwrap_or(0);
-            self.cursor.set(Some(self.start_of((x * self.last_step() + width / 2) / width.max(1))));
+            let step = self.first_step() + (x * self.width() + width / 2) / width.max(1);
+            self.cursor.set(Some(self.start_of(step)));
         }
     }
 }
@@ -128,6 +143,8 @@ struct Drawing {
     axis: [String; 2],
     /// The height and the label of the limit.
     limit: Option<(f64, String)>,
+    /// Whether the limit was another at the left edge, so that its label belongs at the right.
+    has_new_limit: bool,
     /// Why there is no curve.
     excuse: Option<&'static str>,
 }
@@ -161,7 +178,7 @@ fn draw(charts: &Charts, quantity: Quantity, lang: Lang) -> Drawing {
     Drawing {
         paths: [
             geometry::band(line, low, top),
-            geometry::steps(&chart.limit, top),
+            geometry::steps(&chart.limit, geometry::first_step(charts), top),
             geometry::line(second, top),
             geometry::line(line, top),
             geometry::end(line, top),
@@ -169,6 +186,7 @@ fn draw(charts: &Charts, quantity: Quantity, lang: Lang) -> Drawing {
         axis: [top, top / 2.0].map(|value| quantity.text(value)),
         limit: geometry::last(&chart.limit)
             .map(|limit| (geometry::y(limit, top), say::bound(lang, bound, resource, limit))),
+        has_new_limit: chart.limit.iter().find_map(|it| *it) != geometry::last(&chart.limit),
         excuse,
     }
 }
@@ -228,28 +246,28 @@ pub(super) fn chart(shared: Shared, quantity: Quantity) -> AnyView {
     };
     let path = move |at: usize, class: &'static str| view! { <path class=class d=move || drawing.with(|it| it.paths[at].clone())/> };
     let labels = move || {
-        let Drawing { axis: [top, half], limit, excuse, .. } = drawing.get();
-        let limit = limit.map(|(y, text)| view! { <span class="limit" class:low={y > 70.0} style=format!("top:{y}%")>{text}</span> });
+        let Drawing { axis: [top, half], limit, has_new_limit, excuse, .. } = drawing.get();
+        let limit = limit.map(|(y, text)| view! { <span class="limit" class:new=has_new_limit class:low={y > 70.0} style=format!("top:{y}%")>{text}</span> });
         let axis = excuse.is_none().then(|| view! { <span class="y">{top}</span><span class="y half">{half}</span><span class="y zero">"0"</span> });
         view! { {axis}{limit}{excuse.map(|text| view! { <p>{text}</p> })} }
     };
     let place = move || {
         shared
             .step()
-            .map(|step| format!("--x:{:.2}%", 100.0 * step as f64 / shared.last_step() as f64))
+            .map(|step| format!("--x:{}%", geometry::x(shared.edges(), shared.start_of(step))))
     };
     view! {
         <div class="chart" data-testid=hook class:stale=move || charts.with(|it| it.mem.now.is_none())>
             <div class="chart-head"><h3>{name}</h3><div class="readings" data-testid="readings">{keys}</div></div>
             <div class="plot">
-                <svg viewBox=move || format!("0 0 {} 100", shared.last_step()) preserveAspectRatio="none" aria-hidden="true">
+                <svg viewBox=move || format!("{} 0 {} 100", shared.first_step(), shared.width()) preserveAspectRatio="none" aria-hidden="true">
                     {path(0, "band")}{path(1, "dashed")}{path(2, "second")}{path(3, "line")}{path(4, "line end")}
                 </svg>
                 {labels}
                 {move || axis(shared)}
                 {move || marks(shared, quantity)}
                 <div class="cursor" style=place aria-hidden="true"><b data-testid="moment">{move || shared.moment()}</b></div>
-                <div class="reader" role="slider" tabindex="0" aria-label=name aria-valuemin="0" aria-valuemax=move || shared.last_step()
+                <div class="reader" role="slider" tabindex="0" aria-label=name aria-valuemin=move || shared.first_step() aria-valuemax=move || shared.last_step()
                     aria-valuenow=move || shared.step().unwrap_or(shared.last_step()) aria-valuetext=spoken
                     on:keydown=move |event| untrack(|| shared.press(&event))
                     on:pointermove=move |event| untrack(|| shared.point(&event))
@@ -264,8 +282,8 @@ pub(super) fn chart(shared: Shared, quantity: Quantity) -> AnyView {
 }
 
 fn axis(shared: Shared) -> AnyView {
-    let (period, start_ms) = (shared.period(), shared.local(shared.charts.with(|it| it.start_ms)));
-    let ticks = geometry::ticks(period, start_ms).enumerate().map(|(at, (x, at_ms))| {
+    let (period, edges) = (shared.period(), shared.edges().map(|at_ms| shared.local(at_ms)));
+    let ticks = geometry::ticks(edges).enumerate().map(|(at, (x, at_ms))| {
         let time = if period == UsePeriod::Week {
             format::day(shared.lang, at_ms)
         } else {
@@ -280,10 +298,8 @@ fn axis(shared: Shared) -> AnyView {
 
 /// Every chart has the lines. The large ones also have the signs, and only those of the first take the focus.
 fn marks(shared: Shared, quantity: Quantity) -> AnyView {
-    let (of, start_ms, marks) =
-        shared.charts.with(|it| (it.query.of.clone(), it.start_ms, it.marks.clone()));
-    let places: Vec<f64> =
-        marks.iter().map(|it| geometry::x(shared.period(), start_ms, it.at_ms)).collect();
+    let (of, marks) = shared.charts.with(|it| (it.query.of.clone(), it.marks.clone()));
+    let places: Vec<f64> = marks.iter().map(|it| geometry::x(shared.edges(), it.at_ms)).collect();
     let mark = |(at, mark): (usize, &Mark)| {
         let (x, text) = (places[at], say::mark(shared.lang, mark));
         let before = at.checked_sub(1).map(|at| x - places[at]);

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use console_data::{Curve, UsePeriod};
+use console_data::{Charts, Curve, UsePeriod};
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -72,10 +72,10 @@ pub(super) fn band(high: &[Option<f64>], low: &[Option<f64>], top: f64) -> Strin
 }
 
 /// A limit holds until it changes, so it is drawn in steps, and across gaps.
-pub(super) fn steps(curve: &[Option<f64>], top: f64) -> String {
+pub(super) fn steps(curve: &[Option<f64>], first: usize, top: f64) -> String {
     let mut values = (0..).zip(curve).filter_map(|(x, value)| Some((x, y((*value)?, top))));
     let Some((_, mut level)) = values.next() else { return String::new() };
-    let mut path = format!("M0 {level}");
+    let mut path = format!("M{first} {level}");
     for (x, y) in values {
         if std::mem::replace(&mut level, y).total_cmp(&y).is_ne() {
             let _ = write!(path, "H{x}V{y}");
@@ -92,27 +92,37 @@ pub(super) fn last(curve: &Curve) -> Option<f64> {
     curve.iter().rev().find_map(|value| *value)
 }
 
-/// How far `at_ms` is from the left edge, in percent.
-pub(super) fn x(period: UsePeriod, start_ms: u64, at_ms: u64) -> f64 {
-    let width_ms = (period.steps() - 1) * period.step_ms();
-    (1_000 * at_ms.saturating_sub(start_ms) / width_ms).min(1_000) as f64 / 10.0
+/// The step at the left edge. The hour shrinks to its last quarter or half if nothing is older, or else the curve of a
+/// new app would be a dot.
+pub(super) fn first_step(charts: &Charts) -> usize {
+    let is_blank_until = |step: &usize| {
+        let end_ms = charts.start_ms + *step as u64 * charts.step_ms;
+        charts.mem.high.iter().take(*step).all(Option::is_none)
+            && charts.marks.iter().all(|mark| mark.at_ms >= end_ms)
+    };
+    match charts.query.period {
+        UsePeriod::Hour => [180, 120].into_iter().find(is_blank_until).unwrap_or(0),
+        UsePeriod::Day | UsePeriod::Week => 0,
+    }
+}
+
+/// How far `at_ms` is from the left edge, in percent. `left` and `right` are the times of the edges.
+pub(super) fn x([left, right]: [u64; 2], at_ms: u64) -> f64 {
+    (1_000 * at_ms.saturating_sub(left) / (right - left).max(1)).min(1_000) as f64 / 10.0
 }
 
 /// Round times for the axis, with their places. Those that would touch an edge or the word "now" are left out.
-pub(super) fn ticks(period: UsePeriod, start_ms: u64) -> impl Iterator<Item = (f64, u64)> {
-    let every = match period {
-        UsePeriod::Hour => HOUR_MS / 4,
-        UsePeriod::Day => 6 * HOUR_MS,
-        UsePeriod::Week => 48 * HOUR_MS,
-    };
-    let times = (1..=4).map(move |at| (start_ms / every + at) * every);
-    times
-        .map(move |at_ms| (x(period, start_ms, at_ms), at_ms))
-        .filter(|(x, _)| (4.0..78.0).contains(x))
+pub(super) fn ticks(edges @ [left, right]: [u64; 2]) -> impl Iterator<Item = (f64, u64)> {
+    let mut distances = [HOUR_MS / 12, HOUR_MS / 6, HOUR_MS / 4, 6 * HOUR_MS].into_iter();
+    let every = distances.find(|every| 4 * every >= right - left).unwrap_or(48 * HOUR_MS);
+    let times = (1..=4).map(move |at| (left / every + at) * every);
+    times.map(move |at_ms| (x(edges, at_ms), at_ms)).filter(|(x, _)| (4.0..78.0).contains(x))
 }
 
 #[cfg(test)]
 mod tests {
+    use console_data::{Mark, MarkedEvent};
+
     use super::*;
 
     #[test]
@@ -120,12 +130,12 @@ mod tests {
         let curve = [None, Some(1.0), Some(2.0), None, Some(4.0)];
         assert_eq!(line(&curve, 4.0), "M1 75 2 50h0M4 0h0");
         assert_eq!(end(&curve[..4], 4.0), "M2 50h0");
-        assert_eq!(steps(&curve, 4.0), "M0 75H2V50H4V0H4");
+        assert_eq!(steps(&curve, 0, 4.0), "M0 75H2V50H4V0H4");
         assert_eq!(
             band(&curve[..3], &[None, Some(0.0), Some(1.0)], 4.0),
             "M1 75 2 50 2 75 1 100 z"
         );
-        assert_eq!([line(&[], 1.0), steps(&[], 1.0), band(&curve, &[], 1.0)], ["", "", ""]);
+        assert_eq!([line(&[], 1.0), steps(&[], 0, 1.0), band(&curve, &[], 1.0)], ["", "", ""]);
     }
 
     #[test]
@@ -141,7 +151,26 @@ mod tests {
 
     #[test]
     fn the_axis_has_round_times() {
-        let minutes = ticks(UsePeriod::Hour, 7 * 60_000).map(|(_, at_ms)| at_ms / 60_000);
-        assert_eq!(minutes.collect::<Vec<_>>(), [15, 30, 45]);
+        let minutes = |edges: [u64; 2]| {
+            Vec::from_iter(ticks(edges.map(|it| it * 60_000)).map(|(_, at_ms)| at_ms / 60_000))
+        };
+        assert_eq!(minutes([7, 67]), [15, 30, 45]);
+        assert_eq!(minutes([7, 22]), [10, 15]);
+    }
+
+    #[test]
+    fn a_young_hour_shrinks_but_hides_no_value_or_mark() {
+        let mut charts = Charts { step_ms: 15_000, ..Charts::default() };
+        charts.mem.high = vec![None; 240];
+        for (oldest, first) in [(239, 180), (180, 180), (179, 120)] {
+            charts.mem.high[oldest] = Some(1.0);
+            assert_eq!(first_step(&charts), first, "{oldest}");
+        }
+        charts.marks.push(Mark {
+            at_ms: 119 * 15_000,
+            count: 1,
+            event: MarkedEvent::Failure(None),
+        });
+        assert_eq!(first_step(&charts), 0);
     }
 }
