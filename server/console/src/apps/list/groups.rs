@@ -47,7 +47,9 @@ fn row(tree: &Tree, id: &PathId, members: &[&Entry<'_>]) -> GroupRow {
         groups: tree.groups_within(id).skip(1).count() as u64,
         cpus: sum(members.iter().map(|entry| entry.cpus)),
         mem: sum(members.iter().map(|entry| entry.mem)),
-        tally: members.iter().fold(Tally::default(), |sum, entry| sum.plus(entry.tally)),
+        tally: members
+            .iter()
+            .fold(Tally::default(), |sum, entry| sum.plus(without_surplus(entry.tally))),
         alarm: statuses.first().copied().filter(|(status, _)| ALARMS.contains(status)),
         statuses,
         unhealthy: members.iter().filter(|entry| entry.tally.unhealthy > 0).count() as u64,
@@ -62,4 +64,13 @@ fn used(members: &[&Entry<'_>]) -> Option<Used> {
     };
     let used = Used { cpus: total(|it| it.cpus.now), mem: total(|it| it.mem.now) };
     used.mem.now.is_some().then_some(used)
+}
+
+/// In a sum, one app's canary would hide that another app lacks an instance.
+fn without_surplus(tally: Tally) -> Tally {
+    let running = tally.running.min(tally.wanted);
+    let unhealthy = tally.unhealthy.min(running);
+    let (healthy, staged) =
+        (tally.healthy.min(running - unhealthy), tally.staged.min(tally.wanted - running));
+    Tally { running, staged, healthy, unhealthy, ..tally }
 }

@@ -109,6 +109,17 @@ async fn the_address_is_a_link_or_says_what_is_missing() {
 }
 
 #[tokio::test]
+async fn a_canary_does_not_stand_in_for_a_missing_instance_of_its_folder() {
+    let core = canary_of(0.1, None);
+    core.run_on("S1");
+    core.create(&command("/shop/waiting"), 1);
+    let list: serde_json::Value =
+        json(&get(core.router(), "/ui/api/v1/apps?group=/", &[]).await.body);
+    let tally: console_data::Tally = json(&list["groups"][0]["tally"].to_string());
+    assert_eq!(tally.running + 1, tally.wanted, "{list}");
+}
+
+#[tokio::test]
 async fn the_address_of_a_udp_port_is_no_link() {
     let core = Core::new();
     core.create(
