@@ -132,7 +132,11 @@ pub(super) fn has_failed(row: &FailureRow) -> bool {
 
 pub(super) fn failure_title(row: &FailureRow) -> &'static str {
     let words = TimelineWords::here();
-    if has_failed(row) { words.instance_failed } else { words.instance_lost }
+    match format::short_state(&row.state) {
+        "FINISHED" => words.instance_ended,
+        _ if has_failed(row) => words.instance_failed,
+        _ => words.instance_lost,
+    }
 }
 
 /// A link to the app, unless the history is its own.

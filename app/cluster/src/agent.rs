@@ -120,8 +120,8 @@ fn AgentFacts(live: Live<Data>) -> impl IntoView {
                     <dt>{words.version}</dt><dd>{text(|detail| detail.version.clone())}</dd>
                     <dt>{words.master_fact}</dt><dd>{live.pick(move |(detail, _)| or_dash(&detail.master))}</dd>
                     <dt>{words.ports_fact}</dt><dd class="mono">{text(|detail| detail.ports.clone())}</dd>
-                    <dt>{words.registered}</dt><dd><TimeAgo at=live.pick(|(detail, _)| detail.agent.registered_ms)/></dd>
-                    <dt>{words.reregistered}</dt><dd><TimeAgo at=live.pick(|(detail, _)| detail.agent.reregistered_ms)/></dd>
+                    <dt>{words.registered_fact}</dt><dd><TimeAgo at=live.pick(|(detail, _)| detail.agent.registered_ms)/></dd>
+                    <dt>{words.reregistered_fact}</dt><dd><TimeAgo at=live.pick(|(detail, _)| detail.agent.reregistered_ms)/></dd>
                 </dl>
             </section>
             <section class="side-card"><h2>{words.attributes}</h2>{labels}</section>

@@ -128,9 +128,11 @@ pub(super) fn page_dialogs(agent: Memo<AgentRow>, drain: Memo<Option<WhatIf>>) -
 }
 
 fn agent_field(agent: &AgentRow) -> AnyView {
+    let port = agent.address.strip_prefix(&agent.host).filter(|rest| rest.starts_with(':'));
+    let address = port.map_or_else(|| format!(" {}", agent.address), str::to_owned);
     view! {
         <input type="hidden" name="agent" value=agent.id.clone()/>
-        <p><b>{agent.host.clone()}</b>" "<span class="muted mono">{agent.address.clone()}</span></p>
+        <p><b>{agent.host.clone()}</b><span class="muted">{address}</span></p>
     }
     .into_any()
 }

@@ -89,8 +89,8 @@ fn FrameworkFacts(live: Live<FrameworkDetail>) -> impl IntoView {
                     <dt>{words.user_fact}</dt><dd>{text(|row| row.user.clone())}</dd>
                     <dt>{words.roles_fact}</dt><dd>{text(|row| row.roles.join(", "))}</dd>
                     <dt>{words.principal_fact}</dt><dd>{text(|row| row.principal.clone().unwrap_or_else(|| "-".to_owned()))}</dd>
-                    <dt>{words.registered}</dt><dd><TimeAgo at=live.pick(|detail| detail.framework.registered_ms)/></dd>
-                    <dt>{words.reregistered}</dt><dd><TimeAgo at=live.pick(|detail| detail.framework.reregistered_ms)/></dd>
+                    <dt>{words.registered_fact}</dt><dd><TimeAgo at=live.pick(|detail| detail.framework.registered_ms)/></dd>
+                    <dt>{words.reregistered_fact}</dt><dd><TimeAgo at=live.pick(|detail| detail.framework.reregistered_ms)/></dd>
                 </dl>
             </section>
             <AmountTable heads=vec![words.allocated, words.offered] columns=columns/>

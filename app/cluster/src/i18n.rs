@@ -101,8 +101,10 @@ words! {
         agent_unreachable: "Unreachable", "失联";
         no_agents: "No agents have registered yet.", "还没有节点注册。";
         agent: "Agent", "节点 Agent";
-        agent_fact: "Agent:", "节点（Agent）：";
-        master_fact: "Master:", "主节点（Master）：";
+        agent_fact: "Agent:", "节点：";
+        master_fact: "Master:", "主节点：";
+        registered_fact: "Registered:", "注册：";
+        reregistered_fact: "Re-Registered:", "重新注册：";
         host_fact: "Host:", "主机：";
         address_fact: "Address:", "地址：";
         ports_fact: "Ports:", "端口：";
@@ -116,7 +118,7 @@ words! {
         no_inactive_frameworks: "No inactive frameworks.", "没有非活动框架。";
         no_completed_frameworks: "No completed frameworks.", "没有已结束框架。";
         framework: "Framework", "框架 Framework";
-        framework_fact: "Framework:", "框架（Framework）：";
+        framework_fact: "Framework:", "框架：";
         framework_inactive: "Inactive", "非活动";
         name_fact: "Name:", "名称：";
         kind_fact: "Type:", "类型：";

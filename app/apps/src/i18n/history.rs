@@ -46,7 +46,7 @@ pub fn lost(lang: Lang, host: &str) -> String {
     say!(
         lang,
         "Agent {host} was lost, and the instance with it.",
-        "Agent {host} 已失联，其上的实例随之丢失。"
+        "节点 {host} 已失联，其上的实例随之丢失。"
     )
 }
 
@@ -78,6 +78,8 @@ pub fn request(lang: Lang, entry: &Entry) -> String {
         "PROMOTE_DEPLOYMENT" => ("Promotion", "推进升级"),
         "CANCEL_DEPLOYMENT" => ("Stop of a deployment", "停止部署"),
         "KILL_TASKS" => ("Kill of instances", "终止实例"),
+        "LAUNCH_NESTED_CONTAINER_SESSION" => ("Terminal or command", "终端或命令"),
+        "KILL_NESTED_CONTAINER" | "KILL_CONTAINER" => ("Signal to a command", "向命令发送信号"),
         "SET_STRATEGY" => ("Change of strategy", "更改策略"),
         "RESET_DELAY" => ("Reset of the delay", "重置延迟"),
         "SET_SECRET" => ("Change of a secret", "设置密钥"),

@@ -17,6 +17,7 @@ words! {
         unknown_text: "Only the newest changes are kept.", "只保留最近的变更。";
         everything: "Everything", "全部";
         instance_failed: "Instance failed", "实例失败";
+        instance_ended: "Instance ended", "实例已退出";
         instance_lost: "Instance lost", "实例丢失";
         instance_moved: "Instance moved", "实例已迁移";
         running: "In progress", "进行中";

@@ -13,7 +13,7 @@ use crate::i18n::masters::MasterWords;
 pub fn Masters(
     masters: Memo<Vec<Member>>,
     leads: fn(&Member) -> bool,
-    /// Whether the table is unfolded even while all is well.
+    /// Whether the table is unfolded even while all is well, as on the page that bears its name.
     #[prop(optional)]
     is_open: bool,
 ) -> impl IntoView {
@@ -65,7 +65,7 @@ fn panel(
         <details class="panel masters" open=move || is_open || is_short.get() data-testid="masters">
             <summary class="panel-head">
                 <Icon name="right"/>
-                <h2>{words.masters}</h2>
+                <h2>{if is_open { words.leader } else { words.masters }}</h2>
                 {leader}
                 <span class="grow"></span>
                 {badge}

@@ -66,7 +66,7 @@ fn some(lang: Lang, apps: &[String]) -> String {
 pub fn subject(lang: Lang, subject: &Subject) -> String {
     match subject {
         Subject::App { id, .. } => id.clone(),
-        Subject::Agent { host, .. } => say!(lang, "Agent {host}", "Agent {host}"),
+        Subject::Agent { host, .. } => say!(lang, "Agent {host}", "节点 {host}"),
         Subject::Master { host, .. } => say!(lang, "Master {host}", "主节点 {host}"),
         Subject::Balancer { name } => say!(lang, "Balancer {name}", "负载均衡器 {name}"),
         Subject::Certificate { name } => say!(lang, "Certificate {name}", "证书 {name}"),

@@ -9,6 +9,7 @@ crate::words! {
     /// Strings for the list of masters.
     MasterWords {
         masters: "Masters", "主节点 Masters";
+        leader: "Leader", "当前主节点";
         in_service: "In service:", "正常：";
         member_address: "Address", "地址";
         member_role: "Role", "角色";
