@@ -242,7 +242,7 @@ fn CurrentDeployment(detail: Memo<AppDetail>) -> impl IntoView {
             <section class="panel strip-dep" data-testid="app-deployment">
                 <a href=move || row.with(|row| urls::deployment(&row.id))>{text}</a>
                 <StepBar deployment=row/>
-                <div class="row"><Controls row=row app=app/></div>
+                <div class="row controls"><Controls row=row app=app/></div>
                 <Waits row=row/>
             </section>
         };

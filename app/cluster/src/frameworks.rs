@@ -78,7 +78,7 @@ pub(super) fn FrameworkTable(
         (!is_empty.get()).then(|| {
             view! {
                 <div class="scroll">
-                    <table class="tbl to-cards" data-testid=slug>
+                    <table class="tbl to-cards frameworks" data-testid=slug>
                         <caption class="sr">{title}</caption>
                         <thead>
                             <tr>

@@ -220,13 +220,15 @@ pub(super) fn TaskNumbers(
 #[component]
 fn ResourceTable(facts: Memo<Overview>) -> impl IntoView {
     let words = ClusterWords::here();
+    // The figures need the room.
+    let lacks_gpus = move || facts.with(|facts| facts.resources.total.gpus <= 0.0);
     let line = move |label: &'static str, pick: fn(&Overview) -> Amount| {
         let cell = move |text: fn(Amount) -> String| move || facts.with(|facts| text(pick(facts)));
         view! {
             <tr>
                 <th scope="row">{label}</th>
                 <td>{cell(|amount| format::precise(amount.cpus))}</td>
-                <td>{cell(|amount| format::precise(amount.gpus))}</td>
+                <td hidden=lacks_gpus>{cell(|amount| format::precise(amount.gpus))}</td>
                 <td>{cell(|amount| format::mebibytes(amount.mem))}</td>
                 <td>{cell(|amount| format::mebibytes(amount.disk))}</td>
             </tr>
@@ -240,7 +242,7 @@ fn ResourceTable(facts: Memo<Overview>) -> impl IntoView {
                     <tr>
                         <td></td>
                         <th scope="col">{words.cpus}</th>
-                        <th scope="col">{words.gpus}</th>
+                        <th scope="col" hidden=lacks_gpus>{words.gpus}</th>
                         <th scope="col">{words.mem}</th>
                         <th scope="col">{words.disk}</th>
                     </tr>

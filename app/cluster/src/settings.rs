@@ -12,7 +12,7 @@ pub(super) fn settings(all: Vec<(&'static str, &'static str, Memo<String>)>) -> 
     view! {
         <section class="panel" data-testid="settings">
             <div class="panel-head"><h2>{SwitchWords::here().settings}</h2></div>
-            <dl class="panel-body cards">{items.collect_view()}</dl>
+            <dl class="panel-body settings">{items.collect_view()}</dl>
         </section>
     }
     .into_any()

@@ -190,7 +190,7 @@ fn TaskCells(scope: TaskList, row: Memo<TaskRow>) -> impl IntoView {
     let stopped = Signal::derive(move || row.with(|row| row.stopped_ms));
     let earlier = move || {
         row.with(|row| row.is_earlier).then(|| {
-            view! { " "<span class="muted" title=words.earlier_hint data-testid="earlier">{words.earlier}</span> }
+            view! { " "<span class="sub" title=words.earlier_hint data-testid="earlier">{words.earlier}</span> }
         })
     };
     let state = Signal::derive(move || row.with(|row| row.state.clone()));

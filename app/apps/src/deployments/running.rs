@@ -73,7 +73,7 @@ fn Deployment(row: Memo<DeploymentRow>) -> impl IntoView {
             <span class="grow"></span>
             <span class="dim">{progress}</span>
             <span class="strong"><TimeAgo at=Signal::derive(move || row.with(|row| Some(row.started_ms)))/></span>
-            <Controls row=row/>
+            <div class="row controls"><Controls row=row/></div>
         </div>
         {changes}
         <StepBar deployment=row/>

@@ -123,10 +123,12 @@ fn head(app: &str, task: TaskDetail) -> AnyView {
             <h1 title=id.clone()>{app.rsplit('/').next().map(str::to_owned)}" "<span class="muted">{format::task_tag(&id)}</span></h1>
             <span data-testid="task-state"><TaskStatus state=row.state/></span>
             <span class="grow"></span>
-            {log("stderr")}
-            {log("stdout")}
-            {kill("kill", words.kill, "btn-kill")}
-            {kill("kill-scale", words.kill_and_scale, "btn-kill-scale")}
+            <div class="row">
+                {log("stderr")}
+                {log("stdout")}
+                {kill("kill", words.kill, "btn-kill")}
+                {kill("kill-scale", words.kill_and_scale, "btn-kill-scale")}
+            </div>
         </div>
     }
     .into_any()

@@ -41,7 +41,7 @@ pub(crate) fn RolloutPanel(detail: Memo<AppDetail>, row: Memo<DeploymentRow>) ->
         <section class="panel rollout" data-testid="rollout">
             <div class="panel-head">
                 <div class="what"><h2>{move || rollout.with(|it| overview::title(lang, it))}</h2><Waits row=row app=app.clone()/></div>
-                <div class="row"><Controls row=row app=app promotion=promotion/></div>
+                <div class="row controls"><Controls row=row app=app promotion=promotion/></div>
             </div>
             <div class="stages">{progress}</div>
             <div class="versions">{move || rollout.with(|it| [version(lang, it, false), version(lang, it, true)])}</div>
