@@ -10,6 +10,7 @@ mod browser;
 mod contact;
 mod rows;
 mod stream;
+pub(crate) mod transient;
 mod with_charts;
 
 use std::time::Duration;

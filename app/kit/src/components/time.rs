@@ -6,6 +6,7 @@ use leptos::prelude::*;
 
 use crate::boot::{Boot, Now};
 use crate::format;
+use crate::live::transient::unsubscribe_when_disposed;
 
 /// Whether the page shows exact times.
 #[derive(Debug, Clone, Copy)]
@@ -41,13 +42,16 @@ pub fn TimeAgo(#[prop(into)] at: Signal<Option<u64>>) -> impl IntoView {
     let lang = Boot::here().lang;
     let now = Now::here();
     let is_exact = Times::here().0;
-    let text = move |at| {
-        if is_exact.get() { exact_time(at) } else { format::ago(lang, now.get(), at) }
-    };
+    let text = Memo::new(move |_| {
+        unsubscribe_when_disposed();
+        let text =
+            |at| if is_exact.get() { exact_time(at) } else { format::ago(lang, now.get(), at) };
+        at.get().map(text).unwrap_or_default()
+    });
     move || match at.get() {
         Some(at) => {
             let exact = format::iso(at);
-            view! { <time datetime=exact.clone() title=exact>{move || text(at)}</time> }.into_any()
+            view! { <time datetime=exact.clone() title=exact>{text}</time> }.into_any()
         }
         None => view! { <span class="muted">"-"</span> }.into_any(),
     }

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use leptos::prelude::*;
 
+use super::transient::unsubscribe_when_disposed;
+
 /// How long a changed row stays highlighted; slightly longer than the animation.
 const FLASH_DURATION: Duration = Duration::from_millis(700);
 
@@ -38,6 +40,7 @@ where
     });
     let row = move |row_key: String| {
         let row = Memo::new(move |previous: Option<&T>| {
+            unsubscribe_when_disposed();
             let index = indices.with(|indices| indices.get(&row_key).copied());
             rows.with(|rows| rows.get(index?).cloned())
                 .or_else(|| previous.cloned())
