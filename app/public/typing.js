@@ -14,27 +14,29 @@
     if (edited) edited.add(field);
   }, true);
   // Text for a dialog that is still loading goes into its first field. Enter is not kept, since it would confirm what
-  // nobody has seen, and nor is what follows Enter or Tab.
+  // nobody has seen, and nor is what follows Enter or Tab. The page behind gets no keys.
   var ahead = [];
+  function awaited() { return document.querySelector("[data-awaited=dialog]"); }
   function catchUp() {
-    var keys = ahead.splice(0), field = document.activeElement;
-    if (!field.matches("dialog input, dialog textarea")) return;
-    keys.every(function (key) {
-      return key === "Backspace" ? document.execCommand("delete") : key.length === 1 && document.execCommand("insertText", false, key);
+    ahead.splice(0).every(function (edit) {
+      return edit && document.activeElement.matches("dialog :is(input, textarea)") && document.execCommand(...edit);
     });
   }
   addEventListener("keydown", function (event) {
-    if (!document.querySelector("[data-awaited=dialog]")) return catchUp();
-    if (event.ctrlKey || event.metaKey || !/^(.|Backspace|Enter|Tab)$/.test(event.key)) return;
-    // Tab still moves, so that a download that never ends does not trap the keyboard.
-    if (ahead.includes("Tab")) return;
-    if (event.key !== "Tab") event.preventDefault();
-    ahead.push(event.key);
+    var key = event.key;
+    if (!awaited()) return catchUp();
+    if (key === "Escape") return awaited().querySelector("button").click();
+    if (event.ctrlKey || event.metaKey || !/^(.|Backspace|Enter|Tab)$/.test(key)) return;
+    event.preventDefault();
+    ahead.push(key === "Backspace" ? ["delete"] : key.length === 1 && ["insertText", false, key]);
   }, true);
+  addEventListener("paste", function (event) {
+    if (awaited()) ahead.push(["insertText", false, event.clipboardData.getData("text")]);
+  });
   addEventListener("focusin", function (event) {
     if (ahead.length && event.target.closest("dialog")) setTimeout(catchUp);
   });
-  addEventListener("pointerdown", function () { ahead = []; });
+  addEventListener("click", function () { ahead = []; }, true);
   // Hydration resets every field to what the server rendered, so what was typed is entered again.
   window.keepingInput = function (takeOver) {
     var fields = Array.from(edited, function (field) {

@@ -8,7 +8,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
 use leptos::prelude::*;
 
-use crate::components::Skeleton;
+use crate::components::{Modal, Skeleton};
 use crate::i18n::ShellWords;
 
 /// The view of a route, whose code is in `part`: `lazy_page!(cluster, RolesPage)`.
@@ -79,12 +79,16 @@ pub fn show(kind: Kind, part: &'static str, mut code: LocalBoxFuture<'static, Co
 
 /// The loader, the shortcuts and `typing.js` look for `data-awaited`.
 fn placeholder(kind: Kind) -> AnyView {
-    let loading = ShellWords::here().loading;
     match kind {
         Kind::Page => view! { <div data-awaited="page"><Skeleton/></div> }.into_any(),
         Kind::Dialog => {
-            view! { <div class="toast" role="status" data-awaited="dialog">{loading}</div> }
-                .into_any()
+            let (words, close) = (ShellWords::here(), Modal::here().closing());
+            view! {
+                <div class="scrim" data-awaited="dialog">
+                    <div class="toast" role="status">{words.loading}<button type="button" class="btn sm" on:click=move |_| close.run(())>{words.cancel}</button></div>
+                </div>
+            }
+            .into_any()
         }
     }
 }

@@ -22,7 +22,18 @@ pub(super) async fn are_loaded_when_needed(cluster: &Cluster, browser: &Browser)
     // The network fails for a while. Meanwhile, what is typed for the editor is kept, and is no shortcut.
     create_while_packs(browser, "Promise.reject(new TypeError())").await?;
     browser.find("[data-awaited=dialog]").await?;
-    browser.keys(&format!("gdx{}-1{}", Key::Backspace.value(), Key::Enter.value())).await?;
+    browser.keys(&format!("dropped{}", Key::Escape.value())).await?;
+    browser.gone("[data-awaited=dialog]", super::TIMEOUT).await?;
+    browser.keys("c").await?;
+    browser.find("[data-awaited=dialog]").await?;
+    browser
+        .keys(&format!(
+            "gdx{}-1{}2{}",
+            Key::Backspace.value(),
+            Key::Tab.value(),
+            Key::Enter.value()
+        ))
+        .await?;
     browser.script("window.fetch = realFetch; return null").await?;
     browser.find("[data-testid=field-appId]:focus").await?;
     browser.keys("0").await?;
