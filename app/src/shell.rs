@@ -89,6 +89,7 @@ pub fn Document(
                     <span></span>
                     <a class="btn sm" href="">{words.reload}</a>
                 </div>
+                <div id="unloaded" class="strip warn" role="alert" hidden>{words.unloaded}</div>
                 <div id="console">
                     {match content {
                         Content::Console { .. } => console(boot, routes),

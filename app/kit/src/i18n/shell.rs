@@ -67,6 +67,7 @@ words! {
         offline: "Connection lost.", "连接已断开。";
         unreachable: "The server did not respond. Check whether the change was applied before you try again.", "服务器没有响应。请先确认更改是否已执行，再重试。";
         stale: "Showing the last data received.", "显示的是最近一次收到的数据。";
+        unloaded: "A part of the console could not be loaded. Trying again…", "控制台的部分程序加载失败，正在重试…";
         stopped_reloading: "This page has stopped because of an error in the console. Reloading…", "本页因控制台出错而停止运行，正在重新加载…";
         stopped: "This page has stopped because of an error in the console, and is no longer updated. Copy anything that you have typed, then reload it.", "本页因控制台出错而停止运行，不再更新。请先复制已输入的内容，再重新加载。";
         reload: "Reload", "重新加载";

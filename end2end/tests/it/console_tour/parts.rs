@@ -19,8 +19,10 @@ pub(super) async fn are_loaded_when_needed(cluster: &Cluster, browser: &Browser)
         ensure!(loaded == json!([program]), "{start} has loaded {loaded}");
     }
 
-    // The network fails for a while. Meanwhile, what is typed for the editor is kept, and is no shortcut.
-    create_while_packs(browser, "Promise.reject(new TypeError())").await?;
+    // In turns, the network fails and a proxy answers. What is typed for the editor meanwhile is kept, and is no shortcut.
+    let answer = "(window.isDown = !window.isDown) ? Promise.reject(new TypeError()) : Promise.resolve(new Response('<html>'))";
+    create_while_packs(browser, answer).await?;
+    browser.text("#unloaded", |text| text.contains("Trying again")).await?;
     browser.find("[data-awaited=dialog]").await?;
     browser.keys(&format!("dropped{}", Key::Escape.value())).await?;
     browser.gone("[data-awaited=dialog]", super::TIMEOUT).await?;
@@ -38,6 +40,7 @@ pub(super) async fn are_loaded_when_needed(cluster: &Cluster, browser: &Browser)
     browser.find("[data-testid=field-appId]:focus").await?;
     browser.keys("0").await?;
     super::expect_value(browser, &hook("field-appId"), "gd-10").await?;
+    browser.gone("#unloaded", super::TIMEOUT).await?;
     browser.ensure_not_reloaded().await?;
 
     // An upgrade has taken the files away.

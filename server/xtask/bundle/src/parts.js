@@ -6,11 +6,16 @@ let program;
 const once = (known, key, make) => known.get(key) ?? known.set(key, make()).get(key);
 const pause = () => new Promise(resolve => setTimeout(resolve, 1000));
 
+// A proxy may answer with a page of its own, which then must not come from the cache again.
+const isCode = bytes => new TextDecoder().decode(bytes.slice(0, 4)) === "\0asm";
+
 async function download(name) {
-  for (;; await pause()) {
-    const answer = await fetch(new URL(name, import.meta.url)).catch(() => null);
+  for (let cache = "default"; ; cache = "reload", await pause()) {
+    const answer = await fetch(new URL(name, import.meta.url), { cache }).catch(() => null);
     const bytes = answer?.ok && await answer.arrayBuffer().catch(() => null);
-    if (bytes) return bytes;
+    const hasArrived = bytes && isCode(bytes);
+    if (cache === "reload") document.getElementById("unloaded").hidden = hasArrived;
+    if (hasArrived) return bytes;
     if (answer?.status !== 404) continue;
     // An upgraded master has other files. The address names the awaited page or dialog, so a new document shows it.
     while (!document.querySelector("[data-awaited]")) await pause();
