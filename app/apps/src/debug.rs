@@ -2,7 +2,7 @@
 
 use console_data::{AppDetail, Tally};
 use kit::boot::Boot;
-use kit::components::{Icon, TaskStatus, TimeAgo, Tone, fix_button};
+use kit::components::{Icon, TaskStatus, TimeAgo, Tone, exact_and_ago, fix_button};
 use kit::format::{self, mebibytes};
 use kit::i18n::attention;
 use leptos::prelude::*;
@@ -207,13 +207,10 @@ fn Changes(detail: Memo<AppDetail>) -> impl IntoView {
         if scaling == configuration {
             view! { <span class="muted">{words.no_scaling}</span> }.into_any()
         } else {
-            view! { <span class="nowrap">{format::iso(scaling)}</span>" ("<TimeAgo at=Some(scaling)/>")" }.into_any()
+            exact_and_ago(scaling)
         }
     };
-    let configuration = move || {
-        let (_, configuration) = times.get();
-        view! { <span class="nowrap">{format::iso(configuration)}</span>" ("<TimeAgo at=Some(configuration)/>")" }
-    };
+    let configuration = move || exact_and_ago(times.get().1);
     view! {
         <section class="panel">
             <div class="panel-head"><h2>{words.last_changes}</h2></div>

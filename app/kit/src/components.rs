@@ -52,7 +52,7 @@ pub use notice::{NoData, Skeleton, StaleNotice, log_warning};
 pub use preferences::{LangToggle, ThemeToggle};
 pub use refused::RefusedPage;
 pub use status::{Health, Status, TaskStatus, Tone, tone_of_task};
-pub use time::{TimeAgo, Times, zone, zone_or_utc};
+pub use time::{TimeAgo, Times, exact_and_ago, zone, zone_or_utc};
 pub use title::PageTitle;
 pub use toast::{ToastHost, Toasts};
 pub use usage::{UsePanel, use_cell, use_head};

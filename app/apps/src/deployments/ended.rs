@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use console_data::{AppChange, EndedDeployment};
 use kit::boot::{Boot, Lang};
-use kit::components::{Status, TimeAgo, Tone};
-use kit::format;
+use kit::components::{Status, Tone, exact_and_ago};
 use kit::i18n::phrases::duration;
 use leptos::prelude::*;
 
@@ -48,9 +47,6 @@ pub(super) fn EndedPage(deployment: EndedDeployment) -> impl IntoView {
         (None, "unseen") => Some(words.unseen_text.to_owned()),
         (None, _) => None,
     };
-    let time = |at: u64| {
-        view! { <span class="nowrap">{format::iso(at)}</span>" ("<TimeAgo at=Some(at)/>")" }
-    };
     let changes: Vec<AppChange> = if deployment.changes.is_empty() {
         deployment
             .apps
@@ -73,9 +69,9 @@ pub(super) fn EndedPage(deployment: EndedDeployment) -> impl IntoView {
                 <dt>{words.took}</dt>
                 <dd>{took(lang, &deployment)}</dd>
                 <dt>{words.ordered}</dt>
-                <dd>{time(deployment.started_ms)}</dd>
+                <dd>{exact_and_ago(deployment.started_ms)}</dd>
                 <dt>{words.ended}</dt>
-                <dd>{deployment.ended_ms.map(time)}</dd>
+                <dd>{deployment.ended_ms.map(exact_and_ago)}</dd>
                 <dt>{words.by}</dt>
                 <dd>{deployment.client.clone().unwrap_or_else(|| "-".to_owned())}</dd>
                 <dt>{words.changes}</dt>

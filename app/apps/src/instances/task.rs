@@ -3,7 +3,8 @@
 use console_data::{AppDetail, AppPart, TaskDetail, Trouble};
 use kit::boot::Now;
 use kit::components::{
-    Crumb, Health, Icon, Modal, NeedsAttention, PageTitle, TaskStatus, TimeAgo, UsePanel, explained,
+    Crumb, Health, Icon, Modal, NeedsAttention, PageTitle, TaskStatus, TimeAgo, UsePanel,
+    exact_and_ago, explained,
 };
 use kit::live::LiveCharts;
 use kit::{format, viewer};
@@ -181,12 +182,7 @@ fn terminal_tab(app: Memo<String>, task: Memo<TaskDetail>, charts: LiveCharts) -
 #[component]
 fn Details(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> impl IntoView {
     let (words, row) = (InstanceWords::here(), task.row);
-    let time = |at: Option<u64>| {
-        at.filter(|at| *at > 0).map(|at| {
-            view! { <span class="nowrap">{format::iso(at)}</span>" ("<TimeAgo at=Some(at)/>")" }
-                .into_any()
-        })
-    };
+    let time = |at: Option<u64>| at.filter(|at| *at > 0).map(exact_and_ago);
     let ports = (!row.ports.is_empty()).then(|| endpoints(&row.host, &row.ports).into_any());
     let health = row.healthy.map(|healthy| view! { <Health healthy=Some(healthy)/> }.into_any());
     let version = (!row.version.is_empty()).then(|| row.version.clone().into_any());

@@ -57,6 +57,13 @@ pub fn TimeAgo(#[prop(into)] at: Signal<Option<u64>>) -> impl IntoView {
     }
 }
 
+/// The exact time in the user's zone, and how long ago that is.
+pub fn exact_and_ago(at: u64) -> AnyView {
+    let zone = zone();
+    let exact = move || zone.get().map_or_else(|| format::iso(at), |_| exact_time(at));
+    view! { <span class="nowrap">{exact}</span>" "<span class="nowrap">"("<TimeAgo at=Some(at)/>")"</span> }.into_any()
+}
+
 /// By how many minutes the user's time zone is east of UTC; `None` until the browser has taken over the page.
 pub fn zone() -> Signal<Option<i64>> {
     let minutes = RwSignal::new(None);
