@@ -6,6 +6,7 @@ use console_data::Fit;
 use kit::api::FailedChange;
 use kit::boot::{Boot, Lang, Now};
 use kit::components::Icon;
+use kit::i18n::ShellWords;
 use kit::i18n::forecast::gap;
 use leptos::prelude::*;
 
@@ -61,6 +62,10 @@ fn line(lang: Lang, result: &Result<Fit, FailedChange>) -> AnyView {
     };
     let (verdict, rest) = match result {
         Ok(fit) => sentences(lang, fit),
+        // The usual words for that speak of a change, but none was sent.
+        Err(FailedChange { status: 0, .. }) => {
+            (ShellWords::of(lang).offline.to_owned(), Vec::new())
+        }
         Err(failure) => (failure.reason(), Vec::new()),
     };
     let rest = rest.into_iter().map(|text| view! { {gap(lang)}<span>{text}</span> }).collect_view();

@@ -122,7 +122,12 @@ pub(super) fn list_dialogs(rows: Memo<Vec<AgentRow>>) -> AnyView {
 /// The action dialogs for an agent's page. `drain` is what a drain would do, once that is known.
 pub(super) fn page_dialogs(agent: Memo<AgentRow>, drain: Memo<Option<WhatIf>>) -> AnyView {
     dialogs(DIALOGS, move |action, _| {
-        let more = (action == Action::Drain).then(|| drain_fields(drain));
+        let more = (action == Action::Drain).then(|| {
+            if agent.with(|it| it.switches.window.is_none()) {
+                return drain_fields(drain);
+            }
+            view! { <p class="banner warn"><Icon name="warn"/><a class="grow" href="/ui/maintenance">{SwitchWords::here().has_window}</a></p> }.into_any()
+        });
         Some((agent.with(agent_field), more).into_any())
     })
 }

@@ -104,6 +104,17 @@ mod tests {
     }
 
     #[test]
+    fn a_missing_secret_leads_to_the_page_that_sets_it() {
+        let error =
+            "app '/a' needs the secret '/b', which does not exist; run `ekiden secret set /b`";
+        let refused = Refused::new("{}".to_owned(), Refused::at("/secrets", error));
+        assert_eq!(
+            issues(&refused, "{}")[0].1,
+            "The secret /b does not exist. Set it under Secrets."
+        );
+    }
+
+    #[test]
     fn only_a_failed_connection_or_server_is_an_outage() {
         let is_outage = |refusal| Refused::new("{}".to_owned(), refusal).is_outage("{}");
         let with = |status| FailedChange { status, ..FailedChange::default() };

@@ -26,6 +26,7 @@ words! {
         mark_gone: "Mark Gone", "永久移除";
         mark_gone_effect: "The agent is shut down and cannot return under this ID. If it is unreachable, first make sure that its machine is off: frameworks will replace its tasks.", "该节点将被关闭，且不能再以此 ID 注册。如果节点已失联，请先确认机器已关机，因为框架会重建其任务。";
         mark_gone_done: "The agent has been marked gone.", "节点已永久移除。";
+        has_window: "An agent with a maintenance window cannot be drained. Cancel the window first.", "已安排维护窗口的节点无法排空，请先取消该窗口。";
         confirm: "I understand that any remaining tasks will be killed.", "我已了解剩余任务将被终止。";
         add_window: "Schedule Maintenance", "安排维护";
         add_window_effect: "Frameworks are asked to leave these machines. The machines stay up until you take them down.", "框架将收到撤离这些机器的通知。在手动下线之前，机器保持在线。";

@@ -10,10 +10,11 @@ use cluster_pages::scheduled_notice;
 use console_data::forms::Accepted;
 use console_data::{MachineName, Zone, escape};
 use kit::boot::{Boot, Lang};
+use kit::say;
 use master_core::Switch;
 use master_service::MasterHandle;
 use master_service::switches::note;
-use model::{AgentId, Timestamp};
+use model::{AgentId, Role, Timestamp};
 use proto::mesos::v1::maintenance::Window;
 use proto::mesos::v1::{
     DrainConfig, DurationInfo, MachineId, TimeInfo, Unavailability, WeightInfo,
@@ -35,7 +36,7 @@ pub(super) async fn post(
     fields: &Fields,
 ) -> Response {
     let caller = head.extensions.get::<Caller>().cloned().unwrap_or_default();
-    let (note, outcome) = match switch(action, fields, boot.now_ms) {
+    let (note, outcome) = match switch(boot.lang, action, fields, boot.now_ms) {
         Ok(switch) => (Some(Extension(note(&switch))), master.operate(&caller, switch).await),
         Err(message) => (None, Err(ApiError { status: StatusCode::UNPROCESSABLE_ENTITY, message })),
     };
@@ -51,7 +52,7 @@ pub(super) async fn post(
 }
 
 fn scheduled(lang: Lang, fields: &Fields) -> Option<String> {
-    let (machines, zone) = (machines(fields).ok()?, Zone::parse(fields.get("zone"))?);
+    let (machines, zone) = (machines(lang, fields).ok()?, Zone::parse(fields.get("zone"))?);
     let names: Vec<_> =
         machines.iter().filter_map(|it| it.hostname.as_deref().or(it.ip.as_deref())).collect();
     Some(scheduled_notice(lang, &names, &fields.get("start").replace('T', " "), zone))
@@ -66,7 +67,8 @@ fn redirect_target(action: &str, fields: &Fields) -> String {
     }
 }
 
-fn switch(action: &str, fields: &Fields, now_ms: u64) -> Result<Switch, String> {
+/// Mistakes that a browser lets people make are explained in their language.
+fn switch(lang: Lang, action: &str, fields: &Fields, now_ms: u64) -> Result<Switch, String> {
     let agent = || {
         AgentId::parse(fields.get("agent")).map_err(|error| format!("this is no agent: {error}"))
     };
@@ -83,25 +85,32 @@ fn switch(action: &str, fields: &Fields, now_ms: u64) -> Result<Switch, String> 
         "deactivate" => Switch::Deactivate(agent()?),
         "reactivate" => Switch::Reactivate(agent()?),
         "mark-gone" => Switch::MarkGone(agent()?),
-        "add-window" => Switch::AddWindow(window(fields, now_ms)?),
-        "cancel-window" => Switch::CancelMaintenance(machines(fields)?),
-        "machines-down" => Switch::MachinesDown(machines(fields)?),
-        "machines-up" => Switch::MachinesUp(machines(fields)?),
-        "weight" => {
-            let text = fields.get("weight").trim();
-            let weight = text.parse::<f64>().ok().filter(|weight| *weight > 0.0);
-            let weight = weight
-                .ok_or_else(|| format!("the weight is `{text}`, but must be a number above 0"))?;
-            Switch::UpdateWeights(vec![WeightInfo {
-                weight,
-                role: Some(fields.get("role").to_owned()),
-            }])
-        }
+        "add-window" => Switch::AddWindow(window(lang, fields, now_ms)?),
+        "cancel-window" => Switch::CancelMaintenance(machines(lang, fields)?),
+        "machines-down" => Switch::MachinesDown(machines(lang, fields)?),
+        "machines-up" => Switch::MachinesUp(machines(lang, fields)?),
+        "weight" => Switch::UpdateWeights(vec![weight(lang, fields)?]),
         _ => return Err(format!("this console has no form `{action}`")),
     })
 }
 
-fn window(fields: &Fields, now_ms: u64) -> Result<Window, String> {
+fn weight(lang: Lang, fields: &Fields) -> Result<WeightInfo, String> {
+    let role = fields.get("role").trim();
+    Role::checked(role).map_err(|_| {
+        say!(
+            lang,
+            "“{role}” is not a valid role. Use a name such as web or shop/web.",
+            "“{role}”不是有效的角色名，请使用 web 或 shop/web 这样的名称。"
+        )
+    })?;
+    let weight = fields.get("weight").trim().parse::<f64>().ok().filter(|weight| *weight > 0.0);
+    let weight = weight.ok_or_else(|| {
+        say!(lang, "The weight must be a number above 0.", "权重必须是大于 0 的数字。")
+    })?;
+    Ok(WeightInfo { weight, role: Some(role.to_owned()) })
+}
+
+fn window(lang: Lang, fields: &Fields, now_ms: u64) -> Result<Window, String> {
     let text = fields.get("start").trim();
     let zone = fields.get("zone");
     let zone = Zone::parse(zone).ok_or_else(|| {
@@ -110,20 +119,26 @@ fn window(fields: &Fields, now_ms: u64) -> Result<Window, String> {
     let start = Timestamp::parse(&format!("{text}:00.000Z")).ok();
     let start = start.map(|start| start.as_millis() - zone.minutes_east() * 60_000);
     let nanoseconds = start.and_then(|start| start.checked_mul(1_000_000)).ok_or_else(|| {
-        format!("the start is `{text}`, but must be a time such as 2030-01-31T22:00, before the year 2262")
+        say!(
+            lang,
+            "Give the start as a date and a time before the year 2262.",
+            "请填写开始的日期和时间（2262 年之前）。"
+        )
     })?;
     let duration = duration(fields.get("hours"), "the duration", 3_600.0)?;
     let end = duration.map(|duration| nanoseconds.saturating_add(duration.nanoseconds));
     if end.is_some_and(|end| i128::from(end / 1_000_000) < i128::from(now_ms)) {
-        return Err(format!(
-            "the window starting at {text} {zone} would already be over; choose a later start"
+        return Err(say!(
+            lang,
+            "This window would already be over. Choose a later start.",
+            "该维护窗口已经过去，请选择更晚的开始时间。"
         ));
     }
     let unavailability = Unavailability { start: TimeInfo { nanoseconds }, duration };
-    Ok(Window { machine_ids: machines(fields)?, unavailability })
+    Ok(Window { machine_ids: machines(lang, fields)?, unavailability })
 }
 
-fn machines(fields: &Fields) -> Result<Vec<MachineId>, String> {
+fn machines(lang: Lang, fields: &Fields) -> Result<Vec<MachineId>, String> {
     let present = |text: String| (!text.is_empty()).then_some(text);
     let mut ids = Vec::new();
     for (_, key) in fields.0.iter().filter(|(name, _)| name == "machine") {
@@ -131,7 +146,11 @@ fn machines(fields: &Fields) -> Result<Vec<MachineId>, String> {
             .ok_or_else(|| format!("`{key}` is not a machine such as node1@10.0.0.1"))?;
         ids.push(MachineId { hostname: present(name.hostname), ip: present(name.ip) });
     }
-    if ids.is_empty() { Err("select at least one machine".to_owned()) } else { Ok(ids) }
+    if ids.is_empty() {
+        Err(say!(lang, "Select at least one machine.", "请至少选择一台机器。"))
+    } else {
+        Ok(ids)
+    }
 }
 
 /// Parses an optional form field that holds a duration. `unit_seconds` is the length of the field's unit in seconds.
@@ -157,7 +176,7 @@ mod tests {
     use super::*;
 
     fn read(action: &str, body: &str) -> Result<Switch, String> {
-        switch(action, &Fields::of(body.as_bytes()), 1_795_356_131_000)
+        switch(Lang::En, action, &Fields::of(body.as_bytes()), 1_795_356_131_000)
     }
 
     #[test]
@@ -215,10 +234,12 @@ mod tests {
             ("add-window", "start=2020-01-01T00:00&hours=1&machine=a@", "already be over"),
             ("add-window", "start=2030-01-01T00:00&zone=CET&machine=a@", "the zone"),
             ("weight", "role=a&weight=0", "above 0"),
+            ("weight", "role=a+b&weight=1", "“a b” is not a valid role"),
             ("scale", "", "no form"),
         ] {
             let message = read(action, body).unwrap_err();
             assert!(message.contains(expected), "{action} {body}: {message}");
         }
+        assert_eq!(machines(Lang::ZhCn, &Fields::of(b"")).unwrap_err(), "请至少选择一台机器。");
     }
 }

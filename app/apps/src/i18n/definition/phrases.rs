@@ -86,6 +86,16 @@ pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str)
     if error.starts_with("AppDefinition must either contain") {
         return translate(lang, "Enter a command or a container image.", "请填写命令或容器镜像。");
     }
+    if let Some((path, _)) = error
+        .split_once("needs the secret '")
+        .and_then(|(_, rest)| rest.split_once("', which does not exist"))
+    {
+        return kit::say!(
+            lang,
+            "The secret {path} does not exist. Set it under Secrets.",
+            "密钥 {path} 不存在，请先在“密钥”页面设置。"
+        );
+    }
     let Some(key) = error.strip_prefix("error.") else { return explanation.to_owned() };
     match (place.map(Place::kind), key) {
         (_, "minLength") => problem(lang, Problem::Missing),
