@@ -208,7 +208,7 @@ fn listen(kind: ConsoleKind) {
             Some(Action::Close) => {
                 click("body:not(:has(:popover-open)) [aria-keyshortcuts=Escape]")
             }
-            Some(Action::Tick) => click("a.facet:focus"),
+            Some(Action::Tick) => click("a.facet:focus, .columns > a:focus"),
             Some(Action::Search) => palette.open(),
             Some(Action::Times) => times.toggle(),
             Some(Action::Leave) => {
