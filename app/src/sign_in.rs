@@ -4,10 +4,15 @@ use console_data::query_pairs;
 use kit::boot::Boot;
 use kit::components::{Icon, LangToggle, Mark, ThemeToggle};
 use kit::i18n::AccountWords;
+use kit::say;
 use leptos::prelude::*;
 use leptos_meta::{Title, provide_meta_context};
 use leptos_router::components::Router;
 use leptos_router::hooks::use_location;
+
+/// The manual has this too, but only for those who are signed in.
+const RESET: &str =
+    "sudo EKIDEN_CREDENTIALS_FILE=/var/lib/ekiden/master/operator_token ekiden user password NAME";
 
 /// Renders the contents of the `<body>` element.
 #[component]
@@ -30,7 +35,7 @@ pub fn SignInPage(boot: Boot, name: String) -> impl IntoView {
 
 #[component]
 fn Credentials(name: String) -> impl IntoView {
-    let words = AccountWords::here();
+    let (words, lang) = (AccountWords::here(), Boot::here().lang);
     let search = use_location().search.get_untracked();
     let parameter = |name: &str| {
         let found = query_pairs(search.trim_start_matches('?')).find(|(key, _)| key == name);
@@ -72,6 +77,11 @@ fn Credentials(name: String) -> impl IntoView {
             </div>
             <button type="submit" class="btn primary" data-testid="sign-in">{words.sign_in}</button>
             <p class="muted">{words.help}</p>
+            <details class="by-command">
+                <summary>{say!(lang, "Are you the only operator?", "你是唯一的运维人员？")}</summary>
+                <p>{say!(lang, "Run this on a master to set a new password:", "在主节点上运行以下命令即可重设密码：")}</p>
+                <div class="curl"><code class="code">{RESET}</code></div>
+            </details>
         </form>
     }
     .into_any()

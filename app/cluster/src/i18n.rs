@@ -27,6 +27,7 @@ words! {
         no_leader: "No master is currently leading ...", "当前没有主节点（Leader）…";
         masters: "Masters", "主节点 Masters";
         only_master: "This is the only master. With three, the cluster can lose any one of them.", "这是唯一的主节点。有三个主节点时，集群可以承受其中任意一个故障。";
+        elections: "Mesos, Marathon and the replicated log each elect a leader, so these may be different masters. The orange mark is on that of Mesos.", "Mesos、Marathon 和复制日志各自选举领导者，因此可能是不同的主节点。橙色标记表示 Mesos 的领导者。";
         about_masters: "How to add or replace one", "如何添加或替换";
         not_leading: "This master does not lead. It shows the leader's data.", "此主节点不是当前主节点（Leader），显示的是 Leader 的数据。";
         go_to_leader: "Go to the leader", "前往 Leader";

@@ -16,8 +16,12 @@ pub fn MastersPage() -> impl IntoView {
 fn page(live: Live<Overview>) -> AnyView {
     let words = ClusterWords::here();
     let (masters, server) = (live.pick(|it| it.masters.clone()), live.pick(|it| it.server.clone()));
-    let alone = move || {
-        masters.with(Vec::is_empty).then(|| view! { <section class="panel empty"><h2>{server}</h2><p>{words.only_master}</p></section> })
+    let note = move || {
+        if masters.with(Vec::is_empty) {
+            view! { <section class="panel empty"><h2>{server}</h2><p>{words.only_master}</p></section> }.into_any()
+        } else {
+            view! { <p class="muted">{words.elections}</p> }.into_any()
+        }
     };
     view! {
         <PageTitle text=words.masters/>
@@ -30,7 +34,7 @@ fn page(live: Live<Overview>) -> AnyView {
                     <a class="btn" href="/ui/manual/masters" rel="external">{words.about_masters}</a>
                 </div>
                 <Masters masters=masters leads=|master| master.leads_mesos is_open=true/>
-                {alone}
+                {note}
             </main>
         </div>
     }

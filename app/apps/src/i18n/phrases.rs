@@ -34,12 +34,12 @@ pub fn instances_in_brackets(lang: Lang, running: u32, wanted: u32) -> String {
     }
 }
 
-/// "10 applications in 2 groups".
+/// "10 applications, 2 groups".
 pub fn apps_in_groups(lang: Lang, apps: u64, groups: u64) -> String {
     match (lang, groups) {
         (Lang::En, 0) => counted(apps, "application"),
         (Lang::En, _) => {
-            format!("{} in {}", counted(apps, "application"), counted(groups, "group"))
+            format!("{}, {}", counted(apps, "application"), counted(groups, "group"))
         }
         (Lang::ZhCn, 0) => format!("{apps} 个应用"),
         (Lang::ZhCn, _) => format!("{apps} 个应用，{groups} 个应用组"),

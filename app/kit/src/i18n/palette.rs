@@ -44,6 +44,7 @@ words! {
         add_user: "Add User…", "添加用户…";
         set_password: "Change Password…", "修改密码…";
         add_token: "Create Token…", "创建令牌…";
+        manual: "Help and Manual", "帮助与手册";
         light: "Switch to the light theme", "切换到浅色主题";
         dark: "Switch to the dark theme", "切换到深色主题";
         system: "Switch to the system's theme", "切换到系统主题";

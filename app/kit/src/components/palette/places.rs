@@ -70,6 +70,7 @@ fn commands(boot: &Boot, lang: Lang, address: &str) -> Vec<Entry> {
         ("user", account.own_page, own("")),
         ("user", words.set_password, own("?modal=user-password")),
         ("user", words.add_token, own("?modal=user-token")),
+        ("help", words.manual, Some(Link::to(boot, boot.kind, "/manual").loaded())),
         ("sun", words.light, prefer("theme=light")),
         ("moon", words.dark, prefer("theme=dark")),
         ("half", words.system, prefer("theme=system")),

@@ -67,6 +67,7 @@ fn enter_leads_to_what_was_meant() {
         ("stop web", "/ui/apps/shop/web?modal=suspend"),
         ("shop web logs", "/ui/apps/shop/web/-/logs"),
         ("term nginx", "/ui/apps/nginx/-/tasks/TASK/terminal"),
+        ("help", "/ui/manual"),
         ("stderr f1a1", "/ui/tasks/TASK/files/stderr"),
         ("drain node", "//h:5050/ui/agents/S1?modal=drain"),
         ("停用 node", "//h:5050/ui/agents/S1?modal=deactivate"),

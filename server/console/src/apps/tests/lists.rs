@@ -51,7 +51,7 @@ async fn a_group_is_one_row_that_leads_to_its_applications() {
             "data-key=\"/top\"",
             "href=\"/ui/apps?group=/prod\"",
             "3 applications",
-            "5 applications in 3 groups",
+            "5 applications, 3 groups",
             "1-3 of 3",
         ],
     );
@@ -81,7 +81,7 @@ async fn totals_cover_only_the_apps_that_match_the_filter() {
     let page = get(core.router(), "/ui/apps?q=cart", &[]).await;
     assert_has(
         &page,
-        &["data-key=\"/shop/cart\"", "1 application in 1 group", "2 of 2 instances are running."],
+        &["data-key=\"/shop/cart\"", "1 application, 1 group", "2 of 2 instances are running."],
     );
     let list: AppList = json(&get(core.router(), "/ui/api/v1/apps", &[]).await.body);
     assert_eq!((list.page.rows.len(), list.groups.len()), (3, 0), "scripts get every application");
