@@ -75,6 +75,7 @@ pub(super) fn state_label(lang: Lang, state: ChangeState) -> (Tone, &'static str
         ChangeState::Running => (Tone::WARN, words.running),
         ChangeState::Paused => (Tone { icon: "pause", ..Tone::WARN }, words.paused),
         ChangeState::Succeeded => (Tone::OK, DeploymentWords::of(lang).succeeded),
+        ChangeState::Crashing => (Tone::DANGER, words.crashing),
         ChangeState::Stopped => (Tone::NEUTRAL, words.stopped),
         ChangeState::Superseded => (Tone::NEUTRAL, words.superseded),
         ChangeState::RolledBack => (Tone { icon: "rollback", ..Tone::NEUTRAL }, words.rolled_back),

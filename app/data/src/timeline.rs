@@ -114,6 +114,8 @@ pub enum ChangeState {
     Running,
     Paused,
     Succeeded,
+    /// All steps are done, but the instances of one of its apps fail, and none of them runs.
+    Crashing,
     Stopped,
     Superseded,
     RolledBack,

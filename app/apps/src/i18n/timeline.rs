@@ -22,6 +22,7 @@ words! {
         instance_moved: "Instance moved", "实例已迁移";
         running: "In progress", "进行中";
         paused: "Paused", "已暂停";
+        crashing: "Deployed, but failing", "已部署，但运行失败";
         stopped: "Stopped", "已停止";
         superseded: "Superseded", "已被取代";
         rolled_back: "Rolled back", "已回滚";

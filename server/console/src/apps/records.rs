@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use super::rows::{count, millis};
 use super::{difference, preview};
+use crate::attention::apps::latest_failure;
 
 /// Maximum number of app names shown in each row of the change list. The same limit applies to group names.
 const NAMED_IN_LIST: usize = 3;
@@ -82,6 +83,7 @@ pub(super) fn state(snapshot: &Snapshot, change: &Change) -> ChangeState {
     match change.end.as_ref().map(|end| &end.outcome) {
         None if is_paused => ChangeState::Paused,
         None => ChangeState::Running,
+        Some(Outcome::Succeeded) if is_crashing(snapshot, change) => ChangeState::Crashing,
         Some(Outcome::Succeeded) => ChangeState::Succeeded,
         Some(Outcome::Stopped) => ChangeState::Stopped,
         Some(Outcome::Superseded) => ChangeState::Superseded,
@@ -89,6 +91,17 @@ pub(super) fn state(snapshot: &Snapshot, change: &Change) -> ChangeState {
         Some(Outcome::Failed(_)) => ChangeState::Failed,
         Some(Outcome::Unknown) => ChangeState::Unknown,
     }
+}
+
+/// Without a health check, a deployment succeeds as soon as its tasks have started, however briefly they run.
+fn is_crashing(snapshot: &Snapshot, change: &Change) -> bool {
+    change.apps.iter().any(|(id, versions)| {
+        snapshot.apps.get(id).is_some_and(|app| {
+            app.counts.running == 0
+                && app.definition.spec.instances() > 0
+                && latest_failure(app).is_some_and(|it| Some(it.version) == versions.after)
+        })
+    })
 }
 
 /// Why `change` failed. For an automatic rollback, returns the failure that triggered it.

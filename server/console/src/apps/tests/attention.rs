@@ -58,6 +58,17 @@ async fn running_out_of_memory_offers_twice_the_limit_until_the_app_is_changed()
 }
 
 #[tokio::test]
+async fn a_deployment_is_no_success_while_its_app_crashes() {
+    let core = Core::new();
+    create(&core, "/a", 1, json!({}));
+    core.fail("S0", &core.run_on("S0")[0], "Command exited with status 3");
+    assert_has(&get(core.router(), "/ui/changes", &[]).await, &["Deployed, but failing"]);
+    core.advance(60);
+    core.run_on("S0");
+    assert_has(&get(core.router(), "/ui/changes", &[]).await, &["Succeeded"]);
+}
+
+#[tokio::test]
 async fn the_button_of_a_fix_opens_the_review_with_that_change() {
     let core = Core::new();
     create(&core, "/a", 1, json!({}));
