@@ -75,7 +75,9 @@ impl Bench {
 
     fn answer(&mut self, grant: &Grant, refuse: Option<Duration>) {
         let (share, agent, now) = (&grant.share, &grant.agent, model::Instant::ZERO);
-        self.allocator.release(now, share, agent, &grant.resources, refuse);
+        self.allocator
+            .take_back(now, share, agent, &grant.resources, refuse)
+            .expect("it was granted");
         self.allocator.answered(share);
     }
 

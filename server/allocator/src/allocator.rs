@@ -9,6 +9,7 @@
 //! batch (see `Settings::batch`). It is in [`Race::Level`] if all agents up to queue position `level` have been
 //! considered for it, and in `lagging` otherwise. All other shares are in neither group.
 
+mod bookings;
 mod cycle;
 mod minimums;
 
@@ -20,7 +21,6 @@ use model::{AgentId, FrameworkId, Instant, Resources, Role};
 use crate::accounts::{Account, AgentSlot, Share, ShareSlot};
 use crate::filters::Filters;
 use crate::minimum::MinimumAllocatable;
-use crate::quantities::Quantities;
 use crate::slots::Slots;
 use crate::tree::{Race, Tree};
 use crate::weights::Weight;
@@ -154,51 +154,6 @@ impl Allocator {
         self.tree.set_weight(role, weight);
     }
 
-    /// Adds an agent whose resources are all free. They may be offered immediately.
-    pub fn add_agent(&mut self, id: AgentId, total: Resources) {
-        self.remove_agent(&id);
-        self.change_total(None, Some(&total));
-        let agent = AgentSlot(self.agents.insert(Account::new(id.clone(), total)));
-        self.by_agent.insert(id, agent);
-        self.enqueue(agent);
-    }
-
-    /// Changes the agent's total resources. Drops the offer filters for this agent, since it may have more to offer
-    /// now.
-    pub fn update_agent(&mut self, id: &AgentId, total: Resources) {
-        let Some(&agent) = self.by_agent.get(id) else { return };
-        let Some(account) = self.agents.get_mut(agent.0) else { return };
-        let old = std::mem::take(&mut account.total);
-        account.set_total(total.clone());
-        self.change_total(Some(&old), Some(&total));
-        self.filters.clear_agent(agent);
-        self.enqueue(agent);
-    }
-
-    /// Removes an agent and everything held on it.
-    pub fn remove_agent(&mut self, id: &AgentId) {
-        let Some(agent) = self.by_agent.remove(id) else { return };
-        self.filters.clear_agent(agent);
-        let Some(account) = self.agents.remove(agent.0) else { return };
-        self.change_total(Some(&account.total), None);
-        if let Some(position) = account.position {
-            self.queue.remove(&position);
-        }
-        for (share, held) in account.holdings() {
-            self.tree.release(share, &Quantities::from(held));
-            self.count_holding(share, true, false);
-        }
-    }
-
-    /// Sets whether the agent's resources may be offered.
-    pub fn set_agent_active(&mut self, id: &AgentId, is_active: bool) {
-        let Some(&agent) = self.by_agent.get(id) else { return };
-        if let Some(account) = self.agents.get_mut(agent.0) {
-            account.is_active = is_active;
-            self.enqueue(agent);
-        }
-    }
-
     /// Adds a framework, or changes its roles. A new framework is inactive until it is activated.
     ///
     /// `suppressed` are the roles in which the framework wants no offers for now. If the framework loses a role, its
@@ -259,55 +214,6 @@ impl Allocator {
         }
     }
 
-    /// Records resources that are already in use, for example by the tasks that a registering agent reports.
-    ///
-    /// Returns false, and changes nothing, when the agent is unknown or the share already holds one of the ports.
-    pub fn hold(&mut self, share: &Share, agent: &AgentId, resources: &Resources) -> bool {
-        let Some(&agent) = self.by_agent.get(agent) else { return false };
-        let share = self.slot(share.clone());
-        let Some(account) = self.agents.get_mut(agent.0) else { return false };
-        let had = account.holds(share);
-        let is_held = account.hold(share, resources);
-        let has = account.holds(share);
-        if is_held {
-            self.tree.hold(share, &Quantities::from(resources));
-            self.dequeue_if_below_minimum(agent);
-        }
-        self.count_holding(share, had, has);
-        is_held
-    }
-
-    /// Frees resources that `share` holds. If `refuse` is given, the resources are not offered to the framework again
-    /// for that duration.
-    ///
-    /// Returns false, and changes nothing, when the share does not hold the resources.
-    pub fn release(
-        &mut self,
-        now: Instant,
-        share: &Share,
-        agent: &AgentId,
-        resources: &Resources,
-        refuse: Option<Duration>,
-    ) -> bool {
-        let Some(&agent) = self.by_agent.get(agent) else { return false };
-        let Some(&share) = self.by_share.get(share) else { return resources.is_empty() };
-        let Some(account) = self.agents.get_mut(agent.0) else { return false };
-        let had = account.holds(share);
-        if !account.release(share, resources) {
-            return false;
-        }
-        let has = account.holds(share);
-        self.tree.release(share, &Quantities::from(resources));
-        if let Some(refuse) = refuse.filter(|refuse| !refuse.is_zero())
-            && self.demand(share).is_some()
-        {
-            self.filters.refuse(share, agent, resources.clone(), now + refuse);
-        }
-        self.enqueue(agent);
-        self.count_holding(share, had, has);
-        true
-    }
-
     /// Reports that one of the share's grants was answered or rescinded. A share may have only a limited number of
     /// outstanding grants, so this makes room for another one.
     pub fn answered(&mut self, share: &Share) {
@@ -342,12 +248,6 @@ impl Allocator {
     pub fn next_expiry(&self) -> Option<Instant> {
         let next_batch = self.next_batches.first().map(|(at, _)| *at);
         self.filters.next_expiry().into_iter().chain(next_batch).min()
-    }
-
-    /// The free resources of an agent.
-    pub fn free(&self, agent: &AgentId) -> Option<&Resources> {
-        let agent = self.by_agent.get(agent)?;
-        self.agents.get(agent.0).map(|account| &account.free)
     }
 
     /// The number of agents on which the share has filters.
@@ -428,17 +328,6 @@ impl Allocator {
         }
     }
 
-    fn change_total(&mut self, old: Option<&Resources>, new: Option<&Resources>) {
-        let mut total = *self.tree.total();
-        if let Some(old) = old {
-            total.remove(&Quantities::from(old));
-        }
-        if let Some(new) = new {
-            total.add(&Quantities::from(new));
-        }
-        self.tree.set_total(total);
-    }
-
     /// If the agent has enough free resources for an offer, moves the agent to the back of the queue. Every share
     /// (framework and role pair) then gets another chance to be offered those resources.
     fn enqueue(&mut self, agent: AgentSlot) {
@@ -446,7 +335,9 @@ impl Allocator {
         if let Some(position) = account.position.take() {
             self.queue.remove(&position);
         }
-        if account.is_active && self.minimums.may_be_met(&self.settings.minimum, &account.free) {
+        if account.is_active
+            && self.minimums.may_be_met(&self.settings.minimum, account.ledger.free())
+        {
             self.last_position += 1;
             account.position = Some(self.last_position);
             self.queue.insert(self.last_position, agent);
@@ -457,7 +348,7 @@ impl Allocator {
     /// Removes an agent from the queue if its remaining free resources are too small to offer.
     fn dequeue_if_below_minimum(&mut self, agent: AgentSlot) {
         let Some(account) = self.agents.get_mut(agent.0) else { return };
-        if !self.minimums.may_be_met(&self.settings.minimum, &account.free)
+        if !self.minimums.may_be_met(&self.settings.minimum, account.ledger.free())
             && let Some(position) = account.position.take()
         {
             self.queue.remove(&position);

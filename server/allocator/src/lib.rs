@@ -6,11 +6,7 @@
 //! share. Callers use ids; internally, agents and pairs are integer indices. The pairs are kept sorted whenever
 //! resources are granted or released.
 //!
-//! **Invariant:** for every agent, the free resources plus those held by all frameworks equal its total. The exception
-//! is an agent that reported more tasks than it has resources for: nothing on it counts as free.
-//!
-//! The allocator has no concept of offers: an offer is simply resources that a framework holds. Quota is not supported
-//! yet; it would need an extra allocation pass before the existing ones, and a limit within each pass.
+//! Each agent has one [`Ledger`]. The master books nothing itself, and shows its readers copies of these.
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 #![warn(clippy::wildcard_enum_match_arm)]
@@ -18,6 +14,7 @@
 mod accounts;
 mod allocator;
 mod filters;
+mod ledger;
 mod minimum;
 mod quantities;
 mod slots;
@@ -27,5 +24,6 @@ mod weights;
 pub use accounts::Share;
 pub use allocator::{Allocator, Grant, Settings};
 pub use filters::{DEFAULT_REFUSAL, MAX_REFUSAL, refusal};
+pub use ledger::{Ledger, Unbalanced};
 pub use minimum::{MalformedMinimum, MinimumAllocatable};
 pub use weights::{InvalidWeight, Weight};

@@ -2,9 +2,8 @@
 
 use model::{AgentId, Instant};
 
-use crate::accounts::{Account, AgentSlot, Share, ShareSlot};
+use crate::accounts::{Account, AgentSlot, Booking, Share, ShareSlot};
 use crate::allocator::{Allocator, Grant};
-use crate::quantities::Quantities;
 use crate::tree::Race;
 
 impl Allocator {
@@ -132,13 +131,14 @@ impl Allocator {
         race: Race,
         agent: AgentSlot,
     ) -> Option<ShareSlot> {
-        let account = self.agents.get(agent.0).filter(|account| !account.free.is_empty())?;
+        let account =
+            self.agents.get(agent.0).filter(|account| !account.ledger.free().is_empty())?;
         let wanted = |share| self.is_eligible(cycle, share, agent, account);
-        if account.free.iter().any(|(_, reserved_for, _)| reserved_for.is_none()) {
+        if account.ledger.free().iter().any(|(_, reserved_for, _)| reserved_for.is_none()) {
             return self.tree.first(race, &wanted);
         }
         // All of the agent's free resources are reserved, so search only the roles that they are reserved for.
-        let roles = account.free.reservations();
+        let roles = account.ledger.free().reservations();
         roles.into_iter().find_map(|role| self.tree.first_within(role, race, &wanted))
     }
 
@@ -154,26 +154,20 @@ impl Allocator {
         let Some(demand) = &holder.demand else { return false };
         // Compat: agents with GPUs are offered only to frameworks that have declared their use of GPUs
         // (--filter_gpu_resources).
-        if !demand.takes_gpus && !account.total.gpus().is_zero() {
+        if !demand.takes_gpus && !account.ledger.total().gpus().is_zero() {
             return false;
         }
-        let offered = account.free.allocatable_to(&holder.share.role);
+        let offered = account.ledger.free().allocatable_to(&holder.share.role);
         self.minimums.of(&holder.share).unwrap_or(&self.settings.minimum).is_met_by(&offered)
             && !self.filters.withholds(cycle.now, share, agent, &offered)
             && (cycle.eligible)(&holder.share, &account.id)
     }
 
     fn record_grant(&mut self, share: ShareSlot, agent: AgentSlot) -> Option<Grant> {
-        let account = self.agents.get_mut(agent.0)?;
-        let holder = self.holders.get_mut(share.0)?;
-        let had = account.holds(share);
-        let resources = account.hold_all(share, &holder.share.role)?;
-        if !had {
-            holder.holdings += 1;
-        }
+        let (account, holder) = (self.agents.get(agent.0)?, self.holders.get(share.0)?);
+        let resources = account.ledger.free().allocatable_to(&holder.share.role);
         let grant = Grant { share: holder.share.clone(), agent: account.id.clone(), resources };
-        self.dequeue_if_below_minimum(agent);
-        self.tree.grant(share, &Quantities::from(&grant.resources));
+        self.book(share, agent, Booking::Offer(&grant.resources)).ok()?;
         Some(grant)
     }
 }

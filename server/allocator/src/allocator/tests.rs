@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::quantities::DominantShare;
+use crate::quantities::{DominantShare, Quantities};
 
 fn resources(text: &str) -> Resources {
     Resources::parse(text).unwrap()
@@ -40,7 +40,7 @@ fn one_grant_holds_all_free_resources_of_an_agent() {
     let grants = allocator.allocate(at(0));
     assert_eq!(recipients(&grants), [("F", "A")]);
     assert_eq!(grants[0].resources, resources("cpus:4;mem:1000;ports:[1-100]"));
-    assert!(allocator.free(&"A".into()).unwrap().is_empty());
+    assert!(allocator.ledger(&"A".into()).unwrap().free().is_empty());
     assert!(!allocator.is_due() && allocator.allocate(at(1)).is_empty());
 }
 
@@ -49,7 +49,7 @@ fn a_declined_agent_is_offered_again_when_the_filter_expires() {
     let mut allocator = cluster(&["A"], &["F"]);
     let grant = allocator.allocate(at(0)).remove(0);
     let refuse = Some(Duration::from_secs(5));
-    assert!(allocator.release(at(1), &grant.share, &grant.agent, &grant.resources, refuse));
+    allocator.take_back(at(1), &grant.share, &grant.agent, &grant.resources, refuse).unwrap();
     allocator.answered(&grant.share);
     assert!(allocator.allocate(at(2)).is_empty());
     assert_eq!(allocator.next_expiry(), Some(at(6)));
@@ -62,7 +62,7 @@ fn declined_resources_go_to_another_framework() {
     let mut allocator = cluster(&["A"], &["F", "G"]);
     let grant = allocator.allocate(at(0)).remove(0);
     let refuse = Some(Duration::from_secs(5));
-    allocator.release(at(1), &grant.share, &grant.agent, &grant.resources, refuse);
+    allocator.take_back(at(1), &grant.share, &grant.agent, &grant.resources, refuse).unwrap();
     assert_eq!(recipients(&allocator.allocate(at(1))), [("G", "A")]);
 }
 
@@ -72,9 +72,11 @@ fn a_filter_does_not_block_a_larger_offer() {
     let grant = allocator.allocate(at(0)).remove(0);
     let task = resources("cpus:3");
     let rest = grant.resources.checked_sub(&task).unwrap();
-    allocator.release(at(1), &grant.share, &grant.agent, &rest, Some(Duration::from_secs(5)));
+    allocator
+        .take_back(at(1), &grant.share, &grant.agent, &rest, Some(Duration::from_secs(5)))
+        .unwrap();
     assert!(allocator.allocate(at(2)).is_empty());
-    allocator.release(at(2), &grant.share, &grant.agent, &task, None);
+    allocator.take_back(at(2), &grant.share, &grant.agent, &task, None).unwrap();
     assert_eq!(
         allocator.allocate(at(2)).len(),
         1,
@@ -87,7 +89,7 @@ fn reviving_clears_filters_and_suppression() {
     let mut allocator = cluster(&["A"], &["F"]);
     let grant = allocator.allocate(at(0)).remove(0);
     let refuse = Some(Duration::from_secs(500));
-    allocator.release(at(1), &grant.share, &grant.agent, &grant.resources, refuse);
+    allocator.take_back(at(1), &grant.share, &grant.agent, &grant.resources, refuse).unwrap();
     allocator.suppress(&"F".into(), &BTreeSet::new());
     assert!(allocator.is_suppressed(&grant.share));
     assert!(allocator.allocate(at(2)).is_empty());
@@ -190,7 +192,7 @@ fn reserved_resources_go_only_to_their_role_and_its_sub_roles() {
     assert_eq!(recipients(&grants), [("F", "A"), ("G", "A")]);
     assert_eq!(grants[0].resources, resources("cpus:4"));
     assert_eq!(grants[1].resources, resources("cpus(web):2"));
-    assert_eq!(*allocator.free(&"A".into()).unwrap(), resources("mem(db):64"));
+    assert_eq!(*allocator.ledger(&"A".into()).unwrap().free(), resources("mem(db):64"));
     decline(&mut allocator, &grants[0], 500);
     let grants = allocator.allocate(at(0));
     assert_eq!(grants[0].resources, resources("cpus:4"), "G gets the resources that F refused");
@@ -229,7 +231,7 @@ fn grants_are_proportional_to_role_weights() {
 #[test]
 fn resources_of_existing_tasks_are_not_offered() {
     let mut allocator = cluster(&["A"], &["F"]);
-    assert!(allocator.hold(&share("F", "*"), &"A".into(), &resources("cpus:1;ports:[7-7]")));
+    allocator.adopt(&share("F", "*"), &"A".into(), &resources("cpus:1;ports:[7-7]")).unwrap();
     let grants = allocator.allocate(at(0));
     assert_eq!(grants[0].resources, resources("cpus:3;mem:1000;ports:[1-6,8-100]"));
 }
@@ -237,7 +239,7 @@ fn resources_of_existing_tasks_are_not_offered() {
 /// Declines a grant for `seconds`.
 fn decline(allocator: &mut Allocator, grant: &Grant, seconds: u64) {
     let refuse = Some(Duration::from_secs(seconds));
-    assert!(allocator.release(at(0), &grant.share, &grant.agent, &grant.resources, refuse));
+    allocator.take_back(at(0), &grant.share, &grant.agent, &grant.resources, refuse).unwrap();
     allocator.answered(&grant.share);
 }
 
@@ -286,7 +288,7 @@ fn resources_held_in_a_dropped_role_stay_allocated_until_released() {
     allocator.add_agent("C".into(), resources("cpus:4;mem:1000"));
     let grants = allocator.allocate(at(0));
     assert_eq!(recipients(&grants), [("G", "B"), ("F", "C")], "F holds nothing in its new role");
-    assert!(allocator.release(at(0), &grant.share, &grant.agent, &grant.resources, None));
+    allocator.take_back(at(0), &grant.share, &grant.agent, &grant.resources, None).unwrap();
     assert!(!allocator.by_share.contains_key(&share("F", "a")), "the share is removed");
     assert_eq!(allocator.allocate(at(0))[0].agent, grant.agent);
 }
@@ -323,21 +325,29 @@ fn a_failed_release_leaves_no_filter() {
     let refuse = Some(Duration::from_secs(5));
     for (framework, agent) in [("F", "A"), ("G", "A"), ("F", "B")] {
         let share = share(framework, "*");
-        assert!(!allocator.release(at(0), &share, &agent.into(), &resources("cpus:1"), refuse));
+        allocator
+            .take_back(at(0), &share, &agent.into(), &resources("cpus:1"), refuse)
+            .unwrap_err();
     }
     assert_eq!(allocator.next_expiry(), None);
-    assert!(!allocator.hold(&share("F", "*"), &"B".into(), &resources("cpus:1")));
-    assert_eq!(*allocator.free(&"A".into()).unwrap(), resources("cpus:4;mem:1000;ports:[1-100]"));
+    allocator.adopt(&share("F", "*"), &"B".into(), &resources("cpus:1")).unwrap_err();
+    assert_eq!(
+        *allocator.ledger(&"A".into()).unwrap().free(),
+        resources("cpus:4;mem:1000;ports:[1-100]")
+    );
 }
 
 #[test]
 fn holding_a_port_twice_fails_without_side_effects() {
     let mut allocator = cluster(&["A"], &[]);
     let tasks = share("F", "*");
-    assert!(allocator.hold(&tasks, &"A".into(), &resources("cpus:1;ports:[7-7]")));
-    assert!(!allocator.hold(&tasks, &"A".into(), &resources("cpus:1;ports:[6-8]")));
-    assert!(allocator.release(at(0), &tasks, &"A".into(), &resources("cpus:1;ports:[7-7]"), None));
-    assert_eq!(*allocator.free(&"A".into()).unwrap(), resources("cpus:4;mem:1000;ports:[1-100]"));
+    allocator.adopt(&tasks, &"A".into(), &resources("cpus:1;ports:[7-7]")).unwrap();
+    allocator.adopt(&tasks, &"A".into(), &resources("cpus:1;ports:[6-8]")).unwrap_err();
+    allocator.end(&tasks, &"A".into(), &resources("cpus:1;ports:[7-7]")).unwrap();
+    assert_eq!(
+        *allocator.ledger(&"A".into()).unwrap().free(),
+        resources("cpus:4;mem:1000;ports:[1-100]")
+    );
     assert!(
         allocator.by_share.is_empty(),
         "a share that holds nothing and belongs to no framework is removed"
@@ -353,7 +363,7 @@ fn a_revived_framework_gets_declined_agents_and_competes_for_new_ones() {
         }
     }
     assert!(allocator.allocate(at(0)).is_empty());
-    allocator.hold(&share("F", "*"), &"A".into(), &resources("cpus:1"));
+    allocator.adopt(&share("F", "*"), &"A".into(), &resources("cpus:1")).unwrap();
     allocator.revive(&"F".into(), &BTreeSet::new());
     allocator.add_agent("C".into(), resources("cpus:4;mem:1000"));
     let grants = allocator.allocate(at(0));
@@ -432,7 +442,7 @@ fn a_weight_change_applies_to_later_cycles() {
     assert_eq!(count_for_a(&grants), 6);
     allocator.set_weight("a".into(), Weight::from_f64(2.0).unwrap());
     for grant in &grants {
-        allocator.release(at(0), &grant.share, &grant.agent, &grant.resources, None);
+        allocator.take_back(at(0), &grant.share, &grant.agent, &grant.resources, None).unwrap();
         allocator.answered(&grant.share);
     }
     assert_eq!(count_for_a(&allocator.allocate(at(0))), 8);
@@ -447,7 +457,7 @@ fn no_cycle_is_due_when_nothing_can_be_granted() {
     allocator.suppress(&"F".into(), &BTreeSet::new());
     allocator.revive(&"F".into(), &BTreeSet::new());
     assert!(!allocator.is_due(), "the only agent is already granted");
-    allocator.release(at(0), &grant.share, &grant.agent, &grant.resources, None);
+    allocator.take_back(at(0), &grant.share, &grant.agent, &grant.resources, None).unwrap();
     assert!(allocator.is_due());
 }
 
@@ -595,7 +605,9 @@ impl Harness {
 
     fn give_back(&mut self, grant: &Grant, resources: &Resources, refuse: Option<Duration>) {
         assert!(
-            self.allocator.release(at(self.now), &grant.share, &grant.agent, resources, refuse),
+            self.allocator
+                .take_back(at(self.now), &grant.share, &grant.agent, resources, refuse)
+                .is_ok(),
             "{grant:?} must be held"
         );
     }
@@ -630,7 +642,7 @@ impl Harness {
                 let Some(demand) = &holder.demand else { continue };
                 let wants = demand.is_active && !demand.is_suppressed && demand.open < 3;
                 let (agent, share) = (AgentSlot(agent), ShareSlot(share));
-                let offered = account.free.allocatable_to(&holder.share.role);
+                let offered = account.ledger.free().allocatable_to(&holder.share.role);
                 if wants
                     && allocator.settings.minimum.is_met_by(&offered)
                     && !allocator.filters.withholds(at(self.now), share, agent, &offered)
@@ -664,7 +676,7 @@ proptest! {
         for step in steps {
             harness.step(step.clone());
             for (agent, total) in &harness.totals {
-                let free = harness.allocator.free(agent).unwrap();
+                let free = harness.allocator.ledger(agent).unwrap().free();
                 prop_assert_eq!(&harness.held(agent).checked_add(free).unwrap(), total, "{:?}", step);
             }
         }
@@ -739,7 +751,7 @@ proptest! {
             prop_assert_eq!(grants.len(), agents.len());
             for grant in grants {
                 *served.get_mut(grant.share.framework.as_str()).unwrap() += 1;
-                allocator.release(at(0), &grant.share, &grant.agent, &grant.resources, None);
+                allocator.take_back(at(0), &grant.share, &grant.agent, &grant.resources, None).unwrap();
                 allocator.answered(&grant.share);
             }
         }
@@ -773,7 +785,7 @@ proptest! {
             }
             for (slot, account) in allocator.agents.iter() {
                 prop_assert_eq!(allocator.by_agent[&account.id], AgentSlot(slot));
-                let is_offerable = account.is_active && allocator.settings.minimum.is_met_by(&account.free);
+                let is_offerable = account.is_active && allocator.settings.minimum.is_met_by(account.ledger.free());
                 let is_queued = account.position.is_some_and(|position| allocator.queue.contains_key(&position));
                 prop_assert_eq!(is_offerable, is_queued, "{}", account.id);
             }

@@ -141,7 +141,7 @@ pub(super) fn framework(
     {
         return Err(ConsoleError::NotFound { what: format!("`{agent}`") });
     }
-    let total = sum(snapshot.agents.values().map(|agent| &agent.total));
+    let total = sum(snapshot.agents.values().map(|agent| agent.ledger.total()));
     let list = |prefix| ListQuery::from_query(lists, prefix);
     Ok(FrameworkDetail {
         framework: row_with_offers(snapshot, framework, total, |it: &AgentId| {

@@ -62,9 +62,9 @@ fn leader(snapshot: &Snapshot) -> String {
 
 /// The cluster summary that is shown beside the tables.
 pub(super) fn overview(snapshot: &Snapshot, facts: &ProcessFacts) -> Overview {
-    let total = sum(snapshot.agents.values().map(|agent| &agent.total));
-    let allocated = sum(snapshot.agents.values().map(|agent| &agent.used));
-    let offered = sum(snapshot.agents.values().map(|agent| &agent.offered));
+    let total = sum(snapshot.agents.values().map(|agent| agent.ledger.total()));
+    let allocated = sum(snapshot.agents.values().map(|agent| agent.ledger.used()));
+    let offered = sum(snapshot.agents.values().map(|agent| agent.ledger.offered()));
     let (disk_full, log_problem) = crate::storage_problem(facts.storage.no_space());
     Overview {
         cluster: facts.cluster.clone(),
@@ -255,9 +255,9 @@ pub(super) fn agent_row(snapshot: &Snapshot, agent: &Agent) -> AgentRow {
         state: switches::state(snapshot, agent),
         switches: switches::of_agent(snapshot, &agent.id, &agent.description),
         attributes: attributes(agent.info()),
-        total: amount(&agent.total),
-        allocated: amount(&agent.used),
-        offered: amount(&agent.offered),
+        total: amount(agent.ledger.total()),
+        allocated: amount(agent.ledger.used()),
+        offered: amount(agent.ledger.offered()),
         tasks: agent.tasks.len() as u64,
         registered_ms: Some(ms(agent.registered_at)),
         reregistered_ms: agent.reregistered_at.map(ms),
@@ -326,7 +326,7 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
     let counts =
         live.iter().fold(TaskCounts::default(), |counts, task| with_live(counts, task.state));
     let counts = ended.iter().fold(counts, |counts, task| with_ended(counts, task.state));
-    let total = sum(snapshot.agents.values().map(|agent| &agent.total));
+    let total = sum(snapshot.agents.values().map(|agent| agent.ledger.total()));
     let executors =
         executors::running(snapshot, snapshot.executors_on(agent), live.iter().copied());
     let hosts_tasks = |framework: &&Arc<Framework>| {
@@ -340,7 +340,7 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
         version: agent.description.version.clone(),
         master: Some(leader(snapshot)),
         cluster: facts.cluster.clone(),
-        ports: ports(&agent.total),
+        ports: ports(agent.ledger.total()),
         frameworks: snapshot
             .frameworks
             .values()
@@ -387,7 +387,7 @@ fn ports(resources: &Resources) -> String {
 
 /// Frameworks that have not ended.
 pub(super) fn frameworks(snapshot: &Snapshot) -> Vec<FrameworkRow> {
-    let total = sum(snapshot.agents.values().map(|agent| &agent.total));
+    let total = sum(snapshot.agents.values().map(|agent| agent.ledger.total()));
     snapshot.frameworks.values().map(|it| row_with_offers(snapshot, it, total, |_| true)).collect()
 }
 

@@ -143,7 +143,7 @@ fn answers(snapshot: &Snapshot) -> BTreeMap<AgentId, Vec<FrameworkAnswer>> {
 
 /// Lists the same roles as the master's `/roles` endpoint.
 pub(super) fn roles(snapshot: &Snapshot) -> RoleList {
-    let total = sum(snapshot.agents.values().map(|agent| &agent.total));
+    let total = sum(snapshot.agents.values().map(|agent| agent.ledger.total()));
     let row = |role: &Value| {
         let [cpus, gpus, mem, disk] = ["cpus", "gpus", "mem", "disk"]
             .map(|name| role["allocated"][name].as_f64().unwrap_or(0.0));

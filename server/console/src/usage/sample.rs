@@ -22,7 +22,11 @@ pub(super) fn points(snapshot: &Snapshot, reports: &UseByLink) -> Points {
             sum.add(&Point::new(container.used, None));
             add_container(&mut points, agent.id.as_str(), container);
         }
-        let sum = Point { limit: amounts(&agent.total), allocated: amounts(&agent.used), ..sum };
+        let sum = Point {
+            limit: amounts(agent.ledger.total()),
+            allocated: amounts(agent.ledger.used()),
+            ..sum
+        };
         points.entry(Key::cluster()).or_default().add(&sum);
         points.insert(Key::agent(agent.id.as_str()), sum);
     }

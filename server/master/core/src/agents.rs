@@ -14,9 +14,10 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use allocator::Ledger;
 use bytes::Bytes;
 use imbl::{OrdMap, OrdSet};
-use model::{AgentId, ExecutorId, FrameworkId, OfferId, Resources, TaskId, Timestamp};
+use model::{AgentId, ExecutorId, FrameworkId, OfferId, TaskId, Timestamp};
 use proto::link::AgentDescription;
 use proto::mesos::v1::{Address, AgentInfo, KillPolicy, Url};
 
@@ -45,12 +46,8 @@ pub struct Agent {
     pub disconnected_at: Option<Timestamp>,
     /// How much of its disk is in use, in percent; `None` while there is room to spare.
     pub nearly_full_disk: Option<u32>,
-    /// Total resources.
-    pub total: Resources,
-    /// Resources used by tasks and executors.
-    pub used: Resources,
-    /// Resources offered to frameworks.
-    pub offered: Resources,
+    /// Its resources: a read-only copy of the allocator's ledger.
+    pub ledger: Ledger,
     /// Tasks that have not ended, or whose final update has not been acknowledged.
     pub tasks: OrdSet<(FrameworkId, TaskId)>,
     /// Custom executors that have not ended.
@@ -109,12 +106,6 @@ impl Agent {
     /// Whether its link is open.
     pub const fn is_connected(&self) -> bool {
         self.link.is_some()
-    }
-
-    /// Returns the resources that are neither used nor currently offered.
-    pub fn free(&self) -> Resources {
-        let rest = self.total.checked_sub(&self.used);
-        rest.and_then(|rest| rest.checked_sub(&self.offered)).unwrap_or_default()
     }
 
     pub(crate) fn record(&self, admission: Admission) -> AgentRecord {

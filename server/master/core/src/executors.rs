@@ -207,7 +207,7 @@ impl Master {
             Executor::new((framework, id), agent, info, Resources::new(), &held.launch_id);
         // An executor whose resources cannot be booked is still listed, so that it can be shut down.
         match resources_from_v1(&info.resources) {
-            Ok(own) if own.is_empty() || self.hold(&executor.share(), agent, &own) => {
+            Ok(own) if self.adopt(&executor.share(), agent, &own).is_ok() => {
                 executor.resources = own;
             }
             Ok(_) => warn!("agent `{agent}` reported an executor with a port that is in use"),

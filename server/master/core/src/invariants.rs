@@ -188,7 +188,8 @@ impl Harness {
     fn describe(&self) -> Vec<String> {
         let master = &self.cluster.master;
         let agents = master.agents.registered.values();
-        let agents = agents.map(|a| format!("{} {} {} {:?}", a.id, a.total, a.used, a.tasks));
+        let agents = agents
+            .map(|a| format!("{} {} {} {:?}", a.id, a.ledger.total(), a.ledger.used(), a.tasks));
         let frameworks = master.frameworks.known.values().map(|framework| {
             let tasks = framework.tasks.values();
             let tasks: Vec<_> = tasks
@@ -370,15 +371,14 @@ impl Harness {
             let executors = master.executors_on(&agent.id);
             let mut held =
                 active.map(|t| &t.resources).chain(executors.iter().map(|e| &e.resources));
-            assert_eq!(agent.used, sum(&mut held), "resources used on {}", agent.id);
+            assert_eq!(*agent.ledger.used(), sum(&mut held), "resources used on {}", agent.id);
             let offers = master.offers.values().filter(|offer| offer.agent == agent.id);
-            assert_eq!(agent.offered, sum(&mut offers.map(|o| &o.resources)));
-            let free =
-                master.allocator.free(&agent.id).expect("the allocator does not know the agent");
-            let all = [&agent.used, &agent.offered, free];
+            assert_eq!(*agent.ledger.offered(), sum(&mut offers.map(|o| &o.resources)));
+            assert_eq!(master.allocator.ledger(&agent.id), Some(&agent.ledger));
+            let all = [agent.ledger.used(), agent.ledger.offered(), agent.ledger.free()];
             assert_eq!(
                 sum(&mut all.into_iter()),
-                agent.total,
+                *agent.ledger.total(),
                 "used, offered and free resources of {}",
                 agent.id
             );

@@ -31,6 +31,7 @@ mod fixture;
 mod frameworks;
 #[cfg(test)]
 mod invariants;
+mod ledger;
 mod master;
 mod offers;
 mod operations;

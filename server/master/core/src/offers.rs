@@ -46,7 +46,7 @@ impl Offer {
 }
 
 impl Master {
-    /// Removes an offer. The allocator counts its resources as allocated until they are released or used.
+    /// Removes an offer. The ledger has its resources as offered until they are taken back or used.
     pub(crate) fn take_offer(&mut self, id: &OfferId) -> Option<Offer> {
         let offer = (*self.offers.remove(id)?).clone();
         if let Some(framework) = self.frameworks.get_mut(&offer.framework) {
@@ -54,7 +54,6 @@ impl Master {
         }
         if let Some(agent) = self.agents.get_mut(&offer.agent) {
             agent.offers.remove(id);
-            agent.offered = agent.offered.checked_sub(&offer.resources).unwrap_or_default();
         }
         self.allocator.answered(&offer.share());
         Some(offer)
@@ -63,7 +62,7 @@ impl Master {
     /// Drops an offer and releases its resources, which can then be offered to any framework.
     pub(crate) fn drop_offer(&mut self, id: &OfferId) {
         if let Some(offer) = self.take_offer(id) {
-            self.allocator.release(self.now, &offer.share(), &offer.agent, &offer.resources, None);
+            self.take_back(&offer.share(), &offer.agent, &offer.resources, None);
         }
     }
 
@@ -78,7 +77,7 @@ impl Master {
     pub(crate) fn offer_deadline(&mut self, id: &OfferId) {
         let Some(offer) = self.take_offer(id) else { return self.inverse_offer_deadline(id) };
         let refuse = Some(self.config.allocator.interval);
-        self.allocator.release(self.now, &offer.share(), &offer.agent, &offer.resources, refuse);
+        self.take_back(&offer.share(), &offer.agent, &offer.resources, refuse);
         self.send_event_to(&offer.framework, events::rescind(id));
     }
 

@@ -20,15 +20,18 @@ impl World {
             let used = sum(tasks.map(|task| &task.resources).chain(executors));
             let offers = snapshot.offers.values().filter(|offer| offer.agent == agent.id);
             let offered = sum(offers.map(|offer| &offer.resources));
-            let is_balanced = used.as_ref() == Some(&agent.used)
-                && offered.as_ref() == Some(&agent.offered)
-                && agent.used.checked_add(&agent.offered).is_some_and(|held| {
-                    held.checked_add(&agent.free()).as_ref() == Some(&agent.total)
+            let is_balanced = used.as_ref() == Some(agent.ledger.used())
+                && offered.as_ref() == Some(agent.ledger.offered())
+                && agent.ledger.used().checked_add(agent.ledger.offered()).is_some_and(|held| {
+                    held.checked_add(agent.ledger.free()).as_ref() == Some(agent.ledger.total())
                 });
             if !is_balanced {
                 let found = format!(
                     "agent {}: total {}, used {}, offered {}; but its tasks and executors use {used:?}, its offers hold {offered:?}",
-                    agent.id, agent.total, agent.used, agent.offered
+                    agent.id,
+                    agent.ledger.total(),
+                    agent.ledger.used(),
+                    agent.ledger.offered()
                 );
                 return self.fail("accounting", found);
             }
@@ -51,9 +54,15 @@ mod tests {
         let mut snapshot = world.nodes[0].master.as_ref().unwrap().published.clone();
         world.check_accounting(&snapshot);
         assert_eq!(world.violation, None);
-        let id = snapshot.agents.keys().next().unwrap().clone();
-        let agent = snapshot.agents.get_mut(&id).unwrap();
-        Arc::make_mut(agent).used = Resources::parse("cpus:0.1").unwrap();
+        let offer = master_core::Offer {
+            id: "unbooked".into(),
+            framework: "F".into(),
+            agent: snapshot.agents.keys().next().unwrap().clone(),
+            role: model::Role::any(),
+            resources: Resources::parse("cpus:0.1").unwrap(),
+            created_at: snapshot.elected_at,
+        };
+        snapshot.offers.insert(offer.id.clone(), Arc::new(offer));
         world.check_accounting(&snapshot);
         assert_eq!(world.violation.unwrap().invariant, "accounting");
     }

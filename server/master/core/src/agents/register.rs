@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use allocator::Ledger;
 use model::v1::resources_from_v1;
 use model::{AgentId, FrameworkId, Resources, TaskId, TaskState};
 use prost::Message as _;
@@ -46,9 +47,7 @@ impl Master {
             admitted_at: self.wall,
             disconnected_at: None,
             nearly_full_disk: None,
-            total: total.clone(),
-            used: Resources::new(),
-            offered: Resources::new(),
+            ledger: Ledger::new(total.clone()),
             tasks: imbl::OrdSet::new(),
             executors: imbl::OrdSet::new(),
             offers: imbl::OrdSet::new(),
@@ -64,7 +63,6 @@ impl Master {
         let registered =
             Registered { agent_id: pb::AgentId { value: id.to_string() }, terms, master };
         self.send_frame(link, master_frame::Body::Registered(registered));
-        self.allocator.add_agent(id, total);
     }
 
     /// Re-registers an agent, along with the tasks and executors that it reports.
@@ -112,11 +110,9 @@ impl Master {
         self.counters.slave_reregistrations += 1;
         let was_unreachable = self.agents.unreachable.contains_key(&id);
         if self.agents.registered.contains_key(&id) {
-            self.replace_link(&id, link, description, total.clone());
-            self.allocator.update_agent(&id, total);
+            self.replace_link(&id, link, description, total);
         } else {
-            self.readmit(&id, link, description, total.clone());
-            self.allocator.add_agent(id.clone(), total);
+            self.readmit(&id, link, description, total);
         }
         self.connect(&id, link);
         let agent_id = pb::AgentId { value: id.to_string() };
@@ -144,13 +140,13 @@ impl Master {
             self.remove_others_at(&description);
         }
         self.rescind_agents_offers(id);
+        self.set_total(id, total);
         let wall = self.wall;
         let Some(agent) = self.agents.get_mut(id) else { return };
         let old_link = agent.link.replace(link);
         let old_address = Agents::address(&agent.description);
         let has_changed = *agent.description != description;
         agent.description = Arc::new(description);
-        agent.total = total;
         agent.reregistered_at = Some(wall);
         agent.disconnected_at = None;
         let (record, address) =
@@ -201,9 +197,7 @@ impl Master {
             admitted_at: record.admitted_at,
             disconnected_at: None,
             nearly_full_disk: None,
-            total,
-            used: Resources::new(),
-            offered: Resources::new(),
+            ledger: Ledger::new(total),
             tasks: imbl::OrdSet::new(),
             executors: imbl::OrdSet::new(),
             offers: imbl::OrdSet::new(),
@@ -214,6 +208,7 @@ impl Master {
     fn insert(&mut self, agent: Agent) {
         self.agents.by_address.insert(Agents::address(&agent.description), agent.id.clone());
         let id = agent.id.clone();
+        self.allocator.add_agent(id.clone(), agent.ledger.total().clone());
         self.agents.registered.insert(id.clone(), Arc::new(agent));
         self.publish_agent_added(&id);
     }

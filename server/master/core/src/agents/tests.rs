@@ -132,7 +132,7 @@ fn an_unreachable_agent_comes_back_with_its_tasks() {
     assert_eq!(sent_updates(&effects), ["TASK_RUNNING: Agent reregistered"]);
     assert!(cluster.get_framework().unreachable_tasks.is_empty());
     assert_eq!(
-        cluster.get_agent("m-S0").used,
+        *cluster.get_agent("m-S0").ledger.used(),
         crate::fixture::resources("cpus:1;ports:[31001-31001]")
     );
     assert!(cluster.master.agents.unreachable.is_empty());
@@ -167,7 +167,7 @@ fn a_reported_task_can_use_the_port_of_a_task_that_the_agent_lost() {
     let held = [(task("older", port), TaskState::Running)];
     let effects = cluster.reregister("m-S0", TOTAL, &held);
     assert_eq!(sent_updates(&effects), ["TASK_GONE: Reconciliation: Task is unknown to the agent"]);
-    assert_eq!(cluster.get_agent("m-S0").used, crate::fixture::resources(port));
+    assert_eq!(*cluster.get_agent("m-S0").ledger.used(), crate::fixture::resources(port));
 }
 
 #[test]
@@ -281,7 +281,7 @@ fn non_partition_aware_frameworks_get_task_lost_and_keep_their_task() {
     let effects = cluster.reregister("m-S0", TOTAL, &held);
     assert_eq!(sent_updates(&effects), ["TASK_RUNNING: Agent reregistered"]);
     assert!(!frames(&effects).iter().any(|f| matches!(f, master_frame::Body::KillTask(_))));
-    assert_eq!(cluster.get_agent("m-S0").used, crate::fixture::resources("cpus:1"));
+    assert_eq!(*cluster.get_agent("m-S0").ledger.used(), crate::fixture::resources("cpus:1"));
 }
 
 #[test]

@@ -129,7 +129,7 @@ impl TestMaster {
     }
 
     fn used(&self) -> Resources {
-        self.get_agent(AGENT).used.clone()
+        self.get_agent(AGENT).ledger.used().clone()
     }
 }
 

@@ -114,7 +114,7 @@ fn a_framework_is_removed_with_its_tasks_after_its_failover_timeout() {
     let shut_down =
         |frame: &&master_frame::Body| matches!(frame, master_frame::Body::ShutdownFramework(_));
     assert_eq!(frames(&effects).into_iter().filter(shut_down).count(), 1);
-    assert!(cluster.get_agent("m-S0").used.is_empty());
+    assert!(cluster.get_agent("m-S0").ledger.used().is_empty());
     let completed = &cluster.master.frameworks.completed[0];
     assert_eq!(completed.completed_tasks[0].state, TaskState::Killed);
     let last = completed.completed_tasks[0].statuses.last().unwrap();

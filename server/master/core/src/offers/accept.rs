@@ -29,7 +29,7 @@ pub(super) struct Accepted {
 }
 
 impl Accepted {
-    fn share(&self) -> Share {
+    pub(super) fn share(&self) -> Share {
         Share { framework: self.framework.clone(), role: self.role.clone() }
     }
 }
@@ -61,7 +61,7 @@ impl Master {
             refuse = self.filter_for_unused_offer(refuse);
         }
         if !remaining.is_empty() {
-            self.allocator.release(self.now, &share, &accepted.agent, remaining, Some(refuse));
+            self.take_back(&share, &accepted.agent, remaining, Some(refuse));
         }
     }
 

@@ -34,7 +34,7 @@ impl Master {
                 // Should not happen: the allocator knows only connected agents and frameworks.
                 self.allocator.answered(&grant.share);
                 let resources = &grant.resources;
-                self.allocator.release(self.now, &grant.share, &grant.agent, resources, None);
+                self.take_back(&grant.share, &grant.agent, resources, None);
             }
         }
         for (framework, offers) in events {
@@ -73,10 +73,8 @@ impl Master {
         };
         let unavailability = self.notices.windows.get(&agent.id).copied();
         let message = pb::Offer { unavailability, ..message(&offer, framework, agent) };
-        let offered = agent.offered.checked_add(&offer.resources)?;
-        let agent = self.agents.get_mut(&offer.agent)?;
-        agent.offered = offered;
-        agent.offers.insert(id.clone());
+        self.publish_ledger(&offer.agent);
+        self.agents.get_mut(&offer.agent)?.offers.insert(id.clone());
         self.frameworks.get_mut(&offer.framework)?.offers.insert(id.clone());
         self.review_later(&offer.agent);
         self.offers.insert(id, Arc::new(offer));

@@ -25,7 +25,7 @@ impl Master {
             }
             if let Some(offer) = self.take_offer(&id) {
                 let (share, resources) = (offer.share(), &offer.resources);
-                self.allocator.release(self.now, &share, &offer.agent, resources, Some(refuse));
+                self.take_back(&share, &offer.agent, resources, Some(refuse));
             }
         }
     }

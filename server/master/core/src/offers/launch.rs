@@ -12,6 +12,7 @@ use proto::mesos::v1::TaskInfo;
 use proto::mesos::v1::task_status::Reason;
 use tracing::{info, warn};
 
+use crate::command::LinkId;
 use crate::convert::allocate_to;
 use crate::executors::Executor;
 use crate::frameworks::Framework;
@@ -48,24 +49,30 @@ impl Master {
             }
         };
         let framework = (*framework.info).clone();
-        let booked = self.agents.get_mut(&accepted.agent).and_then(|agent| {
-            let link = agent.link?;
-            agent.used = agent.used.checked_add(&valid.total)?;
-            agent.tasks.insert((accepted.framework.clone(), valid.id.clone()));
-            Some(link)
-        });
-        let Some(link) = booked else {
+        let Some(link) = self.book_launch(accepted, &valid) else {
             let message = "Agent disconnected";
             let dropped = MasterStatus::new(TaskState::Dropped, Reason::AgentDisconnected, message);
             return self.reject_launch(&accepted.framework, &info, dropped);
         };
-        accepted.remaining = accepted.remaining.checked_sub(&valid.total).unwrap_or_default();
         info.require_secret_support();
         let launch_id = format!("{}-L{}", self.config.master.id, self.id_counters.launches);
         self.id_counters.launches += 1;
         let executor_launch_id = self.record_launch(accepted, &info, valid, &launch_id);
         let run = RunTask { framework, task: info, launch_id, executor_launch_id };
         self.send_frame(link, master_frame::Body::RunTask(run.into()));
+    }
+
+    /// Moves the task's resources from offered to used, and returns the link to send the task on.
+    fn book_launch(&mut self, accepted: &mut Accepted, valid: &ValidTask) -> Option<LinkId> {
+        let (share, agent) = (accepted.share(), &accepted.agent);
+        let link = self.agents.link(agent)?;
+        let remaining = accepted.remaining.checked_sub(&valid.total)?;
+        if !self.book(agent, |it| it.launch(&share, agent, &valid.total)) {
+            return None;
+        }
+        accepted.remaining = remaining;
+        self.agents.get_mut(agent)?.tasks.insert((share.framework, valid.id.clone()));
+        Some(link)
     }
 
     fn check_launch(

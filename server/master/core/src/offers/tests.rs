@@ -172,7 +172,7 @@ fn reserved_resources_are_offered_and_used_under_their_role_only() {
         "the rest of the reservation is offered to the role again"
     );
     let agent = cluster.get_agent("m-S0");
-    assert_eq!(agent.used, resources("cpus(web):1;mem(web):100"));
+    assert_eq!(*agent.ledger.used(), resources("cpus(web):1;mem(web):100"));
     let offer = cluster.master.offers.values().find(|offer| offer.role.as_str() == "*");
     let offer = offer.unwrap().id.clone();
     let effects = cluster.accept(&[offer], &[task("u", "cpus(web):1")]);

@@ -34,7 +34,7 @@ fn a_returning_agent_reports_its_tasks_and_its_free_resources_are_offered() {
     let effects = cluster.reregister("m-S0", TOTAL, &held);
     assert!(sent_updates(&effects).is_empty());
     assert_eq!(cluster.get_task("t").state, TaskState::Running);
-    assert_eq!(cluster.get_agent("m-S0").used, resources("cpus:1"));
+    assert_eq!(*cluster.get_agent("m-S0").ledger.used(), resources("cpus:1"));
     assert_eq!(offered(&effects), resources("cpus:3;mem:1000"));
 }
 
@@ -127,7 +127,7 @@ fn a_removed_framework_is_not_restored_from_an_agents_report() {
     };
     assert!(frames(&effects).iter().any(is_shut_down));
     assert!(cluster.master.frameworks.known.is_empty());
-    assert!(cluster.get_agent("m-S0").used.is_empty());
+    assert!(cluster.get_agent("m-S0").ledger.used().is_empty());
 }
 
 #[test]

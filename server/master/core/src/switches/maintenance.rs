@@ -74,7 +74,7 @@ impl Master {
         };
         if old != window {
             self.rescind_agents_offers(id);
-            self.allocator.update_agent(id, agent.total.clone());
+            self.set_total(id, agent.ledger.total().clone());
             self.to_review.insert(id.clone());
         }
     }

@@ -132,25 +132,6 @@ impl Master {
         self.leave_executor(task);
     }
 
-    /// Releases resources that a task or an executor has used.
-    pub(crate) fn free(&mut self, share: &Share, agent: &AgentId, resources: &Resources) {
-        if let Some(agent) = self.agents.get_mut(agent)
-            && let Some(used) = agent.used.checked_sub(resources)
-        {
-            agent.used = used;
-        }
-        self.allocator.release(self.now, share, agent, resources, None);
-    }
-
-    /// Books resources that an agent reports as used. Returns false, and changes nothing, if a port is in use.
-    pub(crate) fn hold(&mut self, share: &Share, agent: &AgentId, resources: &Resources) -> bool {
-        let Some(holder) = self.agents.get_mut(agent) else { return false };
-        let Some(used) = holder.used.checked_add(resources) else { return false };
-        holder.used = used;
-        self.allocator.hold(share, agent, resources);
-        true
-    }
-
     /// Records a task reported by a re-registering agent. Tells the agent to kill the task instead if its framework is
     /// unknown, or if its id is now in use on another agent.
     pub(crate) fn adopt_reported_task(
@@ -209,7 +190,7 @@ impl Master {
                 return None;
             }
         };
-        let task = Task::reported(
+        let mut task = Task::reported(
             key(&message.framework_id, &message.task_id)?,
             message.clone(),
             agent,
@@ -219,8 +200,9 @@ impl Master {
         let share = Share { framework: task.framework.clone(), role: task.role.clone() };
         self.agents.get_mut(agent)?.tasks.insert((task.framework.clone(), task.id.clone()));
         if !state.is_terminal() {
-            if !self.hold(&share, agent, &task.resources) {
-                warn!("agent `{agent}` reported tasks that use the same port");
+            if let Err(problem) = self.adopt(&share, agent, &task.resources) {
+                warn!("agent `{agent}` reported a task that cannot be booked: {problem}");
+                task.resources = Resources::new(); // Its end must not free what another task uses.
             }
             self.join_executor(&task);
         }

@@ -112,9 +112,9 @@ fn frameworks(metrics: &mut BTreeMap<String, f64>, snapshot: Option<&Snapshot>) 
 fn resources(metrics: &mut BTreeMap<String, f64>, snapshot: Option<&Snapshot>) {
     let (mut total, mut used, mut offered) = (Sum::default(), Sum::default(), Sum::default());
     for agent in snapshot.into_iter().flat_map(|snapshot| snapshot.agents.values()) {
-        total.add(&agent.total);
-        used.add(&agent.used);
-        offered.add(&agent.offered);
+        total.add(agent.ledger.total());
+        used.add(agent.ledger.used());
+        offered.add(agent.ledger.offered());
     }
     for name in ["cpus", "gpus", "mem", "disk"] {
         let (all, held) = (total.scalar(name), used.scalar(name));

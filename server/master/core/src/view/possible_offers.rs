@@ -17,11 +17,11 @@ pub fn possible_offers(snapshot: &Snapshot, framework: &Framework, role: &Role) 
         let drain =
             drain.map(|it| pb::Unavailability { start: time_info(it.started_at), duration: None });
         let is_wanted = framework.constraints.allow(role, agent.info())
-            && (framework.capabilities.gpu_resources || agent.total.gpus().is_zero());
+            && (framework.capabilities.gpu_resources || agent.ledger.total().gpus().is_zero());
         if drain.is_none() && !(is_wanted && snapshot.is_offerable(agent)) {
             return None;
         }
-        let free = agent.total.checked_sub(&agent.used)?.allocatable_to(role);
+        let free = agent.ledger.unused().allocatable_to(role);
         let is_offered = drain.is_none() && snapshot.config.allocator.minimum.is_met_by(&free);
         let offer = Offer {
             id: OfferId::from("possible"),

@@ -32,7 +32,7 @@ pub fn roles(snapshot: &Snapshot) -> Value {
 
 /// Each role's dominant share: the largest fraction of any resource that the role holds, divided by the role's weight.
 pub(super) fn dominant_shares(snapshot: &Snapshot) -> BTreeMap<String, f64> {
-    let mut totals = Sum::of(snapshot.agents.values().map(|agent| &agent.total)).scalars();
+    let mut totals = Sum::of(snapshot.agents.values().map(|agent| agent.ledger.total())).scalars();
     totals.retain(|_, total| *total > 0.0);
     let shares = known(snapshot).into_iter().map(|(name, role)| {
         let fractions = totals
@@ -79,7 +79,7 @@ fn known(snapshot: &Snapshot) -> BTreeMap<String, RoleUsage<'_>> {
         }
     }
     for agent in snapshot.agents.values() {
-        for (role, reserved) in agent.total.by_reservation() {
+        for (role, reserved) in agent.ledger.total().by_reservation() {
             for name in with_ancestors(role) {
                 let role = roles.entry(name.to_owned()).or_default();
                 role.reserved.add(&reserved);

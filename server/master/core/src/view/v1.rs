@@ -101,7 +101,7 @@ pub(crate) fn agent(agent: &Agent, snapshot: &Snapshot) -> get_agents::Agent {
         pid: Some(agent.pid()),
         registered_time: Some(time_info(agent.registered_at)),
         reregistered_time: agent.reregistered_at.map(time_info),
-        total_resources: list(&agent.total, None),
+        total_resources: list(agent.ledger.total(), None),
         allocated_resources: allocated_on(agent, snapshot),
         offered_resources: offered(agent.offers.iter().filter_map(|id| snapshot.offers.get(id))),
         capabilities: agent.description.capabilities.clone(),

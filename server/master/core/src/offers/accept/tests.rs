@@ -44,7 +44,7 @@ fn a_task_is_sent_to_the_offers_agent() {
     let allocated = run.task.resources[0].allocation_info.as_ref().unwrap();
     assert_eq!(allocated.role.as_deref(), Some("*"));
     let agent = cluster.get_agent("m-S0");
-    assert_eq!(agent.used, resources("cpus:1;ports:[31003-31003]"));
+    assert_eq!(*agent.ledger.used(), resources("cpus:1;ports:[31003-31003]"));
     assert_eq!(cluster.get_task("t").state, TaskState::Staging);
 }
 

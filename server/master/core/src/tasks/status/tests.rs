@@ -55,7 +55,7 @@ fn a_terminal_update_frees_the_resources_at_once() {
     let mut cluster =
         cluster().agent(TOTAL).framework("F").running("t", "cpus:1;ports:[31005-31005]");
     let effects = cluster.update("m-S0", "t", TaskState::Finished, 2);
-    assert!(cluster.get_agent("m-S0").used.is_empty());
+    assert!(cluster.get_agent("m-S0").ledger.used().is_empty());
     assert_eq!(offers(&effects).len(), 1, "the freed resources are not covered by the filter");
     assert_eq!(
         cluster.get_task("t").state,
@@ -73,8 +73,8 @@ fn a_repeated_terminal_update_counts_once() {
     assert_eq!(updates(&effects).len(), 1);
     assert_eq!(cluster.master.counters.tasks_failed, 1);
     assert_eq!(
-        cluster.get_agent("m-S0").free(),
-        resources(TOTAL).checked_sub(&cluster.get_agent("m-S0").offered).unwrap()
+        *cluster.get_agent("m-S0").ledger.free(),
+        resources(TOTAL).checked_sub(cluster.get_agent("m-S0").ledger.offered()).unwrap()
     );
 }
 
@@ -159,7 +159,7 @@ fn a_terminal_latest_state_frees_resources_before_the_final_update() {
         TaskState::Running.number(),
         "updates are forwarded in order"
     );
-    assert!(cluster.get_agent("m-S0").used.is_empty());
+    assert!(cluster.get_agent("m-S0").ledger.used().is_empty());
     let stored = cluster.get_task("t");
     assert_eq!(
         (stored.state, stored.forwarded.clone().unwrap().0),
@@ -173,7 +173,7 @@ fn an_older_update_does_not_bring_a_task_back_to_life() {
     cluster.update("m-S0", "t", TaskState::Failed, 2);
     cluster.update("m-S0", "t", TaskState::Running, 3);
     assert_eq!(cluster.get_task("t").state, TaskState::Failed);
-    assert!(cluster.get_agent("m-S0").used.is_empty());
+    assert!(cluster.get_agent("m-S0").ledger.used().is_empty());
     assert_eq!(cluster.master.counters.tasks_failed, 1);
 }
 
@@ -182,6 +182,6 @@ fn an_agent_cannot_change_the_state_of_another_agents_task() {
     let mut cluster = cluster().agent(TOTAL).agent(TOTAL).framework("F").running("t", "cpus:1");
     cluster.update("m-S1", "t", TaskState::Failed, 2);
     assert_eq!(cluster.get_task("t").state, TaskState::Running);
-    assert_eq!(cluster.get_agent("m-S0").used, resources("cpus:1"));
+    assert_eq!(*cluster.get_agent("m-S0").ledger.used(), resources("cpus:1"));
     assert_eq!(cluster.master.counters.invalid_status_updates, 1);
 }
