@@ -1,7 +1,7 @@
 //! The page of an agent, `/ui/agents/:id`.
 
 use console_data::{
-    AgentDetail, AgentState, FrameworkRow, MapQuery, TaskScope, Topic, UseOf, WhatIf,
+    AgentDetail, AgentState, FrameworkRow, MapQuery, Reserved, TaskScope, Topic, UseOf, WhatIf,
 };
 use kit::components::{
     CopyButton, Crumb, Crumbs, Modal, NeedsAttention, PageTitle, Status, TimeAgo, UsePanel,
@@ -20,6 +20,7 @@ use super::tasks::PlainTaskTable;
 use super::{agent_actions, links};
 use crate::api;
 use crate::i18n::ClusterWords;
+use crate::i18n::switches::SwitchWords;
 use crate::i18n::what_if::WhatIfWords;
 
 /// The page of an agent.
@@ -47,6 +48,7 @@ fn agent(live: Live<Data>, charts: LiveCharts) -> impl IntoView {
     let host = live.pick(|(detail, _)| detail.agent.host.clone());
     let state = live.pick(|(detail, _)| detail.agent.state);
     let row = live.pick(|(detail, _)| detail.agent.clone());
+    let reserved = live.pick(|(detail, _)| detail.reserved.clone());
     let crumbs = move || {
         let here = format!("{} {}", words.agent, id.with(|id| format::short_id(id)));
         view! { <Crumbs steps=vec![Crumb::link(words.master, "/"), Crumb::link(words.agents, "/ui/agents"), Crumb::here(here)]/> }
@@ -75,6 +77,7 @@ fn agent(live: Live<Data>, charts: LiveCharts) -> impl IntoView {
                 <NeedsAttention attention=live.pick(|(detail, _)| detail.attention.clone())/>
                 {agent_actions::notes(row, "banner warn")}
                 <UsePanel charts=charts/>
+                {move || reserved.with(|all| (!all.is_empty()).then(|| reservations(all)))}
                 <ExecutorTable rows=live.pick(|(detail, _)| detail.executors.clone())/>
                 <PlainTaskTable scope=TaskScope::Active rows=live.pick(|(detail, _)| detail.tasks.clone())/>
                 <FrameworkTable
@@ -88,6 +91,43 @@ fn agent(live: Live<Data>, charts: LiveCharts) -> impl IntoView {
         </div>
         {agent_actions::page_dialogs(row, live.pick(|(_, drain)| drain.clone()))}
     }
+}
+
+fn reservations(all: &[Reserved]) -> AnyView {
+    let (cluster, words) = (ClusterWords::here(), SwitchWords::here());
+    let heads = [cluster.cpus, cluster.gpus, cluster.mem, cluster.disk, words.volumes];
+    let row = |Reserved { role, amount, volumes }: &Reserved| {
+        let texts = [
+            format::number(amount.cpus),
+            format::number(amount.gpus),
+            format::mebibytes(amount.mem),
+            format::mebibytes(amount.disk),
+            volumes.to_string(),
+        ];
+        let cells = heads
+            .into_iter()
+            .zip(texts)
+            .map(|(head, text)| view! { <td data-l=head>{text}</td> })
+            .collect_view();
+        view! { <tr><td class="head"><span class="name">{role.clone()}</span></td>{cells}</tr> }
+    };
+    let rows = all.iter().map(row).collect_view();
+    let heads = [cluster.role]
+        .into_iter()
+        .chain(heads)
+        .map(|head| view! { <th scope="col">{head}</th> })
+        .collect_view();
+    view! {
+        <section class="panel">
+            <div class="panel-head"><h2>{words.reservations}</h2></div>
+            <table class="tbl to-cards" data-testid="table-reservations">
+                <caption class="sr">{words.reservations}</caption>
+                <thead><tr>{heads}</tr></thead>
+                <tbody>{rows}</tbody>
+            </table>
+        </section>
+    }
+    .into_any()
 }
 
 #[component]

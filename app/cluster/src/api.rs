@@ -90,8 +90,8 @@ mod side {
     pub(super) fn maintenance(query: console_data::MaintenanceQuery) -> Pending<MaintenancePlan> {
         ask::<dyn ClusterBackend, _, _>(move |backend| backend.maintenance(query))
     }
-    pub(super) fn roles() -> Pending<RoleList> {
-        ask::<dyn ClusterBackend, _, _>(|backend| backend.roles())
+    pub(super) fn roles(query: ListQuery) -> Pending<RoleList> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.roles(query))
     }
 }
 
@@ -141,8 +141,8 @@ mod side {
     pub(super) fn maintenance(query: console_data::MaintenanceQuery) -> Pending<MaintenancePlan> {
         fetch::json(format!("/ui/api/v1/maintenance?{}", query.to_query()))
     }
-    pub(super) fn roles() -> Pending<RoleList> {
-        fetch::json("/ui/api/v1/roles".to_owned())
+    pub(super) fn roles(query: ListQuery) -> Pending<RoleList> {
+        fetch::json(format!("/ui/api/v1/roles?{}", query.to_query("")))
     }
 }
 
@@ -208,6 +208,6 @@ pub fn maintenance(query: console_data::MaintenanceQuery) -> Pending<Maintenance
 }
 
 /// Lists roles.
-pub fn roles() -> Pending<RoleList> {
-    side::roles()
+pub fn roles(query: ListQuery) -> Pending<RoleList> {
+    side::roles(ListQuery { page: query.page_number(), ..query })
 }

@@ -22,6 +22,7 @@ pub(super) enum Action {
     TakeDown,
     BringUp,
     SetWeight,
+    SetQuota,
 }
 
 impl Action {
@@ -38,6 +39,7 @@ impl Action {
             Self::TakeDown => "machines-down",
             Self::BringUp => "machines-up",
             Self::SetWeight => "weight",
+            Self::SetQuota => "quota",
         }
     }
 
@@ -59,6 +61,7 @@ impl Action {
             Self::TakeDown => [words.take_down, words.take_down_effect, words.take_down_done],
             Self::BringUp => [words.bring_up, words.bring_up_effect, words.bring_up_done],
             Self::SetWeight => [words.set_weight, words.set_weight_effect, words.set_weight_done],
+            Self::SetQuota => [words.set_quota, words.set_quota_effect, words.set_quota_done],
         }
     }
 

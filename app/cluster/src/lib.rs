@@ -31,4 +31,5 @@ mod what_if;
 mod zookeeper;
 
 pub use i18n::switches::scheduled_notice;
+pub use roles::quota::resource_label;
 pub use routes::routes;

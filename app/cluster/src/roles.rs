@@ -1,10 +1,11 @@
-//! Roles with their weights and allocations, `/ui/roles`.
+//! Roles with their weights, allocations and quotas, `/ui/roles`.
 
 mod columns;
+pub(crate) mod quota;
 
-use console_data::{Amount, RoleList, RoleRow, Topic};
+use console_data::{Amount, QuotaRow, RoleList, RoleRow, Topic};
 use kit::boot::Boot;
-use kit::components::{Crumb, Crumbs, Modal, PageTitle, ResourceBar};
+use kit::components::{Crumb, Crumbs, Find, ListLinks, Modal, PageTitle, Pager, ResourceBar};
 use kit::format;
 use kit::live::{Live, Rows, live_page};
 use leptos::prelude::*;
@@ -19,15 +20,17 @@ use crate::i18n::switches::{self, SwitchWords};
 /// The list of roles.
 #[component]
 pub fn RolesPage() -> impl IntoView {
-    live_page(Memo::new(|_| ()), &[Topic::Agent, Topic::Framework], |()| api::roles(), roles)
+    live_page(ListLinks::here("").query(), &[Topic::Agent, Topic::Framework], api::roles, roles)
 }
 
 fn roles(live: Live<RoleList>) -> AnyView {
     let (cluster, words, lang) = (ClusterWords::here(), SwitchWords::here(), Boot::here().lang);
-    let modal = Modal::here();
+    let (modal, links) = (Modal::here(), ListLinks::here(""));
     let (rows, total) = (live.pick(|list| list.rows.clone()), live.pick(|list| list.total));
     let allowed = live.pick(move |list| {
-        let names = list.rows.iter().filter(|row| row.is_allowed).map(|row| row.name.as_str());
+        let names = ["*"]
+            .into_iter()
+            .chain(list.allowed.iter().map(String::as_str).filter(|it| *it != "*"));
         if list.is_restricted {
             names.collect::<Vec<_>>().join(", ")
         } else {
@@ -35,7 +38,7 @@ fn roles(live: Live<RoleList>) -> AnyView {
         }
     });
     let timeout = live.pick(move |list| switches::limit(lang, list.offer_timeout_ms));
-    let columns = Columns::here();
+    let (columns, quotas) = (Columns::here(), live.pick(|list| list.quotas.clone()));
     let table = move |columns: Columns| {
         let heads = columns
             .of(columns::labels())
@@ -59,17 +62,21 @@ fn roles(live: Live<RoleList>) -> AnyView {
                 <div class="page-head">
                     <h1>{cluster.roles}</h1>
                     <span class="grow"></span>
+                    <Find links=links/>
+                    {Action::SetQuota.link(Action::SetQuota.href(modal, ""), "btn")}
                     {Action::SetWeight.link(Action::SetWeight.href(modal, ""), "btn primary")}
                 </div>
                 <section class="panel">
                     {columns::switches(columns)}
                     <div class="scroll" tabindex="0"><For each=move || [columns.get()] key=|it| *it children=table/></div>
                     {move || rows.with(Vec::is_empty).then(|| view! { <p class="empty sm" data-testid="empty">{words.no_roles}</p> })}
+                    <div class="panel-foot"><span></span><Pager links=links numbers=live.pick(|list| list.numbers)/></div>
                 </section>
+                {quota::panel(quotas)}
                 {settings(vec![(words.allowed_roles, "--roles", allowed), (words.offer_timeout, "--offer_timeout", timeout)])}
             </main>
         </div>
-        {dialogs(&[Action::SetWeight], move |_, role| Some(fields(&rows.get(), role)))}
+        {dialogs(&[Action::SetWeight, Action::SetQuota], move |action, role| Some(fields(action, &rows.get(), &quotas.get(), role)))}
     }
     .into_any()
 }
@@ -80,6 +87,9 @@ fn cells(row: Memo<RoleRow>, total: Memo<Amount>, modal: Modal, columns: Columns
     let edit = Action::SetWeight
         .link(Action::SetWeight.href(modal, &name), "btn sm")
         .filter(|_| is_allowed);
+    let edit_quota = Action::SetQuota
+        .link(Action::SetQuota.href(modal, &name), "btn sm")
+        .filter(|_| is_allowed && name != "*" && !name.contains('/'));
     let bar = move |label: &'static str, pick: fn(Amount) -> f64, text: fn(f64) -> String| {
         let values =
             Signal::derive(move || (pick(row.with(|row| row.allocated)), pick(total.get())));
@@ -100,14 +110,15 @@ fn cells(row: Memo<RoleRow>, total: Memo<Amount>, modal: Modal, columns: Columns
     view! {
         <td class="head"><span class="name">{name}</span></td>
         {cells}
-        <td class="act">{edit}</td>
+        <td class="act">{edit_quota}" "{edit}</td>
     }
     .into_any()
 }
 
-/// Renders the weight input, plus an input for the role name if `role` is not in `rows`.
-fn fields(rows: &[RoleRow], role: String) -> AnyView {
+/// Renders the inputs of a dialog, plus an input for the role name if `role` is not in `rows`.
+fn fields(action: Action, rows: &[RoleRow], quotas: &[QuotaRow], role: String) -> AnyView {
     let words = SwitchWords::here();
+    let quota = (action == Action::SetQuota).then(|| quota::fields(quotas, &role));
     let (role, weight) = match rows.iter().find(|row| row.name == role) {
         Some(row) => (
             view! { <input type="hidden" name="role" value=role/><b>{row.name.clone()}</b> }
@@ -116,6 +127,11 @@ fn fields(rows: &[RoleRow], role: String) -> AnyView {
         ),
         None => (input("role", "text", ClusterWords::here().role, role, ""), 1.0),
     };
-    (role, input("weight", "number", words.weight, weight.to_string(), words.weight_hint))
+    (
+        role,
+        quota.unwrap_or_else(|| {
+            input("weight", "number", words.weight, weight.to_string(), words.weight_hint)
+        }),
+    )
         .into_any()
 }

@@ -308,6 +308,9 @@ pub struct AgentDetail {
     pub cluster: Option<String>,
     /// Ports available to tasks, such as `31000-32000`.
     pub ports: String,
+    /// Its reservations, by role.
+    #[serde(default)]
+    pub reserved: Vec<Reserved>,
     /// Tasks on this agent that are not terminal.
     pub tasks: Vec<TaskRow>,
     /// The latest terminal tasks on this agent.

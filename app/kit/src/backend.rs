@@ -125,7 +125,7 @@ pub trait ClusterBackend: FilesBackend + UseBackend {
     /// Lists machines with their maintenance windows.
     fn maintenance(&self, query: MaintenanceQuery) -> BackendFuture<'_, MaintenancePlan>;
     /// Lists roles.
-    fn roles(&self) -> BackendFuture<'_, RoleList>;
+    fn roles(&self, query: ListQuery) -> BackendFuture<'_, RoleList>;
     /// Looks up a node of the ZooKeeper tree.
     fn znode(&self, query: ZnodeQuery) -> BackendFuture<'_, ZnodeLookup>;
 }

@@ -228,6 +228,11 @@ impl<'de> Decode<'de> for Base64 {
             BASE64.decode(text).map_err(|error| E::custom(format!("invalid base64: {error}")))?;
         Ok(Some(bytes.into()))
     }
+
+    /// Compat: pymesos acknowledges an operation by sending back its status, whose `uuid` is a message.
+    fn object<A: MapAccess<'de>>(map: A) -> Result<Option<Bytes>, A::Error> {
+        Ok(Some(crate::mesos::v1::Uuid::deserialize(MapAccessDeserializer::new(map))?.value))
+    }
 }
 
 /// A protobuf enum whose values can be converted to and from their proto names.

@@ -106,6 +106,11 @@ pub enum Subject {
         /// The name under which it is stored.
         name: String,
     },
+    /// A role of frameworks.
+    Role {
+        /// Its name.
+        name: String,
+    },
 }
 
 /// A task that shows a concern.
@@ -187,6 +192,17 @@ pub enum Cause {
         instances: u32,
         /// Why.
         why: Shortage,
+    },
+    /// Unused guarantees leave apps too little, and this role has the largest.
+    KeptFree {
+        /// Of which resource.
+        resource: Resource,
+        /// What the role is guaranteed but does not consume.
+        amount: f64,
+        /// What all guarantees leave in the whole cluster.
+        spare: f64,
+        /// The apps that wait.
+        apps: Vec<String>,
     },
     /// Instances are on a lost agent.
     Unreachable {

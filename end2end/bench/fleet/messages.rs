@@ -50,6 +50,7 @@ pub(crate) fn registrations(
         tasks: (0..tasks).map(held_task).collect::<Result<_>>()?,
         frameworks: vec![framework],
         executors: Vec::new(),
+        ..Default::default()
     });
     let template =
         recordio::encode(&AgentFrame { epoch: 0, link: 0, body: Some(body) }.encode_to_vec());

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::error::Error;
 use std::time::{Duration, Instant};
 
-use allocator::{Allocator, Grant, Settings};
+use allocator::{Abilities, Allocator, Grant, Settings};
 use model::{AgentId, FrameworkId, Resources, Role};
 
 const EVENTS: usize = 200;
@@ -57,7 +57,12 @@ impl Bench {
         for (n, framework) in frameworks.iter().enumerate() {
             let role =
                 if roles == 1 { Role::any() } else { Role::from(format!("team/{}", n % roles)) };
-            allocator.set_framework(framework.clone(), [role], &BTreeSet::new(), false);
+            allocator.set_framework(
+                framework.clone(),
+                [role],
+                &BTreeSet::new(),
+                Abilities::default(),
+            );
             allocator.set_framework_active(framework, true);
         }
         row("subscribe a framework", start.elapsed(), frameworks.len());

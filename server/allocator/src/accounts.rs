@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use model::{AgentId, FrameworkId, Resources, Role};
+use model::{AgentId, Conversion, FrameworkId, Resources, Role};
 
-use crate::ledger::{Ledger, Unbalanced, minus, plus};
+use crate::ledger::{Ledger, Unbalanced, converted, minus, plus};
+use crate::quantities::Quantities;
 
 /// A framework paired with one of its roles. Resources are allocated to such pairs. This crate calls the pair a
 /// "share"; the term does not mean the dominant share of DRF.
@@ -33,7 +34,26 @@ pub(crate) struct Account {
     pub(crate) is_active: bool,
     /// The agent's position in the allocation queue; `None` if it is not queued.
     pub(crate) position: Option<u64>,
-    held: BTreeMap<ShareSlot, Resources>,
+    held: BTreeMap<ShareSlot, Holding>,
+}
+
+/// One share's part of a ledger.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Holding {
+    offered: Resources,
+    used: Resources,
+}
+
+impl Holding {
+    pub(crate) const fn parts(&self) -> [&Resources; 2] {
+        [&self.offered, &self.used]
+    }
+
+    pub(crate) fn quantities(&self) -> Quantities {
+        let mut sum = Quantities::from(&self.offered);
+        sum.add(&Quantities::from(&self.used));
+        sum
+    }
 }
 
 /// A change of what one share holds on one agent.
@@ -44,6 +64,7 @@ pub(crate) enum Booking<'a> {
     Launch(&'a Resources),
     Adopt(&'a Resources),
     End(&'a Resources),
+    Convert(&'a Conversion),
 }
 
 impl Account {
@@ -54,7 +75,7 @@ impl Account {
     }
 
     /// What each share holds on this agent.
-    pub(crate) fn holdings(&self) -> impl Iterator<Item = (ShareSlot, &Resources)> {
+    pub(crate) fn holdings(&self) -> impl Iterator<Item = (ShareSlot, &Holding)> {
         self.held.iter().map(|(share, held)| (*share, held))
     }
 
@@ -63,17 +84,24 @@ impl Account {
         self.held.contains_key(&share)
     }
 
+    pub(crate) fn held_by(&self, share: ShareSlot) -> Option<&Holding> {
+        self.held.get(&share)
+    }
+
     /// Makes a booking, or fails and changes nothing.
     pub(crate) fn book(
         &mut self,
         share: ShareSlot,
         booking: Booking<'_>,
     ) -> Result<(), Unbalanced> {
-        let before = self.held.get(&share).cloned().unwrap_or_default();
-        let held = match booking {
-            Booking::Offer(part) | Booking::Adopt(part) => plus(&before, part)?,
-            Booking::TakeBack(part) | Booking::End(part) => minus(&before, part)?,
-            Booking::Launch(_) => before,
+        let Holding { offered, used } = self.held.get(&share).cloned().unwrap_or_default();
+        let (offered, used) = match booking {
+            Booking::Offer(part) => (plus(&offered, part)?, used),
+            Booking::TakeBack(part) => (minus(&offered, part)?, used),
+            Booking::Launch(part) => (minus(&offered, part)?, plus(&used, part)?),
+            Booking::Adopt(part) => (offered, plus(&used, part)?),
+            Booking::End(part) => (offered, minus(&used, part)?),
+            Booking::Convert(conversion) => (converted(&offered, conversion)?, used),
         };
         match booking {
             Booking::Offer(part) => self.ledger.offer(part),
@@ -81,11 +109,12 @@ impl Account {
             Booking::Launch(part) => self.ledger.launch(part),
             Booking::Adopt(part) => self.ledger.adopt(part),
             Booking::End(part) => self.ledger.end(part),
+            Booking::Convert(conversion) => self.ledger.convert(conversion),
         }?;
-        if held.is_empty() {
+        if offered.is_empty() && used.is_empty() {
             self.held.remove(&share);
         } else {
-            self.held.insert(share, held);
+            self.held.insert(share, Holding { offered, used });
         }
         Ok(())
     }

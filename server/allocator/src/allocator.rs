@@ -12,15 +12,17 @@
 mod bookings;
 mod cycle;
 mod minimums;
+mod quotas;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use model::{AgentId, FrameworkId, Instant, Resources, Role};
+use model::{AgentId, FrameworkId, Instant, Kind, Resources, Role};
 
 use crate::accounts::{Account, AgentSlot, Share, ShareSlot};
 use crate::filters::Filters;
 use crate::minimum::MinimumAllocatable;
+use crate::quota::Quotas;
 use crate::slots::Slots;
 use crate::tree::{Race, Tree};
 use crate::weights::Weight;
@@ -57,11 +59,30 @@ pub struct Grant {
     pub resources: Resources,
 }
 
+/// What a framework has declared that it can deal with.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Abilities {
+    /// Agents with GPUs.
+    pub gpus: bool,
+    /// Reservations within reservations.
+    pub refinement: bool,
+    /// Shared volumes.
+    pub sharing: bool,
+}
+
+impl Abilities {
+    /// Whether the framework may be offered this kind of resource in `role`.
+    pub fn allow(self, role: &Role, kind: &Kind) -> bool {
+        kind.role().is_none_or(|reserved| role.is_within(reserved))
+            && (self.refinement || !kind.is_refined())
+            && (self.sharing || !kind.is_shared())
+    }
+}
+
 #[derive(Debug, Default)]
 struct Framework {
     roles: BTreeMap<Role, ShareSlot>,
     is_active: bool,
-    takes_gpus: bool,
 }
 
 /// A share that wants resources, holds some, or both.
@@ -79,7 +100,7 @@ struct Holder {
 struct Demand {
     is_active: bool,
     is_suppressed: bool,
-    takes_gpus: bool,
+    abilities: Abilities,
     /// How many grants of the current batch have not been answered.
     open: usize,
     /// The time at which the next batch of offers starts, even if earlier offers are still unanswered. It is set as
@@ -110,6 +131,8 @@ pub struct Allocator {
     frameworks: BTreeMap<FrameworkId, Framework>,
     tree: Tree,
     filters: Filters,
+    quotas: Quotas,
+    review: quotas::Review,
     minimums: minimums::Minimums,
     /// Agents with enough free resources for an offer, ordered by how long they have waited, longest first.
     queue: BTreeMap<u64, AgentSlot>,
@@ -139,6 +162,8 @@ impl Allocator {
             frameworks: BTreeMap::new(),
             tree: Tree::default(),
             filters: Filters::default(),
+            quotas: Quotas::default(),
+            review: quotas::Review::default(),
             minimums: minimums::Minimums::default(),
             queue: BTreeMap::new(),
             last_position: 0,
@@ -163,10 +188,9 @@ impl Allocator {
         id: FrameworkId,
         roles: impl IntoIterator<Item = Role>,
         suppressed: &BTreeSet<Role>,
-        takes_gpus: bool,
+        abilities: Abilities,
     ) {
         let mut framework = self.frameworks.remove(&id).unwrap_or_default();
-        framework.takes_gpus = takes_gpus;
         let mut old = std::mem::take(&mut framework.roles);
         for role in roles {
             let slot = old
@@ -176,7 +200,7 @@ impl Allocator {
                 let demand = holder.demand.get_or_insert_default();
                 demand.is_active = framework.is_active;
                 demand.is_suppressed = suppressed.contains(&role);
-                demand.takes_gpus = takes_gpus;
+                demand.abilities = abilities;
             }
             framework.roles.insert(role, slot);
             self.reset_position(slot);
@@ -244,10 +268,10 @@ impl Allocator {
         self.is_due
     }
 
-    /// The next time at which a filter expires or a batch starts. An allocation cycle may be due at that time.
+    /// The next time at which a filter expires, a batch starts or quota is reviewed. A cycle may be due then.
     pub fn next_expiry(&self) -> Option<Instant> {
         let next_batch = self.next_batches.first().map(|(at, _)| *at);
-        self.filters.next_expiry().into_iter().chain(next_batch).min()
+        self.filters.next_expiry().into_iter().chain(next_batch).chain(self.review.planned()).min()
     }
 
     /// The number of agents on which the share has filters.
@@ -295,6 +319,7 @@ impl Allocator {
         let holder = Holder { share: share.clone(), demand: None, holdings: 0 };
         let slot = ShareSlot(self.holders.insert(holder));
         self.tree.insert(slot, &share.role);
+        self.tree.set_standing(&share.role, self.quotas.standing(&share.role));
         self.by_share.insert(share, slot);
         slot
     }

@@ -124,6 +124,11 @@ impl Filters {
         affected
     }
 
+    /// About how many filters there are.
+    pub(crate) fn count(&self) -> usize {
+        self.expiries.len()
+    }
+
     /// When the next filter expires.
     pub(crate) fn next_expiry(&self) -> Option<Instant> {
         self.expiries.first().map(|(until, _, _)| *until)

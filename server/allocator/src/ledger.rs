@@ -2,8 +2,10 @@
 //!
 //! **Invariant:** free + offered + used = total. The exception is an agent that reports more tasks than it has resources
 //! for: nothing on it is free. A booking that fails changes nothing.
+//!
+//! Shared volumes are never booked as offered or used. They stay free, and so go out with every offer to their role.
 
-use model::Resources;
+use model::{Conversion, Resources};
 
 /// A booking that contradicts the ledger.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -108,9 +110,24 @@ impl Ledger {
         Ok(())
     }
 
+    /// Converts offered resources, which stay offered.
+    pub(crate) fn convert(&mut self, conversion: &Conversion) -> Result<(), Unbalanced> {
+        let total = plus(&minus(&self.total, conversion.consumed())?, conversion.converted())?;
+        self.offered = converted(&self.offered, conversion)?;
+        self.set_total(total);
+        Ok(())
+    }
+
     fn recompute_free(&mut self) {
         self.free = self.unused().checked_sub(&self.offered).unwrap_or_default();
     }
+}
+
+pub(crate) fn converted(
+    held: &Resources,
+    conversion: &Conversion,
+) -> Result<Resources, Unbalanced> {
+    plus(&minus(held, &conversion.consumed().exclusive())?, &conversion.converted().exclusive())
 }
 
 pub(crate) fn plus(booked: &Resources, wanted: &Resources) -> Result<Resources, Unbalanced> {

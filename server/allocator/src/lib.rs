@@ -1,8 +1,8 @@
-//! Decides who gets the next offer: hierarchical dominant resource fairness, offer filters and suppression.
+//! Decides who gets the next offer: hierarchical dominant resource fairness, quota, offer filters and suppression.
 //!
 //! [`Allocator`] tracks the free resources of every agent, the resources that each framework holds, and the offers that
 //! frameworks do not want. Resources are allocated to (framework, role) pairs, which this crate calls "shares".
-//! [`Allocator::allocate`] grants all free resources of an agent to the eligible pair that has the lowest dominant
+//! [`Allocator::allocate`] grants the free resources of an agent to the eligible pair that has the lowest dominant
 //! share. Callers use ids; internally, agents and pairs are integer indices. The pairs are kept sorted whenever
 //! resources are granted or released.
 //!
@@ -17,13 +17,15 @@ mod filters;
 mod ledger;
 mod minimum;
 mod quantities;
+mod quota;
 mod slots;
 mod tree;
 mod weights;
 
 pub use accounts::Share;
-pub use allocator::{Allocator, Grant, Settings};
+pub use allocator::{Abilities, Allocator, Grant, Settings};
 pub use filters::{DEFAULT_REFUSAL, MAX_REFUSAL, refusal};
 pub use ledger::{Ledger, Unbalanced};
 pub use minimum::{MalformedMinimum, MinimumAllocatable};
+pub use quota::{AboveLimit, Amounts, Quota};
 pub use weights::{InvalidWeight, Weight};

@@ -41,7 +41,7 @@ impl From<&Resources> for Quantities {
 }
 
 /// A dominant share divided by its weight. Totally ordered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(crate) struct DominantShare(u64);
 
 impl DominantShare {

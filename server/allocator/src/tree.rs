@@ -17,6 +17,7 @@ use model::Role;
 
 use crate::accounts::ShareSlot;
 use crate::quantities::{DominantShare, Quantities};
+use crate::quota::Standing;
 use crate::slots::Slots;
 use crate::weights::Weight;
 
@@ -38,8 +39,8 @@ enum Entry {
     Share(ShareSlot),
 }
 
-/// Sort key among siblings: dominant share, number of grants, entry.
-type Key = (DominantShare, u64, Entry);
+/// Sort key among siblings: standing, dominant share, number of grants, entry.
+type Key = (Standing, DominantShare, u64, Entry);
 
 /// One value for each [`Race`].
 type PerRace<T> = [T; 2];
@@ -48,6 +49,8 @@ type PerRace<T> = [T; 2];
 struct Account {
     parent: Option<usize>,
     weight: Weight,
+    /// Set only for top-level roles.
+    standing: Standing,
     held: Quantities,
     grants: u64,
     /// The entry's sort key in each [`Race`]; `None` for a race that the entry is not in.
@@ -116,6 +119,15 @@ impl Tree {
             self.rekey(Entry::Branch(branch));
         }
         self.weights.insert(role, weight);
+    }
+
+    /// Sets the standing of the top-level role that `role` is within.
+    pub(crate) fn set_standing(&mut self, role: &Role, standing: Standing) {
+        let Some(entry) = self.by_role.get(role.top()).copied().map(Entry::Branch) else { return };
+        if let Some(account) = self.account_mut(entry).filter(|it| it.standing != standing) {
+            account.standing = standing;
+            self.rekey(entry);
+        }
     }
 
     /// Adds a share, which holds nothing yet, to the branch of its role.
@@ -231,9 +243,9 @@ impl Tree {
                 let children = children.map(|b| std::mem::take(&mut b.children[race]));
                 let children = children.unwrap_or_default().into_iter();
                 let sorted: BTreeSet<_> =
-                    children.filter_map(|(_, _, entry)| Some(self.key(entry)?.1)).collect();
+                    children.filter_map(|(.., entry)| Some(self.key(entry)?.1)).collect();
                 for key in &sorted {
-                    if let Some(account) = self.account_mut(key.2) {
+                    if let Some(account) = self.account_mut(key.3) {
                         account.keys[race] = Some(*key);
                     }
                 }
@@ -245,13 +257,22 @@ impl Tree {
     }
 
     /// Walks down the tree in order of dominant share. Returns the first share that competes in `race` and for which
-    /// `wanted` returns true.
+    /// `wanted` returns true, among the top-level roles with one of these standings.
     pub(crate) fn first(
         &self,
         race: Race,
+        standings: &[Standing],
         wanted: &impl Fn(ShareSlot) -> bool,
     ) -> Option<ShareSlot> {
-        self.first_below(ROOT, race, wanted)
+        let roles = &self.branches.get(ROOT)?.children[race as usize];
+        let firsts = standings.iter().filter_map(|&standing| {
+            let lowest = (standing, DominantShare::default(), 0, Entry::Branch(ROOT));
+            let mut alike = roles.range(lowest..).take_while(|key| key.0 == standing);
+            alike.find_map(|&(_, share, grants, entry)| {
+                Some((share, grants, self.first_below(entry, race, wanted)?))
+            })
+        });
+        firsts.min().map(|(.., share)| share)
     }
 
     /// Like [`Self::first`], but only among the shares of `role` and the roles below it.
@@ -261,20 +282,22 @@ impl Tree {
         race: Race,
         wanted: &impl Fn(ShareSlot) -> bool,
     ) -> Option<ShareSlot> {
-        self.first_below(*self.by_role.get(role.as_str())?, race, wanted)
+        self.first_below(Entry::Branch(*self.by_role.get(role.as_str())?), race, wanted)
     }
 
     fn first_below(
         &self,
-        branch: usize,
+        entry: Entry,
         race: Race,
         wanted: &impl Fn(ShareSlot) -> bool,
     ) -> Option<ShareSlot> {
-        let children = &self.branches.get(branch)?.children[race as usize];
-        children.iter().find_map(|(_, _, entry)| match entry {
-            Entry::Branch(branch) => self.first_below(*branch, race, wanted),
-            Entry::Share(share) => wanted(*share).then_some(*share),
-        })
+        match entry {
+            Entry::Share(share) => wanted(share).then_some(share),
+            Entry::Branch(branch) => {
+                let children = &self.branches.get(branch)?.children[race as usize];
+                children.iter().find_map(|(.., entry)| self.first_below(*entry, race, wanted))
+            }
+        }
     }
 
     fn account(&self, entry: Entry) -> Option<&Account> {
@@ -298,7 +321,7 @@ impl Tree {
         let account = self.account(entry)?;
         let weight = account.weight.thousandths();
         let share = DominantShare::new(&account.held, &self.total, weight);
-        Some((account.parent?, (share, account.grants, entry)))
+        Some((account.parent?, (account.standing, share, account.grants, entry)))
     }
 
     /// Re-sorts an entry among its siblings. This is done for each `Race` (a group of competing shares) that the entry

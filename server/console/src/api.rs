@@ -121,7 +121,7 @@ pub(super) fn cluster_routes() -> Router {
         .route("/home", get(home))
         .route("/tasks", get(tasks))
         .route("/zookeeper", get(znode))
-        .route("/roles", get(|backend: Shared| async move { reply(backend.roles().await) }))
+        .route("/roles", get(|backend: Shared, RawQuery(query): RawQuery| async move { reply(backend.roles(list(query.as_deref(), "")).await) }))
         .route(
             "/maintenance",
             get(|backend: Shared, RawQuery(query): RawQuery| async move {

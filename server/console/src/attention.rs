@@ -108,7 +108,7 @@ impl About {
             }
             (Self::Apps(_), Subject::App { id, .. }) => self.has_app(id),
             (Self::Apps(_), _) => {
-                matches!(&concern.cause, Cause::DrainStuck { apps, .. } if apps.iter().any(|app| self.has_app(app)))
+                matches!(&concern.cause, Cause::DrainStuck { apps, .. } | Cause::KeptFree { apps, .. } if apps.iter().any(|app| self.has_app(app)))
             }
         }
     }
@@ -156,7 +156,10 @@ impl Request<'_> {
             self.sees_apps && PathId::parse(app).is_ok_and(|app| self.caller.may_see(&app))
         };
         let mut touches_apps = false;
-        if let Cause::AgentLost { apps, .. } | Cause::DrainStuck { apps, .. } = &mut concern.cause {
+        if let Cause::AgentLost { apps, .. }
+        | Cause::DrainStuck { apps, .. }
+        | Cause::KeptFree { apps, .. } = &mut concern.cause
+        {
             let sees_first = apps.first().is_some_and(|app| sees(app));
             apps.retain(|app| sees(app));
             touches_apps = !apps.is_empty();
@@ -169,6 +172,12 @@ impl Request<'_> {
             Subject::App { id, .. } => sees(id),
             Subject::Balancer { .. } | Subject::Certificate { .. } => {
                 self.caller.check_operator().is_ok()
+            }
+            Subject::Role { name } => {
+                touches_apps
+                    && [Action::ViewRole, Action::GetQuota]
+                        .iter()
+                        .all(|it| self.caller.check(*it, Some(name)).is_ok())
             }
             Subject::Agent { .. } | Subject::Master { .. } => {
                 touches_apps || self.caller.may_see(&PathId::root())

@@ -350,8 +350,8 @@ impl ClusterBackend for ClusterConsole {
         self.read(|snapshot| Ok(switches::maintenance(snapshot, query)))
     }
 
-    fn roles(&self) -> BackendFuture<'_, RoleList> {
-        self.read(|snapshot| Ok(switches::roles(snapshot)))
+    fn roles(&self, query: ListQuery) -> BackendFuture<'_, RoleList> {
+        self.read(|snapshot| Ok(switches::roles(snapshot, &query)))
     }
 
     fn znode(&self, query: ZnodeQuery) -> BackendFuture<'_, ZnodeLookup> {
@@ -411,6 +411,7 @@ fn differences(old: Option<&Snapshot>, new: Option<&Snapshot>) -> Vec<Topic> {
         && old.unreachable_agents.ptr_eq(&new.unreachable_agents)
         && old.recovered_agents.ptr_eq(&new.recovered_agents);
     let has_same_switches = old.switches.deactivated.ptr_eq(&new.switches.deactivated)
+        && old.switches.quotas.ptr_eq(&new.switches.quotas)
         && old.switches.weights.ptr_eq(&new.switches.weights)
         && Arc::ptr_eq(&old.switches.maintenance, &new.switches.maintenance)
         && old.inverse_offers.ptr_eq(&new.inverse_offers)

@@ -3,6 +3,7 @@
 //! The Mesos master says what it would offer, and Marathon's leader runs its matching on that. For a page of the
 //! cluster console, the master asks Marathon's leader, which asks back for the offers.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,9 +13,9 @@ use bytes::Bytes;
 use console_data::{Loss, LossQuery, Unforeseen, escape};
 use marathon_core::offer::Offer;
 use marathon_core::scheduler_api::offer_from_v1;
-use model::FrameworkId;
+use model::{FrameworkId, Scalar};
 use prost::Message as _;
-use proto::mesos::v1::scheduler::event::Offers;
+use proto::mesos::v1;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
@@ -29,7 +30,23 @@ const OFFERS_TIMEOUT: Duration = Duration::from_secs(2);
 /// Covers the request for the offers, and the matching.
 const LOSS_TIMEOUT: Duration = Duration::from_secs(4);
 
-type Answer = Result<Arc<[Offer]>, Unforeseen>;
+type Answer = Result<Arc<Supply>, Unforeseen>;
+
+/// The master's answer. It extends the scheduler API's `Offers`, which is what earlier versions send and read.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct SupplyMessage {
+    #[prost(message, repeated, tag = "1")]
+    pub(crate) offers: Vec<v1::Offer>,
+    /// In thousandths, by the name of the resource.
+    #[prost(btree_map = "string, int64", tag = "100")]
+    pub(crate) kept_free: BTreeMap<String, i64>,
+}
+
+/// The offers, and how much of them the guarantees of other roles keep free.
+pub(crate) struct Supply {
+    pub(crate) offers: Vec<Offer>,
+    pub(crate) kept_free: Vec<(String, Scalar)>,
+}
 
 /// Marathon's way to the offers that it could get. Clones share their requests.
 #[derive(Clone)]
@@ -61,8 +78,16 @@ impl PossibleOffers {
     async fn fetch(&self, framework: &FrameworkId) -> Answer {
         let uri = format!("/ui/api/v1{OFFERS_PATH}?framework={}", escape(framework.as_str()));
         let body = answer(&self.master, Request::get(uri).body(Bytes::new())).await?;
-        let event = Offers::decode(body).map_err(|_| Unforeseen::Unsupported)?;
-        Ok(event.offers.iter().filter_map(offer_from_v1).collect())
+        let SupplyMessage { offers, kept_free } =
+            SupplyMessage::decode(body).map_err(|_| Unforeseen::Unsupported)?;
+        let kept_free = kept_free
+            .into_iter()
+            .filter_map(|(name, amount)| Some((name, Scalar::from_thousandths(amount)?)))
+            .collect();
+        Ok(Arc::new(Supply {
+            offers: offers.iter().filter_map(offer_from_v1).collect(),
+            kept_free,
+        }))
     }
 }
 

@@ -33,7 +33,7 @@ const OF_MASTERS: [&str; 15] = [
     "timing",
     "use.sqlite",
 ];
-const OF_AGENTS: [&str; 5] = ["fetched", "meta", "secrets", SANDBOXES, "libmesos"];
+const OF_AGENTS: [&str; 6] = ["fetched", "meta", "secrets", SANDBOXES, "volumes", "libmesos"];
 const SANDBOXES: &str = "slaves";
 
 /// Makes every file private that this process creates from now on. Not for an agent, whose commands would inherit it.

@@ -49,8 +49,16 @@ pub const OPERATION: Format =
 pub const EXECUTORS: Format =
     Format { level: 5, since: "0.3.0", feature: "running a custom executor", data_folder: "0.3.0" };
 
+/// Quota, and the reservations and volumes that agents store. Masters of earlier versions would offer those to any role.
+pub const RESERVATIONS: Format = Format {
+    level: 6,
+    since: "0.13.0",
+    feature: "changing reservations, volumes or quota",
+    data_folder: "0.13.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 5] = [RECORDS, CHUNKS, ZNODES, OPERATION, EXECUTORS];
+pub const ALL: [Format; 6] = [RECORDS, CHUNKS, ZNODES, OPERATION, EXECUTORS, RESERVATIONS];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];
 

@@ -133,6 +133,14 @@ macro_rules! id_type {
 }
 
 id_type!(
+    /// A persistent volume. Whoever creates the volume chooses its id.
+    VolumeId
+);
+id_type!(
+    /// A framework's name for an operation whose outcome it wants to hear.
+    OperationId
+);
+id_type!(
     /// One master process: a UUID generated when it starts.
     MasterId
 );

@@ -26,14 +26,17 @@ pub mod v1;
 
 pub use attributes::{AttributeValue, Attributes, MalformedAttributes};
 pub use id::{
-    AgentId, ContainerId, ExecutorId, FrameworkId, InstanceId, InvalidId, MasterId, OfferId, Role,
-    TaskId,
+    AgentId, ContainerId, ExecutorId, FrameworkId, InstanceId, InvalidId, MasterId, OfferId,
+    OperationId, Role, TaskId, VolumeId,
 };
 pub use index::Index;
 pub use path_id::{AppId, InvalidPathId, PathId};
 pub use ranges::{InvalidRanges, Ranges};
 pub use record::{Epoch, RecordWrite, RequestId};
-pub use resources::{InvalidReservation, InvalidResource, MalformedResources, Quantity, Resources};
+pub use resources::{
+    Conversion, InvalidConversion, InvalidReservation, InvalidResource, Kind, MAX_KINDS,
+    MalformedResources, Origin, Quantity, Reservation, Resources, Source, Unavailable, Volume,
+};
 pub use role::InvalidRole;
 pub use scalar::{InvalidScalar, Scalar};
 pub use task_state::TaskState;

@@ -1,140 +1,44 @@
 //! Arithmetic on the resources of machines, offers and tasks.
 //!
-//! An amount is either unreserved or reserved for a role. The two are tracked separately, so subtracting one kind never
-//! reduces the other. Reservations are static: an agent declares them when it starts.
+//! Amounts of different [`Kind`]s are tracked separately, so subtracting one never reduces another. Volumes and `MOUNT`
+//! disks can be neither split nor merged.
 //!
 //! **Invariant:** no entry is empty, so equal amounts compare equal. No port or set item appears twice, not even under
 //! different reservations.
 
+mod conversion;
 mod json;
+mod kind;
 mod list;
+mod quantity;
 mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use crate::{Ranges, Role, Scalar};
 
+pub use conversion::{Conversion, InvalidConversion, MAX_KINDS, Unavailable};
+pub use kind::{Kind, Origin, Reservation, Source, Volume};
 pub use list::{InvalidReservation, InvalidResource};
+pub use quantity::Quantity;
 pub use text::MalformedResources;
 
-pub(crate) use list::{Amount, RawResource, Reservation, total};
+pub(crate) use list::total;
 
-/// The amount of one resource.
+/// Amounts by kind. Cheap to clone: clones share their data until one of them changes.
+///
+/// A sorted list, since there are usually about four entries: a tree takes three times the memory, and longer to walk.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Quantity {
-    /// A plain amount, used for `cpus` and `mem`.
-    Scalar(Scalar),
-    /// Sets of numbers, used for `ports`.
-    Ranges(Ranges),
-    /// Named items.
-    Set(BTreeSet<String>),
-}
+pub struct Resources(Arc<Vec<(Kind, Quantity)>>);
 
-impl Quantity {
-    fn is_empty(&self) -> bool {
-        match self {
-            Self::Scalar(scalar) => scalar.is_zero(),
-            Self::Ranges(ranges) => ranges.is_empty(),
-            Self::Set(items) => items.is_empty(),
-        }
-    }
-
-    fn contains(&self, other: &Self) -> bool {
-        match (self, other) {
-            (Self::Scalar(a), Self::Scalar(b)) => a >= b,
-            (Self::Ranges(a), Self::Ranges(b)) => a.contains_all(b),
-            (Self::Set(a), Self::Set(b)) => a.is_superset(b),
-            (Self::Scalar(_) | Self::Ranges(_) | Self::Set(_), _) => false,
-        }
-    }
-
-    fn checked_add(&self, other: &Self) -> Option<Self> {
-        match (self, other) {
-            (Self::Scalar(a), Self::Scalar(b)) => a.checked_add(*b).map(Self::Scalar),
-            (Self::Ranges(a), Self::Ranges(b)) => {
-                (!a.intersects(b)).then(|| Self::Ranges(a.union(b)))
-            }
-            (Self::Set(a), Self::Set(b)) => {
-                a.is_disjoint(b).then(|| Self::Set(a.union(b).cloned().collect()))
-            }
-            (Self::Scalar(_) | Self::Ranges(_) | Self::Set(_), _) => None,
-        }
-    }
-
-    fn checked_sub(&self, other: &Self) -> Option<Self> {
-        match (self, other) {
-            (Self::Scalar(a), Self::Scalar(b)) => a.checked_sub(*b).map(Self::Scalar),
-            (Self::Ranges(a), Self::Ranges(b)) => a.checked_sub(b).map(Self::Ranges),
-            (Self::Set(a), Self::Set(b)) => {
-                b.is_subset(a).then(|| Self::Set(a.difference(b).cloned().collect()))
-            }
-            (Self::Scalar(_) | Self::Ranges(_) | Self::Set(_), _) => None,
-        }
-    }
-
-    /// Splits the amount `other` into two: the part that `self` can supply, and the remainder. Returns `None` if the
-    /// two amounts have different types (scalar, ranges or set).
-    fn part_of(&self, other: &Self) -> Option<(Self, Self)> {
-        match (self, other) {
-            (Self::Scalar(a), Self::Scalar(b)) => {
-                Some((Self::Scalar(*a.min(b)), Self::Scalar(b.saturating_sub(*a))))
-            }
-            (Self::Ranges(a), Self::Ranges(b)) => {
-                let missing = b.without(a);
-                Some((Self::Ranges(b.without(&missing)), Self::Ranges(missing)))
-            }
-            (Self::Set(a), Self::Set(b)) => {
-                let (covered, missing) = b.iter().cloned().partition(|item| a.contains(item));
-                Some((Self::Set(covered), Self::Set(missing)))
-            }
-            (Self::Scalar(_) | Self::Ranges(_) | Self::Set(_), _) => None,
-        }
-    }
-
-    /// Returns the sum of this amount and `other`. The two must be compatible, as defined by `is_compatible_with`.
-    /// Scalars saturate instead of overflowing.
-    fn with(&self, other: &Self) -> Self {
-        match (self, other) {
-            (Self::Scalar(a), Self::Scalar(b)) => Self::Scalar(a.saturating_add(*b)),
-            (Self::Ranges(a), Self::Ranges(b)) => Self::Ranges(a.union(b)),
-            (Self::Set(a), Self::Set(b)) => Self::Set(a.union(b).cloned().collect()),
-            (Self::Scalar(_) | Self::Ranges(_) | Self::Set(_), _) => self.clone(),
-        }
-    }
-
-    /// Returns this amount without the ports or set items that are also in `other`. Scalars are unchanged.
-    fn without_shared(&self, other: &Self) -> Self {
-        match (self, other) {
-            (Self::Ranges(a), Self::Ranges(b)) => Self::Ranges(a.without(b)),
-            (Self::Set(a), Self::Set(b)) => Self::Set(a.difference(b).cloned().collect()),
-            (Self::Scalar(_) | Self::Ranges(_) | Self::Set(_), _) => self.clone(),
-        }
-    }
-
-    /// Whether the two amounts can be combined under one resource name: they have the same type and no port or item in
-    /// common.
-    fn is_compatible_with(&self, other: &Self) -> bool {
-        match (self, other) {
-            (Self::Scalar(_), Self::Scalar(_)) => true,
-            (Self::Ranges(a), Self::Ranges(b)) => !a.intersects(b),
-            (Self::Set(a), Self::Set(b)) => a.is_disjoint(b),
-            (Self::Scalar(_) | Self::Ranges(_) | Self::Set(_), _) => false,
-        }
+impl Default for Resources {
+    fn default() -> Self {
+        // Nearly every offer leaves or meets something empty, which this way allocates nothing.
+        static NONE: LazyLock<Resources> = LazyLock::new(|| Resources(Arc::default()));
+        NONE.clone()
     }
 }
-
-/// The name of a resource and the role it is reserved for.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Kind {
-    name: String,
-    /// `None` when the resource is unreserved.
-    reserved_for: Option<Role>,
-}
-
-/// Amounts by name and reservation. Cheap to clone: clones share their data until one of them changes.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Resources(Arc<BTreeMap<Kind, Quantity>>);
 
 impl Resources {
     /// No resources.
@@ -142,29 +46,18 @@ impl Resources {
         Self::default()
     }
 
-    /// An amount reserved for `role` and the roles below it.
-    pub fn reserved(role: &Role, name: &str, quantity: Quantity) -> Self {
-        Self::one(name, Some(role.clone()), quantity)
-    }
-
-    fn one(name: &str, reserved_for: Option<Role>, quantity: Quantity) -> Self {
+    /// An amount of one kind.
+    pub fn of(kind: Kind, quantity: Quantity) -> Self {
         if quantity.is_empty() {
             return Self::new();
         }
-        let kind = Kind { name: name.to_owned(), reserved_for };
-        Self(Arc::new(BTreeMap::from([(kind, quantity)])))
+        Self(Arc::new(vec![(kind, quantity)]))
     }
 
     /// Sets the unreserved amount of `name`.
     #[must_use]
     pub fn with(mut self, name: &str, quantity: Quantity) -> Self {
-        let amounts = Arc::make_mut(&mut self.0);
-        let kind = Kind { name: name.to_owned(), reserved_for: None };
-        if quantity.is_empty() {
-            amounts.remove(&kind);
-        } else {
-            amounts.insert(kind, quantity);
-        }
+        self.set(&Kind::plain(name), quantity);
         self
     }
 
@@ -187,13 +80,52 @@ impl Resources {
 
     /// Name, reservation and amount of every entry, sorted by name with the unreserved amount first.
     pub fn iter(&self) -> impl Iterator<Item = (&str, Option<&Role>, &Quantity)> {
-        let entries = self.0.iter();
-        entries.map(|(kind, amount)| (kind.name.as_str(), kind.reserved_for.as_ref(), amount))
+        let entries = self.entries();
+        entries.map(|(kind, amount)| (kind.name(), kind.role(), amount))
+    }
+
+    /// Every entry, in the order of [`Self::iter`].
+    pub fn entries(&self) -> impl ExactSizeIterator<Item = (&Kind, &Quantity)> {
+        self.0.iter().map(|(kind, amount)| (kind, amount))
+    }
+
+    /// The kinds of which there is some amount.
+    pub fn kinds(&self) -> impl ExactSizeIterator<Item = &Kind> {
+        self.0.iter().map(|(kind, _)| kind)
+    }
+
+    /// The persistent volumes.
+    pub fn volumes(&self) -> impl Iterator<Item = (&Kind, &Volume)> {
+        self.kinds().filter_map(|kind| Some((kind, kind.volume()?)))
+    }
+
+    /// Whether there is any amount of `kind`.
+    pub fn has_kind(&self, kind: &Kind) -> bool {
+        self.place(kind).is_ok()
+    }
+
+    /// Where the entry of a kind is, or else where it belongs.
+    fn place(&self, kind: &Kind) -> Result<usize, usize> {
+        self.0.binary_search_by(|(held, _)| held.cmp(kind))
+    }
+
+    fn get(&self, kind: &Kind) -> Option<&Quantity> {
+        Some(&self.0[self.place(kind).ok()?].1)
+    }
+
+    fn set(&mut self, kind: &Kind, amount: Quantity) {
+        let (place, entries) = (self.place(kind), Arc::make_mut(&mut self.0));
+        match (place, amount.is_empty()) {
+            (Ok(at), true) => drop(entries.remove(at)),
+            (Ok(at), false) => entries[at].1 = amount,
+            (Err(at), false) => entries.insert(at, (kind.clone(), amount)),
+            (Err(_), true) => {}
+        }
     }
 
     /// Whether there is any amount of `name`, reserved or not.
     pub fn has(&self, name: &str) -> bool {
-        self.0.keys().any(|kind| kind.name == name)
+        self.kinds().any(|kind| kind.name() == name)
     }
 
     /// The scalar amount of `name`, reserved or not; zero when absent.
@@ -235,7 +167,7 @@ impl Resources {
 
     /// The roles that have reservations.
     pub fn reservations(&self) -> BTreeSet<&Role> {
-        self.0.keys().filter_map(|kind| kind.reserved_for.as_ref()).collect()
+        self.kinds().filter_map(Kind::role).collect()
     }
 
     /// The unreserved amounts.
@@ -246,24 +178,26 @@ impl Resources {
 
     /// The reserved amounts by role.
     pub fn by_reservation(&self) -> BTreeMap<&Role, Self> {
-        let entry = |role| (role, self.only(|reserved_for| reserved_for == Some(role)));
-        self.reservations().into_iter().map(entry).collect()
+        let mut all: BTreeMap<_, Self> = BTreeMap::new();
+        for (kind, amount) in self.entries() {
+            if let Some(role) = kind.role() {
+                all.entry(role).or_default().set(kind, amount.clone());
+            }
+        }
+        all
     }
 
-    /// Returns these resources with all reservations removed. Amounts that share a name are added together, so each
+    /// Returns these resources without reservations, disks and volumes. Amounts that share a name are added together, so each
     /// name appears once.
     #[must_use]
     pub fn without_reservations(&self) -> Self {
-        if self.reservations().is_empty() {
-            return self.clone();
-        }
-        let mut sum: BTreeMap<Kind, Quantity> = BTreeMap::new();
+        let mut sum = Self::new();
         for (name, _, more) in self.iter() {
-            let kind = Kind { name: name.to_owned(), reserved_for: None };
+            let kind = Kind::plain(name);
             let held = sum.get(&kind).map_or_else(|| more.clone(), |held| held.with(more));
-            sum.insert(kind, held);
+            sum.set(&kind, held);
         }
-        Self(Arc::new(sum))
+        sum
     }
 
     /// The resources available to `role`: those that are unreserved, or reserved for the role or an ancestor.
@@ -276,32 +210,63 @@ impl Resources {
     /// for, or `None` if the amount is unreserved.
     #[must_use]
     pub fn only(&self, is_wanted: impl Fn(Option<&Role>) -> bool) -> Self {
-        if self.0.keys().all(|kind| is_wanted(kind.reserved_for.as_ref())) {
+        self.filter(|kind| is_wanted(kind.role()))
+    }
+
+    /// Everything but the shared volumes: what one holder takes away from all others.
+    #[must_use]
+    pub fn exclusive(&self) -> Self {
+        self.filter(|kind| !kind.is_shared())
+    }
+
+    /// Cuts the unreserved amount of the scalar `name` down to `most`. A `MOUNT` disk that does not fit is left out.
+    #[must_use]
+    pub fn capped(mut self, name: &str, mut most: Scalar) -> Self {
+        if self.scalar(name) <= most {
+            return self;
+        }
+        Arc::make_mut(&mut self.0).retain_mut(|(kind, quantity)| match quantity {
+            Quantity::Scalar(amount) if kind.name() == name && kind.role().is_none() => {
+                if *amount > most {
+                    *amount = if kind.is_whole() { Scalar::ZERO } else { most };
+                }
+                most = most.saturating_sub(*amount);
+                !amount.is_zero()
+            }
+            Quantity::Scalar(_) | Quantity::Ranges(_) | Quantity::Set(_) => true,
+        });
+        self
+    }
+
+    /// The amounts of the kinds that `is_wanted` selects.
+    #[must_use]
+    pub fn filter(&self, is_wanted: impl Fn(&Kind) -> bool) -> Self {
+        if self.kinds().all(&is_wanted) {
             return self.clone();
         }
-        let entries = self.0.iter().filter(|(kind, _)| is_wanted(kind.reserved_for.as_ref()));
-        Self(Arc::new(entries.map(|(kind, amount)| (kind.clone(), amount.clone())).collect()))
+        let entries = self.0.iter().filter(|(kind, _)| is_wanted(kind));
+        Self(Arc::new(entries.cloned().collect()))
     }
 
     /// Takes the amounts listed in `wanted` from these resources, using reserved resources first. Returns `None` if
-    /// there are not enough resources. `wanted` itself must contain no reservations.
+    /// there are not enough resources. `wanted` itself must contain no reservations. Volumes and further disks are not used.
     pub fn pick(&self, wanted: &Self) -> Option<Self> {
-        let mut picked = BTreeMap::new();
+        let mut picked = Self::new();
         for (name, _, amount) in wanted.iter() {
             let mut missing = amount.clone();
             // Iterate in reverse to use reserved amounts first, leaving unreserved ones for other roles.
-            for (kind, held) in self.0.iter().rev().filter(|(kind, _)| kind.name == name) {
+            for (kind, held) in
+                self.0.iter().rev().filter(|(kind, _)| kind.name() == name && kind.is_fungible())
+            {
                 let (part, rest) = held.part_of(&missing)?;
-                if !part.is_empty() {
-                    picked.insert(kind.clone(), part);
-                }
+                picked.set(kind, part);
                 missing = rest;
             }
             if !missing.is_empty() {
                 return None;
             }
         }
-        Some(Self(Arc::new(picked)))
+        Some(picked)
     }
 
     /// Whether these resources include all of `other`.
@@ -310,30 +275,53 @@ impl Resources {
             return true; // Frameworks usually return exactly what they were offered.
         }
         let mut wanted = other.0.iter();
-        wanted.all(|(kind, wanted)| self.0.get(kind).is_some_and(|held| held.contains(wanted)))
+        wanted.all(|(kind, wanted)| {
+            self.get(kind).is_some_and(|held| {
+                if kind.is_whole() { held == wanted } else { held.contains(wanted) }
+            })
+        })
     }
 
     /// Adds two sets of resources. Returns `None` if an amount overflows, if the same resource has a different type
-    /// (scalar, ranges or set) on each side, or if both sides contain the same port or set item.
+    /// (scalar, ranges or set) on each side, or if both sides contain the same port, set item or volume.
+    /// A shared volume may be on both sides, and counts once.
     pub fn checked_add(&self, other: &Self) -> Option<Self> {
         if self.is_empty() || other.is_empty() {
             return Some(if self.is_empty() { other.clone() } else { self.clone() });
         }
-        let mut sum = BTreeMap::clone(&self.0);
-        for (kind, more) in other.0.iter() {
-            let mut others = self.0.iter().filter(|(held, _)| {
-                held.name == kind.name && held.reserved_for != kind.reserved_for
-            });
-            if others.any(|(_, held)| !held.is_compatible_with(more)) {
-                return None;
-            }
-            let total = match sum.get(kind) {
-                Some(held) => held.checked_add(more)?,
-                None => more.clone(),
-            };
-            sum.insert(kind.clone(), total);
+        let mut sum = self.clone();
+        other.entries().try_for_each(|(kind, more)| sum.add(kind, more))?;
+        Some(sum)
+    }
+
+    /// Adds one entry in place, by the rules of [`Self::checked_add`].
+    fn add(&mut self, kind: &Kind, more: &Quantity) -> Option<()> {
+        if more.is_empty() {
+            return Some(());
         }
-        Some(Self(Arc::new(sum)))
+        // All entries of a name have the same type, so one comparison settles it for a scalar.
+        let compared = if matches!(more, Quantity::Scalar(_)) { 1 } else { usize::MAX };
+        let first = self.0.partition_point(|(held, _)| held.name < kind.name);
+        let named = self.0[first..].iter().take_while(|(held, _)| held.name == kind.name);
+        if !named.take(compared).all(|(_, held)| held.is_compatible_with(more)) {
+            return None;
+        }
+        let sum = match self.get(kind) {
+            Some(held) if kind.is_whole() => {
+                return (kind.is_shared() && held == more).then_some(());
+            }
+            Some(held) => held.checked_add(more)?,
+            None => more.clone(),
+        };
+        self.set(kind, sum);
+        Some(())
+    }
+
+    /// The same amounts under other kinds; `None` if they then overlap.
+    fn map_kinds(&self, change: impl Fn(&Kind) -> Kind) -> Option<Self> {
+        let mut changed = Self::new();
+        self.entries().try_for_each(|(kind, amount)| changed.add(&change(kind), amount))?;
+        Some(changed)
     }
 
     /// Adds two sets of resources for reporting. This never fails: a port or item that is in both sets counts once, and
@@ -344,7 +332,7 @@ impl Resources {
             other.0.iter().fold(self.clone(), |sum, (kind, more)| {
                 let held = sum.0.iter().filter(|(held, _)| held.name == kind.name);
                 let more = held.fold(more.clone(), |more, (_, held)| more.without_shared(held));
-                let more = Self::one(&kind.name, kind.reserved_for.clone(), more);
+                let more = Self::of(kind.clone(), more);
                 sum.checked_add(&more).unwrap_or(sum)
             })
         })
@@ -358,16 +346,15 @@ impl Resources {
         if Arc::ptr_eq(&self.0, &other.0) {
             return Some(Self::new());
         }
-        let mut rest = BTreeMap::clone(&self.0);
+        let mut rest = self.clone();
         for (kind, less) in other.0.iter() {
             let left = rest.get(kind)?.checked_sub(less)?;
-            if left.is_empty() {
-                rest.remove(kind);
-            } else {
-                rest.insert(kind.clone(), left);
+            if kind.is_whole() && !left.is_empty() {
+                return None;
             }
+            rest.set(kind, left);
         }
-        Some(Self(Arc::new(rest)))
+        Some(rest)
     }
 }
 

@@ -31,6 +31,11 @@ impl Role {
         }
     }
 
+    /// The top-level role that it is within: `web` for `web/front`.
+    pub fn top(&self) -> &str {
+        self.as_str().split('/').next().unwrap_or_default()
+    }
+
     /// Whether this role equals `other` or lies below it: `web/front` is within `web`.
     pub fn is_within(&self, other: &Self) -> bool {
         let rest = self.as_str().strip_prefix(other.as_str());

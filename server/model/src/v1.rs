@@ -1,80 +1,57 @@
 //! Conversions from and to the Mesos v1 protobuf messages, shared by all cores.
 //!
 //! Conversions from protobuf can fail, and the error names the problem; conversions to protobuf cannot fail.
-//! Features that the platform does not have yet (dynamic reservations, volumes, revocable and shared resources,
-//! resource providers) are rejected.
+//! Revocable resources and resource providers are rejected.
+
+pub mod operations;
 
 use proto::mesos::v1;
+use proto::mesos::v1::resource::{DiskInfo, ReservationInfo, disk_info, reservation_info};
 
-use crate::resources::{Amount, RawResource, Reservation, total};
+use crate::resources::total;
 use crate::{
-    AttributeValue, Attributes, InvalidResource, Quantity, Ranges, Resources, Role, Scalar,
-    TaskState,
+    AttributeValue, Attributes, InvalidResource, Kind, Quantity, Ranges, Reservation, Resources,
+    Role, Scalar, TaskState,
 };
 
 /// Sums a list of resources. Reservations may use the pre- or post-reservation-refinement format.
 ///
 /// # Errors
-/// When an entry is malformed, dynamically reserved, shared, revocable, part of a volume, or overlaps another.
+/// When an entry is malformed or revocable, or overlaps another.
 pub fn resources_from_v1(list: &[v1::Resource]) -> Result<Resources, InvalidResource> {
-    total(list.iter().map(to_raw))
+    total(list)
 }
 
-fn to_raw(resource: &v1::Resource) -> Result<RawResource<'_>, InvalidResource> {
-    let amount = match v1::value::Type::try_from(resource.r#type) {
-        Ok(v1::value::Type::Scalar) => {
-            resource.scalar.as_ref().map(|scalar| Amount::Scalar(scalar.value))
-        }
-        Ok(v1::value::Type::Ranges) => resource.ranges.as_ref().map(|ranges| {
-            Amount::Ranges(ranges.range.iter().map(|range| (range.begin, range.end)).collect())
-        }),
-        Ok(v1::value::Type::Set) => resource.set.as_ref().map(|set| Amount::Set(set.item.clone())),
-        Ok(v1::value::Type::Text) | Err(_) => {
-            return Err(InvalidResource::Type(resource.name.clone()));
-        }
-    };
-    // In the older format, a dynamic reservation is given in the `reservation` field, alongside `role`.
-    let by_role = resource.reservation.iter().map(|_| Reservation::Dynamic);
-    let by_list = resource.reservations.iter().map(|reservation| match reservation.r#type() {
-        v1::resource::reservation_info::Type::Static => Reservation::Static(reservation.role()),
-        v1::resource::reservation_info::Type::Dynamic => Reservation::Dynamic,
-        v1::resource::reservation_info::Type::Unknown => Reservation::Untyped,
-    });
-    Ok(RawResource {
-        name: &resource.name,
-        amount,
-        role: resource.role.as_deref(),
-        reservations: by_role.chain(by_list).collect(),
-        unsupported: unsupported(resource),
-    })
+/// The fields in which a recipient expects reservations. Refined ones are always in `reservations` alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum ReservedBy {
+    /// The older `role` and `reservation`, which every version of Mesos reads.
+    #[default]
+    Role,
+    /// The newer `reservations`.
+    List,
+    /// Both, as in the classic HTTP endpoints.
+    Both,
 }
 
-fn unsupported(resource: &v1::Resource) -> Option<&'static str> {
-    [
-        (resource.disk.is_some(), "disk information"),
-        (resource.revocable.is_some(), "the field `revocable`"),
-        (resource.shared.is_some(), "the field `shared`"),
-        (resource.provider_id.is_some(), "a resource provider"),
-    ]
-    .into_iter()
-    .find_map(|(present, what)| present.then_some(what))
-}
-
-/// Converts resources to a list; `allocated_to`, if given, is set on every entry.
-///
-/// The role of a reserved resource is written to the older `role` field, which every version of Mesos reads.
+/// Converts resources to a list in the older form; `allocated_to`, if given, is set on every entry.
 pub fn resources_to_v1(resources: &Resources, allocated_to: Option<&Role>) -> Vec<v1::Resource> {
+    resources_in_form(resources, allocated_to, ReservedBy::Role)
+}
+
+/// Like [`resources_to_v1`], in any form.
+pub fn resources_in_form(
+    resources: &Resources,
+    allocated_to: Option<&Role>,
+    form: ReservedBy,
+) -> Vec<v1::Resource> {
     let allocation_info = allocated_to
         .map(|role| v1::resource::AllocationInfo { role: Some(role.as_str().to_owned()) });
     resources
-        .iter()
-        .map(|(name, reserved_for, quantity)| {
-            let mut resource = v1::Resource {
-                name: name.to_owned(),
-                role: reserved_for.map(ToString::to_string),
-                allocation_info: allocation_info.clone(),
-                ..v1::Resource::default()
-            };
+        .entries()
+        .map(|(kind, quantity)| {
+            let mut resource =
+                v1::Resource { allocation_info: allocation_info.clone(), ..kind_to_v1(kind, form) };
             match quantity {
                 Quantity::Scalar(scalar) => {
                     resource.r#type = v1::value::Type::Scalar.into();
@@ -92,6 +69,59 @@ pub fn resources_to_v1(resources: &Resources, allocated_to: Option<&Role>) -> Ve
             resource
         })
         .collect()
+}
+
+fn kind_to_v1(kind: &Kind, form: ReservedBy) -> v1::Resource {
+    let form = if kind.is_refined() { ReservedBy::List } else { form };
+    let older = kind.reservations().first().filter(|_| form != ReservedBy::List);
+    let newer = kind.reservations().iter().filter(|_| form != ReservedBy::Role);
+    v1::Resource {
+        name: kind.name().to_owned(),
+        role: older.map(|it| it.role.to_string()),
+        reservation: older.filter(|it| it.is_dynamic()).map(|it| ReservationInfo {
+            r#type: None,
+            role: None,
+            ..reservation_to_v1(it)
+        }),
+        reservations: newer.map(|it| reservation_to_v1(it)).collect(),
+        disk: (kind.source().is_some() || kind.volume().is_some()).then(|| disk_to_v1(kind)),
+        shared: kind.is_shared().then_some(v1::resource::SharedInfo {}),
+        ..v1::Resource::default()
+    }
+}
+
+fn reservation_to_v1(reservation: &Reservation) -> ReservationInfo {
+    use reservation_info::Type;
+    let labels: Vec<_> =
+        reservation.labels().iter().cloned().map(|(key, value)| v1::Label { key, value }).collect();
+    ReservationInfo {
+        r#type: Some(if reservation.is_dynamic() { Type::Dynamic } else { Type::Static }.into()),
+        role: Some(reservation.role.to_string()),
+        principal: reservation.principal().map(str::to_owned),
+        labels: (!labels.is_empty()).then_some(v1::Labels { labels }),
+    }
+}
+
+fn disk_to_v1(kind: &Kind) -> DiskInfo {
+    use disk_info::source::{Mount, Path, Type};
+    use v1::volume::Mode;
+    DiskInfo {
+        persistence: kind.volume().map(|it| disk_info::Persistence {
+            id: it.id.to_string(),
+            principal: it.principal.clone(),
+        }),
+        volume: kind.volume().map(|it| v1::Volume {
+            mode: if it.is_writable { Mode::Rw } else { Mode::Ro }.into(),
+            container_path: it.container_path.clone(),
+            ..v1::Volume::default()
+        }),
+        source: kind.source().map(|it| disk_info::Source {
+            r#type: if it.is_mount { Type::Mount } else { Type::Path }.into(),
+            path: (!it.is_mount).then(|| Path { root: Some(it.root.clone()) }),
+            mount: it.is_mount.then(|| Mount { root: Some(it.root.clone()) }),
+            ..disk_info::Source::default()
+        }),
+    }
 }
 
 fn ranges_to_v1(ranges: &Ranges) -> v1::value::Ranges {
@@ -179,8 +209,8 @@ mod tests {
         let mut list = resources_to_v1(&sample(), None);
         for resource in &mut list {
             if let Some(role) = resource.role.take() {
-                resource.reservations = vec![v1::resource::ReservationInfo {
-                    r#type: Some(v1::resource::reservation_info::Type::Static.into()),
+                resource.reservations = vec![ReservationInfo {
+                    r#type: Some(reservation_info::Type::Static.into()),
                     role: Some(role),
                     ..Default::default()
                 }];
@@ -192,11 +222,11 @@ mod tests {
     #[test]
     fn unsupported_or_malformed_resources_are_refused() {
         let mut list = resources_to_v1(&sample(), None);
-        list[0].reservation = Some(v1::resource::ReservationInfo::default());
+        list[0].reservation = Some(ReservationInfo::default());
         let error = resources_from_v1(&list).unwrap_err();
         assert_eq!(
             error.to_string(),
-            "resource `cpus` has a dynamic reservation, which is not supported yet"
+            "resource `cpus` cannot be reserved for `*`, which means all roles; name a role, or leave the reservation out"
         );
         list[0].reservation = None;
         list[0].revocable = Some(v1::resource::RevocableInfo::default());

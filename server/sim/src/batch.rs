@@ -5,6 +5,8 @@
 //! resubscribes with the same id, reconciles tasks that have had no update for a while, and treats a task as ended once
 //! it has received a terminal update.
 
+pub(crate) mod volumes;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -20,7 +22,7 @@ use proto::mesos::v1;
 use proto::mesos::v1::container_info::{DockerInfo, Type as ContainerType};
 use proto::mesos::v1::framework_info::Capability;
 use proto::mesos::v1::framework_info::capability::Type as Kind;
-use proto::mesos::v1::offer::{Operation, operation};
+use proto::mesos::v1::offer::Operation;
 use proto::mesos::v1::scheduler::call::{Accept, Subscribe, Type as CallType};
 use proto::mesos::v1::scheduler::event::Type;
 
@@ -49,6 +51,8 @@ pub(crate) struct BatchTask {
 #[derive(Debug, Default)]
 pub(crate) struct Batch {
     pub(crate) tasks: BTreeMap<TaskId, BatchTask>,
+    /// Only in runs with volumes.
+    pub(crate) volumes: Option<volumes::Volumes>,
     framework: Option<FrameworkId>,
     subscription: Option<Subscription>,
     launched: u64,
@@ -122,6 +126,7 @@ impl World {
         if self.batch.tasks.len() < self.batch.desired {
             calls.push(Call::Revive);
         }
+        self.reconcile_operations();
         for call in calls {
             self.batch_calls(&call);
         }
@@ -181,6 +186,9 @@ impl World {
                     self.batch_updated(update);
                 }
             }
+            Some(Type::UpdateOperationStatus) => self.operation_updated(
+                event.update_operation_status.clone().unwrap_or_default().status,
+            ),
             Some(Type::Error) => {
                 let reason = event.error.as_ref().map(|error| error.message.clone());
                 self.fail("calls", format!("the master refused the second framework: {reason:?}"));
@@ -190,6 +198,9 @@ impl World {
     }
 
     fn batch_offered(&mut self, message: &v1::Offer) {
+        if let Some(operation) = self.choose_operation(message) {
+            return self.batch_accepts(message, operation);
+        }
         let Some(offer) = offer_from_v1(message) else { return };
         let needed = Resources::parse(RESOURCES).unwrap_or_default();
         let resources = offer.resources.pick(&needed);
@@ -212,16 +223,16 @@ impl World {
                 ..v1::ExecutorInfo::default()
             };
             info.executor = Some(executor.into());
+        } else {
+            info.resources.extend(message.resources.iter().find(|it| it.disk.is_some()).cloned());
         }
         let (state, last_update_at) = (TaskState::Staging, self.now);
         let known = BatchTask { agent: offer.agent, state, last_update_at, is_killed: false };
         self.batch.tasks.insert(task, known);
-        let launch = operation::Launch { task_infos: vec![info] };
-        let operation = Operation {
-            r#type: Some(operation::Type::Launch.into()),
-            launch: Some(launch),
-            ..Operation::default()
-        };
+        self.batch_accepts(message, model::v1::operations::launch(vec![info]));
+    }
+
+    fn batch_accepts(&mut self, message: &v1::Offer, operation: Operation) {
         let accept = Accept {
             offer_ids: vec![message.id.clone()],
             operations: vec![operation],
@@ -308,8 +319,7 @@ impl World {
                     request,
                     stream: Some(stream),
                     call,
-                    allowed_users: None,
-                    executor_support: Ok(()),
+                    rules: master_core::Rules::default(),
                 },
             );
         }

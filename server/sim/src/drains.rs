@@ -53,7 +53,7 @@ pub fn run_with_drains(seed: u64, options: Options) -> Result<usize, Box<Failure
 
 /// Returns the node whose master can currently accept a drain or a reactivation, along with that master's published
 /// state.
-fn reachable_leader(world: &World) -> Option<(usize, Snapshot)> {
+pub(crate) fn reachable_leader(world: &World) -> Option<(usize, Snapshot)> {
     let node = world.leading_master().filter(|node| world.is_responsive(ProcessId::Node(*node)))?;
     let master = world.nodes[node].master.as_ref().filter(|_| !world.nodes[node].disk.is_full)?;
     Some((node, master.published.clone()))

@@ -17,6 +17,7 @@ mod started;
 mod terminal;
 pub(crate) mod terms;
 mod updates;
+pub(crate) mod volumes;
 pub(crate) mod watch_order;
 pub(crate) mod writes;
 

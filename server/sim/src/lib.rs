@@ -28,6 +28,7 @@ mod world;
 
 use std::time::Duration;
 
+pub use crate::batch::volumes::run_with_volumes;
 pub use crate::bug::Bug;
 pub use crate::drains::run_with_drains;
 pub use crate::world::{Options, Violation};

@@ -71,10 +71,12 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
             },
             address,
             version: "1.11.0".to_owned(),
+            capabilities: vec![v1::agent_info::Capability {
+                r#type: Some(v1::agent_info::capability::Type::AgentOperationFeedback.into()),
+            }],
             runs_executors: Some(true),
             boot_id: Some(format!("boot-{machine}-{boot}")),
             incarnation: Some(format!("process-{machine}-{incarnation}")),
-            ..AgentDescription::default()
         },
         ip,
         work_dir: format!("/machine{machine}"),
@@ -95,6 +97,7 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
         recovery_timeout: Duration::from_secs(900),
         docker_stop_timeout: Duration::ZERO,
         container_dns: Vec::new(),
+        volume_removal_delay: crate::invariants::volumes::REMOVAL_DELAY,
         remove_delay: Duration::from_secs(6 * 3_600),
         max_completed_executors: 150,
     }
@@ -196,6 +199,7 @@ impl World {
         let now = self.clocks();
         if self.machines[machine].agent.as_mut().is_some_and(|agent| agent.driver.turn(now)) {
             self.check_agent(machine);
+            self.check_volumes(machine);
             self.perform_agent(machine);
         }
         self.wake_agent(machine);
@@ -237,6 +241,11 @@ impl World {
             state.journal.append_torn(records, &mut self.random);
         }
         survives
+    }
+
+    fn delete_folder(&mut self, machine: usize, folder: agent_core::holdings::Folder) {
+        self.check_deletion(&folder);
+        self.enqueue_for_agent(machine, Command::FolderDeleted(folder));
     }
 
     fn perform_one(&mut self, machine: usize, effect: Effect) {
@@ -290,6 +299,7 @@ impl World {
                     Command::ContainersFound(Kind::Process, Vec::new()),
                 );
             }
+            Effect::DeleteFolder(folder) => self.delete_folder(machine, folder),
             Effect::Exit(reason) => {
                 self.fail("agents", format!("agent {machine} exits by itself: {reason}"));
             }

@@ -136,6 +136,8 @@ sandbox_group: Option<String>;
         cluster_secret_file: Option<PathBuf> => guard(), variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
         /// Limits the CPU time of each task to its `cpus`, even if the machine has idle CPUs.
         cgroups_enable_cfs: bool = "false";
+        /// How long the data of a destroyed persistent volume is kept.
+        volume_removal_delay: FlagDuration = "7days";
         /// How long an exited container is kept in the Docker Engine.
         docker_remove_delay: FlagDuration = "6hrs";
         /// Minimum time between stopping a Docker container and killing it, unless the kill request or the task

@@ -164,6 +164,7 @@ fn agent_config(
         output_limits: flags.output_limits(),
         engine_log_limit: Some(flags.docker_log_max_size.0).filter(|bytes| *bytes > 0),
         sandbox_group,
+        volume_removal_delay: flags.volume_removal_delay.0,
         remove_delay: flags.docker_remove_delay.0,
         kill_grace: flags.executor_shutdown_grace_period.0,
         docker_stop_timeout: flags.docker_stop_timeout.0,

@@ -25,8 +25,10 @@ const CERTIFICATE: Noun = Other("a certificate", "证书");
 const FRAMEWORK: Noun = Other("a framework", "框架");
 const MACHINE: Noun = Other("a machine", "机器");
 const MASTER: Noun = Other("a master", "主节点");
+const ROLE: Noun = Other("a role", "角色");
 const SECRET: Noun = Other("a secret", "密钥");
 const USER: Noun = Other("a user", "用户");
+const VOLUME: Noun = Other("a volume", "存储卷");
 
 /// Each action, what it concerns, the past tense of its verb, and its phrase in both languages.
 #[rustfmt::skip]
@@ -79,7 +81,17 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("CANCEL_MAINTENANCE", MACHINE, "cancelled", "cancel the maintenance of {}", "取消{}的维护"),
     ("START_MAINTENANCE", MACHINE, "took", "take down {}", "下线{}"),
     ("STOP_MAINTENANCE", MACHINE, "brought", "bring up {}", "上线{}"),
-    ("UPDATE_WEIGHTS", Other("a role", "角色"), "set", "set the weight of {}", "设置{}的权重"),
+    ("UPDATE_WEIGHTS", ROLE, "set", "set the weight of {}", "设置{}的权重"),
+    ("UPDATE_QUOTA", ROLE, "changed", "change the quota of {}", "更改{}的配额"),
+    ("SET_QUOTA", ROLE, "set", "set the quota of {}", "设置{}的配额"),
+    ("REMOVE_QUOTA", ROLE, "removed", "remove the quota of {}", "删除{}的配额"),
+    ("RESERVE_RESOURCES", ROLE, "reserved", "reserve resources for {}", "为{}预留资源"),
+    ("UNRESERVE_RESOURCES", ROLE, "removed", "remove a reservation of {}", "取消{}的预留"),
+    ("CREATE_VOLUMES", VOLUME, "created", "create {}", "创建{}"),
+    ("DESTROY_VOLUMES", VOLUME, "destroyed", "destroy {}", "销毁{}"),
+    ("ACCEPT with DESTROY", VOLUME, "sent", "send a framework's request to destroy {}", "通过框架请求销毁{}"),
+    ("GROW_VOLUME", VOLUME, "enlarged", "enlarge {}", "扩大{}"),
+    ("SHRINK_VOLUME", VOLUME, "shrank", "shrink {}", "缩小{}"),
     ("AUTHENTICATE", FRAMEWORK, "authenticated", "authenticate {}", "认证{}"),
     ("SUBSCRIBE", FRAMEWORK, "connected", "connect {}", "连接{}"),
     ("UPDATE_FRAMEWORK", FRAMEWORK, "changed", "change {}", "更改{}"),

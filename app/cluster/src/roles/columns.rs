@@ -1,6 +1,6 @@
 //! Which columns the table of roles has. The address names the hidden ones: `?hide=gpus,disk`.
 
-use kit::components::{Icon, Modal};
+use kit::components::{Icon, ListLinks, Modal};
 use leptos::prelude::*;
 
 use crate::i18n::ClusterWords;
@@ -31,10 +31,14 @@ impl Columns {
             .collect()
     }
 
-    fn toggling(self, column: usize) -> String {
+    fn toggling(self, column: usize, list: &str) -> String {
         let hidden =
             Self { is_shown: std::array::from_fn(|at| self.is_shown[at] == (at == column)) };
-        format!("/ui/roles?hide={}", hidden.of(KEYS).join(","))
+        format!(
+            "/ui/roles?{list}{}hide={}",
+            if list.is_empty() { "" } else { "&" },
+            hidden.of(KEYS).join(",")
+        )
     }
 }
 
@@ -44,9 +48,10 @@ pub(super) fn labels() -> Each<&'static str> {
 }
 
 pub(super) fn switches(columns: Memo<Columns>) -> AnyView {
+    let list = ListLinks::here("").query();
     let switch = |(at, label): (usize, &'static str)| {
         let current = move || columns.get().is_shown[at].then_some("true");
-        view! { <a class="btn sm" href=move || columns.get().toggling(at) aria-current=current data-noscroll=""><Icon name="ok"/>{label}</a> }
+        view! { <a class="btn sm" href=move || columns.get().toggling(at, &list.get().to_query("")) aria-current=current data-noscroll=""><Icon name="ok"/>{label}</a> }
     };
     let all = labels().into_iter().enumerate().map(switch).collect_view();
     view! { <div class="panel-head columns" role="group" aria-labelledby="columns"><span class="muted" id="columns">{SwitchWords::here().columns}</span>{all}</div> }.into_any()

@@ -202,11 +202,48 @@ pub struct RoleRow {
     pub max_share: f64,
 }
 
+/// What one role has reserved on one agent.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Reserved {
+    /// The role.
+    pub role: String,
+    /// The resources, including its volumes.
+    pub amount: Amount,
+    /// How many persistent volumes it has there.
+    pub volumes: usize,
+}
+
+/// One resource for which a role has a quota or reservations. Memory and disk are in MiB.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct QuotaRow {
+    /// The role.
+    pub role: String,
+    /// The name of the resource, such as `cpus`.
+    pub resource: String,
+    /// What the role uses or has reserved.
+    pub consumed: f64,
+    /// What it has reserved.
+    pub reserved: Option<f64>,
+    /// What is kept free for it.
+    pub guarantee: Option<f64>,
+    /// The most that it gets.
+    pub limit: Option<f64>,
+}
+
 /// `GET /ui/api/v1/roles`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct RoleList {
     /// Sorted by name.
     pub rows: Vec<RoleRow>,
+    /// Sorted by role and resource.
+    #[serde(default)]
+    pub quotas: Vec<QuotaRow>,
+    /// Which of the roles these are.
+    #[serde(default)]
+    pub numbers: PageNumbers,
+    /// From `--roles`.
+    #[serde(default)]
+    pub allowed: Vec<String>,
     /// Resources of all agents.
     pub total: Amount,
     /// Whether `--roles` is set.

@@ -5,7 +5,7 @@ mod links;
 use console_data::attention::open_and_folded;
 use console_data::escape;
 use leptos::prelude::*;
-use wire::attention::{Attention, Cause, Concern, Fix, Severity, Subject};
+use wire::attention::{Attention, Cause, Concern, Fix, Resource, Severity, Subject};
 
 use super::{Command, Icon, TimeAgo};
 use crate::boot::{Boot, ConsoleKind, Now};
@@ -85,6 +85,7 @@ fn key(concern: &Concern) -> String {
         Subject::App { id, .. } | Subject::Agent { id, .. } => id.clone(),
         Subject::Master { id, .. } => format!("master-{id}"),
         Subject::Balancer { name } => format!("balancer-{name}"),
+        Subject::Role { name } => format!("role-{name}"),
         Subject::Certificate { name } => format!("certificate-{name}"),
     };
     let aspect = match concern.cause {
@@ -92,7 +93,8 @@ fn key(concern: &Concern) -> String {
         Cause::Unreachable { .. } => " unreachable",
         Cause::RolledBack { .. } => " rollback",
         Cause::DrainStuck { .. } => " drain",
-        Cause::DiskNearlyFull { .. } => " disk",
+        Cause::DiskNearlyFull { .. } | Cause::KeptFree { resource: Resource::Disk, .. } => " disk",
+        Cause::KeptFree { resource: Resource::Mem, .. } => " mem",
         _ => "",
     };
     name + aspect

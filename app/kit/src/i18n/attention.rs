@@ -28,6 +28,16 @@ pub fn amount(lang: Lang, resource: Resource, value: f64) -> String {
     }
 }
 
+fn kept_free(lang: Lang, resource: Resource, value: f64, apps: &[String]) -> String {
+    let (kept, apps) =
+        (amount(lang, resource, value) + &lacking(lang, resource, &[]).0, some(lang, apps));
+    say!(
+        lang,
+        "Its quota keeps {kept} free, so too little is left for {apps}.",
+        "其配额留出了 {kept}，剩余资源不足以运行 {apps}。"
+    )
+}
+
 fn instances(lang: Lang, count: u32) -> String {
     let shown = format::count(count.into());
     match count {
@@ -69,6 +79,7 @@ pub fn subject(lang: Lang, subject: &Subject) -> String {
         Subject::Agent { host, .. } => say!(lang, "Agent {host}", "节点 {host}"),
         Subject::Master { host, .. } => say!(lang, "Master {host}", "主节点 {host}"),
         Subject::Balancer { name } => say!(lang, "Balancer {name}", "负载均衡器 {name}"),
+        Subject::Role { name } => say!(lang, "Role {name}", "角色 {name}"),
         Subject::Certificate { name } => say!(lang, "Certificate {name}", "证书 {name}"),
     }
 }
@@ -126,6 +137,7 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
         Cause::AgentLost { .. } | Cause::MasterDown { .. } => {
             say!(lang, "does not answer", "没有响应")
         }
+        Cause::KeptFree { .. } => say!(lang, "has an unused guarantee", "有未使用的保障量"),
         Cause::DrainStuck { .. } => say!(lang, "cannot finish its drain", "无法完成排空"),
         Cause::RolledBack { .. } => {
             say!(lang, "had its last change rolled back", "最近的更改已被自动回滚")
@@ -227,6 +239,7 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
                 "{host} 没有响应，应用的 unreachableStrategy 仍在等待它恢复。"
             )
         }
+        Cause::KeptFree { resource, amount, apps, .. } => kept_free(lang, *resource, *amount, apps),
         Cause::AgentLost { tasks, apps } => lost_agent(lang, *tasks, apps),
         Cause::DrainStuck { deadline_ms, apps, why } => {
             let (left, all) = (left(deadline_ms), some(lang, apps));

@@ -14,7 +14,7 @@ pub struct AgentFrame {
     #[prost(uint64, required, tag = "2")]
     pub link: u64,
     /// The content of the frame.
-    #[prost(oneof = "agent_frame::Body", tags = "3, 4, 5, 6, 7, 8, 9, 10")]
+    #[prost(oneof = "agent_frame::Body", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11")]
     pub body: ::core::option::Option<agent_frame::Body>,
 }
 /// Nested message and enum types in `AgentFrame`.
@@ -38,6 +38,8 @@ pub mod agent_frame {
         ExecutorMessage(super::ExecutorMessage),
         #[prost(message, tag = "10")]
         UseReport(super::UseReport),
+        #[prost(message, tag = "11")]
+        UpdateOperation(super::UpdateOperation),
     }
 }
 /// A message from the master to an agent.
@@ -50,7 +52,10 @@ pub struct MasterFrame {
     #[prost(uint64, required, tag = "2")]
     pub link: u64,
     /// The content of the frame.
-    #[prost(oneof = "master_frame::Body", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15")]
+    #[prost(
+        oneof = "master_frame::Body",
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17"
+    )]
     pub body: ::core::option::Option<master_frame::Body>,
 }
 /// Nested message and enum types in `MasterFrame`.
@@ -84,6 +89,10 @@ pub mod master_frame {
         ShutdownExecutor(super::ShutdownExecutor),
         #[prost(message, tag = "15")]
         ExecutorMessage(super::ExecutorMessage),
+        #[prost(message, tag = "16")]
+        ApplyOperation(::prost::alloc::boxed::Box<super::ApplyOperation>),
+        #[prost(message, tag = "17")]
+        AcknowledgeOperation(super::AcknowledgeOperation),
     }
 }
 /// Description of an agent, sent each time it connects.
@@ -122,6 +131,9 @@ pub struct Register {
     /// request, the master recognises the nonce and assigns the same agent id again.
     #[prost(bytes = "bytes", required, tag = "2")]
     pub nonce: ::prost::bytes::Bytes,
+    /// As in Reregister. They belong to the work directory, and so outlive an agent id.
+    #[prost(message, repeated, tag = "3")]
+    pub converted: ::prost::alloc::vec::Vec<crate::mesos::v1::Resource>,
 }
 /// Re-registers an agent that was admitted before, by this or by an earlier master.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -141,6 +153,12 @@ pub struct Reregister {
     /// The custom executors whose containers have not ended, with or without tasks.
     #[prost(message, repeated, tag = "5")]
     pub executors: ::prost::alloc::vec::Vec<HeldExecutor>,
+    /// The dynamic reservations and volumes that operations have made of the resources in the agent's description.
+    #[prost(message, repeated, tag = "6")]
+    pub converted: ::prost::alloc::vec::Vec<crate::mesos::v1::Resource>,
+    /// The operations that have an id, and whose outcome has not been acknowledged.
+    #[prost(message, repeated, tag = "7")]
+    pub operations: ::prost::alloc::vec::Vec<crate::mesos::v1::Operation>,
 }
 /// One part of a Reregister message that is too large for a single frame. The parts are sent consecutively, with no
 /// other frames in between. Joining their lists in order gives the whole message. A master that does not
@@ -492,4 +510,26 @@ pub struct UpdateDrain {
     /// When the drain started.
     #[prost(message, optional, tag = "2")]
     pub started_at: ::core::option::Option<crate::mesos::v1::TimeInfo>,
+}
+/// Changes the agent's reservations or volumes. The master has booked the change already, and may send tasks that rely on
+/// it. So an agent that cannot apply it closes the link, and its next Reregister corrects the master.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ApplyOperation {
+    /// The operation, with a uuid that is unique in the cluster.
+    #[prost(message, required, tag = "1")]
+    pub operation: crate::mesos::v1::Operation,
+}
+/// The outcome of an operation, sent once it is synced to the agent's disk.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct UpdateOperation {
+    /// The final status; its uuid is that of the operation.
+    #[prost(message, required, tag = "1")]
+    pub status: crate::mesos::v1::OperationStatus,
+}
+/// The framework has acknowledged the outcome of an operation, or has been removed.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AcknowledgeOperation {
+    /// The operation.
+    #[prost(bytes = "bytes", required, tag = "1")]
+    pub uuid: ::prost::bytes::Bytes,
 }

@@ -65,6 +65,14 @@ fn split_into_parts(reregister: Reregister) -> Vec<ReregisterPart> {
         let length = executor.encoded_len();
         add(length, &mut |part| part.executors.push(mem::take(&mut executor)));
     }
+    for mut resource in reregister.converted {
+        let length = resource.encoded_len();
+        add(length, &mut |part| part.converted.push(mem::take(&mut resource)));
+    }
+    for mut operation in reregister.operations {
+        let length = operation.encoded_len();
+        add(length, &mut |part| part.operations.push(mem::take(&mut operation)));
+    }
     for mut framework in reregister.frameworks {
         let length = framework.encoded_len();
         add(length, &mut |part| part.frameworks.push(mem::take(&mut framework)));
@@ -147,6 +155,8 @@ impl Partial {
         self.reregister.tasks.extend(part.tasks);
         self.reregister.executors.extend(part.executors);
         self.reregister.frameworks.extend(part.frameworks);
+        self.reregister.converted.extend(part.converted);
+        self.reregister.operations.extend(part.operations);
         self.bytes += bytes;
         Ok(self)
     }

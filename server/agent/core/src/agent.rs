@@ -19,6 +19,8 @@ mod kill;
 mod launch;
 mod leftovers;
 mod link;
+mod mounts;
+mod operations;
 mod recovery;
 mod supply;
 mod updates;
@@ -35,6 +37,7 @@ use crate::command::{Command, Timer};
 use crate::container::ContainerName;
 use crate::effect::Effect;
 use crate::executor::{Custom, Executor};
+use crate::holdings::Holdings;
 use crate::record::{Entry, Record};
 use crate::settings::Settings;
 use crate::snapshot::{Counts, Snapshot};
@@ -73,6 +76,7 @@ pub struct Agent {
     completed: BTreeMap<FrameworkId, VecDeque<ContainerName>>,
     /// Frameworks that have been shut down, oldest first. The agent no longer sends status updates for their tasks.
     ended_frameworks: Vec<FrameworkId>,
+    holdings: Holdings,
     checks: checking::Checks,
     launches: launch::Launches,
     /// Ended containers whose removal is already scheduled.
@@ -173,6 +177,7 @@ impl Agent {
                 self.use_report = Some(report);
                 self.report_use().into_iter().collect()
             }
+            Command::FolderDeleted(folder) => self.folder_deleted(folder),
             Command::TimerFired(timer) => self.timer_fired(now, timer),
         }
     }
@@ -190,6 +195,7 @@ impl Agent {
             frameworks: self.frameworks.clone(),
             executors: self.executors.clone(),
             tasks: self.tasks.clone(),
+            holdings: self.holdings.clone(),
             counts: self.counts.clone(),
         }
     }
@@ -209,6 +215,8 @@ impl Agent {
             Timer::KillExecutor(name) => self.kill_executor(now, &name),
             Timer::EnforceKill(name, key) => self.enforce_kill(now, &name, &key),
             Timer::Shrink(name) => self.shrink(now, &name),
+            Timer::PlanDeletions => self.plan_deletions(now),
+            Timer::DeleteFolder(folder) => self.delete_folder(now, folder),
             Timer::Rescan(kind) => vec![Effect::FindContainers(kind)],
             Timer::RemoveContainer(name) => {
                 self.removals.remove(&name);

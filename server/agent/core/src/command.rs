@@ -7,6 +7,7 @@ use proto::link::{MasterFrame, UseReport};
 use crate::check::{CheckKind, Outcome};
 use crate::container::{ContainerName, Exit, FoundContainer, Inspection, Kind};
 use crate::executor_api::ExecutorCall;
+use crate::holdings::Folder;
 use crate::launch::Step;
 use crate::task::TaskKey;
 
@@ -61,6 +62,8 @@ pub enum Command {
     ContainersFound(Kind, Vec<FoundContainer>),
     /// The exit time of the named container; `None` if the engine does not know it.
     ExitTimeFound(ContainerName, Option<Timestamp>),
+    /// The folder of a destroyed volume is gone.
+    FolderDeleted(Folder),
     /// The disk that holds the work directory has become full, or has free space again.
     DiskChanged {
         /// Whether there is too little free space for another task's sandbox and journal records.
@@ -102,6 +105,7 @@ impl Command {
             Self::DiskChanged { .. } => "DiskChanged",
             Self::DiskMeasured { .. } => "DiskMeasured",
             Self::UseMeasured(_) => "UseMeasured",
+            Self::FolderDeleted(_) => "FolderDeleted",
             Self::TimerFired(_) => "TimerFired",
         }
     }
@@ -149,6 +153,10 @@ pub enum Timer {
     EnforceKill(ContainerName, TaskKey),
     /// Lower the limits of a custom executor's container to what its tasks need now.
     Shrink(ContainerName),
+    /// Work out when the volumes that were destroyed before this start are to be deleted.
+    PlanDeletions,
+    /// A destroyed volume has been kept long enough.
+    DeleteFolder(Folder),
     /// Remove an ended container.
     RemoveContainer(ContainerName),
 }

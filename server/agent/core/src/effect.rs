@@ -11,6 +11,7 @@ use crate::check::Probe;
 use crate::command::{ConnectionId, Timer};
 use crate::container::{ContainerName, Kind, Limits};
 use crate::executor_api::CallRefusal;
+use crate::holdings::Folder;
 use crate::launch::{Launch, Step};
 use crate::record::Record;
 
@@ -75,6 +76,8 @@ pub enum Effect {
     FindContainers(Kind),
     /// Ask the engine when this container ended, and report the answer.
     FindExitTime(ContainerName),
+    /// Delete the folder of a destroyed volume. Only success is reported.
+    DeleteFolder(Folder),
     /// Deliver `timer` to the agent as a `TimerFired` command at time `at`.
     ArmTimer {
         /// When it fires.

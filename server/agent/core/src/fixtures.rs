@@ -191,6 +191,7 @@ pub(crate) fn settings() -> Settings {
         recovery_timeout: Duration::from_secs(900),
         docker_stop_timeout: Duration::ZERO,
         container_dns: Vec::new(),
+        volume_removal_delay: Duration::from_secs(7_200),
         remove_delay: Duration::from_secs(60),
         max_completed_executors: 2,
     }

@@ -1,5 +1,7 @@
 //! What the steps of a launch work on, and how it follows from what an executor's container runs.
 
+mod volumes;
+
 use std::fmt;
 
 use model::AgentId;
@@ -9,6 +11,7 @@ use crate::container::{ContainerName, ContainerSpec, Kind, Limits, ProcessSpec};
 use crate::docker_task::{self, Unrunnable};
 use crate::executor::Executor;
 use crate::fetch::FetchItem;
+use crate::holdings::Holdings;
 use crate::secrets::{self, SecretFile};
 use crate::settings::Settings;
 use crate::{check, environment, process_task};
@@ -47,6 +50,8 @@ pub struct Launch {
     pub fetch: Vec<FetchItem>,
     /// Files that `spec` mounts. They are removed with the container.
     pub secret_files: Vec<SecretFile>,
+    /// The folders of the persistent volumes that `spec` mounts.
+    pub volumes: Vec<String>,
     /// What to run.
     pub spec: Spec,
     /// Whether it runs a custom executor, which gets a token to prove who it is.
@@ -110,11 +115,16 @@ pub(crate) struct Context<'a> {
 
 impl Launch {
     /// The launch of `program`, which includes the values of its secrets.
-    pub(crate) fn of(mut program: TaskInfo, context: Context<'_>) -> Result<Self, Unrunnable> {
+    pub(crate) fn of(
+        mut program: TaskInfo,
+        context: Context<'_>,
+        holdings: &Holdings,
+    ) -> Result<Self, Unrunnable> {
         let (name, settings) = (context.executor.name.clone(), context.settings);
         check::validate(&program).map_err(Unrunnable::Unsupported)?;
         let folder = format!("{}/{}/{name}", settings.work_dir, secrets::FOLDER);
         let secret_files = secrets::take_files(&mut program, &folder)?;
+        let volumes = volumes::mount(&mut program, holdings, &settings.work_dir)?;
         let missing = |what: &str, containerizer: &str| {
             Err(Unrunnable::Unsupported(format!(
                 "the task {what}, and this agent was started without the {containerizer} containerizer \
@@ -138,7 +148,14 @@ impl Launch {
         if let Some(custom) = &context.executor.custom {
             spec.set_limits(custom.demand.limits(settings.limits_cpu));
         }
-        Ok(Self { name, fetch, secret_files, spec, needs_token: context.executor.custom.is_some() })
+        Ok(Self {
+            name,
+            fetch,
+            secret_files,
+            volumes,
+            spec,
+            needs_token: context.executor.custom.is_some(),
+        })
     }
 
     /// Absolute path of the sandbox.

@@ -24,6 +24,7 @@ mod executor_api;
 pub mod fetch;
 #[cfg(test)]
 mod fixtures;
+pub mod holdings;
 mod launch;
 mod network_dns;
 mod process_task;

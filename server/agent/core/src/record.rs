@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::container::ContainerName;
 use crate::executor::{End, Ending};
+use crate::holdings::{Change, Folder};
 use crate::task::TaskKey;
 
 /// A journal record, tagged with its format version.
@@ -83,8 +84,8 @@ pub enum Entry {
         /// The framework.
         framework: FrameworkId,
     },
-    /// The agent has left its cluster. All earlier records become obsolete, except for the generation, the epoch and
-    /// the boot ID.
+    /// The agent has left its cluster. All earlier records become obsolete, except for the generation, the epoch, the
+    /// boot ID, reservations and volumes.
     Left,
     /// The machine was booted. Any task that was accepted before this record was written no longer has a running
     /// container.
@@ -153,6 +154,25 @@ pub enum Entry {
         /// When and how.
         end: End,
     },
+    /// An operation has changed reservations or volumes.
+    Converted(Box<Change>),
+    /// The outcome of an operation has been acknowledged.
+    OperationAcknowledged {
+        /// The operation.
+        uuid: Vec<u8>,
+    },
+    /// The data of a destroyed volume has been deleted.
+    FolderDeleted {
+        /// Where it was.
+        folder: Folder,
+    },
+    /// From now on, a container may be using these volumes and no others.
+    Mounts {
+        /// The container.
+        name: ContainerName,
+        /// Their folders.
+        folders: Vec<Folder>,
+    },
 }
 
 /// An encoded protobuf message.
@@ -201,7 +221,25 @@ impl Record {
     #[must_use]
     pub fn is_synced(&self) -> bool {
         let Record::V1(entry) = self;
-        matches!(entry, Entry::Admitted { .. } | Entry::Left | Entry::Generation { .. })
+        matches!(
+            entry,
+            Entry::Admitted { .. } | Entry::Left | Entry::Generation { .. } | Entry::Converted(_)
+        )
+    }
+
+    /// What a new agent takes over from the journal of the one before it: reservations and volumes.
+    #[must_use]
+    pub fn inherited(mut journal: Vec<Self>) -> Vec<Self> {
+        journal.retain(|Record::V1(entry)| {
+            matches!(
+                entry,
+                Entry::Converted(_) | Entry::FolderDeleted { .. } | Entry::Mounts { .. }
+            )
+        });
+        if !journal.is_empty() {
+            journal.push(Record::V1(Entry::Left));
+        }
+        journal
     }
 }
 
@@ -331,6 +369,40 @@ mod tests {
         for (entry, bytes) in encodings {
             let (record, bytes) = (Record::V1(entry), [&[0], bytes].concat());
             assert_eq!((record.to_bytes(), Record::from_bytes(&bytes)), (bytes, Ok(record)));
+        }
+    }
+
+    #[test]
+    fn the_records_of_volumes_stay_readable() {
+        let bytes: &[u8] = &[1, b'r', 1, b'v', 1, 2, b'/', b'm', 1, b'n'];
+        let folder: Folder = postcard::from_bytes(bytes).unwrap();
+        assert_eq!(
+            [folder.path("/w"), folder.link("/w")],
+            ["/m/volumes/data/n", "/m/volumes/roles/r/v"]
+        );
+        let change = Change {
+            removed: vec![Proto(vec![5])],
+            added: vec![Proto(vec![6])],
+            created: vec![folder.clone()],
+            destroyed: vec![(folder.clone(), model::Timestamp::from_millis(1))],
+            operation: Some(Proto(vec![7])),
+        };
+        for (entry, bytes) in [
+            (
+                Entry::Converted(change.into()),
+                [&[0, 18, 1, 1, 5, 1, 1, 6, 1], bytes, &[1], bytes, &[2, 1, 1, 7]].concat(),
+            ),
+            (Entry::OperationAcknowledged { uuid: vec![7] }, vec![0, 19, 1, 7]),
+            (
+                Entry::Mounts {
+                    name: ContainerName::listed(crate::container::Kind::Process, "n"),
+                    folders: vec![folder.clone()],
+                },
+                [&[0, 21, 1, 1, b'n', 1], bytes].concat(),
+            ),
+            (Entry::FolderDeleted { folder }, [&[0, 20], bytes].concat()),
+        ] {
+            assert_eq!(Record::from_bytes(&bytes), Ok(Record::V1(entry)));
         }
     }
 

@@ -55,6 +55,8 @@ pub struct Settings {
     pub docker_stop_timeout: Duration,
     /// How long an ended container is kept in the engine.
     pub remove_delay: Duration,
+    /// How long the data of a destroyed volume is kept.
+    pub volume_removal_delay: Duration,
     /// How many ended executors are remembered per framework.
     pub max_completed_executors: usize,
 }

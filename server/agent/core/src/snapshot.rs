@@ -9,6 +9,7 @@ use proto::mesos::v1;
 
 use crate::container::ContainerName;
 use crate::executor::Executor;
+use crate::holdings::Holdings;
 use crate::settings::Settings;
 use crate::task::{Task, TaskKey};
 
@@ -33,6 +34,8 @@ pub struct Snapshot {
     pub executors: OrdMap<ContainerName, Arc<Executor>>,
     /// The tasks of these executors.
     pub tasks: OrdMap<TaskKey, Arc<Task>>,
+    /// Reservations and volumes.
+    pub holdings: Holdings,
     /// What has happened since the process started.
     pub counts: Counts,
 }

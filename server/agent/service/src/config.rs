@@ -71,6 +71,8 @@ pub struct AgentConfig {
     pub sandbox_group: Option<u32>,
     /// How long an exited container is kept in the engine.
     pub remove_delay: Duration,
+    /// How long the data of a destroyed volume is kept.
+    pub volume_removal_delay: Duration,
     /// The executor shutdown grace period.
     pub kill_grace: Duration,
     /// Minimum time that a Docker container gets to exit before it is killed.

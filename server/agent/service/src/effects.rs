@@ -13,12 +13,14 @@ use super::engine::Containers;
 use super::executor_calls::ExecutorCalls;
 use super::link::Link;
 use super::prober::Prober;
+use super::volumes::Deleter;
 
 /// Holds the components that carry out the core's effects.
 pub(super) struct EffectRunner {
     pub(super) link: Link,
     pub(super) containers: Containers,
     pub(super) prober: Prober,
+    pub(super) deleter: Deleter,
     pub(super) executors: ExecutorCalls,
     /// Name and value of the label that identifies this work directory's containers in the engine.
     pub(super) label: (&'static str, String),
@@ -53,6 +55,7 @@ impl EffectRunner {
                 self.containers.find(kind, self.label.0, self.label.1.clone())
             }
             Effect::FindExitTime(name) => self.containers.find_exit_time(name),
+            Effect::DeleteFolder(folder) => self.deleter.delete(folder),
             Effect::Exit(message) => {
                 self.shutdown_reason.get_or_init(|| ShutDownByMaster(message));
                 self.stop.cancel();

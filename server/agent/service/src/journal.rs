@@ -1,8 +1,8 @@
 //! The journal file: the state that must survive a restart of the agent.
 //!
 //! The `format` module defines the file format and how torn and damaged files are handled. Records are written through
-//! the page cache without fsync, because a power loss ends the tasks too; only records that identify the agent are
-//! synced. The journal is compacted when the agent starts and whenever the file has grown long. Compaction writes the
+//! the page cache without fsync, because a power loss ends the tasks too; only the agent's identity, reservations and
+//! volumes are synced. The journal is compacted when the agent starts and whenever the file has grown long. Compaction writes the
 //! shortest equivalent journal to a new file and syncs it.
 //!
 //! The file reserves disk space after its last record, so that existing tasks can still be journalled on a full
@@ -34,7 +34,7 @@ pub enum Error {
     Io { operation: &'static str, path: String, source: std::io::Error },
     #[error(
         "the journal `{path}` is damaged at byte {offset}, so the agent cannot tell which containers are its own; \
-         restore an intact copy, or empty the work directory to start as a new agent"
+         restore an intact copy, or empty the work directory, except for `volumes`, to start as a new agent"
     )]
     Damaged { path: String, offset: usize },
     #[error(

@@ -28,6 +28,7 @@ mod sandbox_access;
 mod sandboxes;
 mod sessions;
 mod tokens;
+mod volumes;
 mod work_dir;
 
 use std::path::Path;
@@ -86,6 +87,12 @@ pub enum StartError {
     },
     #[error(transparent)]
     Machine(#[from] machine::Error),
+    #[error(transparent)]
+    Disk(#[from] volumes::UnusableDisk),
+    #[error(
+        "this agent's resources no longer cover its reservations and volumes: {0}; start it with the earlier --resources, and remove those first"
+    )]
+    Uncovered(String),
     #[error("this agent cannot run commands: {0}")]
     Commands(#[source] containerizer::Error),
     #[error("cannot use the fetcher cache in `{path}`: {source}")]
@@ -136,6 +143,9 @@ async fn recover_and_start(
     let core = Agent::recover(settings, rand::random(), records).map_err(|source| {
         StartError::Unreadable { path: work_dir.journal().display().to_string(), source }
     })?;
+    let agent_core::Snapshot { holdings, settings, .. } = core.snapshot();
+    let total = holdings.total(&settings.description.info.resources);
+    volumes::check_disks(&total.map_err(|it| StartError::Uncovered(it.to_string()))?)?;
     if let Some(id) = core.id() {
         work_dir.reconcile(id.as_str(), config.reconfiguration)?;
     }
@@ -194,6 +204,12 @@ async fn recover_and_start(
         secrets,
         access,
     };
+    tracker.spawn(until_stopped(volumes::follow(snapshot.clone()), stop.clone()));
+    let deleter = volumes::Deleter {
+        work_dir: settings.work_dir.clone(),
+        inbox: inbox.clone(),
+        tracker: tracker.clone(),
+    };
     let containers = Containers::new(engines, services, inbox, tracker.clone(), stop.clone());
     let label = ("ekiden.agent-dir", work_dir.identity().to_owned());
     let shutdown_reason = Arc::default();
@@ -201,6 +217,7 @@ async fn recover_and_start(
         link,
         containers,
         prober,
+        deleter,
         executors: executors.calls.clone(),
         label,
         shutdown_reason: Arc::clone(&shutdown_reason),
@@ -273,6 +290,7 @@ fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resourc
         recovery_timeout: config.executors.recovery_timeout,
         docker_stop_timeout: config.docker_stop_timeout,
         container_dns: config.container_dns.clone(),
+        volume_removal_delay: config.volume_removal_delay,
         remove_delay: config.remove_delay,
         max_completed_executors: config.max_completed_executors,
     }

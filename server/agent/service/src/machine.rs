@@ -44,7 +44,7 @@ pub(crate) fn resources(specified: &Resources, work_dir: &Path) -> Result<Resour
         system.refresh_memory();
         all = all.with_scalar("mem", mebibytes(minus_reserve(system.total_memory() / MIB, 1_024)));
     }
-    if !specified.has("disk") {
+    if !specified.filter(|kind| kind.source().is_none()).has("disk") {
         let space = rustix::fs::statvfs(work_dir).map_err(|source| Error::FileSystem {
             path: work_dir.display().to_string(),
             source: source.into(),
@@ -99,6 +99,9 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
         capabilities: vec![
             capability(agent_info::capability::Type::MultiRole),
             capability(agent_info::capability::Type::HierarchicalRole),
+            capability(agent_info::capability::Type::ReservationRefinement),
+            capability(agent_info::capability::Type::ResizeVolume),
+            capability(agent_info::capability::Type::AgentOperationFeedback),
             capability(agent_info::capability::Type::AgentDraining),
             capability(agent_info::capability::Type::TaskResourceLimits),
         ],

@@ -117,6 +117,7 @@ pub(super) fn config(folder: &TempDir, master: &Master, engine: Engine) -> Agent
         output_limits: [None; 2],
         engine_log_limit: None,
         sandbox_group: None,
+        volume_removal_delay: Duration::ZERO,
         remove_delay: Duration::from_secs(6 * 3_600),
         kill_grace: Duration::from_secs(5),
         docker_stop_timeout: Duration::ZERO,

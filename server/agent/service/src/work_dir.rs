@@ -13,6 +13,7 @@
 //! meta/slaves/<agent>/     address.json: name and address at admission; offered.json: resources and attributes
 //! meta/slaves/latest       -> <agent>
 //! slaves/<agent>/…         sandboxes
+//! volumes/                 persistent volumes
 //! ```
 
 use std::fs::{self, File};
@@ -159,7 +160,7 @@ impl WorkDir {
         self.path.join("meta").join("journal")
     }
 
-    /// Reads the journal. Returns no records if the agent must register as a new agent.
+    /// Reads the journal. An agent that must register as a new one keeps only its reservations and volumes.
     pub(crate) async fn read_journal(
         &mut self,
         config: &AgentConfig,
@@ -172,7 +173,7 @@ impl WorkDir {
         let nonce = new_nonce();
         write_synced(&self.path.join("meta").join("nonce"), nonce.as_bytes())?;
         self.nonce = nonce.into_bytes();
-        Ok(Vec::new())
+        Ok(Record::inherited(records))
     }
 
     fn reason_to_register_as_new(

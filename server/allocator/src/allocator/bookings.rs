@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use model::{AgentId, Instant, Resources};
+use model::{AgentId, Conversion, Instant, Resources};
 
 use crate::accounts::{Account, AgentSlot, Booking, Share, ShareSlot};
 use crate::allocator::Allocator;
 use crate::ledger::{Ledger, Unbalanced};
 use crate::quantities::Quantities;
+use crate::quota::Sign;
 
 impl Allocator {
     /// The ledger of an agent.
@@ -21,6 +22,7 @@ impl Allocator {
         self.change_total(None, Some(&total));
         let agent = AgentSlot(self.agents.insert(Account::new(id.clone(), total)));
         self.by_agent.insert(id, agent);
+        self.count_agent(Sign::Plus, agent);
         self.enqueue(agent);
     }
 
@@ -28,9 +30,11 @@ impl Allocator {
     /// now.
     pub fn update_agent(&mut self, id: &AgentId, total: Resources) {
         let Some(&agent) = self.by_agent.get(id) else { return };
+        self.count_agent(Sign::Minus, agent);
         let Some(account) = self.agents.get_mut(agent.0) else { return };
         let old = account.ledger.total().clone();
         account.ledger.set_total(total.clone());
+        self.count_agent(Sign::Plus, agent);
         self.change_total(Some(&old), Some(&total));
         self.filters.clear_agent(agent);
         self.enqueue(agent);
@@ -40,13 +44,14 @@ impl Allocator {
     pub fn remove_agent(&mut self, id: &AgentId) {
         let Some(agent) = self.by_agent.remove(id) else { return };
         self.filters.clear_agent(agent);
+        self.count_agent(Sign::Minus, agent);
         let Some(account) = self.agents.remove(agent.0) else { return };
         self.change_total(Some(account.ledger.total()), None);
         if let Some(position) = account.position {
             self.queue.remove(&position);
         }
         for (share, held) in account.holdings() {
-            self.tree.release(share, &Quantities::from(held));
+            self.tree.release(share, &held.quantities());
             self.count_holding(share, true, false);
         }
     }
@@ -54,8 +59,10 @@ impl Allocator {
     /// Sets whether the agent's resources may be offered.
     pub fn set_agent_active(&mut self, id: &AgentId, is_active: bool) {
         let Some(&agent) = self.by_agent.get(id) else { return };
+        self.count_agent(Sign::Minus, agent);
         if let Some(account) = self.agents.get_mut(agent.0) {
             account.is_active = is_active;
+            self.count_agent(Sign::Plus, agent);
             self.enqueue(agent);
         }
     }
@@ -72,7 +79,8 @@ impl Allocator {
         resources: &Resources,
         refuse: Option<Duration>,
     ) -> Result<(), Unbalanced> {
-        let (share, agent) = self.book_by_name(share, agent, Booking::TakeBack(resources))?;
+        let (share, agent) =
+            self.book_by_name(share, agent, Booking::TakeBack(&resources.exclusive()))?;
         if let Some(refuse) = refuse.filter(|refuse| !refuse.is_zero())
             && self.demand(share).is_some()
         {
@@ -91,7 +99,7 @@ impl Allocator {
         agent: &AgentId,
         resources: &Resources,
     ) -> Result<(), Unbalanced> {
-        self.book_by_name(share, agent, Booking::Launch(resources)).map(drop)
+        self.book_by_name(share, agent, Booking::Launch(&resources.exclusive())).map(drop)
     }
 
     /// Books resources that a registering agent reports as used.
@@ -104,7 +112,7 @@ impl Allocator {
         agent: &AgentId,
         resources: &Resources,
     ) -> Result<(), Unbalanced> {
-        self.book_by_name(share, agent, Booking::Adopt(resources)).map(drop)
+        self.book_by_name(share, agent, Booking::Adopt(&resources.exclusive())).map(drop)
     }
 
     /// Frees used resources.
@@ -117,7 +125,20 @@ impl Allocator {
         agent: &AgentId,
         resources: &Resources,
     ) -> Result<(), Unbalanced> {
-        self.book_by_name(share, agent, Booking::End(resources)).map(drop)
+        self.book_by_name(share, agent, Booking::End(&resources.exclusive())).map(drop)
+    }
+
+    /// Converts resources that are offered to the share. The result is offered to it in their place.
+    ///
+    /// # Errors
+    /// If they are not offered to it.
+    pub fn convert(
+        &mut self,
+        share: &Share,
+        agent: &AgentId,
+        conversion: &Conversion,
+    ) -> Result<(), Unbalanced> {
+        self.book_by_name(share, agent, Booking::Convert(conversion)).map(drop)
     }
 
     fn book_by_name(
@@ -137,10 +158,19 @@ impl Allocator {
         agent: AgentSlot,
         booking: Booking<'_>,
     ) -> Result<(), Unbalanced> {
+        let count = |this: &mut Self, sign| {
+            if matches!(booking, Booking::Convert(_)) {
+                this.count_agent(sign, agent)
+            } else {
+                this.count_share(sign, agent, share)
+            }
+        };
+        count(self, Sign::Minus);
         let account = self.agents.get_mut(agent.0).ok_or(Unbalanced::UnknownAgent)?;
         let had = account.holds(share);
         let outcome = account.book(share, booking);
         let has = account.holds(share);
+        count(self, Sign::Plus);
         match booking {
             _ if outcome.is_err() => {}
             Booking::Offer(part) => {
@@ -153,6 +183,12 @@ impl Allocator {
             }
             Booking::TakeBack(part) | Booking::End(part) => {
                 self.tree.release(share, &Quantities::from(part));
+                self.enqueue(agent);
+                self.plan_review();
+            }
+            Booking::Convert(conversion) => {
+                self.tree.release(share, &Quantities::from(&conversion.consumed().exclusive()));
+                self.tree.hold(share, &Quantities::from(&conversion.converted().exclusive()));
                 self.enqueue(agent);
             }
             Booking::Launch(_) => {}

@@ -1,9 +1,10 @@
 //! The allocation cycle, which decides which share gets which agent.
 
-use model::{AgentId, Instant};
+use model::{AgentId, Instant, Kind, Resources};
 
 use crate::accounts::{Account, AgentSlot, Booking, Share, ShareSlot};
-use crate::allocator::{Allocator, Grant};
+use crate::allocator::{Allocator, Demand, Grant};
+use crate::quota::Standing;
 use crate::tree::Race;
 
 impl Allocator {
@@ -12,7 +13,8 @@ impl Allocator {
     ///
     /// Each agent goes to the eligible pair with the lowest dominant share. That pair gets all of the agent's free
     /// resources, except resources reserved for other roles. The reserved resources are then allocated to the roles
-    /// that they are reserved for. The allocator has already recorded the returned grants as held.
+    /// that they are reserved for. Quota may cut a grant short, and roles below their guarantee come first. The
+    /// grants are already booked as offered.
     pub fn allocate(&mut self, now: Instant) -> Vec<Grant> {
         self.allocate_where(now, |_, _| true)
     }
@@ -30,8 +32,10 @@ impl Allocator {
     ) -> Vec<Grant> {
         for agent in self.filters.expire(now) {
             self.enqueue(agent);
+            self.plan_review();
         }
         self.begin_batches(now);
+        self.review_if_due(now);
         self.is_due = false;
         self.tree.refresh();
         let mut cycle = Cycle { now, eligible, grants: Vec::new() };
@@ -134,12 +138,29 @@ impl Allocator {
         let account =
             self.agents.get(agent.0).filter(|account| !account.ledger.free().is_empty())?;
         let wanted = |share| self.is_eligible(cycle, share, agent, account);
-        if account.ledger.free().iter().any(|(_, reserved_for, _)| reserved_for.is_none()) {
-            return self.tree.first(race, &wanted);
-        }
-        // All of the agent's free resources are reserved, so search only the roles that they are reserved for.
-        let roles = account.ledger.free().reservations();
-        roles.into_iter().find_map(|role| self.tree.first_within(role, race, &wanted))
+        let free = account.ledger.free();
+        let for_anyone = || {
+            let is_owed = |share: ShareSlot| {
+                self.holders
+                    .get(share.0)
+                    .is_some_and(|it| self.quotas.is_owed(&it.share.role, free))
+            };
+            let competing: &[_] =
+                if self.quotas.leaves_nothing() { &[] } else { &[Standing::Owed, Standing::Fair] };
+            self.tree
+                .first(race, &[Standing::Owed], &|share| is_owed(share) && wanted(share))
+                .or_else(|| self.tree.first(race, competing, &wanted))
+        };
+        let for_owners = || {
+            free.reservations()
+                .into_iter()
+                .find_map(|role| self.tree.first_within(role, race, &wanted))
+        };
+        free.kinds()
+            .any(|kind| kind.role().is_none())
+            .then(for_anyone)
+            .flatten()
+            .or_else(for_owners)
     }
 
     /// Whether a share may be granted the free resources of an agent.
@@ -154,20 +175,27 @@ impl Allocator {
         let Some(demand) = &holder.demand else { return false };
         // Compat: agents with GPUs are offered only to frameworks that have declared their use of GPUs
         // (--filter_gpu_resources).
-        if !demand.takes_gpus && !account.ledger.total().gpus().is_zero() {
+        if !demand.abilities.gpus && !account.ledger.total().gpus().is_zero() {
             return false;
         }
-        let offered = account.ledger.free().allocatable_to(&holder.share.role);
-        self.minimums.of(&holder.share).unwrap_or(&self.settings.minimum).is_met_by(&offered)
+        let offered = self.offerable(&holder.share, demand, account);
+        // Shared volumes are always free, so they alone would be offered without end.
+        !offered.kinds().all(Kind::is_shared)
+            && self.minimums.of(&holder.share).unwrap_or(&self.settings.minimum).is_met_by(&offered)
             && !self.filters.withholds(cycle.now, share, agent, &offered)
             && (cycle.eligible)(&holder.share, &account.id)
     }
 
+    fn offerable(&self, share: &Share, demand: &Demand, account: &Account) -> Resources {
+        let free = account.ledger.free().filter(|kind| demand.abilities.allow(&share.role, kind));
+        self.quotas.cap(&share.role, free)
+    }
+
     fn record_grant(&mut self, share: ShareSlot, agent: AgentSlot) -> Option<Grant> {
         let (account, holder) = (self.agents.get(agent.0)?, self.holders.get(share.0)?);
-        let resources = account.ledger.free().allocatable_to(&holder.share.role);
+        let resources = self.offerable(&holder.share, holder.demand.as_ref()?, account);
         let grant = Grant { share: holder.share.clone(), agent: account.id.clone(), resources };
-        self.book(share, agent, Booking::Offer(&grant.resources)).ok()?;
+        self.book(share, agent, Booking::Offer(&grant.resources.exclusive())).ok()?;
         Some(grant)
     }
 }

@@ -3,28 +3,33 @@ use proptest::prelude::*;
 use super::*;
 use crate::quantities::{DominantShare, Quantities};
 
-fn resources(text: &str) -> Resources {
+pub(super) fn resources(text: &str) -> Resources {
     Resources::parse(text).unwrap()
 }
 
-fn at(seconds: u64) -> Instant {
+pub(super) fn at(seconds: u64) -> Instant {
     Instant::from_secs(seconds)
 }
 
-fn share(framework: &str, role: &str) -> Share {
+pub(super) fn share(framework: &str, role: &str) -> Share {
     Share { framework: framework.parse().unwrap(), role: role.into() }
 }
 
 /// Builds a cluster whose agents have 4 CPUs and 1,000 MiB each. All frameworks are active. A framework written as
 /// `name@role` has that role; the others have the role `*`.
-fn cluster(agents: &[&str], frameworks: &[&str]) -> Allocator {
+pub(super) fn cluster(agents: &[&str], frameworks: &[&str]) -> Allocator {
     let mut allocator = Allocator::new(Settings::default());
     for agent in agents {
         allocator.add_agent((*agent).parse().unwrap(), resources("cpus:4;mem:1000;ports:[1-100]"));
     }
     for framework in frameworks {
         let (name, role) = framework.split_once('@').unwrap_or((framework, "*"));
-        allocator.set_framework(name.parse().unwrap(), [Role::from(role)], &BTreeSet::new(), false);
+        allocator.set_framework(
+            name.parse().unwrap(),
+            [Role::from(role)],
+            &BTreeSet::new(),
+            Abilities::default(),
+        );
         allocator.set_framework_active(&name.parse().unwrap(), true);
     }
     allocator
@@ -102,7 +107,7 @@ fn reviving_clears_filters_and_suppression() {
 fn suppressing_one_role_does_not_affect_another() {
     let mut allocator = cluster(&["A"], &[]);
     let roles = [Role::from("a"), Role::from("b")];
-    allocator.set_framework("F".into(), roles, &BTreeSet::new(), false);
+    allocator.set_framework("F".into(), roles, &BTreeSet::new(), Abilities::default());
     allocator.set_framework_active(&"F".into(), true);
     allocator.suppress(&"F".into(), &BTreeSet::from(["a".into()]));
     let grants = allocator.allocate(at(0));
@@ -135,7 +140,12 @@ fn gpu_agents_are_offered_only_to_gpu_frameworks() {
     let mut allocator = cluster(&[], &["F"]);
     allocator.add_agent("A".into(), resources("cpus:4;gpus:1"));
     assert!(allocator.allocate(at(0)).is_empty());
-    allocator.set_framework("G".into(), [Role::any()], &BTreeSet::new(), true);
+    allocator.set_framework(
+        "G".into(),
+        [Role::any()],
+        &BTreeSet::new(),
+        Abilities { gpus: true, ..Abilities::default() },
+    );
     allocator.set_framework_active(&"G".into(), true);
     assert_eq!(recipients(&allocator.allocate(at(0))), [("G", "A")]);
 }
@@ -196,7 +206,7 @@ fn reserved_resources_go_only_to_their_role_and_its_sub_roles() {
     decline(&mut allocator, &grants[0], 500);
     let grants = allocator.allocate(at(0));
     assert_eq!(grants[0].resources, resources("cpus:4"), "G gets the resources that F refused");
-    allocator.set_framework("D".into(), [Role::from("db")], &BTreeSet::new(), false);
+    allocator.set_framework("D".into(), [Role::from("db")], &BTreeSet::new(), Abilities::default());
     allocator.set_framework_active(&"D".into(), true);
     assert_eq!(allocator.allocate(at(0))[0].resources, resources("mem(db):64"));
 }
@@ -247,7 +257,12 @@ fn decline(allocator: &mut Allocator, grant: &Grant, seconds: u64) {
 fn an_initially_suppressed_role_gets_no_offers() {
     let mut allocator = cluster(&["A"], &[]);
     let suppressed = BTreeSet::from([Role::from("a")]);
-    allocator.set_framework("F".into(), ["a".into(), "b".into()], &suppressed, false);
+    allocator.set_framework(
+        "F".into(),
+        ["a".into(), "b".into()],
+        &suppressed,
+        Abilities::default(),
+    );
     allocator.set_framework_active(&"F".into(), true);
     assert_eq!(allocator.allocate(at(0))[0].share, share("F", "b"));
     assert!(allocator.is_suppressed(&share("F", "a")));
@@ -256,7 +271,12 @@ fn an_initially_suppressed_role_gets_no_offers() {
 #[test]
 fn reviving_one_role_keeps_the_suppression_and_filters_of_other_roles() {
     let mut allocator = cluster(&["A", "B"], &[]);
-    allocator.set_framework("F".into(), ["a".into(), "b".into()], &BTreeSet::new(), false);
+    allocator.set_framework(
+        "F".into(),
+        ["a".into(), "b".into()],
+        &BTreeSet::new(),
+        Abilities::default(),
+    );
     allocator.set_framework_active(&"F".into(), true);
     for grant in allocator.allocate(at(0)) {
         decline(&mut allocator, &grant, 500);
@@ -275,7 +295,12 @@ fn a_framework_that_adds_the_gpu_capability_gets_gpu_agents() {
     let mut allocator = cluster(&[], &["F"]);
     allocator.add_agent("A".into(), resources("cpus:4;gpus:1"));
     assert!(allocator.allocate(at(0)).is_empty());
-    allocator.set_framework("F".into(), [Role::any()], &BTreeSet::new(), true);
+    allocator.set_framework(
+        "F".into(),
+        [Role::any()],
+        &BTreeSet::new(),
+        Abilities { gpus: true, ..Abilities::default() },
+    );
     assert_eq!(recipients(&allocator.allocate(at(0))), [("F", "A")]);
 }
 
@@ -283,7 +308,7 @@ fn a_framework_that_adds_the_gpu_capability_gets_gpu_agents() {
 fn resources_held_in_a_dropped_role_stay_allocated_until_released() {
     let mut allocator = cluster(&["A"], &["F@a", "G@b"]);
     let grant = allocator.allocate(at(0)).remove(0);
-    allocator.set_framework("F".into(), [Role::from("c")], &BTreeSet::new(), false);
+    allocator.set_framework("F".into(), [Role::from("c")], &BTreeSet::new(), Abilities::default());
     allocator.add_agent("B".into(), resources("cpus:4;mem:1000"));
     allocator.add_agent("C".into(), resources("cpus:4;mem:1000"));
     let grants = allocator.allocate(at(0));
@@ -305,7 +330,12 @@ fn filters_are_dropped_with_their_framework_role_or_agent() {
     let changes: [fn(&mut Allocator); 5] = [
         |allocator| allocator.remove_framework(&"F".into()),
         |allocator| {
-            allocator.set_framework("F".into(), [Role::from("b")], &BTreeSet::new(), false);
+            allocator.set_framework(
+                "F".into(),
+                [Role::from("b")],
+                &BTreeSet::new(),
+                Abilities::default(),
+            );
         },
         |allocator| allocator.set_framework_active(&"F".into(), false),
         |allocator| allocator.remove_agent(&"A".into()),
@@ -402,7 +432,12 @@ fn the_longest_waiting_agent_is_offered_first() {
 fn frameworks_compete_for_queued_agents_once_their_batches_have_room() {
     let mut allocator = Allocator::new(Settings { batch: 1, ..Settings::default() });
     for framework in ["F", "G"] {
-        allocator.set_framework(framework.into(), [Role::any()], &BTreeSet::new(), false);
+        allocator.set_framework(
+            framework.into(),
+            [Role::any()],
+            &BTreeSet::new(),
+            Abilities::default(),
+        );
         allocator.set_framework_active(&framework.into(), true);
     }
     for (agent, cpus) in [("A", 8), ("B", 1), ("C", 4), ("D", 4)] {
@@ -564,7 +599,12 @@ impl Harness {
             Step::AddFramework(n, role) => {
                 let role = Role::from(["*", "a", "a/b", "c"][usize::from(role)]);
                 if !self.open.iter().any(|grant| grant.share.framework == framework(n)) {
-                    self.allocator.set_framework(framework(n), [role], &BTreeSet::new(), false);
+                    self.allocator.set_framework(
+                        framework(n),
+                        [role],
+                        &BTreeSet::new(),
+                        Abilities::default(),
+                    );
                 }
             }
             Step::FrameworkActive(n, on) => {
@@ -708,7 +748,7 @@ proptest! {
         for (_, account) in harness.allocator.agents.iter() {
             for (share, resources) in account.holdings() {
                 let share = harness.allocator.holders.get(share.0).unwrap().share.clone();
-                held.entry(share).or_default().add(&Quantities::from(resources));
+                held.entry(share).or_default().add(&resources.quantities());
             }
         }
         let total = *harness.allocator.tree.total();

@@ -27,7 +27,9 @@ fn tree(roles: &[&str]) -> Tree {
 fn recipients(tree: &mut Tree, count: usize) -> Vec<usize> {
     let mut recipients = Vec::new();
     for _ in 0..count {
-        let share = tree.first(Race::Level, &|_| true).expect("at least one share competes");
+        let share = tree
+            .first(Race::Level, &[Standing::Fair], &|_| true)
+            .expect("at least one share competes");
         tree.grant(share, &cpus(1));
         recipients.push(share.0);
     }
@@ -103,18 +105,22 @@ fn changing_the_total_reorders_the_shares() {
     tree.hold(A, &Quantities::new([5_000, 0, 0, 0]));
     tree.hold(B, &Quantities::new([0, 40_000, 0, 0]));
     tree.refresh();
-    assert_eq!(tree.first(Race::Level, &|_| true), Some(B));
+    assert_eq!(tree.first(Race::Level, &[Standing::Fair], &|_| true), Some(B));
     tree.set_total(Quantities::new([20_000, 100_000, 0, 0]));
     tree.refresh();
-    assert_eq!(tree.first(Race::Level, &|_| true), Some(A));
+    assert_eq!(tree.first(Race::Level, &[Standing::Fair], &|_| true), Some(A));
 }
 
 #[test]
 fn shares_rejected_by_the_predicate_are_skipped() {
     let tree = tree(&["a", "b"]);
-    assert_eq!(tree.first(Race::Level, &|share| share != A), Some(B));
-    assert_eq!(tree.first(Race::Level, &|_| false), None);
-    assert_eq!(tree.first(Race::CatchUp, &|_| true), None, "no share competes in this race");
+    assert_eq!(tree.first(Race::Level, &[Standing::Fair], &|share| share != A), Some(B));
+    assert_eq!(tree.first(Race::Level, &[Standing::Fair], &|_| false), None);
+    assert_eq!(
+        tree.first(Race::CatchUp, &[Standing::Fair], &|_| true),
+        None,
+        "no share competes in this race"
+    );
 }
 
 #[test]
@@ -284,7 +290,7 @@ proptest! {
             for race in [Race::Level, Race::CatchUp] {
                 let competes = model.shares.values().any(|expected| expected.races[race as usize]);
                 prop_assert_eq!(tree.is_empty(race), !competes, "{:?}", step);
-                let first = tree.first(race, &|_| true);
+                let first = tree.first(race, &[Standing::Fair], &|_| true);
                 prop_assert_eq!(first.is_some(), competes);
                 if let Some(first) = first {
                     prop_assert!(model.is_first(race as usize, first.0), "{first:?} {step:?}");

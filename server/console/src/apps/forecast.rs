@@ -104,14 +104,20 @@ impl AppsConsole {
             None => Err(Unforeseen::NoAnswer),
         };
         let (snapshot, now) = self.state()?;
-        let offers = match offers {
-            Ok(offers) => offers,
+        let supply = match offers {
+            Ok(supply) => supply,
             Err(why) => return Ok(Err(why)),
         };
         let (maintenance_lead, wall) =
             (self.marathon.settings().maintenance_lead, snapshot.wall(now));
         let forecast = self.forecasts.run(move || {
-            let room = Room { offers: &offers, maintenance_lead, wall, attempts: MAX_ATTEMPTS };
+            let room = Room {
+                offers: &supply.offers,
+                kept_free: &supply.kept_free,
+                maintenance_lead,
+                wall,
+                attempts: MAX_ATTEMPTS,
+            };
             work(&snapshot, room).map_err(|TooLarge| Unforeseen::TooLarge)
         });
         forecast.await

@@ -1,11 +1,11 @@
-//! The concerns that the Mesos master knows: lost agents, drains, and agents' disks.
+//! The concerns that the Mesos master knows: lost agents, drains, agents' disks, and guarantees.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use console_data::app_of_task;
-use master_core::{Agent, Snapshot};
+use master_core::{Agent, Snapshot, view};
 use model::{AgentId, TaskId};
-use wire::attention::{Cause, Concern, Fix, Severity, Subject};
+use wire::attention::{Cause, Concern, Fix, Resource, Severity, Subject};
 
 use super::masters::full_disk;
 use super::millis;
@@ -14,7 +14,29 @@ use super::millis;
 pub(crate) fn concerns(snapshot: &Snapshot) -> Vec<Concern> {
     let agents = snapshot.agents.values();
     let disks = agents.filter_map(|it| Some(full_disk(subject(it), it.nearly_full_disk?)));
-    lost(snapshot).into_iter().chain(drains(snapshot)).chain(disks).collect()
+    lost(snapshot)
+        .into_iter()
+        .chain(drains(snapshot))
+        .chain(disks)
+        .chain(guarantees(snapshot))
+        .collect()
+}
+
+/// Names, for each resource, the role for which the most is kept free. The join keeps those that apps wait for.
+fn guarantees(snapshot: &Snapshot) -> impl Iterator<Item = Concern> {
+    let all = view::kept_free(snapshot);
+    [("cpus", Resource::Cpus), ("mem", Resource::Mem), ("disk", Resource::Disk)]
+        .into_iter()
+        .filter_map(move |(name, resource)| {
+            let view::KeptFree { largest: (amount, role), spare, .. } = all.get(name)?;
+            let cause = Cause::KeptFree {
+                resource,
+                amount: amount.to_f64(),
+                spare: spare.to_f64(),
+                apps: Vec::new(),
+            };
+            Some(Concern::new(Severity::Warning, Subject::Role { name: role.to_string() }, cause))
+        })
 }
 
 fn subject(agent: &Agent) -> Subject {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wire::attention::{Cause, Concern, Severity, Shortage, Subject};
+use wire::attention::{Cause, Concern, Resource, Severity, Shortage, Subject};
 
 pub(super) fn joined(mut all: Vec<Concern>, now_ms: u64) -> Vec<Concern> {
     let apps = Apps::of(&all);
@@ -24,6 +24,22 @@ pub(super) fn joined(mut all: Vec<Concern>, now_ms: u64) -> Vec<Concern> {
             *why = there.first().and_then(|app| apps.unplaced.get(app)).cloned();
             explained.extend(there.first().filter(|app| !apps.short.contains(*app)).cloned());
             !there.is_empty() || *deadline_ms < now_ms
+        }
+        Cause::KeptFree { resource, spare, apps: waiting, .. } => {
+            let is_cut_short = |why: &Shortage| match why {
+                Shortage::TooLittle { resource: short, needed, .. } => {
+                    short == resource && needed > spare
+                }
+                Shortage::NoOffer => *resource == Resource::Cpus && *spare <= 0.0,
+                _ => false,
+            };
+            waiting.extend(
+                apps.unplaced
+                    .iter()
+                    .filter(|(_, why)| is_cut_short(why))
+                    .map(|(app, _)| app.clone()),
+            );
+            !waiting.is_empty()
         }
         _ => true,
     });

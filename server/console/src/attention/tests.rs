@@ -237,3 +237,22 @@ async fn a_leader_that_does_not_answer_is_named_but_one_that_never_ran_is_not() 
         assert_eq!((found.total, found.unanswered), (1, expected));
     }
 }
+
+#[test]
+fn a_guarantee_is_named_only_while_it_leaves_an_app_too_little() {
+    let cause = |it: Value| serde_json::from_value(it).unwrap();
+    let why =
+        json!({"kind": "too_little", "resource": "cpus", "needed": 2, "most": 1, "host": "n"});
+    let waiting = app("/a", 1, cause(json!({"kind": "no_place", "instances": 1, "why": why})));
+    for (resource, spare, is_named) in [("cpus", 1, true), ("cpus", 5, false), ("mem", 0, false)] {
+        let kept = json!({"kind": "kept_free", "resource": resource, "amount": 9, "spare": spare, "apps": []});
+        let role =
+            Concern::new(Severity::Warning, Subject::Role { name: "db".into() }, cause(kept));
+        let all = join::joined(vec![waiting.clone(), unplaced("/b", 1), role], 0);
+        assert_eq!(
+            all.iter().any(|it| json!(it.cause)["apps"] == json!(["/a"])),
+            is_named,
+            "{all:?}"
+        );
+    }
+}

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use console_data::{
     AgentCounts, AgentDetail, AgentRow, AgentState, Amount, ClusterResources, FrameworkRow,
-    Overview, TaskCounts, TaskRow, TaskScope,
+    Overview, Reserved, TaskCounts, TaskRow, TaskScope,
 };
 use master_core::record::AgentRecord;
 use master_core::{Agent, Framework, Snapshot, Task, UnreachableAgent};
@@ -340,6 +340,17 @@ pub(super) fn agent(snapshot: &Snapshot, facts: &ProcessFacts, id: &str) -> Opti
         version: agent.description.version.clone(),
         master: Some(leader(snapshot)),
         cluster: facts.cluster.clone(),
+        reserved: agent
+            .ledger
+            .total()
+            .by_reservation()
+            .into_iter()
+            .map(|(role, all)| Reserved {
+                role: role.to_string(),
+                amount: amount(&all),
+                volumes: all.volumes().count(),
+            })
+            .collect(),
         ports: ports(agent.ledger.total()),
         frameworks: snapshot
             .frameworks

@@ -3,12 +3,13 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use console_data::{
-    AgentState, AgentSwitches, Amount, CalendarDay, FrameworkAnswer, MachineName, MachineRow,
-    MaintenancePlan, MaintenanceQuery, Page, Period, RoleList, RoleRow, RunningDrain, Zone,
+    AgentState, AgentSwitches, Amount, CalendarDay, FrameworkAnswer, ListQuery, MachineName,
+    MachineRow, MaintenancePlan, MaintenanceQuery, Page, Period, QuotaRow, RoleList, RoleRow,
+    RunningDrain, Zone,
 };
 use master_core::{Agent, Machine, Snapshot};
 use model::{AgentId, FrameworkId};
@@ -87,15 +88,7 @@ pub(super) fn maintenance(snapshot: &Snapshot, query: MaintenanceQuery) -> Maint
     let calendar = days.filter_map(|day| calendar_day(&scheduled, day, query.zone)).collect();
     let window = scheduled.iter().find(|row| row.name.key() == query.subject).map(|row| row.window);
     let same_window = scheduled.iter().filter(|row| Some(row.window) == window).cloned().collect();
-    let matching = scheduled.len() as u64;
-    let size = if (query.list.page, query.list.size) == (0, 0) {
-        u32::MAX
-    } else {
-        query.list.page_size()
-    };
-    let (page, before) = page_start(matching, &query.list);
-    let rows = scheduled.into_iter().skip(before).take(size as usize).collect();
-    let page = Page { rows, matching, page, size, ..Page::default() };
+    let page = page_on_request(scheduled, &query.list);
     MaintenancePlan {
         numbers: page.numbers(),
         scheduled: page.rows,
@@ -141,8 +134,8 @@ fn answers(snapshot: &Snapshot) -> BTreeMap<AgentId, Vec<FrameworkAnswer>> {
     answers
 }
 
-/// Lists the same roles as the master's `/roles` endpoint.
-pub(super) fn roles(snapshot: &Snapshot) -> RoleList {
+/// Lists the same roles as the master's `/roles` endpoint. Scripts get pages only on request.
+pub(super) fn roles(snapshot: &Snapshot, query: &ListQuery) -> RoleList {
     let total = sum(snapshot.agents.values().map(|agent| agent.ledger.total()));
     let row = |role: &Value| {
         let [cpus, gpus, mem, disk] = ["cpus", "gpus", "mem", "disk"]
@@ -161,12 +154,44 @@ pub(super) fn roles(snapshot: &Snapshot) -> RoleList {
         })
     };
     let listed = master_core::view::roles(snapshot);
+    let (all, needle) =
+        (listed["roles"].as_array().into_iter().flatten(), query.q.trim().to_lowercase());
+    let found: Vec<_> = all
+        .filter(|it| it["name"].as_str().is_some_and(|name| name.to_lowercase().contains(&needle)))
+        .collect();
+    let page = page_on_request(found, query);
     RoleList {
-        rows: listed["roles"].as_array().into_iter().flatten().filter_map(row).collect(),
+        rows: page.rows.iter().copied().filter_map(row).collect(),
+        quotas: page.rows.iter().copied().flat_map(quota_rows).collect(),
+        numbers: page.numbers(),
+        allowed: snapshot.config.roles.iter().flatten().map(ToString::to_string).collect(),
         total,
         is_restricted: snapshot.config.roles.is_some(),
         offer_timeout_ms: snapshot.config.offer_timeout.map(duration_ms),
     }
+}
+
+fn page_on_request<T>(all: Vec<T>, query: &ListQuery) -> Page<T> {
+    let matching = all.len() as u64;
+    let size = if (query.page, query.size) == (0, 0) { u32::MAX } else { query.page_size() };
+    let (page, before) = page_start(matching, query);
+    let rows = all.into_iter().skip(before).take(size as usize).collect();
+    Page { rows, matching, page, size, ..Page::default() }
+}
+
+fn quota_rows(role: &Value) -> impl Iterator<Item = QuotaRow> {
+    let (quota, reserved) = (&role["quota"], &role["reserved"]);
+    let parts = [&quota["guarantee"], &quota["limit"], reserved];
+    let names: BTreeSet<_> =
+        parts.into_iter().filter_map(Value::as_object).flat_map(|it| it.keys()).collect();
+    names.into_iter().map(move |name| QuotaRow {
+        role: role["name"].as_str().unwrap_or_default().to_owned(),
+        resource: name.clone(),
+        consumed: quota["consumed"][name].as_f64().unwrap_or(0.0),
+        reserved: reserved[name].as_f64(),
+        guarantee: quota["guarantee"][name].as_f64(),
+        limit: quota["limit"][name].as_f64(),
+    })
 }
 
 fn framework_name(snapshot: &Snapshot, id: &FrameworkId) -> Option<String> {

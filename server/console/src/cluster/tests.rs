@@ -74,7 +74,11 @@ pub(crate) fn master_of(epoch: Epoch) -> Master {
         let agent = description(&format!("node{index}"), 5051 + index);
         let nonce = Bytes::from(format!("nonce-{index}"));
         let link = u64::try_from(index).unwrap();
-        frame(&mut master, link, agent_frame::Body::Register(link::Register { agent, nonce }));
+        frame(
+            &mut master,
+            link,
+            agent_frame::Body::Register(link::Register { agent, nonce, ..Default::default() }),
+        );
     }
     let framework_info = pb::FrameworkInfo {
         user: "root".to_owned(),
@@ -113,6 +117,7 @@ pub(crate) fn master_of(epoch: Epoch) -> Master {
             ..framework_info
         }],
         executors: Vec::new(),
+        ..Default::default()
     };
     frame(&mut master, 7, agent_frame::Body::Reregister(reregistration));
     master

@@ -7,11 +7,11 @@ use kit::backend::ConsoleError;
 use master_core::{Snapshot, view};
 use model::{PathId, Role};
 use prost::Message as _;
-use proto::mesos::v1::scheduler::event::Offers;
 use web::auth::policy::Action;
 
 use super::switches::duration_ms;
 use super::{ClusterConsole, no_agent};
+use crate::forecast::SupplyMessage;
 use crate::forecast::ask_about_loss;
 
 /// How many apps are listed.
@@ -62,7 +62,12 @@ pub(super) fn possible_offers(
         reason: format!("framework `{framework}` is not subscribed"),
     };
     let framework = snapshot.frameworks.get(framework).ok_or_else(unknown)?;
-    Ok(Offers { offers: view::possible_offers(snapshot, framework, &Role::any()) }.encode_to_vec())
+    let offers = view::possible_offers(snapshot, framework, &Role::any());
+    let kept_free = view::kept_free(snapshot)
+        .into_iter()
+        .map(|(name, it)| (name.to_owned(), it.total.thousandths()))
+        .collect();
+    Ok(SupplyMessage { offers, kept_free }.encode_to_vec())
 }
 
 pub(super) fn what_if(snapshot: &Snapshot, query: &LossQuery, loss: Loss) -> WhatIf {

@@ -1,5 +1,7 @@
 //! Handles the cluster console's forms. Each becomes one operator action, which the master checks like an API call.
 
+mod quota;
+
 use std::time::Duration;
 
 use axum::http::StatusCode;
@@ -21,6 +23,7 @@ use proto::mesos::v1::{
 };
 use web::ApiError;
 use web::auth::Caller;
+use web::auth::policy::Action;
 
 use super::{Fields, is_scripted, reject};
 use crate::Site;
@@ -36,8 +39,21 @@ pub(super) async fn post(
     fields: &Fields,
 ) -> Response {
     let caller = head.extensions.get::<Caller>().cloned().unwrap_or_default();
-    let (note, outcome) = match switch(boot.lang, action, fields, boot.now_ms) {
-        Ok(switch) => (Some(Extension(note(&switch))), master.operate(&caller, switch).await),
+    let has_quota = |role: &str| {
+        let state = master
+            .subscribe()
+            .borrow()
+            .clone()
+            .filter(|_| caller.check(Action::UpdateQuota, Some(role)).is_ok());
+        state.is_some_and(|it| it.switches.quotas.contains_key(role))
+    };
+    let asked = switch(boot.lang, action, fields, boot.now_ms)
+        .and_then(|it| quota::unless_blind(boot.lang, it, fields, has_quota));
+    let (note, outcome) = match asked {
+        Ok(switch) => (
+            Some(Extension(note(&switch))),
+            master.operate(&caller, switch, |it| quota::explain(boot.lang, it)).await,
+        ),
         Err(message) => (None, Err(ApiError { status: StatusCode::UNPROCESSABLE_ENTITY, message })),
     };
     let response = match outcome {
@@ -61,7 +77,7 @@ fn scheduled(lang: Lang, fields: &Fields) -> Option<String> {
 /// The URL to redirect to after a form is handled: the page that shows the result of the form's action.
 fn redirect_target(action: &str, fields: &Fields) -> String {
     match (action, fields.get("agent")) {
-        ("weight", _) => "/ui/roles".to_owned(),
+        ("weight" | "quota", _) => "/ui/roles".to_owned(),
         (_, "") => "/ui/maintenance".to_owned(),
         (_, agent) => format!("/ui/agents/{}", escape(agent)),
     }
@@ -89,6 +105,7 @@ fn switch(lang: Lang, action: &str, fields: &Fields, now_ms: u64) -> Result<Swit
         "cancel-window" => Switch::CancelMaintenance(machines(lang, fields)?),
         "machines-down" => Switch::MachinesDown(machines(lang, fields)?),
         "machines-up" => Switch::MachinesUp(machines(lang, fields)?),
+        "quota" => Switch::UpdateQuota(quota::read(lang, fields)?),
         "weight" => Switch::UpdateWeights(vec![weight(lang, fields)?]),
         _ => return Err(format!("this console has no form `{action}`")),
     })
@@ -220,6 +237,22 @@ mod tests {
     }
 
     #[test]
+    fn a_quota_is_replaced_only_by_a_form_that_has_shown_it() {
+        let save = |body: &str| {
+            quota::unless_blind(
+                Lang::En,
+                read("quota", body)?,
+                &Fields::of(body.as_bytes()),
+                |role| role == "db",
+            )
+        };
+        assert!(save("role=db&limit-cpus=1").unwrap_err().contains("already has a quota"));
+        assert!(save("role=web").unwrap_err().contains("at least one"));
+        assert!(save("role=web&limit-mem=8G").unwrap_err().contains("(MiB)"));
+        assert!(save("role=db&edits=true").is_ok() && save("role=web&limit-cpus=1").is_ok());
+    }
+
+    #[test]
     fn errors_name_the_invalid_field() {
         for (action, body, expected) in [
             ("drain", "agent=S1&grace=-1", "0 or more"),
@@ -235,6 +268,9 @@ mod tests {
             ("add-window", "start=2030-01-01T00:00&zone=CET&machine=a@", "the zone"),
             ("weight", "role=a&weight=0", "above 0"),
             ("weight", "role=a+b&weight=1", "“a b” is not a valid role"),
+            ("quota", "role=a/b", "top-level role"),
+            ("quota", "role=a&limit-mem=-1", "0 or more"),
+            ("quota", "role=a&limit-cpus=1&guarantee-cpus=2", "above the limit"),
             ("scale", "", "no form"),
         ] {
             let message = read(action, body).unwrap_err();

@@ -118,8 +118,7 @@ fn end_nginx(master: &mut Master) {
             request: RequestId(1),
             stream,
             call: Box::new(call),
-            allowed_users: None,
-            executor_support: Ok(()),
+            rules: master_core::Rules::default(),
         },
     );
 }
@@ -161,6 +160,7 @@ fn end_mark(master: &mut Master) {
         tasks: vec![HeldTask { task, ..HeldTask::default() }],
         frameworks: Vec::new(),
         executors: Vec::new(),
+        ..Default::default()
     };
     frame(master, 8, agent_frame::Body::Reregister(reregistration));
     let framework = model::FrameworkId::from("m-0000");

@@ -5,12 +5,13 @@
 
 mod change;
 mod loss;
+mod pool;
 mod trial;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{AgentId, Timestamp};
+use model::{AgentId, Scalar, Timestamp};
 
 use crate::offer::Offer;
 use crate::queue::UnusedOffer;
@@ -27,6 +28,8 @@ pub const MAX_ATTEMPTS: usize = 500_000;
 pub struct Room<'a> {
     /// What each agent would offer. An agent that is being drained has an unavailability that has begun.
     pub offers: &'a [Offer],
+    /// How much of each resource the guarantees of other roles keep free, on whichever agents.
+    pub kept_free: &'a [(String, Scalar)],
     /// As in [`crate::Settings`].
     pub maintenance_lead: Option<Duration>,
     /// The present time.

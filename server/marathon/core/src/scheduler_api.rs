@@ -101,14 +101,15 @@ fn agent_id(agent: &AgentId) -> v1::AgentId {
     v1::AgentId { value: agent.to_string() }
 }
 
-/// Converts an offer; resources that are not supported yet, such as volumes, are left out.
+/// Converts an offer; volumes, further disks and reservations that labels earmark are left out.
 ///
 /// Returns `None` if one of its ids is invalid.
 pub fn offer_from_v1(offer: &v1::Offer) -> Option<Offer> {
     let usable = offer
         .resources
         .iter()
-        .filter_map(|resource| resources_from_v1(std::slice::from_ref(resource)).ok());
+        .filter_map(|resource| resources_from_v1(std::slice::from_ref(resource)).ok())
+        .map(|one| one.filter(model::Kind::is_fungible));
     let resources =
         usable.fold(Resources::new(), |sum, resource| sum.checked_add(&resource).unwrap_or(sum));
     let role = offer.allocation_info.as_ref().and_then(|info| info.role.as_deref());

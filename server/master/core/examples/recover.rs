@@ -157,6 +157,7 @@ impl Bench {
                     .collect::<Result<_, _>>()?,
                 frameworks: Vec::new(),
                 executors: Vec::new(),
+                ..Default::default()
             };
             let frame = AgentFrame {
                 epoch: 7,
@@ -208,13 +209,7 @@ impl Bench {
     fn call(framework: usize, call: Call) -> Command {
         let call = Box::new(Call { framework_id: Some(framework_id(framework)), ..call });
         let stream = Some(StreamId::new(format!("stream-{framework}")));
-        Command::Call {
-            request: RequestId(0),
-            stream,
-            call,
-            allowed_users: None,
-            executor_support: Ok(()),
-        }
+        Command::Call { request: RequestId(0), stream, call, rules: master_core::Rules::default() }
     }
 
     fn acknowledge(&self, n: usize) -> Command {

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use imbl::{OrdMap, OrdSet};
 use model::{AgentId, ExecutorId, FrameworkId, OfferId, TaskId, Timestamp};
 use proto::link::AgentDescription;
-use proto::mesos::v1::{Address, AgentInfo, KillPolicy, Url};
+use proto::mesos::v1::{Address, AgentInfo, KillPolicy, Operation, Url};
 
 use crate::command::LinkId;
 use crate::record::{Admission, AgentRecord};
@@ -54,6 +54,8 @@ pub struct Agent {
     pub executors: OrdSet<(FrameworkId, ExecutorId)>,
     /// Outstanding offers.
     pub offers: OrdSet<OfferId>,
+    /// Operations that it has not confirmed, or whose outcome has not been acknowledged, by uuid.
+    pub operations: OrdMap<Bytes, Arc<Operation>>,
     /// Nonce from the agent's first registration; identifies the agent if it misses the reply and retries.
     pub(crate) nonce: Bytes,
 }

@@ -4,10 +4,9 @@ use model::{FrameworkId, RequestId};
 use proto::mesos::v1::scheduler::{Call, call};
 use tracing::debug;
 
-use crate::command::StreamId;
+use crate::command::{Rules, StreamId};
 use crate::effect::{Refusal, Reply};
 use crate::master::Master;
-use crate::offers::LaunchRules;
 
 impl Master {
     /// Handles a scheduler call. Checks that the call carries the id of the framework's current event stream, then
@@ -17,7 +16,7 @@ impl Master {
         request: RequestId,
         stream: Option<&StreamId>,
         call: Call,
-        rules: &LaunchRules,
+        rules: &Rules,
     ) {
         let id = call.framework_id.as_ref().and_then(|id| FrameworkId::named(&id.value));
         let checked = match &id {
@@ -45,13 +44,7 @@ impl Master {
         Ok(())
     }
 
-    fn dispatch_call(
-        &mut self,
-        request: RequestId,
-        id: &FrameworkId,
-        call: Call,
-        rules: &LaunchRules,
-    ) {
+    fn dispatch_call(&mut self, request: RequestId, id: &FrameworkId, call: Call, rules: &Rules) {
         let mut reply = Reply::Accepted;
         match call.r#type() {
             call::Type::Teardown => self.remove_framework(id),
@@ -74,8 +67,8 @@ impl Master {
                     call.decline_inverse_offers.unwrap_or_default();
                 self.answer_inverse_offers(id, &inverse_offer_ids, filters.as_ref(), false);
             }
-            // This master never sends an operation status that needs an acknowledgement.
-            call::Type::AcknowledgeOperationStatus => {}
+            call::Type::AcknowledgeOperationStatus => self
+                .acknowledge_operation(id, call.acknowledge_operation_status.unwrap_or_default()),
             call::Type::UpdateFramework => {
                 reply = self.update_framework(id, call.update_framework.unwrap_or_default());
             }
@@ -85,7 +78,7 @@ impl Master {
             call::Type::Message => self.message_executor(id, call.message.unwrap_or_default()),
             call::Type::ReconcileOperations => {
                 let query = call.reconcile_operations.unwrap_or_default();
-                reply = Reply::Operations(self.reconcile_operations(&query));
+                reply = Reply::Operations(self.reconcile_operations(id, &query));
             }
             call::Type::Unknown | call::Type::Subscribe => {
                 reply = Reply::Refused(Refusal::NotImplemented("Call"));

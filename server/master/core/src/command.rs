@@ -1,6 +1,6 @@
 //! Inputs of the master's state machine.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -37,6 +37,19 @@ impl fmt::Display for StreamId {
     }
 }
 
+/// What the ACLs and the cluster's feature level allow one call to do. The default allows everything.
+#[derive(Debug, Clone, Default)]
+pub struct Rules {
+    /// The OS users that tasks may run as; `None` allows any user.
+    pub allowed_users: Option<BTreeSet<String>>,
+    /// The operations that the ACLs forbid, by their place in the call, each with the reason.
+    pub forbidden_operations: BTreeMap<usize, String>,
+    /// Why custom executors cannot run yet.
+    pub no_executors: Option<NotYet>,
+    /// Why reservations and volumes cannot be changed yet.
+    pub no_operations: Option<NotYet>,
+}
+
 /// One input of the state machine.
 #[derive(Debug, Clone)]
 pub enum Command {
@@ -69,10 +82,8 @@ pub enum Command {
         stream: Option<StreamId>,
         /// The call.
         call: Box<Call>,
-        /// The OS users that the call may run tasks as; `None` allows any user.
-        allowed_users: Option<BTreeSet<String>>,
-        /// Whether the cluster's feature level allows custom executors.
-        executor_support: Result<(), NotYet>,
+        /// What it may do.
+        rules: Rules,
     },
     /// An operator opened an event stream.
     AddSubscriber {
@@ -91,7 +102,7 @@ pub enum Command {
         /// The framework.
         framework: FrameworkId,
     },
-    /// An operator changes weights, the state of an agent, or maintenance.
+    /// An operator changes weights, quotas, an agent, or maintenance.
     Operate {
         /// Id for the reply.
         request: RequestId,
@@ -133,6 +144,8 @@ pub enum Timer {
         /// The agent's link.
         link: LinkId,
     },
+    /// Repeat the outcomes of operations that have not been acknowledged.
+    ResendOutcomes,
     /// The rate limit allows the next agent to be marked unreachable.
     NextRemoval,
     /// Ping an agent, or mark it unreachable if it did not answer the last pings.

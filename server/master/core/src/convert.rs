@@ -1,5 +1,6 @@
 //! Converts resources to the format that the recipient supports: with or without roles and reservation lists.
 
+use model::v1::{ReservedBy, resources_in_form};
 use model::{Resources, Role};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::resource;
@@ -13,34 +14,13 @@ pub(crate) struct Form<'a> {
     pub(crate) reservations: ReservedBy,
 }
 
-/// Which fields identify the role that a resource is reserved for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum ReservedBy {
-    /// The role is given in the older `role` field, which is `*` for unreserved resources.
-    #[default]
-    Role,
-    /// The newer list `reservations`; `role` is absent.
-    List,
-    /// Both `role` and `reservations` are set, as in the classic HTTP endpoints.
-    Both,
-}
-
 pub(crate) fn write_resources(resources: &Resources, form: Form<'_>) -> Vec<pb::Resource> {
-    let mut list = model::v1::resources_to_v1(resources, form.allocated_to);
-    for resource in &mut list {
-        if form.reservations != ReservedBy::Role {
-            let reserved = resource.role.iter().map(|role| resource::ReservationInfo {
-                r#type: Some(resource::reservation_info::Type::Static.into()),
-                role: Some(role.clone()),
-                ..resource::ReservationInfo::default()
-            });
-            resource.reservations = reserved.collect();
-        }
-        if form.reservations == ReservedBy::List {
-            resource.role = None;
-        } else {
-            resource.role.get_or_insert_with(|| "*".to_owned());
-        }
+    let mut list = resources_in_form(resources, form.allocated_to, form.reservations);
+    for resource in list
+        .iter_mut()
+        .filter(|it| form.reservations != ReservedBy::List && it.reservations.is_empty())
+    {
+        resource.role.get_or_insert_with(|| "*".to_owned());
     }
     list
 }

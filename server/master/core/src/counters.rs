@@ -56,6 +56,9 @@ pub struct Counters {
     pub messages_status_update: u64,
     pub messages_reconcile_operations: u64,
     pub messages_operation_status_update_acknowledgement: u64,
+    pub messages_operation_status_update: u64,
+    pub valid_operation_status_updates: u64,
+    pub valid_operation_status_update_acknowledgements: u64,
     pub allocation_runs: u64,
     pub(crate) details: Details,
 }

@@ -8,6 +8,7 @@ use proto::mesos::v1::OperationStatus;
 use proto::mesos::v1::scheduler::Event;
 
 use crate::command::{LinkId, StreamId, Timer};
+use crate::operations::InvalidOperation;
 use crate::subscribers::Change;
 use crate::switches::InvalidSwitch;
 
@@ -78,7 +79,7 @@ pub enum Reply {
 }
 
 /// Why a call is refused. The messages match those of Mesos.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum Refusal {
     /// The framework is unknown.
     #[error("Framework cannot be found")]
@@ -109,6 +110,9 @@ pub enum Refusal {
     /// The change that an operator requested is invalid.
     #[error("{0}")]
     Switch(InvalidSwitch),
+    /// An operator's change to reservations or volumes is refused, or unconfirmed.
+    #[error("{0}")]
+    Operation(InvalidOperation),
     /// Mesos has this call, but it is not implemented here.
     #[error("{0} is not implemented")]
     NotImplemented(&'static str),

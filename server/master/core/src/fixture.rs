@@ -151,6 +151,7 @@ impl TestMaster {
         let register = link::Register {
             agent: description(5051 + n, total),
             nonce: Bytes::from(format!("nonce-{n}")),
+            ..Default::default()
         };
         let link = self.open_link();
         self.first_frame(link, agent_frame::Body::Register(register))
@@ -206,6 +207,7 @@ impl TestMaster {
             tasks: tasks.collect(),
             frameworks: if held.is_empty() { Vec::new() } else { vec![info] },
             executors,
+            ..Default::default()
         };
         let link = self.open_link();
         self.first_frame(link, agent_frame::Body::Reregister(reregister))
@@ -265,21 +267,26 @@ impl TestMaster {
         call.framework_id = Some(pb::FrameworkId { value: framework.into() });
         let request = RequestId(self.requests);
         self.requests += 1;
-        let (call, executor_support) =
-            (Box::new(call), model::formats::EXECUTORS.require(self.level));
-        self.apply(Command::Call { request, stream, call, allowed_users: None, executor_support })
+        let rules = crate::Rules {
+            no_executors: model::formats::EXECUTORS.require(self.level).err(),
+            no_operations: model::formats::RESERVATIONS.require(self.level).err(),
+            ..crate::Rules::default()
+        };
+        self.apply(Command::Call { request, stream, call: Box::new(call), rules })
     }
 
     pub(crate) fn accept(&mut self, offers: &[OfferId], tasks: &[TaskInfo]) -> Vec<Effect> {
-        let launch = pb::offer::operation::Launch { task_infos: tasks.to_vec() };
-        let operation = pb::offer::Operation {
-            r#type: Some(pb::offer::operation::Type::Launch.into()),
-            launch: Some(launch),
-            ..Default::default()
-        };
+        self.accept_with(offers, vec![model::v1::operations::launch(tasks.to_vec())])
+    }
+
+    pub(crate) fn accept_with(
+        &mut self,
+        offers: &[OfferId],
+        operations: Vec<pb::offer::Operation>,
+    ) -> Vec<Effect> {
         let accept = call::Accept {
             offer_ids: offers.iter().map(|id| pb::OfferId { value: id.to_string() }).collect(),
-            operations: vec![operation],
+            operations,
             filters: None,
         };
         let r#type = Some(call::Type::Accept.into());

@@ -12,7 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use allocator::Abilities;
 use imbl::{OrdMap, OrdSet, Vector};
+use model::v1::ReservedBy;
 use model::{
     AgentId, ExecutorId, FrameworkId, Instant, OfferId, Resources, Role, TaskId, Timestamp,
 };
@@ -21,7 +23,7 @@ use proto::mesos::v1::framework_info::capability;
 use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use crate::command::StreamId;
-use crate::convert::{Form, ReservedBy};
+use crate::convert::Form;
 use crate::executors::Executor;
 use crate::record::FrameworkRecord;
 use crate::tasks::Task;
@@ -56,6 +58,8 @@ pub struct Capabilities {
     pub gpu_resources: bool,
     /// It supports hierarchical reservation refinement.
     pub reservation_refinement: bool,
+    /// It can use shared volumes.
+    pub shared_resources: bool,
 }
 
 impl Capabilities {
@@ -70,6 +74,16 @@ impl Capabilities {
             task_killing_state: has(capability::Type::TaskKillingState),
             gpu_resources: has(capability::Type::GpuResources),
             reservation_refinement: has(capability::Type::ReservationRefinement),
+            shared_resources: has(capability::Type::SharedResources),
+        }
+    }
+
+    /// Those that decide what it is offered.
+    pub(crate) const fn abilities(self) -> Abilities {
+        Abilities {
+            gpus: self.gpu_resources,
+            refinement: self.reservation_refinement,
+            sharing: self.shared_resources,
         }
     }
 }

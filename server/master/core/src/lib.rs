@@ -3,8 +3,8 @@
 //! [`Master::apply`] takes a [`Command`] and the time, and returns the [`Effect`]s to perform. The effects are ordered:
 //! a durable write comes before everything that depends on it. Nothing here does I/O, reads a clock or uses randomness.
 //!
-//! Only agents, frameworks and operator settings (switches) are stored, as small records ([`record`]). Tasks, offers
-//! and executors are rebuilt from what agents report when they re-register.
+//! Only agents, frameworks and operator settings (switches) are stored, as small records ([`record`]). Tasks,
+//! executors, reservations and volumes are rebuilt from what agents report when they re-register.
 //!
 //! **Invariants**, checked after random commands in `invariants.rs`:
 //! * on every agent, offered + used + free = total, where tasks and custom executors are what uses resources;
@@ -47,7 +47,7 @@ pub mod validation;
 pub mod view;
 
 pub use agents::{Agent, UnreachableAgent};
-pub use command::{Command, LinkId, StreamId, Timer};
+pub use command::{Command, LinkId, Rules, StreamId, Timer};
 pub use config::Config;
 pub use counters::Counters;
 pub use effect::{Effect, Refusal, Reply};
@@ -58,6 +58,7 @@ pub use frameworks::{
 };
 pub use master::Master;
 pub use offers::Offer;
+pub use operations::{InvalidOperation, OperatorOperation};
 pub use recover::Recovery;
 pub use snapshot::Snapshot;
 pub use subscribers::{Change, InitialState};

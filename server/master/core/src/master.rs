@@ -16,7 +16,8 @@ use crate::config::Config;
 use crate::counters::Counters;
 use crate::effect::{Effect, Refusal, Reply};
 use crate::frameworks::Frameworks;
-use crate::offers::{LaunchRules, Offer};
+use crate::offers::Offer;
+use crate::operations::Operations;
 use crate::snapshot::Snapshot;
 use crate::switches::{InverseOfferNotices, Switches};
 
@@ -27,6 +28,7 @@ pub(crate) struct IdCounters {
     pub(crate) frameworks: u64,
     pub(crate) offers: u64,
     pub(crate) launches: u64,
+    pub(crate) operations: u64,
 }
 
 /// The Mesos master's state for one term as leader.
@@ -44,6 +46,7 @@ pub struct Master {
     pub(crate) agents: Agents,
     pub(crate) frameworks: Frameworks,
     pub(crate) offers: OrdMap<OfferId, Arc<Offer>>,
+    pub(crate) operations: Operations,
     pub(crate) switches: Switches,
     pub(crate) notices: InverseOfferNotices,
     /// Agents whose drain or inverse offers need to be rechecked, because the current command may have affected them.
@@ -72,8 +75,7 @@ impl Core for Master {
             Command::LinkClosed { link } => self.link_closed(link),
             Command::MessageDropped => self.counters.dropped_messages += 1,
             Command::Subscribe { stream, subscribe } => self.subscribe(stream, *subscribe),
-            Command::Call { request, stream, call, allowed_users, executor_support } => {
-                let rules = LaunchRules { allowed_users, executor_support };
+            Command::Call { request, stream, call, rules } => {
                 self.call(request, stream.as_ref(), *call, &rules);
             }
             Command::AddSubscriber { stream } => self.add_subscriber(stream),
@@ -90,6 +92,7 @@ impl Core for Master {
             Command::Timer(timer) => self.timer(timer),
         }
         self.review_agents();
+        self.allocator.set_awaiting_agents(!self.agents.recovered.is_empty());
         std::mem::take(&mut self.effects)
     }
 
@@ -135,6 +138,7 @@ impl Master {
             agents: Agents::default(),
             frameworks: Frameworks::default(),
             offers: OrdMap::new(),
+            operations: Operations::default(),
             switches: Switches::default(),
             notices: InverseOfferNotices::default(),
             to_review: BTreeSet::new(),
@@ -177,6 +181,7 @@ impl Master {
             Timer::OfferDeadline { offer } => self.offer_deadline(&offer),
             Timer::InverseFilterExpires { agent } => self.review_later(&agent),
             Timer::DrainDeadline { link } => self.drain_deadline(link),
+            Timer::ResendOutcomes => self.resend_all_outcomes(),
             Timer::NextRemoval => self.removal_due(),
             Timer::Ping { agent, link } => self.ping_due(&agent, link),
             Timer::AgentDeadline { agent, link } => self.agent_deadline(&agent, link),

@@ -18,11 +18,11 @@ use allocator::Share;
 use crate::master::Master;
 use crate::update::events;
 
+pub(crate) use self::accept::Accepted;
 pub(crate) use self::allocate::message as offer_message;
 pub(crate) use self::decline::refusal_of;
-pub(crate) use self::launch::LaunchRules;
 
-/// All free resources of one agent, offered to one framework in one role.
+/// Free resources of one agent, offered to one framework in one role.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Offer {
     /// Offer id.

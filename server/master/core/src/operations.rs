@@ -1,72 +1,104 @@
-//! Offer operations other than launches. None of them is implemented yet, so the master never tracks an operation.
+//! Operations that change reservations and volumes, from the call to the acknowledgement of their outcome.
+//!
+//! The master books an operation at once, so that the same ACCEPT can launch on its result, and sends it to the agent.
+//! Nothing of it is replicated. The agent's journal is the truth, and each re-registration replaces the master's view.
+//!
+//! **Invariant:** OPERATION_FINISHED, and an operator's 202, are sent only after the agent has synced the change.
 
-use model::AgentId;
-use proto::mesos::v1::scheduler::call;
-use proto::mesos::v1::{OperationState, OperationStatus};
+mod apply;
+mod feedback;
+mod refusal;
+#[cfg(test)]
+pub(crate) mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use model::{AgentId, FrameworkId, RequestId};
+use proto::mesos::v1 as pb;
 
 use crate::master::Master;
 
-impl Master {
-    /// Handles RECONCILE_OPERATIONS. The master tracks no operations, so the state that it reports for an operation
-    /// depends only on the agent's state.
-    pub(crate) fn reconcile_operations(
-        &self,
-        call: &call::ReconcileOperations,
-    ) -> Vec<OperationStatus> {
-        let status = |operation: &call::reconcile_operations::Operation| OperationStatus {
-            operation_id: Some(operation.operation_id.clone()),
-            state: self.unknown_operation(operation).into(),
-            agent_id: operation.agent_id.clone(),
-            resource_provider_id: operation.resource_provider_id.clone(),
-            ..OperationStatus::default()
-        };
-        call.operations.iter().map(status).collect()
-    }
+pub use self::refusal::InvalidOperation;
 
-    fn unknown_operation(
-        &self,
-        operation: &call::reconcile_operations::Operation,
-    ) -> OperationState {
-        let agent = operation.agent_id.as_ref().and_then(|agent| AgentId::named(&agent.value));
-        let Some(agent) = agent else { return OperationState::OperationUnknown };
-        if self.agents.recovered.contains_key(&agent) {
-            OperationState::OperationRecovering
-        } else if self.agents.unreachable.contains_key(&agent) {
-            OperationState::OperationUnreachable
-        } else if self.agents.gone.contains_key(&agent) {
-            OperationState::OperationGoneByOperator
-        } else {
-            OperationState::OperationUnknown
-        }
-    }
+/// The most operations of one framework that one agent has not finished, or that the framework has not acknowledged.
+pub(crate) const MAX_OPEN: usize = 1_000;
+
+/// An operator's change to one agent's reservations or volumes.
+#[derive(Debug, Clone, PartialEq)]
+pub struct OperatorOperation {
+    /// The agent.
+    pub agent: AgentId,
+    /// The change.
+    pub operation: pb::offer::Operation,
+    /// The operator's name, which new reservations and volumes must carry.
+    pub principal: Option<String>,
 }
 
-#[cfg(test)]
-mod tests {
-    use proto::mesos::v1::scheduler::Call;
-    use proto::mesos::v1::{AgentId as PbAgentId, OperationId};
+/// Indexes of the operations, which themselves are listed with their agents.
+#[derive(Debug, Default)]
+pub(crate) struct Operations {
+    /// The agent and the uuid of each that has an id. An id may come back with an agent after it has been used again.
+    named: BTreeMap<FrameworkId, BTreeMap<String, BTreeSet<(AgentId, Bytes)>>>,
+    /// The operators who wait for an answer, by uuid.
+    waiting: BTreeMap<Bytes, RequestId>,
+    is_resend_armed: bool,
+}
 
-    use super::*;
-    use crate::Reply;
-    use crate::fixture::{cluster, reply};
+/// The framework that wants to hear about an operation, and its name for it.
+fn recipient(operation: &pb::Operation) -> Option<(FrameworkId, &str)> {
+    Some((
+        FrameworkId::named(&operation.framework_id.as_ref()?.value)?,
+        &operation.info.id.as_ref()?.value,
+    ))
+}
 
-    #[test]
-    fn reconciled_operation_states_depend_on_the_agents_state() {
-        let mut cluster = cluster().agent("cpus:4").agent("cpus:4").framework("F");
-        cluster.close_link("m-S1");
-        cluster.wait_with_pongs(crate::LinkId(0), 16);
-        let operation = |agent: &str| call::reconcile_operations::Operation {
-            operation_id: OperationId { value: "o".into() },
-            agent_id: Some(PbAgentId { value: agent.into() }),
-            resource_provider_id: None,
+fn is_pending(operation: &pb::Operation) -> bool {
+    operation.latest_status.state() == pb::OperationState::OperationPending
+}
+
+impl Master {
+    fn track_operation(&mut self, id: &AgentId, operation: pb::Operation) {
+        let Some(agent) = self.agents.get_mut(id) else { return };
+        let uuid = operation.uuid.value.clone();
+        if let Some((framework, name)) = recipient(&operation) {
+            let named = self.operations.named.entry(framework).or_default();
+            named.entry(name.to_owned()).or_default().insert((id.clone(), uuid.clone()));
+        }
+        agent.operations.insert(uuid, Arc::new(operation));
+    }
+
+    fn take_operation(&mut self, agent: &AgentId, uuid: &Bytes) -> Option<Arc<pb::Operation>> {
+        let operation = self.agents.get_mut(agent)?.operations.remove(uuid)?;
+        if let Some((framework, name)) = recipient(&operation)
+            && let Some(named) = self.operations.named.get_mut(&framework)
+            && let Some(places) = named.get_mut(name)
+        {
+            places.remove(&(agent.clone(), uuid.clone()));
+            if places.is_empty() {
+                named.remove(name);
+            }
+        }
+        Some(operation)
+    }
+
+    fn operations_on(&self, agent: &AgentId) -> Vec<Arc<pb::Operation>> {
+        self.agents.get(agent).iter().flat_map(|it| it.operations.values().cloned()).collect()
+    }
+
+    /// A framework's operations with this id, or with any.
+    fn operations_named(
+        &self,
+        framework: &FrameworkId,
+        id: Option<&str>,
+    ) -> Vec<(AgentId, Arc<pb::Operation>)> {
+        let Some(named) = self.operations.named.get(framework) else { return Vec::new() };
+        let places =
+            id.map_or_else(|| named.values().collect(), |id| Vec::from_iter(named.get(id)));
+        let find = |(agent, uuid): &(AgentId, Bytes)| {
+            Some((agent.clone(), Arc::clone(self.agents.get(agent)?.operations.get(uuid)?)))
         };
-        let operations = ["m-S0", "m-S1", "x"].map(operation).to_vec();
-        let reconcile_operations = Some(call::ReconcileOperations { operations });
-        let r#type = Some(call::Type::ReconcileOperations.into());
-        let effects = cluster.call(Call { r#type, reconcile_operations, ..Call::default() });
-        let Reply::Operations(statuses) = reply(&effects) else { panic!("{effects:?}") };
-        let states: Vec<_> = statuses.iter().map(OperationStatus::state).collect();
-        use OperationState::{OperationUnknown, OperationUnreachable};
-        assert_eq!(states, [OperationUnknown, OperationUnreachable, OperationUnknown]);
+        places.into_iter().flatten().filter_map(find).collect()
     }
 }

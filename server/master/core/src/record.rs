@@ -94,6 +94,9 @@ pub enum UnreadableRecord {
     /// The maintenance schedule breaks a rule.
     #[error("the stored maintenance schedule is invalid")]
     Schedule(#[source] InvalidSwitch),
+    /// A quota breaks a rule.
+    #[error("a stored quota is invalid")]
+    Quota(#[source] allocator::AboveLimit),
     /// The path does not belong to a record of the master.
     #[error("`{0}` is not the path of a master record")]
     Path(String),

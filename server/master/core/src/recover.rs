@@ -36,6 +36,7 @@ impl Master {
             match Record::read(path, value)? {
                 Record::Agent(record) => master.agents.recover(*record),
                 Record::Switch(SwitchRecord::Weights(weights)) => master.set_weights(weights),
+                Record::Switch(SwitchRecord::Quotas(quotas)) => master.set_quotas(quotas),
                 Record::Switch(SwitchRecord::Maintenance(maintenance)) => {
                     master.switches.maintenance = maintenance;
                 }

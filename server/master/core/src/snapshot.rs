@@ -46,7 +46,7 @@ pub struct Snapshot {
     /// The answers that frameworks have given to inverse offers. [`Self::maintenance_status`] lists these answers by
     /// machine.
     pub inverse_offer_answers: OrdMap<(AgentId, FrameworkId), InverseOfferAnswer>,
-    /// Weights, deactivated and draining agents, and maintenance.
+    /// Weights, quotas, deactivated and draining agents, and maintenance.
     pub switches: Switches,
     /// Counters since this master was elected.
     pub counters: Counters,
@@ -141,10 +141,16 @@ impl Snapshot {
         }
     }
 
-    /// Hides each role that `is_shown` rejects, along with its weight.
+    /// Hides the quota of each role that `is_shown` rejects.
+    pub fn retain_quotas(&mut self, is_shown: impl Fn(&str) -> bool) {
+        self.switches.quotas = filtered(&self.switches.quotas, |role, _| is_shown(role.as_str()));
+    }
+
+    /// Hides each role that `is_shown` rejects, along with its weight and its quota.
     pub fn retain_roles(&mut self, is_shown: impl Fn(&str) -> bool) {
         for role in role_names(self).into_iter().filter(|role| !is_shown(role)) {
             self.switches.weights.remove(&Role::from(role.as_str()));
+            self.switches.quotas.remove(role.as_str());
             self.hidden_roles.push(role);
         }
     }

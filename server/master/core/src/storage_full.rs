@@ -29,6 +29,7 @@ impl Master {
     pub(crate) fn postpone_if_storage_full(&mut self, timer: &Timer) -> bool {
         let needs_write = match timer {
             Timer::Allocate
+            | Timer::ResendOutcomes
             | Timer::FiltersExpire { .. }
             | Timer::OfferDeadline { .. }
             | Timer::InverseFilterExpires { .. }
@@ -69,6 +70,7 @@ impl Master {
             | agent_frame::Body::ExecutorEnded(_)
             | agent_frame::Body::ExecutorMessage(_)
             | agent_frame::Body::UseReport(_)
+            | agent_frame::Body::UpdateOperation(_)
             | agent_frame::Body::Pong(_) => return false,
         };
         if id.is_some_and(|id| self.matches_stored_record(&id, description)) {
@@ -197,7 +199,11 @@ mod tests {
         let mut cluster = cluster().agent(TOTAL);
         cluster.close_link("m-S0");
         set_storage_full(&mut cluster, true);
-        let register = link::Register { agent: description(5051, TOTAL), nonce: "nonce-0".into() };
+        let register = link::Register {
+            agent: description(5051, TOTAL),
+            nonce: "nonce-0".into(),
+            ..Default::default()
+        };
         let link = cluster.open_link();
         let effects = cluster.first_frame(link, agent_frame::Body::Register(register));
         assert!(matches!(frames(&effects)[0], master_frame::Body::Registered(_)));

@@ -1,4 +1,4 @@
-//! Switches: changes that operators make to role weights, agent states and maintenance.
+//! Switches: changes that operators make to weights, quotas, agents and maintenance.
 //!
 //! Each change is fully validated and stored before the reply is sent. A refused change has no effect.
 
@@ -6,6 +6,7 @@ mod drain;
 mod inverse_offers;
 mod machines;
 mod maintenance;
+mod quota;
 mod refusal;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -13,14 +14,17 @@ mod weights;
 
 use std::sync::Arc;
 
-use allocator::Weight;
+use allocator::{Quota, Weight};
 use imbl::OrdMap;
 use model::{AgentId, RequestId, Role};
 use proto::mesos::v1::maintenance::{Schedule, Window};
+use proto::mesos::v1::master::call::UpdateQuota;
+use proto::mesos::v1::quota::QuotaRequest;
 use proto::mesos::v1::{DrainConfig, MachineId, WeightInfo};
 
 use crate::effect::{Refusal, Reply};
 use crate::master::Master;
+use crate::operations::OperatorOperation;
 
 pub use drain::Drain;
 pub(crate) use inverse_offers::InverseOfferNotices;
@@ -33,6 +37,14 @@ pub use refusal::InvalidSwitch;
 pub enum Switch {
     /// Sets the weights of these roles; other roles keep theirs.
     UpdateWeights(Vec<WeightInfo>),
+    /// Replaces the quotas of these roles. An empty quota is none.
+    UpdateQuota(UpdateQuota),
+    /// Gives a role that has no quota a guarantee, and a limit of the same size.
+    SetQuota(QuotaRequest),
+    /// Removes the quota of this role.
+    RemoveQuota(String),
+    /// Changes an agent's reservations or volumes. The agent stores that.
+    Convert(Box<OperatorOperation>),
     /// Declares that an agent will never come back.
     MarkGone(AgentId),
     /// Stops offering an agent's resources. Its tasks keep running.
@@ -62,6 +74,8 @@ pub enum Switch {
 pub struct Switches {
     /// Weights that have been set; all other roles have weight 1.
     pub weights: OrdMap<Role, Weight>,
+    /// The quotas of top-level roles.
+    pub quotas: OrdMap<Role, Quota>,
     /// The deactivated agents. For an agent that is also being drained, the value describes the drain. These agents may
     /// be registered, recovered or unreachable.
     pub deactivated: OrdMap<AgentId, Option<Drain>>,
@@ -100,6 +114,17 @@ impl Master {
     pub(crate) fn switch(&mut self, request: RequestId, switch: Switch) {
         let outcome = match switch {
             Switch::UpdateWeights(weights) => self.update_weights(&weights),
+            Switch::UpdateQuota(update) => {
+                self.update_quotas(&update.quota_configs, update.force())
+            }
+            Switch::SetQuota(quota) => self.set_quota(&quota),
+            Switch::RemoveQuota(role) => self.remove_quota(&role),
+            Switch::Convert(change) => {
+                if let Err(problem) = self.convert_unused(request, &change) {
+                    self.refuse(request, Refusal::Operation(problem));
+                }
+                return;
+            }
             Switch::MarkGone(agent) => self.mark_gone(&agent),
             Switch::Deactivate(agent) => self.deactivate(&agent),
             Switch::Reactivate(agent) => self.reactivate(&agent),

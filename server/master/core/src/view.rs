@@ -8,6 +8,7 @@ pub(crate) mod cache;
 mod directory;
 mod executors;
 mod frameworks;
+mod guarantees;
 mod metrics;
 mod possible_offers;
 mod registry;
@@ -20,14 +21,16 @@ pub mod v1;
 mod tests;
 
 pub use agents::{recovered_slaves, slaves};
+pub(crate) use amounts::Sum;
 pub use cache::{Cache, Fragment};
 pub use directory::directory;
 pub use frameworks::frameworks;
+pub use guarantees::{KeptFree, kept_free};
 pub use metrics::metrics;
 pub use possible_offers::possible_offers;
 pub use registry::registry;
-pub(crate) use roles::role_names;
 pub use roles::roles;
+pub(crate) use roles::{consumed, role_names};
 pub use state::{Facts, state, state_summary};
 pub use tasks::{TaskQuery, tasks};
 

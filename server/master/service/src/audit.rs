@@ -12,6 +12,15 @@ pub(crate) fn scheduler_call(call: &scheduler::Call) {
         let name = call.subscribe.iter().map(|it| &it.framework_info.name);
         note(Note::new(call.r#type().as_str_name()).with_subjects(id).with_subjects(name));
     }
+    let operations = call.accept.iter().flat_map(|it| &it.operations);
+    let destroyed: Vec<_> = operations
+        .filter(|it| it.destroy.is_some())
+        .flat_map(crate::operations::subjects)
+        .collect();
+    if !destroyed.is_empty() {
+        let framework = call.framework_id.iter().map(|id| &id.value);
+        note(Note::new("ACCEPT with DESTROY").with_subjects(destroyed).with_subjects(framework));
+    }
 }
 
 /// Adds an operator API call to the audit entry. Read-only calls are skipped.

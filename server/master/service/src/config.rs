@@ -96,6 +96,7 @@ impl MasterConfig {
             capabilities: vec![
                 capability(master_info::capability::Type::AgentUpdate),
                 capability(master_info::capability::Type::AgentDraining),
+                capability(master_info::capability::Type::QuotaV2),
             ],
             ..MasterInfo::default()
         }
@@ -121,7 +122,7 @@ mod tests {
         assert_eq!(json["address"]["ip"], "127.0.0.1");
         assert_eq!(
             json["capabilities"],
-            serde_json::json!([{"type": "AGENT_UPDATE"}, {"type": "AGENT_DRAINING"}])
+            serde_json::json!([{"type": "AGENT_UPDATE"}, {"type": "AGENT_DRAINING"}, {"type": "QUOTA_V2"}])
         );
     }
 }

@@ -16,6 +16,7 @@ mod leading;
 mod libprocess;
 mod links;
 mod meters;
+mod operations;
 mod state_cache;
 mod streams;
 mod subscription;

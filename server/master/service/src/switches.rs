@@ -5,6 +5,7 @@ mod agent_list;
 
 use axum::http::StatusCode;
 use master_core::{Command, InvalidSwitch, Refusal, Reply, Switch};
+use model::formats::RESERVATIONS;
 use proto::mesos::v1::MachineId;
 
 pub(crate) use self::agent_list::agent_list;
@@ -14,33 +15,59 @@ use web::audit::Note;
 use web::auth::Caller;
 use web::auth::policy::{Action, Forbidden};
 
-use super::{MasterHandle, Shared};
+use super::{MasterHandle, Shared, operations};
 
 impl MasterHandle {
     /// Applies an operator action on behalf of `caller`, and returns once the change has been stored.
+    /// `explain` puts a refusal into words.
     ///
     /// # Errors
-    /// 403 if the caller lacks permission, 400 or 404 if the action is invalid, and 503 if the disk is full or this
-    /// process is not the leader.
-    pub async fn operate(&self, caller: &Caller, switch: Switch) -> Result<(), ApiError> {
+    /// 403 if the caller lacks permission, 400, 404 or 409 if the action is invalid, and 503 if the disk is full or
+    /// this process is not the leader.
+    pub async fn operate(
+        &self,
+        caller: &Caller,
+        switch: Switch,
+        explain: impl Fn(&InvalidSwitch) -> String,
+    ) -> Result<(), ApiError> {
         let shared = self.shared.upgrade().ok_or_else(not_leading)?;
         shared.settled().await;
-        shared.operate(caller, switch).await
+        shared.operate(caller, switch, explain).await
     }
 }
 
 impl Shared {
     /// See [`MasterHandle::operate`].
-    pub(super) async fn operate(&self, caller: &Caller, switch: Switch) -> Result<(), ApiError> {
+    pub(super) async fn operate(
+        &self,
+        caller: &Caller,
+        switch: Switch,
+        explain: impl Fn(&InvalidSwitch) -> String,
+    ) -> Result<(), ApiError> {
         let leading = self.leading().inspect(|it| crate::audit::host_of(&switch, &it.snapshot()));
         check(caller, &switch).map_err(|reason| failure(StatusCode::FORBIDDEN, reason))?;
         let leading = leading.ok_or_else(not_leading)?;
         if let Some(reason) = self.storage.no_space() {
             return Err(unavailable(reason));
         }
+        if matches!(switch, Switch::Convert(_) | Switch::UpdateQuota(_) | Switch::SetQuota(_)) {
+            self.features
+                .require(RESERVATIONS)
+                .map_err(|reason| failure(StatusCode::CONFLICT, reason))?;
+        }
+        let is_older_quota = matches!(switch, Switch::SetQuota(_));
         match leading.call(|request| Command::Operate { request, switch }).await {
-            Ok(Reply::Refused(reason @ Refusal::Switch(InvalidSwitch::AgentNotFound(_)))) => {
-                Err(failure(StatusCode::NOT_FOUND, reason))
+            Ok(Reply::Refused(Refusal::Switch(reason))) => {
+                let status = match reason {
+                    InvalidSwitch::AgentNotFound(_) => StatusCode::NOT_FOUND,
+                    // Compat: only the older call answers this with 409.
+                    InvalidSwitch::Overpromised { .. } if is_older_quota => StatusCode::CONFLICT,
+                    _ => StatusCode::BAD_REQUEST,
+                };
+                Err(failure(status, explain(&reason)))
+            }
+            Ok(Reply::Refused(Refusal::Operation(reason))) => {
+                Err(failure(operations::status(&reason), reason))
             }
             Ok(Reply::Refused(reason)) => Err(failure(StatusCode::BAD_REQUEST, reason)),
             Ok(_) => Ok(()),
@@ -59,6 +86,12 @@ pub fn note(switch: &Switch) -> Note {
         Switch::UpdateWeights(weights) => {
             weights.iter().map(|it| it.role()).fold(Note::new("UPDATE_WEIGHTS"), Note::with_subject)
         }
+        Switch::UpdateQuota(update) => {
+            Note::new("UPDATE_QUOTA").with_subjects(update.quota_configs.iter().map(|it| &it.role))
+        }
+        Switch::SetQuota(request) => Note::new("SET_QUOTA").with_subject(request.role()),
+        Switch::RemoveQuota(role) => Note::new("REMOVE_QUOTA").with_subject(role),
+        Switch::Convert(change) => operations::note(change),
         Switch::MarkGone(agent) => Note::new("MARK_AGENT_GONE").with_subject(agent),
         Switch::Deactivate(agent) => Note::new("DEACTIVATE_AGENT").with_subject(agent),
         Switch::Reactivate(agent) => Note::new("REACTIVATE_AGENT").with_subject(agent),
@@ -91,6 +124,18 @@ fn check(caller: &Caller, switch: &Switch) -> Result<(), Forbidden> {
             let mut roles = weights.iter().map(|weight| weight.role().trim());
             return roles.try_for_each(|role| caller.check(Action::UpdateWeight, Some(role)));
         }
+        Switch::UpdateQuota(update) if update.quota_configs.is_empty() => &[Action::UpdateQuota],
+        Switch::UpdateQuota(update) => {
+            return update
+                .quota_configs
+                .iter()
+                .try_for_each(|it| caller.check(Action::UpdateQuota, Some(&it.role)));
+        }
+        Switch::SetQuota(request) => {
+            return caller.check(Action::UpdateQuota, Some(request.role()));
+        }
+        Switch::RemoveQuota(role) => return caller.check(Action::UpdateQuota, Some(role)),
+        Switch::Convert(change) => return operations::check(caller, &change.operation),
         Switch::MarkGone(_) => &[Action::MarkAgentGone],
         Switch::Deactivate(_) => &[Action::DeactivateAgent],
         Switch::Reactivate(_) => &[Action::ReactivateAgent],

@@ -15,7 +15,11 @@ fn some_resources() -> impl Strategy<Value = Resources> {
             let cpus = Quantity::Scalar(Scalar::from_thousandths(cpus[n]).unwrap());
             let mine = ports.iter().filter(|(_, to)| **to == n).map(|(port, _)| *port);
             for (name, amount) in [("cpus", cpus), ("ports", Quantity::Ranges(mine.collect()))] {
-                sum = sum.checked_add(&Resources::one(name, role.clone(), amount)).unwrap();
+                let reservations = role.iter().map(|role| {
+                    Arc::new(Reservation { role: role.clone(), origin: Origin::Static })
+                });
+                let kind = Kind { reservations: reservations.collect(), ..Kind::plain(name) };
+                sum = sum.checked_add(&Resources::of(kind, amount)).unwrap();
             }
         }
         sum
@@ -28,7 +32,7 @@ fn refusal(text: &str) -> String {
 
 #[test]
 fn the_flag_format_is_parsed_and_printed() {
-    let text = "cpus:4; cpus(web):2; disk:10240; mem:1024.5; ports:[31000-32000, 33000-33999]; \
+    let text = "cpus:4; cpus(web):2; disk:10240; disk(db)[MOUNT:/mnt/a:b]:9; mem:1024.5; ports:[31000-32000, 33000-33999]; \
                 x(db/a):{a, b}";
     let all = resources(text);
     assert_eq!(all.to_string(), text);
@@ -88,39 +92,25 @@ fn unsupported_or_malformed_json_is_refused_with_the_reason() {
     };
     for (more, problem) in [
         (
-            r#""reservation":{"principal":"p"}"#,
-            "has a dynamic reservation, which is not supported yet",
-        ),
-        (
-            r#""reservations":[{"type":"DYNAMIC","role":"a"}]"#,
-            "has a dynamic reservation, which is not supported yet",
-        ),
-        (
-            r#""reservations":[{"type":"STATIC","role":"a"},{"type":"DYNAMIC","role":"a/b"}]"#,
-            "has a refined reservation, which is not supported yet",
-        ),
-        (
             r#""reservations":[{"role":"a"}]"#,
-            "has a reservation without a type; the only supported type is `STATIC`",
+            "has a reservation without a type; set `STATIC` or `DYNAMIC`",
         ),
         (
             r#""reservations":[{"type":"STATIC","role":"*"}]"#,
-            "cannot be reserved for `*`, which means all roles; leave the reservation out",
+            "cannot be reserved for `*`, which means all roles; name a role, or leave the reservation out",
         ),
         (
             r#""role":"b","reservations":[{"type":"STATIC","role":"a"}]"#,
             "has the role `b` but is reserved for `a`; set either `role` or `reservations`",
         ),
-        (
-            r#""disk":{"source":{"type":"MOUNT"}}"#,
-            "has disk information, which is not supported yet",
-        ),
     ] {
         assert_eq!(disk(more), format!("resource `disk` {problem}"));
     }
-    assert!(disk(r#""rolle":"web""#).contains("unknown field `rolle`, expected one of `name`"));
+    assert!(disk(r#""rolle":"web""#).contains("the field `rolle` is unknown"));
+    assert!(disk(r#""role":"a","reservation":{}"#).contains("cannot be declared"));
+    assert!(disk(r#""disk":{"source":{"type":"MOUNT"}}"#).contains("`mount.root`"));
     let refused = refusal(r#"[{"name":"cpus","type":"SCALAR","scalar":4}]"#);
-    assert!(refused.contains("expected an amount such as {\"value\": 4} at line 1"), "{refused}");
+    assert!(refused.contains("at line 1"), "{refused}");
     assert!(refusal(r#"{"name":"cpus"}"#).starts_with("the JSON is not an array of resources"));
 }
 

@@ -1,9 +1,13 @@
 //! Resources as text: the format of the `--resources` flag, also used in logs.
 
 use std::fmt;
+use std::sync::Arc;
 
-use super::list::reservable;
-use super::{InvalidReservation, InvalidResource, Quantity, Resources, json};
+use super::list::{ONLY_DISKS, require, reservable};
+use super::{
+    InvalidReservation, InvalidResource, Kind, Origin, Quantity, Reservation, Resources, Source,
+    json,
+};
 use crate::{InvalidRanges, Scalar};
 
 /// Why a string is not a valid list of resources.
@@ -42,6 +46,11 @@ pub enum MalformedResources {
     /// JSON that is not a list of resources.
     #[error("the JSON is not an array of resources: {0}")]
     Json(String),
+    /// Something that only comes about while an agent runs.
+    #[error(
+        "dynamic reservations, volumes and `allocation_info` cannot be declared; use `/reserve` and `/create-volumes` once the agent runs"
+    )]
+    NotDeclarable,
     /// An invalid entry of a JSON array.
     #[error(transparent)]
     Listed(#[from] InvalidResource),
@@ -49,7 +58,8 @@ pub enum MalformedResources {
 
 impl Resources {
     /// Parses the value of the `--resources` flag in either format that Mesos accepts:
-    /// `cpus:4;mem:1024;cpus(web):2;ports:[31000-32000,33000-33999];x:{a,b}`, or a JSON array of resources.
+    /// `cpus:4;mem:1024;cpus(web):2;ports:[31000-32000,33000-33999];x:{a,b}`, or a JSON array of resources. A further
+    /// disk is written `disk[PATH:/mnt/a]:1024` or `disk(db)[MOUNT:/mnt/b]:1024`.
     ///
     /// # Errors
     /// When an entry is malformed, is reserved for an invalid role, or cannot be added to another entry of the same
@@ -64,27 +74,44 @@ impl Resources {
         let mut sum = Self::new();
         for part in text.split(';').map(str::trim).filter(|part| !part.is_empty()) {
             let no_value = || MalformedResources::NoValue(part.to_owned());
-            let (name, value) = part.split_once(':').ok_or_else(no_value)?;
+            let (name, source, value) = split_entry(part).ok_or_else(no_value)?;
             let (name, role) = split_role(name.trim()).ok_or_else(no_value)?;
             let value = value.trim();
             if name.is_empty() || value.is_empty() {
                 return Err(no_value());
             }
             let quantity = parse_quantity(name, value)?;
-            let entry = match role.filter(|role| *role != "*") {
-                None => Self::new().with(name, quantity),
-                Some(role) => {
-                    let role = reservable(role).map_err(|source| {
-                        MalformedResources::Reservation { name: name.to_owned(), source }
-                    })?;
-                    Self::reserved(&role, name, quantity)
-                }
-            };
-            sum = sum
-                .checked_add(&entry)
+            let mut kind = Kind::plain(name);
+            if let Some(role) = role.filter(|role| *role != "*") {
+                let role = reservable(role).map_err(|source| MalformedResources::Reservation {
+                    name: name.to_owned(),
+                    source,
+                })?;
+                kind.reservations = [Arc::new(Reservation { role, origin: Origin::Static })].into();
+            }
+            if let Some((root, is_mount)) = source {
+                require(name == "disk" && matches!(quantity, Quantity::Scalar(_)), ONLY_DISKS)?;
+                kind.source = Some(Arc::new(Source::checked(root, is_mount)?));
+            }
+            sum.add(&kind, &quantity)
                 .ok_or_else(|| MalformedResources::Duplicate(name.to_owned()))?;
         }
         Ok(sum)
+    }
+}
+
+/// The root of a disk, and whether its type is `MOUNT`.
+type Disk<'a> = (&'a str, bool);
+
+/// Splits `name:value` or `name[TYPE:root]:value`.
+fn split_entry(entry: &str) -> Option<(&str, Option<Disk<'_>>, &str)> {
+    let (head, rest) = entry.split_once(':')?;
+    match head.rsplit_once('[') {
+        Some((name, kind @ ("PATH" | "MOUNT"))) => {
+            let (root, value) = rest.split_once("]:")?;
+            Some((name, Some((root, kind == "MOUNT")), value))
+        }
+        Some(_) | None => Some((head, None, rest)),
     }
 }
 
@@ -119,12 +146,9 @@ impl fmt::Display for Resources {
         if self.is_empty() {
             return f.write_str("{}");
         }
-        for (n, (name, role, quantity)) in self.iter().enumerate() {
+        for (n, (kind, quantity)) in self.entries().enumerate() {
             let separator = if n == 0 { "" } else { "; " };
-            write!(f, "{separator}{name}")?;
-            if let Some(role) = role {
-                write!(f, "({role})")?;
-            }
+            write!(f, "{separator}{kind}")?;
             match quantity {
                 Quantity::Scalar(scalar) => write!(f, ":{scalar}")?,
                 Quantity::Ranges(ranges) => write!(f, ":{ranges}")?,
@@ -135,5 +159,41 @@ impl fmt::Display for Resources {
             }
         }
         Ok(())
+    }
+}
+
+impl fmt::Display for Kind {
+    /// For example `disk(db)(db/eu, dynamic, by ann, use=wal)[PATH:/mnt/a][volume one]`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.name)?;
+        for reservation in &self.reservations {
+            write!(
+                f,
+                "({}{}",
+                reservation.role,
+                if reservation.is_dynamic() { ", dynamic" } else { "" }
+            )?;
+            if let Some(principal) = reservation.principal() {
+                write!(f, ", by {}", principal.escape_debug())?;
+            }
+            for (key, value) in reservation.labels() {
+                write!(
+                    f,
+                    ", {}={}",
+                    key.escape_debug(),
+                    value.as_deref().unwrap_or_default().escape_debug()
+                )?;
+            }
+            f.write_str(")")?;
+        }
+        if let Some(Source { root, is_mount }) = self.source() {
+            write!(f, "[{}:{root}]", if *is_mount { "MOUNT" } else { "PATH" })?;
+        }
+        match self.volume() {
+            Some(volume) => {
+                write!(f, "[{}volume {}]", if volume.is_shared { "shared " } else { "" }, volume.id)
+            }
+            None => Ok(()),
+        }
     }
 }

@@ -50,6 +50,7 @@ impl World {
         owned.extend(others.map(|(id, task)| (id.clone(), task.agent.to_string())));
         self.check_containers_settled(&owned)?;
         self.check_executors_booked()?;
+        self.check_operations_settled()?;
         self.check_agents_settled()
     }
 

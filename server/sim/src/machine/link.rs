@@ -142,6 +142,7 @@ impl World {
                 | agent_frame::Body::ExecutorEnded(_)
                 | agent_frame::Body::ExecutorMessage(_)
                 | agent_frame::Body::UseReport(_)
+                | agent_frame::Body::UpdateOperation(_)
                 | agent_frame::Body::Pong(_),
             ) => {
                 let node = self.connections.get(&connection).map(|known| known.node);
@@ -199,6 +200,9 @@ fn summarize(frame: &AgentFrame) -> String {
             format!("a message from executor {}", message.executor_id.value)
         }
         Some(agent_frame::Body::UseReport(_)) => "a report of use".to_owned(),
+        Some(agent_frame::Body::UpdateOperation(it)) => {
+            format!("the outcome of {:?}", it.status.operation_id)
+        }
         Some(agent_frame::Body::Pong(_)) => "a pong".to_owned(),
         None => "nothing".to_owned(),
     }

@@ -88,6 +88,7 @@ impl World {
         if master.driver.turn(now) {
             let snapshot = master.driver.pipeline.core().snapshot();
             self.check_accounting(&snapshot);
+            self.check_roles(&snapshot);
         }
         self.advance_leader(node, Election::Mesos);
     }
@@ -194,8 +195,7 @@ impl World {
             request,
             stream: Some(stream),
             call: Box::new(call),
-            allowed_users: None,
-            executor_support: Ok(()),
+            rules: master_core::Rules::default(),
         };
         self.enqueue_for_master(node, command);
     }
@@ -238,6 +238,8 @@ fn summarize_frame(frame: &MasterFrame) -> String {
         Some(Body::ExecutorMessage(message)) => {
             format!("a message to executor {}", message.executor_id.value)
         }
+        Some(Body::ApplyOperation(it)) => format!("apply {:?}", it.operation.info.id),
+        Some(Body::AcknowledgeOperation(_)) => "acknowledged an operation".to_owned(),
         Some(Body::Shutdown(_)) => "shut down".to_owned(),
         None => "nothing".to_owned(),
     }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sim::{Options, Report, run, run_with_drains};
+use sim::{Options, Report, run, run_with_drains, run_with_volumes};
 
 fn assert_seeds_pass(seeds: Range<u64>) -> Vec<Report> {
     let mut failures = Vec::new();
@@ -54,4 +54,12 @@ fn seeds_pass_while_an_operator_drains_agents() {
             .unwrap_or_else(|failure| panic!("{}\n{failure}", failure.trace.join("\n")))
     });
     assert!(finished.sum::<usize>() > 0, "no drain has finished");
+}
+
+#[test]
+fn seeds_pass_while_a_framework_with_a_quota_changes_volumes() {
+    let deleted = (0..30).map(|seed| {
+        run_with_volumes(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}"))
+    });
+    assert!(deleted.sum::<usize>() > 30, "too few volumes have come and gone");
 }

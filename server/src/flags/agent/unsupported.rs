@@ -139,7 +139,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("perf_interval", NO_PERF),
     Flag::ignored("qos_controller", NO_OVERSUBSCRIPTION),
     Flag::ignored("qos_correction_interval_min", NO_OVERSUBSCRIPTION),
-    Flag::refused("recover", &["the agent would keep its old tasks instead of ending them; end them first, then empty the work directory"])
+    Flag::refused("recover", &["the agent would keep its old tasks instead of ending them; end them first, then empty the work directory, except for `volumes`"])
         .default("reconnect"),
     Flag::ignored("registration_backoff_factor", &["the agent retries at once, and then after pauses of 0.1 to 2 s"]),
     Flag::ignored("resource_estimator", NO_OVERSUBSCRIPTION),

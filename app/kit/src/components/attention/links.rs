@@ -15,6 +15,9 @@ impl Link {
             Subject::Agent { id, .. } => {
                 Some(Self::to(boot, ConsoleKind::Cluster, &format!("/agents/{}{rest}", escape(id))))
             }
+            Subject::Role { name } => {
+                Some(Self::to(boot, ConsoleKind::Cluster, &format!("/roles?q={}", escape(name))))
+            }
             Subject::Master { .. } | Subject::Balancer { .. } | Subject::Certificate { .. } => None,
         }
     }

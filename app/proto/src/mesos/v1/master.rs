@@ -48,6 +48,69 @@ pub struct Call {
         with = "crate::json::Optional::<crate::json::Object<_>>"
     )]
     pub update_weights: ::core::option::Option<call::UpdateWeights>,
+    #[prost(message, optional, tag = "7")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub reserve_resources: ::core::option::Option<call::ReserveResources>,
+    #[prost(message, optional, tag = "8")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub unreserve_resources: ::core::option::Option<call::UnreserveResources>,
+    #[prost(message, optional, tag = "9")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub create_volumes: ::core::option::Option<call::CreateVolumes>,
+    #[prost(message, optional, tag = "10")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub destroy_volumes: ::core::option::Option<call::DestroyVolumes>,
+    #[prost(message, optional, boxed, tag = "18")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub grow_volume: ::core::option::Option<::prost::alloc::boxed::Box<call::GrowVolume>>,
+    #[prost(message, optional, boxed, tag = "19")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub shrink_volume: ::core::option::Option<::prost::alloc::boxed::Box<call::ShrinkVolume>>,
+    #[prost(message, optional, tag = "20")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub update_quota: ::core::option::Option<call::UpdateQuota>,
+    #[prost(message, optional, tag = "14")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub set_quota: ::core::option::Option<call::SetQuota>,
+    #[prost(message, optional, tag = "15")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub remove_quota: ::core::option::Option<call::RemoveQuota>,
     #[prost(message, optional, tag = "11")]
     #[serde(
         default,
@@ -170,6 +233,137 @@ pub mod call {
             with = "crate::json::Repeated::<crate::json::Object<_>>"
         )]
         pub weight_infos: ::prost::alloc::vec::Vec<super::super::WeightInfo>,
+    }
+    /// Reserves resources, or replaces the reservations of `source`.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct ReserveResources {
+        #[prost(message, required, tag = "1")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub agent_id: super::super::AgentId,
+        #[prost(message, repeated, tag = "3")]
+        #[serde(
+            default,
+            skip_serializing_if = "Vec::is_empty",
+            with = "crate::json::Repeated::<crate::json::Object<_>>"
+        )]
+        pub source: ::prost::alloc::vec::Vec<super::super::Resource>,
+        #[prost(message, repeated, tag = "2")]
+        #[serde(
+            default,
+            skip_serializing_if = "Vec::is_empty",
+            with = "crate::json::Repeated::<crate::json::Object<_>>"
+        )]
+        pub resources: ::prost::alloc::vec::Vec<super::super::Resource>,
+    }
+    /// Removes the last reservation of each resource.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct UnreserveResources {
+        #[prost(message, required, tag = "1")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub agent_id: super::super::AgentId,
+        #[prost(message, repeated, tag = "2")]
+        #[serde(
+            default,
+            skip_serializing_if = "Vec::is_empty",
+            with = "crate::json::Repeated::<crate::json::Object<_>>"
+        )]
+        pub resources: ::prost::alloc::vec::Vec<super::super::Resource>,
+    }
+    /// Creates persistent volumes on reserved disk.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct CreateVolumes {
+        #[prost(message, required, tag = "1")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub agent_id: super::super::AgentId,
+        #[prost(message, repeated, tag = "2")]
+        #[serde(
+            default,
+            skip_serializing_if = "Vec::is_empty",
+            with = "crate::json::Repeated::<crate::json::Object<_>>"
+        )]
+        pub volumes: ::prost::alloc::vec::Vec<super::super::Resource>,
+    }
+    /// Destroys persistent volumes.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct DestroyVolumes {
+        #[prost(message, required, tag = "1")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub agent_id: super::super::AgentId,
+        #[prost(message, repeated, tag = "2")]
+        #[serde(
+            default,
+            skip_serializing_if = "Vec::is_empty",
+            with = "crate::json::Repeated::<crate::json::Object<_>>"
+        )]
+        pub volumes: ::prost::alloc::vec::Vec<super::super::Resource>,
+    }
+    /// Enlarges a persistent volume.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct GrowVolume {
+        #[prost(message, optional, tag = "1")]
+        #[serde(
+            default,
+            skip_serializing_if = "Option::is_none",
+            with = "crate::json::Optional::<crate::json::Object<_>>"
+        )]
+        pub agent_id: ::core::option::Option<super::super::AgentId>,
+        #[prost(message, required, tag = "2")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub volume: super::super::Resource,
+        #[prost(message, required, tag = "3")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub addition: super::super::Resource,
+    }
+    /// Shrinks a persistent volume.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct ShrinkVolume {
+        #[prost(message, optional, tag = "1")]
+        #[serde(
+            default,
+            skip_serializing_if = "Option::is_none",
+            with = "crate::json::Optional::<crate::json::Object<_>>"
+        )]
+        pub agent_id: ::core::option::Option<super::super::AgentId>,
+        #[prost(message, required, tag = "2")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub volume: super::super::Resource,
+        #[prost(message, required, tag = "3")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub subtract: super::super::value::Scalar,
+    }
+    /// Replaces the quotas of the listed roles.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct UpdateQuota {
+        #[prost(bool, optional, tag = "1")]
+        #[serde(
+            default,
+            skip_serializing_if = "Option::is_none",
+            with = "crate::json::Optional::<crate::json::Flag>"
+        )]
+        pub force: ::core::option::Option<bool>,
+        #[prost(message, repeated, tag = "2")]
+        #[serde(
+            default,
+            skip_serializing_if = "Vec::is_empty",
+            with = "crate::json::Repeated::<crate::json::Object<_>>"
+        )]
+        pub quota_configs: ::prost::alloc::vec::Vec<super::super::quota::QuotaConfig>,
+    }
+    /// Gives a quota to a role that has none.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct SetQuota {
+        #[prost(message, required, tag = "1")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub quota_request: super::super::quota::QuotaRequest,
+    }
+    /// Removes a role's quota.
+    #[derive(
+        serde::Serialize, serde::Deserialize, Clone, PartialEq, Eq, Hash, ::prost::Message,
+    )]
+    pub struct RemoveQuota {
+        #[prost(string, required, tag = "1")]
+        #[serde(with = "crate::json::Required::<crate::json::Text>")]
+        pub role: ::prost::alloc::string::String,
     }
     /// Replaces the maintenance schedule.
     #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]

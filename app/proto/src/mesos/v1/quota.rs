@@ -28,6 +28,31 @@ pub struct QuotaInfo {
     )]
     pub guarantee: ::prost::alloc::vec::Vec<super::Resource>,
 }
+/// Asks for a quota in the older format, where the guarantee is also the limit.
+#[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+pub struct QuotaRequest {
+    #[prost(bool, optional, tag = "1")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Flag>"
+    )]
+    pub force: ::core::option::Option<bool>,
+    #[prost(string, optional, tag = "2")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Text>"
+    )]
+    pub role: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(message, repeated, tag = "3")]
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        with = "crate::json::Repeated::<crate::json::Object<_>>"
+    )]
+    pub guarantee: ::prost::alloc::vec::Vec<super::Resource>,
+}
 /// The guarantees and limits of a role, by resource name.
 #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
 pub struct QuotaConfig {

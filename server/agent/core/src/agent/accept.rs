@@ -94,6 +94,10 @@ impl Agent {
                 Ok(Host::New(id, ExecutorInfo::clone(info).into()))
             }
             Some((name, custom)) if custom.launch_id == *wanted && custom.ending.is_none() => {
+                if !self.has_mounted(name, &request.task.resources) {
+                    let text = "The task has a persistent volume that its running executor was not started with; start a new executor for it";
+                    return Err(invalid(text.to_owned()).into());
+                }
                 Ok(Host::Running(name.clone()))
             }
             Some(_) | None => {

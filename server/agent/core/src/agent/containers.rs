@@ -74,6 +74,7 @@ impl Agent {
         let change = if executor.is_timed_out { change.timed_out() } else { change };
         let change = StatusChange { healthy: self.end_checks(name), ..change };
         let mut effects = self.end_executor(now, name, change);
+        effects.extend(self.unmount(name));
         match exit {
             // The container is gone, but its secret files still have to be removed.
             Exit::Vanished if has_secrets => effects.push(Effect::Remove(name.clone())),

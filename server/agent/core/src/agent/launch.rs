@@ -94,21 +94,25 @@ impl Agent {
         if let Some(custom) = self.custom_mut(name) {
             custom.sizing =
                 Sizing::Set { limits: custom.demand.limits(limits_cpu), is_shrink_planned: false };
-            // The container may publish the ports of the tasks that it starts with.
+            // The container may publish the ports, and mount the volumes, of the tasks that it starts with.
             program
                 .resources
                 .extend(self.live_tasks(name).iter().flat_map(|task| task.info.resources.clone()));
         }
         let (Some(executor), Some(agent)) = (self.live(name), &self.id) else { return Vec::new() };
         let framework = self.frameworks.get(&executor.framework).map(Arc::as_ref);
-        match Launch::of(program, Context { executor, agent, settings: &self.settings, framework })
-        {
-            Ok(launch) => {
-                let launching = Launching { launch: Arc::new(launch), step: None, pulls: 0 };
-                self.launches.all.insert(name.clone(), launching);
-                Vec::from_iter(self.launches.take_step(name, Step::Prepare))
+        let context = Context { executor, agent, settings: &self.settings, framework };
+        let resources = program.resources.clone();
+        let launch = match Launch::of(program, context, &self.holdings) {
+            Ok(launch) => Arc::new(launch),
+            Err(refusal) => return self.end_executor(now, name, refused(&refusal)),
+        };
+        match self.mount(name, &resources) {
+            Ok(record) => {
+                self.launches.all.insert(name.clone(), Launching { launch, step: None, pulls: 0 });
+                record.into_iter().chain(self.launches.take_step(name, Step::Prepare)).collect()
             }
-            Err(refusal) => self.end_executor(now, name, refused(&refusal)),
+            Err(conflict) => self.end_executor(now, name, *conflict),
         }
     }
 
@@ -231,6 +235,8 @@ impl Agent {
             // engine responds, so that a delayed start request fails. If the agent restarts before the removal, the
             // journal tells it that the launch failed, and it requests the removal again.
             effects.push(Effect::Remove(name.clone()));
+        } else {
+            effects.extend(self.unmount(name));
         }
         effects.extend(self.exit_if_empty());
         effects

@@ -15,6 +15,8 @@ use crate::executor::{Phase, program_of};
 
 /// Interval at which the engine's containers are compared with the agent's executors.
 const RELIST_INTERVAL: Duration = Duration::from_secs(60);
+/// The same, while a container without an executor keeps a volume from other tasks.
+const STRAY_INTERVAL: Duration = Duration::from_secs(2);
 
 impl Agent {
     /// The first listing after a restart recovers the executors; every listing cleans up containers that have no live
@@ -37,10 +39,16 @@ impl Agent {
                 effects.extend(self.recover_container(now, &name, found.get(&name).copied()));
             }
         }
+        effects.extend(self.unmount_ended_strays(kind, &found));
+        let interval = if self.strays().any(|it| it.kind() == kind) {
+            STRAY_INTERVAL
+        } else {
+            RELIST_INTERVAL
+        };
         for (name, state) in found {
             effects.extend(self.tidy_up(now, name, state));
         }
-        effects.push(Effect::ArmTimer { at: now + RELIST_INTERVAL, timer: Timer::Rescan(kind) });
+        effects.push(Effect::ArmTimer { at: now + interval, timer: Timer::Rescan(kind) });
         effects
     }
 

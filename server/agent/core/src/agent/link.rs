@@ -94,7 +94,7 @@ impl Agent {
     /// containers; otherwise tasks that ended while the agent was down would be reported as running.
     fn register_or_hold(&mut self, now: Instant, connection: ConnectionId) -> Vec<Effect> {
         let deadline = *self.recovery.deadline.get_or_insert(now + RECOVERY_TIMEOUT);
-        if self.id.is_none() || self.is_recovered() || now >= deadline {
+        if self.is_recovered() || now >= deadline {
             return self.register(now, connection);
         }
         self.link = Link::Held(connection);
@@ -127,10 +127,12 @@ impl Agent {
         self.link = Link::Opened(connection);
         self.unreported_ends.clear();
         let description = self.description();
+        let converted = model::v1::resources_to_v1(&self.holdings.converted, None);
         let body = match &self.id {
             None => agent_frame::Body::Register(Register {
                 agent: description,
                 nonce: self.settings.nonce.clone(),
+                converted,
             }),
             Some(id) => agent_frame::Body::Reregister(Reregister {
                 agent_id: v1::AgentId { value: id.to_string() },
@@ -143,6 +145,13 @@ impl Agent {
                     .collect(),
                 frameworks: self.frameworks_of_held_tasks(),
                 executors: self.held_executors(),
+                converted,
+                operations: self
+                    .holdings
+                    .operations
+                    .values()
+                    .map(|it| v1::Operation::clone(it))
+                    .collect(),
             }),
         };
         let tasks = u32::try_from(self.tasks.len()).unwrap_or(u32::MAX);
@@ -230,6 +239,11 @@ impl Agent {
             }
             Link::Down | Link::Held(_) | Link::Opened(_) => None,
         }
+    }
+
+    /// Closes the link, so that the agent reports its whole state on the next one.
+    pub(super) fn start_over(&mut self, reason: &str) -> Vec<Effect> {
+        self.link.connection().map(|it| self.close(it, reason.to_owned(), None)).unwrap_or_default()
     }
 
     fn close(
@@ -400,6 +414,10 @@ impl Agent {
                 name.map(|name| self.end_custom(now, &name, Ending::Shutdown)).unwrap_or_default()
             }
             Some(master_frame::Body::ExecutorMessage(message)) => self.message_to_executor(message),
+            Some(master_frame::Body::ApplyOperation(it)) => self.apply_operation(now, it.operation),
+            Some(master_frame::Body::AcknowledgeOperation(it)) => {
+                self.acknowledge_operation(&it.uuid)
+            }
             Some(master_frame::Body::UpdateDrain(update)) => self.update_drain(now, update),
             Some(master_frame::Body::Shutdown(request)) => {
                 self.leave(now, request.message.as_deref().unwrap_or("shut down by the master"))

@@ -9,6 +9,7 @@ use model::{AgentId, ContainerId, Epoch, ExecutorId, FrameworkId, Instant, TaskI
 use proto::mesos::v1;
 
 use super::{Agent, Link};
+use crate::command::Timer;
 use crate::container::{ContainerName, Kind};
 use crate::effect::Effect;
 use crate::executor::{Custom, Executor, Phase, Session};
@@ -56,6 +57,7 @@ impl Agent {
             tasks: OrdMap::new(),
             completed: BTreeMap::new(),
             ended_frameworks: Vec::new(),
+            holdings: Default::default(),
             checks: Default::default(),
             launches: Default::default(),
             removals: BTreeSet::new(),
@@ -103,12 +105,15 @@ impl Agent {
     /// The effects to carry out once after [`Agent::recover`].
     #[must_use]
     pub fn start(&self) -> Vec<Effect> {
-        [Kind::Process, Kind::Docker].map(Effect::FindContainers).into()
+        let plan = (!self.holdings.kept.is_empty())
+            .then_some(Effect::ArmTimer { at: Instant::ZERO, timer: Timer::PlanDeletions });
+        [Kind::Process, Kind::Docker].map(Effect::FindContainers).into_iter().chain(plan).collect()
     }
 
     /// Whether the agent knows the state of every container left from before its restart.
     pub(super) fn is_recovered(&self) -> bool {
-        !self.executors.values().any(|executor| executor.is_recovering)
+        self.strays().next().is_none()
+            && !self.executors.values().any(|executor| executor.is_recovering)
     }
 
     /// The agent's id, if it has ever registered.
@@ -136,6 +141,7 @@ impl Agent {
         if self.epoch > Epoch::default() {
             entries.push(Entry::Follows { epoch: self.epoch });
         }
+        entries.extend(self.holdings.checkpoint());
         entries.extend(self.frameworks.values().map(|info| Entry::framework(info)));
         let from_earlier_boots = self.executors.values().filter(|it| it.is_from_earlier_boot);
         entries.extend(from_earlier_boots.flat_map(|executor| self.checkpoint_of(executor)));
@@ -201,6 +207,8 @@ impl Agent {
 
     pub(super) fn reset_state(&mut self) {
         self.id = None;
+        self.holdings.operations.clear();
+
         self.frameworks.clear();
         self.executors.clear();
         self.custom_names.clear();
@@ -260,6 +268,10 @@ impl Agent {
                 self.custom_mut(&name).into_iter().for_each(|it| it.ending = Some(ending))
             }
             Entry::ExecutorEnded { name, end } => self.record_end(&name, end),
+            Entry::Converted(change) => self.holdings.apply(&change)?,
+            Entry::OperationAcknowledged { uuid } => drop(self.acknowledge_operation(&uuid.into())),
+            Entry::Mounts { name, folders } => drop(self.set_mounts(name, folders)),
+            Entry::FolderDeleted { folder } => drop(self.folder_deleted(folder)),
         }
         Ok(())
     }

@@ -15,3 +15,4 @@ mod property;
 mod restarting;
 mod secrets;
 mod steps;
+mod volumes;

@@ -16,7 +16,7 @@ use tracing::{debug, warn};
 
 use super::{Containers, secret_files};
 use crate::images::Held;
-use crate::{tokens, work_dir};
+use crate::{tokens, volumes, work_dir};
 
 /// Interval between two progress reports of a pull.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
@@ -137,6 +137,13 @@ impl Containers {
         });
         created.await.map_err(text)?.map_err(text)?;
         self.protect(launch).await?;
+        for folder in launch.volumes.clone() {
+            let create = move || {
+                volumes::create(Path::new(&folder))
+                    .map_err(|error| format!("could not create the volume `{folder}`: {error}"))
+            };
+            tokio::task::spawn_blocking(create).await.map_err(text)??;
+        }
         if launch.fetch.is_empty() {
             return Ok(());
         }

@@ -72,11 +72,18 @@ pub(super) fn check_call(
 ) -> Result<Arc<Snapshot>, Forbidden> {
     let listing = |actions: &[Action]| visible(caller, actions, &all);
     match call.r#type() {
+        // The agent may know no more of an operation's framework than its id.
+        Type::GetOperations if !caller.may_on_all(Action::ViewFramework) => {
+            return Ok(Arc::new(Snapshot {
+                holdings: Default::default(),
+                ..Snapshot::clone(&all)
+            }));
+        }
         Type::GetHealth
+        | Type::GetOperations
         | Type::GetVersion
         | Type::GetLoggingLevel
         | Type::GetAgent
-        | Type::GetOperations
         | Type::GetResourceProviders => {}
         Type::GetFlags => caller.check(Action::ViewFlags, None)?,
         Type::GetMetrics => caller.check_endpoint("/metrics/snapshot")?,

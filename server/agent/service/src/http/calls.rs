@@ -128,7 +128,10 @@ async fn read(
             reply.get_containers = Some(usage::containers_v1(snapshot, &sample, &sessions));
         }
         // The agent accepts neither operations nor resource providers, so both lists are empty.
-        Type::GetOperations => reply.get_operations = Some(Default::default()),
+        Type::GetOperations => {
+            reply.get_operations.get_or_insert_default().operations =
+                snapshot.holdings.operations.values().map(|it| (**it).clone()).collect();
+        }
         Type::GetResourceProviders => reply.get_resource_providers = Some(Default::default()),
         Type::WaitContainer => {
             let id = required(call.wait_container, "wait_container")?.container_id;

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use agent_core::{Executor, Snapshot, Task};
-use model::v1::{resources_from_v1, resources_to_v1};
+use model::v1::{ReservedBy, resources_from_v1, resources_in_form};
 use model::{FrameworkId, Quantity, Resources};
 use proto::mesos::v1;
 use serde_json::Value;
@@ -24,7 +24,7 @@ pub(super) fn state(api: &Api, caller: &Caller, snapshot: &Snapshot) -> AgentSta
     let shared = &api.shared;
     let info = &snapshot.settings.description.info;
     let (live, ended) = frameworks(snapshot);
-    let total = resources_from_v1(&info.resources).unwrap_or_default();
+    let total = snapshot.holdings.total(&info.resources).unwrap_or_default();
     let allocated = all_allocated(snapshot);
     let flags =
         if caller.may_on_all(Action::ViewFlags) { shared.flags.clone() } else { BTreeMap::new() };
@@ -64,7 +64,7 @@ fn reserved<T>(resources: &Resources, write: impl Fn(&Resources) -> T) -> BTreeM
 
 /// Each resource as v1 JSON.
 fn full(resources: &Resources) -> Vec<Value> {
-    let list = resources_to_v1(resources, None).into_iter();
+    let list = resources_in_form(resources, None, ReservedBy::Both).into_iter();
     list.filter_map(|resource| serde_json::to_value(resource).ok()).collect()
 }
 

@@ -115,6 +115,7 @@ fn mesos(agents: usize, core: &Core) -> Master {
             tasks,
             frameworks,
             executors: Vec::new(),
+            ..Default::default()
         };
         frame(&mut master, number as u64, agent_frame::Body::Reregister(body));
     }

@@ -51,6 +51,7 @@ fn cluster() -> ClusterConsole {
         ],
         frameworks,
         executors: vec![held(ODD), held("idle"), held(&of_shop)],
+        ..Default::default()
     };
     frame(&mut master, 8, agent_frame::Body::Reregister(reregister));
     let earlier = TaskRow {

@@ -104,3 +104,19 @@ async fn roles_have_weights_and_allocations() {
     let parts = ["value=\"2.5\"", "32 MiB", "2.5%", "--offer_timeout"];
     assert_shows(&master, "/ui/roles?modal=weight&subject=batch", &parts).await;
 }
+
+#[tokio::test]
+async fn quotas_come_in_pages_and_their_form_keeps_unusual_resources() {
+    let mut master = master();
+    let config = |n| serde_json::json!({"role": format!("r{n:03}"), "limits": {"mem": {"value": 2048}, "seats": {"value": 7}}});
+    let update = serde_json::json!({"force": true, "quota_configs": (0..300).map(config).collect::<Vec<_>>()});
+    operate(&mut master, Switch::UpdateQuota(serde_json::from_value(update).unwrap()));
+    assert!(!assert_shows(&master, "/ui/roles", &["r000", "2 GiB"]).await.body.contains("r299"));
+    assert_shows(&master, "/ui/api/v1/roles", &["r299"]).await;
+    assert_shows(
+        &master,
+        "/ui/roles?q=R299&modal=quota&subject=r299",
+        &["limit-seats", "value=\"2048\"", "name=\"edits\""],
+    )
+    .await;
+}

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use model::{AgentId, AppId, Resources, Timestamp};
 
+use super::pool::Pool;
 use super::{Landing, Outlook, Room, TooLarge};
 use crate::entropy::Entropy;
 use crate::instance::Instance;
@@ -30,6 +31,7 @@ struct Waiting {
     batches: BTreeMap<AppId, Vec<Batch>>,
     turns: Turns,
     entropy: Entropy,
+    pool: Pool,
 }
 
 /// Instances with one definition.
@@ -56,11 +58,14 @@ impl Queue for Waiting {
         let batches = self.batches.get_mut(app)?;
         let Batch { definition, spread, waiting, placed } =
             batches.iter_mut().find(|batch| batch.waiting > 0)?;
-        let placement = matching::place(definition, offer, left, spread, &mut self.entropy);
+        let placement =
+            matching::place(definition, offer, &self.pool.cap(left), spread, &mut self.entropy);
         let outcome = placement.map(|placement| {
             spread.add(definition, &offer.host, &offer.attributes);
             (*waiting, *placed) = (*waiting - 1, *placed + 1);
-            Placed { launch: app.clone(), left: placement.left, spreads: definition.spec.spreads() }
+            self.pool.take(&placement.used);
+            let left = left.checked_sub(&placement.used).unwrap_or(placement.left);
+            Placed { launch: app.clone(), left, spreads: definition.spec.spreads() }
         });
         if batches.iter().all(|batch| batch.waiting == 0) {
             self.turns.apps.remove(app);
@@ -74,13 +79,15 @@ impl Trial {
     pub(super) fn new(room: Room<'_>, gone: &BTreeSet<AgentId>) -> Self {
         let closed = room.offers.iter().filter(|offer| room.is_closed(offer));
         let open: Vec<_> = room.open().filter(|it| !gone.contains(&it.agent)).cloned().collect();
+        let mut pool = Pool::new(room.kept_free);
+        open.iter().for_each(|offer| pool.add(&offer.resources));
         // One seed for all, so that a forecast does not change while nothing else does.
         let entropy = Entropy::new(0);
         Self {
             positions: open.iter().map(|offer| offer.agent.clone()).zip(0..).collect(),
             // The master offers what is left again, so the limit for one offer does not apply.
             pass: Pass::new(open, room.attempts, usize::MAX),
-            waiting: Waiting { batches: BTreeMap::new(), turns: Turns::default(), entropy },
+            waiting: Waiting { batches: BTreeMap::new(), turns: Turns::default(), entropy, pool },
             closed: closed.map(|offer| &offer.agent).chain(gone).cloned().collect(),
             wall: room.wall,
         }
@@ -117,8 +124,10 @@ impl Trial {
         let Some((task, definition)) = task.zip(state.definition_of(instance)) else { return };
         let Some(&at) = self.positions.get(&task.agent) else { return };
         let matching = self.pass.reopen(at);
+        let held = matching::wanted(definition, &task.ports);
         // The sum fails if the offer has the task's ports already, because the master saw it end first.
-        if let Some(sum) = matching.left.checked_add(&matching::wanted(definition, &task.ports)) {
+        if let Some(sum) = matching.left.checked_add(&held) {
+            self.waiting.pool.add(&held);
             matching.left = sum;
             matching.refused.clear();
         }
@@ -161,15 +170,14 @@ impl Trial {
 
     /// The agents that would take the app's next instance.
     pub(super) fn takers(&mut self, app: &AppId) -> BTreeSet<AgentId> {
-        let Waiting { batches, entropy, .. } = &mut self.waiting;
+        let Waiting { batches, entropy, pool, .. } = &mut self.waiting;
         let Some(Batch { definition, spread, .. }) = batches.get(app).and_then(|it| it.last())
         else {
             return BTreeSet::new();
         };
-        let takers =
-            self.pass.offers.iter().filter(|it| {
-                matching::place(definition, &it.offer, &it.left, spread, entropy).is_ok()
-            });
+        let takers = self.pass.offers.iter().filter(|it| {
+            matching::place(definition, &it.offer, &pool.cap(&it.left), spread, entropy).is_ok()
+        });
         takers.map(|it| it.offer.agent.clone()).collect()
     }
 
@@ -184,8 +192,10 @@ impl Trial {
         let mut all: BTreeMap<_, _> =
             self.waiting.batches.into_iter().filter_map(outlook).collect();
         for matching in self.pass.offers {
-            let rest =
-                Arc::new(Offer { resources: matching.left, ..Offer::clone(&matching.offer) });
+            let rest = Arc::new(Offer {
+                resources: self.waiting.pool.cap(&matching.left),
+                ..Offer::clone(&matching.offer)
+            });
             for app in &matching.launches {
                 let Some(Outlook { landings, .. }) = all.get_mut(app) else { continue };
                 match landings.last_mut().filter(|last| last.agent == rest.agent) {

@@ -40,6 +40,9 @@ impl Master {
             Some(agent_frame::Body::Register(register)) => self.register(link, register),
             Some(agent_frame::Body::Reregister(reregister)) => self.reregister(link, reregister),
             Some(agent_frame::Body::UpdateStatus(update)) => self.update_status(link, update),
+            Some(agent_frame::Body::UpdateOperation(update)) => {
+                self.operation_ended(link, update.status)
+            }
             Some(agent_frame::Body::Pong(pong)) => self.note_disk(link, pong.disk_used_percent),
             Some(agent_frame::Body::ExecutorEnded(ended)) => self.executor_ended(link, &ended),
             Some(agent_frame::Body::ExecutorMessage(message)) => {
@@ -118,6 +121,7 @@ impl Master {
         info!(agent.id = %id, "agent `{id}` disconnected");
         self.allocator.set_agent_active(&id, false);
         self.rescind_agents_offers(&id);
+        self.release_operators(&id);
         let at = self.now + self.config.agent_timeout();
         self.arm(at, Timer::AgentDeadline { agent: id, link });
     }

@@ -146,6 +146,7 @@ impl Master {
     }
 
     fn forget_registered(&mut self, id: &AgentId) {
+        self.lose_operations(id);
         self.allocator.remove_agent(id);
         self.review_later(id);
         self.notices.windows.remove(id);

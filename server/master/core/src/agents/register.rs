@@ -1,11 +1,12 @@
 //! Registration of new agents and re-registration of known ones.
 
 use std::collections::BTreeSet;
+use std::error::Error;
 use std::sync::Arc;
 
 use allocator::Ledger;
 use model::v1::resources_from_v1;
-use model::{AgentId, FrameworkId, Resources, TaskId, TaskState};
+use model::{AgentId, Conversion, FrameworkId, Resources, TaskId, TaskState};
 use prost::Message as _;
 use proto::link::{
     AgentDescription, HeldExecutor, HeldTask, Register, Registered, Reregister, Reregistered,
@@ -26,9 +27,12 @@ impl Master {
     /// Admits a new agent, or an agent that missed the reply to its first registration.
     pub(crate) fn register(&mut self, link: LinkId, register: Register) {
         self.counters.messages_register_slave += 1;
-        let Some(total) = self.check_agent(link, &register.agent) else { return };
+        let Some(total) = self.check_agent(link, &register.agent, &register.converted) else {
+            return;
+        };
         if let Some(id) = self.agents.by_nonce.get(&register.nonce).cloned() {
-            self.admit(link, id, register.agent, total, None);
+            self.admit(link, id.clone(), register.agent, total, None);
+            self.adopt_operations(&id, &[]);
             return;
         }
         self.remove_others_at(&register.agent);
@@ -51,6 +55,7 @@ impl Master {
             tasks: imbl::OrdSet::new(),
             executors: imbl::OrdSet::new(),
             offers: imbl::OrdSet::new(),
+            operations: imbl::OrdMap::new(),
             nonce: register.nonce,
         };
         info!(agent.id = %id, "agent `{id}` at {} registered with {total}", agent.pid());
@@ -78,7 +83,9 @@ impl Master {
             self.refuse_agent(link, refused::Reason::AgentGone, message);
             return;
         }
-        let Some(total) = self.check_agent(link, &reregister.agent) else { return };
+        let Some(total) = self.check_agent(link, &reregister.agent, &reregister.converted) else {
+            return;
+        };
         if !self.agents.is_known(&id) {
             // If the agent is unknown, the registry was lost, so restore the framework records from the agent's report.
             // If the agent is known, the registry is intact. In that case, any framework that is not in the registry
@@ -87,11 +94,12 @@ impl Master {
         }
         self.admit(
             link,
-            id,
+            id.clone(),
             reregister.agent,
             total,
             Some((&reregister.tasks, &reregister.executors)),
         );
+        self.adopt_operations(&id, &reregister.operations);
     }
 
     /// Marks the agent as registered and connected, regardless of its previous state.
@@ -201,6 +209,7 @@ impl Master {
             tasks: imbl::OrdSet::new(),
             executors: imbl::OrdSet::new(),
             offers: imbl::OrdSet::new(),
+            operations: imbl::OrdMap::new(),
             nonce: record.nonce,
         });
     }
@@ -224,15 +233,19 @@ impl Master {
     }
 
     /// Validates a registering agent and returns its total resources. On failure, refuses the agent and returns `None`.
-    fn check_agent(&mut self, link: LinkId, description: &AgentDescription) -> Option<Resources> {
+    fn check_agent(
+        &mut self,
+        link: LinkId,
+        description: &AgentDescription,
+        converted: &[pb::Resource],
+    ) -> Option<Resources> {
         let machine = Machine::of(description);
         if self.switches.maintenance.down().contains(&machine) {
             let message = format!("machine {machine} is down for maintenance");
             self.refuse_agent(link, refused::Reason::AgentGone, message);
             return None;
         }
-        let parsed = resources_from_v1(&description.info.resources);
-        let problem = match parsed {
+        let problem = match total_of(description, converted) {
             Err(error) => error.to_string(),
             Ok(_) if description.info.hostname.is_empty() => "agent has no hostname".to_owned(),
             Ok(_) if description.encoded_len() > MAX_BYTES => {
@@ -308,6 +321,15 @@ impl Master {
             );
         }
     }
+}
+
+/// What an agent declares, with the reservations and volumes that it has stored.
+fn total_of(
+    description: &AgentDescription,
+    converted: &[pb::Resource],
+) -> Result<Resources, Box<dyn Error>> {
+    let declared = resources_from_v1(&description.info.resources)?;
+    Ok(Conversion::restoring(resources_from_v1(converted)?)?.apply(&declared)?)
 }
 
 pub(crate) fn with_id(mut description: AgentDescription, id: &AgentId) -> AgentDescription {

@@ -1,6 +1,6 @@
 use model::TaskState;
 use proto::link::{self, agent_frame, master_frame, refused};
-use proto::mesos::v1::resource::ReservationInfo;
+use proto::mesos::v1::resource::RevocableInfo;
 
 use crate::fixture::{
     TestMaster, cluster, description, events, frames, offers, persisted_at, reply, sent_updates,
@@ -32,7 +32,11 @@ fn an_agent_is_persisted_before_its_registration_is_confirmed() {
 fn an_agent_that_missed_the_registration_reply_keeps_its_id() {
     let mut cluster = cluster().agent(TOTAL);
     cluster.close_link("m-S0");
-    let register = link::Register { agent: description(5051, TOTAL), nonce: "nonce-0".into() };
+    let register = link::Register {
+        agent: description(5051, TOTAL),
+        nonce: "nonce-0".into(),
+        ..Default::default()
+    };
     let link = cluster.open_link();
     let effects = cluster.first_frame(link, agent_frame::Body::Register(register));
     // The agent never received its id, so it gets the same reply as a new agent.
@@ -173,7 +177,11 @@ fn a_reported_task_can_use_the_port_of_a_task_that_the_agent_lost() {
 #[test]
 fn a_new_agent_at_the_same_address_replaces_the_old_one() {
     let mut cluster = cluster().agent(TOTAL).framework("F").running("t", "cpus:1");
-    let register = link::Register { agent: description(5051, TOTAL), nonce: "other".into() };
+    let register = link::Register {
+        agent: description(5051, TOTAL),
+        nonce: "other".into(),
+        ..Default::default()
+    };
     let link = cluster.open_link();
     let effects = cluster.first_frame(link, agent_frame::Body::Register(register));
     assert_eq!(
@@ -187,7 +195,8 @@ fn a_new_agent_at_the_same_address_replaces_the_old_one() {
 #[test]
 fn an_agent_that_has_seen_a_newer_leader_is_refused() {
     let mut cluster = cluster();
-    let register = link::Register { agent: description(5051, TOTAL), nonce: "x".into() };
+    let register =
+        link::Register { agent: description(5051, TOTAL), nonce: "x".into(), ..Default::default() };
     let link = cluster.open_link();
     let body = Some(agent_frame::Body::Register(register));
     let frame = Box::new(link::AgentFrame { epoch: 8, link: 0, body });
@@ -228,9 +237,9 @@ fn frames_of_another_epoch_are_dropped() {
 fn an_agent_with_unsupported_resources_is_refused() {
     let mut cluster = cluster();
     let mut agent = description(5051, TOTAL);
-    agent.info.resources[0].reservation = Some(ReservationInfo::default());
+    agent.info.resources[0].revocable = Some(RevocableInfo::default());
     let link = cluster.open_link();
-    let register = link::Register { agent, nonce: "x".into() };
+    let register = link::Register { agent, nonce: "x".into(), ..Default::default() };
     let effects = cluster.first_frame(link, agent_frame::Body::Register(register));
     let master_frame::Body::Refused(refused) = frames(&effects)[0] else {
         panic!("expected Refused")
@@ -354,7 +363,8 @@ fn an_empty_nonce_matches_no_agent() {
     let mut cluster = cluster();
     cluster.reregister("x-S5", TOTAL, &[]);
     let mut cluster = cluster.fail_over();
-    let register = link::Register { agent: description(6000, TOTAL), nonce: "".into() };
+    let register =
+        link::Register { agent: description(6000, TOTAL), nonce: "".into(), ..Default::default() };
     let link = cluster.open_link();
     let effects = cluster.first_frame(link, agent_frame::Body::Register(register));
     let master_frame::Body::Registered(registered) = frames(&effects)[0] else {
@@ -396,7 +406,7 @@ fn an_invalid_reregistration_leaves_the_known_agent_unchanged() {
     let mut nameless = description(5051, TOTAL);
     nameless.info.hostname.clear();
     let mut reserved = description(5051, TOTAL);
-    reserved.info.resources[0].reservation = Some(ReservationInfo::default());
+    reserved.info.resources[0].revocable = Some(RevocableInfo::default());
     for (id, agent) in [("m-S0", nameless), ("m-S0", reserved), ("../x", description(5051, TOTAL))]
     {
         let agent_id = proto::mesos::v1::AgentId { value: id.into() };

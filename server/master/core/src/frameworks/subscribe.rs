@@ -127,6 +127,7 @@ impl Master {
         };
         self.send_event(&stream, events::subscribed(subscribed));
         self.resend_updates(id);
+        self.resend_outcomes(id);
         self.set_roles(&framework, suppressed);
         self.allocator.set_framework_active(id, true);
         self.review_all_later();
@@ -136,12 +137,11 @@ impl Master {
         // The filters were validated with the rest of the `FrameworkInfo`.
         self.allocator
             .set_minimums(&framework.id, minimums_of(&framework.info).unwrap_or_default());
-        let takes_gpus = framework.capabilities.gpu_resources;
         self.allocator.set_framework(
             framework.id.clone(),
             framework.roles(),
             suppressed,
-            takes_gpus,
+            framework.capabilities.abilities(),
         );
     }
 

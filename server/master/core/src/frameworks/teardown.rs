@@ -51,6 +51,7 @@ impl Master {
         self.effects.push(Effect::Persist(FrameworkRecord::delete(id)));
         self.allocator.set_framework_active(id, false);
         self.drop_frameworks_offers(id);
+        self.close_operations_of(id);
         for agent in framework.agents() {
             if let Some(link) = self.agents.link(agent) {
                 self.shut_down_framework(link, id);

@@ -1,4 +1,4 @@
-//! ACCEPT: launches tasks on the offered resources and releases the rest.
+//! ACCEPT: launches tasks on, or converts, the offered resources and releases the rest.
 //!
 //! First the offers are validated as a set. Then the tasks are validated in order, each against the resources that
 //! remain. A refused task does not block later tasks.
@@ -14,34 +14,29 @@ use proto::mesos::v1::task_status::Reason;
 use proto::mesos::v1::{OperationState, TaskInfo};
 use tracing::warn;
 
+use crate::command::Rules;
 use crate::master::Master;
-use crate::offers::LaunchRules;
 use crate::offers::decline::refusal_of;
 use crate::update::{MasterStatus, events};
 
 /// Combined resources of the accepted offers.
-pub(super) struct Accepted {
-    pub(super) framework: FrameworkId,
-    pub(super) agent: AgentId,
-    pub(super) role: Role,
+pub(crate) struct Accepted {
+    pub(crate) framework: FrameworkId,
+    pub(crate) agent: AgentId,
+    pub(crate) role: Role,
     /// Resources that no task or executor has taken yet.
-    pub(super) remaining: Resources,
+    pub(crate) remaining: Resources,
 }
 
 impl Accepted {
-    pub(super) fn share(&self) -> Share {
+    pub(crate) fn share(&self) -> Share {
         Share { framework: self.framework.clone(), role: self.role.clone() }
     }
 }
 
 impl Master {
     /// Handles an ACCEPT call.
-    pub(crate) fn accept(
-        &mut self,
-        framework: &FrameworkId,
-        accept: call::Accept,
-        rules: &LaunchRules,
-    ) {
+    pub(crate) fn accept(&mut self, framework: &FrameworkId, accept: call::Accept, rules: &Rules) {
         self.counters.messages_launch_tasks += 1;
         let mut accepted = match self.take_accepted(framework, &accept.offer_ids) {
             Ok(accepted) => accepted,
@@ -52,16 +47,21 @@ impl Master {
             }
         };
         let offered = accepted.remaining.clone();
-        for operation in accept.operations {
-            self.operate(&mut accepted, operation, rules);
+        for (place, operation) in accept.operations.into_iter().enumerate() {
+            match rules.forbidden_operations.get(&place) {
+                Some(reason) => self.refuse_operation(framework, &operation, reason),
+                None => self.operate(&mut accepted, operation, rules),
+            }
         }
         let mut refuse = refusal_of(accept.filters.as_ref());
         let (share, remaining) = (accepted.share(), &accepted.remaining);
         if *remaining == offered {
             refuse = self.filter_for_unused_offer(refuse);
         }
+        // Compat: as in Mesos, a filter does not keep from a framework what it has just reserved or created.
+        let refuse = offered.contains(remaining).then_some(refuse);
         if !remaining.is_empty() {
-            self.take_back(&share, &accepted.agent, remaining, Some(refuse));
+            self.take_back(&share, &accepted.agent, remaining, refuse);
         }
     }
 
@@ -165,15 +165,17 @@ impl Master {
         }
     }
 
-    fn operate(
-        &mut self,
-        accepted: &mut Accepted,
-        operation: pb::offer::Operation,
-        rules: &LaunchRules,
-    ) {
+    fn operate(&mut self, accepted: &mut Accepted, operation: pb::offer::Operation, rules: &Rules) {
         let r#type = operation::Type::try_from(operation.r#type.unwrap_or_default());
         match r#type {
             Ok(operation::Type::Launch) => {
+                if operation.id.is_some() {
+                    self.refuse_operation(
+                        &accepted.framework,
+                        &operation,
+                        "LAUNCH has no feedback of its own; follow the updates of its tasks",
+                    );
+                }
                 for task in operation.launch.unwrap_or_default().task_infos {
                     self.launch(accepted, task, rules);
                 }
@@ -186,9 +188,14 @@ impl Master {
                     self.reject_launch(&accepted.framework, task, error);
                 }
             }
-            Ok(other) => {
-                let message = format!("Operation {} is not supported", other.as_str_name());
-                self.refuse_operation(&accepted.framework, &operation, &message);
+            Ok(_) => {
+                let outcome = match rules.no_operations {
+                    Some(not_yet) => Err(not_yet.into()),
+                    None => self.convert_offered(accepted, &operation),
+                };
+                if let Err(problem) = outcome {
+                    self.refuse_operation(&accepted.framework, &operation, &problem.to_string());
+                }
             }
             Err(_) => self.refuse_operation(&accepted.framework, &operation, "Unknown operation"),
         }

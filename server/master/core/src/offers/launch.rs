@@ -1,9 +1,7 @@
 //! Launches one task of an ACCEPT, and its custom executor if that does not run yet.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::formats::NotYet;
 use model::users::launch_users;
 use model::{FrameworkId, TaskState};
 use proto::link::{RunTask, master_frame};
@@ -12,7 +10,7 @@ use proto::mesos::v1::TaskInfo;
 use proto::mesos::v1::task_status::Reason;
 use tracing::{info, warn};
 
-use crate::command::LinkId;
+use crate::command::{LinkId, Rules};
 use crate::convert::allocate_to;
 use crate::executors::Executor;
 use crate::frameworks::Framework;
@@ -22,22 +20,9 @@ use crate::tasks::Task;
 use crate::update::{MasterStatus, events};
 use crate::validation::{self, InvalidExecutor, InvalidTask, RunBy, ValidTask};
 
-/// What the ACLs and the cluster's feature level allow a call to launch.
-#[derive(Debug)]
-pub(crate) struct LaunchRules {
-    /// The OS users that tasks may run as; `None` allows any user.
-    pub(crate) allowed_users: Option<BTreeSet<String>>,
-    pub(crate) executor_support: Result<(), NotYet>,
-}
-
 impl Master {
     /// Launches one task, or tells the framework why it was not launched.
-    pub(super) fn launch(
-        &mut self,
-        accepted: &mut Accepted,
-        mut info: TaskInfo,
-        rules: &LaunchRules,
-    ) {
+    pub(super) fn launch(&mut self, accepted: &mut Accepted, mut info: TaskInfo, rules: &Rules) {
         let Some(framework) = self.frameworks.get(&accepted.framework) else { return };
         fill_in(&mut info, accepted);
         let valid = match self.check_launch(&info, framework, accepted, rules) {
@@ -66,7 +51,7 @@ impl Master {
     fn book_launch(&mut self, accepted: &mut Accepted, valid: &ValidTask) -> Option<LinkId> {
         let (share, agent) = (accepted.share(), &accepted.agent);
         let link = self.agents.link(agent)?;
-        let remaining = accepted.remaining.checked_sub(&valid.total)?;
+        let remaining = accepted.remaining.checked_sub(&valid.total.exclusive())?;
         if !self.book(agent, |it| it.launch(&share, agent, &valid.total)) {
             return None;
         }
@@ -80,7 +65,7 @@ impl Master {
         info: &TaskInfo,
         framework: &Framework,
         accepted: &Accepted,
-        rules: &LaunchRules,
+        rules: &Rules,
     ) -> Result<ValidTask, (Reason, String)> {
         if let Some(allowed) = &rules.allowed_users
             && let Some(user) =
@@ -101,9 +86,9 @@ impl Master {
     fn check_executor_support(
         &self,
         accepted: &Accepted,
-        rules: &LaunchRules,
+        rules: &Rules,
     ) -> Result<(), InvalidExecutor> {
-        rules.executor_support?;
+        rules.no_executors.map_or(Ok(()), Err)?;
         match self.agents.get(&accepted.agent) {
             Some(agent) if !agent.description.runs_executors() => {
                 Err(InvalidExecutor::OldAgent(agent.hostname().to_owned()))

@@ -1,11 +1,11 @@
-//! Records of operator settings (switches): weights, maintenance and deactivated agents.
+//! Records of operator settings (switches): weights, quotas, maintenance and deactivated agents.
 //!
 //! These records are stored outside `/master`, because older Ekiden releases refuse to become leader if they find an
 //! unknown record there. If an older release leads during a rolling upgrade, it simply ignores these settings.
 
 use std::sync::Arc;
 
-use allocator::Weight;
+use allocator::{Amounts, Quota, Weight};
 use imbl::OrdMap;
 use model::{AgentId, RecordWrite, Role, Timestamp};
 use prost::Message as _;
@@ -18,6 +18,7 @@ use crate::switches::{Drain, Machine, Maintenance};
 
 pub(super) const PREFIX: &str = "/master-switches";
 const WEIGHTS: &str = "/master-switches/weights";
+const QUOTAS: &str = "/master-switches/quotas";
 const MAINTENANCE: &str = "/master-switches/maintenance";
 const DEACTIVATED: &str = "/master-switches/deactivated/";
 
@@ -26,6 +27,8 @@ const DEACTIVATED: &str = "/master-switches/deactivated/";
 pub enum SwitchRecord {
     /// All role weights. They share one record, because some role names are not valid in a record path.
     Weights(OrdMap<Role, Weight>),
+    /// All quotas. They share one record, because several can change together.
+    Quotas(OrdMap<Role, Quota>),
     /// The maintenance schedule and the list of machines that are down. They share one record, because they must change
     /// together.
     Maintenance(Arc<Maintenance>),
@@ -36,6 +39,12 @@ pub enum SwitchRecord {
 #[derive(Serialize, Deserialize)]
 enum StoredWeights {
     V1 { thousandths: Vec<(String, u64)> },
+}
+
+#[derive(Serialize, Deserialize)]
+enum StoredQuotas {
+    /// Each role with its guarantees and its limits.
+    V1(Vec<(Role, Amounts, Amounts)>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -64,6 +73,16 @@ impl SwitchRecord {
             let weights = thousandths.into_iter();
             let weights = weights.map(|(role, n)| (Role::from(role), Weight::from_thousandths(n)));
             return Ok(Self::Weights(weights.collect()));
+        }
+        if path == QUOTAS {
+            let StoredQuotas::V1(stored) = postcard::from_bytes(value).map_err(format)?;
+            let quotas = stored.into_iter().map(|(role, guarantees, limits)| {
+                Quota::new(guarantees, limits).map(|it| (role, it))
+            });
+            return quotas
+                .collect::<Result<_, _>>()
+                .map(Self::Quotas)
+                .map_err(UnreadableRecord::Quota);
         }
         if path == MAINTENANCE {
             let StoredMaintenance::V1 { schedule, down } =
@@ -100,6 +119,12 @@ impl SwitchRecord {
                     WEIGHTS,
                     encode(&StoredWeights::V1 { thousandths: stored.collect() }),
                 )
+            }
+            Self::Quotas(quotas) => {
+                let stored = quotas
+                    .iter()
+                    .map(|(role, it)| (role.clone(), it.guarantees().clone(), it.limits().clone()));
+                RecordWrite::put(QUOTAS, encode(&StoredQuotas::V1(stored.collect())))
             }
             Self::Maintenance(maintenance) => {
                 let down = maintenance.down().iter().map(Machine::id);

@@ -1,16 +1,16 @@
 //! Reasons for refusing an operator's change.
 
-use model::AgentId;
+use model::{AgentId, Role, Scalar};
 
 use crate::switches::Machine;
 
-/// Maximum size in bytes of the maintenance schedule, and of the list of weights, so that each fits into one record.
+/// Maximum size in bytes of the maintenance schedule, the weights and the quotas, so that each fits into one record.
 const MAX_BYTES: usize = 400_000;
 
 /// Why an operator's change is refused. Where Mesos has the same rule, the text follows its wording.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidSwitch {
-    /// The agent to be marked gone is unknown. Compat: this refusal has HTTP status 404; all others have 400.
+    /// The agent to be marked gone is unknown. Compat: this refusal has HTTP status 404.
     #[error("Agent '{0}' not found")]
     AgentNotFound(AgentId),
     /// The agent is unknown or gone.
@@ -34,6 +34,38 @@ pub enum InvalidSwitch {
     /// A role or its weight is invalid.
     #[error("Failed to validate update weights request JSON: {0}")]
     Weight(String),
+    /// The quota of this role is invalid for this reason.
+    #[error("Invalid quota for role '{0}': {1}")]
+    Quota(String, String),
+    /// There is no quota to remove.
+    #[error("Role '{0}' has no quota set")]
+    NoQuota(String),
+    /// The guarantees would exceed the cluster.
+    #[error(
+        "The guarantees would add up to {sum} {resource}, but the cluster has {total}; lower them, or force the change"
+    )]
+    Overpromised {
+        /// The name of the resource.
+        resource: String,
+        /// The sum over all roles.
+        sum: Scalar,
+        /// What the agents have.
+        total: Scalar,
+    },
+    /// A role is beyond its new limit already.
+    #[error(
+        "Role '{role}' already consumes {consumed} {resource}, more than the limit of {limit}; raise it, or force the change"
+    )]
+    Exceeded {
+        /// The role.
+        role: Role,
+        /// The name of the resource.
+        resource: String,
+        /// What it uses or has reserved.
+        consumed: Scalar,
+        /// The new limit.
+        limit: Scalar,
+    },
     /// A window has no machines.
     #[error("List of machines in the maintenance window is empty")]
     EmptyWindow,

@@ -4,6 +4,7 @@ mod agents;
 mod allocation;
 mod maintenance;
 mod possible_offers;
+mod quota;
 
 use std::sync::Arc;
 

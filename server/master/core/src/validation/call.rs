@@ -1,6 +1,9 @@
 //! Checks the structure of a scheduler call: its type must be known and the matching payload field must be set.
 
+use proto::mesos::v1::offer::operation;
 use proto::mesos::v1::scheduler::{Call, call};
+
+use crate::operations::MAX_OPEN;
 
 /// Why a call is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -14,6 +17,9 @@ pub enum InvalidCall {
     /// The uuid of an update is not a valid 16-byte UUID.
     #[error("Not a valid UUID")]
     Uuid,
+    /// An ACCEPT has more operations than could succeed.
+    #[error("An ACCEPT may have at most {MAX_OPEN} operations other than LAUNCH")]
+    TooManyOperations,
 }
 
 /// Checks a call before it reaches the state machine.
@@ -33,6 +39,10 @@ pub fn call(call: &Call) -> Result<(), InvalidCall> {
         return Err(InvalidCall::Missing("framework_id"));
     }
     check_payload(call)?;
+    let operations = call.accept.iter().flat_map(|accept| &accept.operations);
+    if operations.filter(|it| it.r#type() != operation::Type::Launch).count() > MAX_OPEN {
+        return Err(InvalidCall::TooManyOperations);
+    }
     if let Some(acknowledge) = &call.acknowledge
         && call.r#type() == call::Type::Acknowledge
     {

@@ -137,7 +137,9 @@ pub(crate) fn task(
     }
     check_limits(info, &requested)?;
     if !available.contains(&requested) {
-        return Err(InvalidTask::InsufficientResources { requested, available: available.clone() });
+        // An offer can have thousands of volumes and labelled reservations, which would bury the reason.
+        let available = available.filter(|kind| kind.is_fungible() || requested.has_kind(kind));
+        return Err(InvalidTask::InsufficientResources { requested, available });
     }
     let run_by = executor::of_task(info, framework, agent)?;
     let total = run_by.total(&requested, available)?;

@@ -59,7 +59,11 @@ impl Sum {
     }
 
     pub(crate) fn scalar(&self, name: &str) -> f64 {
-        self.scalars.get(name).copied().unwrap_or_default().to_f64()
+        self.amount(name).to_f64()
+    }
+
+    pub(crate) fn amount(&self, name: &str) -> Scalar {
+        self.scalars.get(name).copied().unwrap_or_default()
     }
 
     /// Returns the scalars only, the form used by `/roles` and for quota.

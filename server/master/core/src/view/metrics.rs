@@ -26,15 +26,9 @@ const ALWAYS_ZERO: &[&str] = &[
     // agents.
     "master/messages_authenticate",
     "master/messages_deactivate_framework",
-    "master/messages_operation_status_update",
     "master/messages_unregister_slave",
     "master/slave_removals/reason_unregistered",
     "master/messages_update_slave",
-    "master/valid_operation_status_updates",
-    "master/invalid_operation_status_updates",
-    // This counter is always zero: operation status updates never request an acknowledgement, so no acknowledgement is
-    // valid.
-    "master/valid_operation_status_update_acknowledgements",
 ];
 
 /// Returns the master's metrics. If this master is not the leader, every counter is 0, as in Mesos.
@@ -44,7 +38,7 @@ pub fn metrics(snapshot: Option<&Snapshot>) -> BTreeMap<String, f64> {
     let mut metrics: BTreeMap<_, _> =
         ALWAYS_ZERO.iter().map(|&name| (name.to_owned(), 0.0)).collect();
     let counters = snapshot.map(|snapshot| snapshot.counters.clone()).unwrap_or_default();
-    for (name, value) in counter_values(&counters) {
+    for (name, value) in counter_values(&counters).into_iter().chain(operation_values(&counters)) {
         metrics.insert(name.to_owned(), float(value));
     }
     metrics.insert("master/elected".to_owned(), f64::from(u8::from(snapshot.is_some())));
@@ -132,9 +126,8 @@ fn resources(metrics: &mut BTreeMap<String, f64>, snapshot: Option<&Snapshot>) {
     }
 }
 
-fn counter_values(counters: &Counters) -> [(&'static str, u64); 47] {
+fn counter_values(counters: &Counters) -> [(&'static str, u64); 44] {
     let c = counters;
-    let acknowledgements = c.messages_operation_status_update_acknowledgement;
     [
         ("master/tasks_finished", c.tasks_finished),
         ("master/tasks_failed", c.tasks_failed),
@@ -179,9 +172,24 @@ fn counter_values(counters: &Counters) -> [(&'static str, u64); 47] {
         ("master/messages_register_slave", c.messages_register_slave),
         ("master/messages_reregister_slave", c.messages_reregister_slave),
         ("master/messages_status_update", c.messages_status_update),
-        ("master/messages_reconcile_operations", c.messages_reconcile_operations),
-        ("master/messages_operation_status_update_acknowledgement", acknowledgements),
-        ("master/invalid_operation_status_update_acknowledgements", acknowledgements),
         ("allocator/mesos/allocation_runs", c.allocation_runs),
+    ]
+}
+
+fn operation_values(c: &Counters) -> [(&'static str, u64); 7] {
+    let (updates, valid_updates) =
+        (c.messages_operation_status_update, c.valid_operation_status_updates);
+    let (answers, valid_answers) = (
+        c.messages_operation_status_update_acknowledgement,
+        c.valid_operation_status_update_acknowledgements,
+    );
+    [
+        ("master/messages_reconcile_operations", c.messages_reconcile_operations),
+        ("master/messages_operation_status_update", updates),
+        ("master/valid_operation_status_updates", valid_updates),
+        ("master/invalid_operation_status_updates", updates - valid_updates),
+        ("master/messages_operation_status_update_acknowledgement", answers),
+        ("master/valid_operation_status_update_acknowledgements", valid_answers),
+        ("master/invalid_operation_status_update_acknowledgements", answers - valid_answers),
     ]
 }

@@ -21,7 +21,10 @@ pub fn possible_offers(snapshot: &Snapshot, framework: &Framework, role: &Role) 
         if drain.is_none() && !(is_wanted && snapshot.is_offerable(agent)) {
             return None;
         }
-        let free = agent.ledger.unused().allocatable_to(role);
+        let free = agent
+            .ledger
+            .unused()
+            .filter(|kind| framework.capabilities.abilities().allow(role, kind));
         let is_offered = drain.is_none() && snapshot.config.allocator.minimum.is_met_by(&free);
         let offer = Offer {
             id: OfferId::from("possible"),

@@ -4,6 +4,7 @@ pub(super) mod v1;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use allocator::{Amounts, Quota};
 use model::{FrameworkId, Role};
 use serde_json::{Value, json};
 
@@ -22,26 +23,39 @@ struct RoleUsage<'a> {
     consumed: Sum,
 }
 
-/// Response of `/roles`. It lists every role that is named in `--roles`, and every role that has a weight, a framework
-/// or resources. Their parent roles are listed too.
+/// Response of `/roles`. It lists every role that is named in `--roles`, and every role that has a weight, a quota, a
+/// framework or resources. Their parent roles are listed too.
 pub fn roles(snapshot: &Snapshot) -> Value {
     let list: Vec<_> =
         known(snapshot).iter().map(|(name, role)| role_json(name, role, snapshot)).collect();
     json!({ "roles": list })
 }
 
-/// Each role's dominant share: the largest fraction of any resource that the role holds, divided by the role's weight.
-pub(super) fn dominant_shares(snapshot: &Snapshot) -> BTreeMap<String, f64> {
+/// Adds the metrics of roles. A dominant share is the largest fraction of any resource that the role holds, divided by
+/// its weight.
+pub(super) fn add_metrics(metrics: &mut BTreeMap<String, f64>, snapshot: &Snapshot) {
     let mut totals = Sum::of(snapshot.agents.values().map(|agent| agent.ledger.total())).scalars();
     totals.retain(|_, total| *total > 0.0);
-    let shares = known(snapshot).into_iter().map(|(name, role)| {
-        let fractions = totals
-            .iter()
-            .map(|(resource, total)| role.allocated_or_offered.scalar(resource) / total);
+    for (name, role) in known(snapshot) {
+        let held = |resource| role.allocated_or_offered.scalar(resource);
+        let largest =
+            totals.iter().map(|(resource, total)| held(resource) / total).fold(0.0, f64::max);
         let weight = snapshot.switches.weight(&Role::from(name.as_str()));
-        (name, fractions.fold(0.0, f64::max) / weight)
-    });
-    shares.collect()
+        metrics.insert(format!("allocator/mesos/roles/{name}/shares/dominant"), largest / weight);
+        let Some(quota) = snapshot.switches.quotas.get(name.as_str()) else { continue };
+        for (bound, amounts) in [("guarantee", quota.guarantees()), ("limit", quota.limits())] {
+            for (resource, amount) in amounts {
+                let prefix = format!("allocator/mesos/quota/roles/{name}/resources/{resource}");
+                metrics.insert(format!("{prefix}/{bound}"), amount.to_f64());
+                metrics.insert(format!("{prefix}/offered_or_allocated"), held(resource));
+            }
+        }
+    }
+}
+
+/// What counts towards each role's quota, apart from offers.
+pub(crate) fn consumed(snapshot: &Snapshot) -> BTreeMap<String, Sum> {
+    known(snapshot).into_iter().map(|(name, role)| (name, role.consumed)).collect()
 }
 
 pub(crate) fn role_names(snapshot: &Snapshot) -> Vec<String> {
@@ -52,7 +66,11 @@ fn known(snapshot: &Snapshot) -> BTreeMap<String, RoleUsage<'_>> {
     let mut roles: BTreeMap<String, RoleUsage<'_>> = BTreeMap::new();
     let any = Role::any();
     let listed = snapshot.config.roles.iter().flat_map(|listed| listed.iter().chain([&any]));
-    for name in listed.chain(snapshot.switches.weights.keys()).flat_map(with_ancestors) {
+    for name in listed
+        .chain(snapshot.switches.weights.keys())
+        .chain(snapshot.switches.quotas.keys())
+        .flat_map(with_ancestors)
+    {
         roles.entry(name.to_owned()).or_default();
     }
     for framework in snapshot.frameworks.values() {
@@ -65,8 +83,8 @@ fn known(snapshot: &Snapshot) -> BTreeMap<String, RoleUsage<'_>> {
         for (role, resources) in framework.held() {
             for name in with_ancestors(role) {
                 let role = roles.entry(name.to_owned()).or_default();
-                role.allocated.add(resources);
-                role.allocated_or_offered.add(resources);
+                role.allocated.add(&resources.exclusive());
+                role.allocated_or_offered.add(&resources.exclusive());
                 role.consumed.add(&resources.unreserved());
             }
         }
@@ -74,8 +92,8 @@ fn known(snapshot: &Snapshot) -> BTreeMap<String, RoleUsage<'_>> {
     for offer in snapshot.offers.values() {
         for name in with_ancestors(&offer.role) {
             let role = roles.entry(name.to_owned()).or_default();
-            role.offered.add(&offer.resources);
-            role.allocated_or_offered.add(&offer.resources);
+            role.offered.add(&offer.resources.exclusive());
+            role.allocated_or_offered.add(&offer.resources.exclusive());
         }
     }
     for agent in snapshot.agents.values() {
@@ -101,13 +119,17 @@ fn with_ancestors(role: &Role) -> impl Iterator<Item = &str> {
 }
 
 fn role_json(name: &str, role: &RoleUsage<'_>, snapshot: &Snapshot) -> Value {
+    let amounts = |part: fn(&Quota) -> &Amounts| -> BTreeMap<_, _> {
+        let all = snapshot.switches.quotas.get(name).into_iter().flat_map(part);
+        all.map(|(name, amount)| (name, amount.to_f64())).collect()
+    };
     json!({
         "name": name,
         "weight": snapshot.switches.weight(&Role::from(name)),
         "quota": {
             "role": name,
-            "guarantee": {},
-            "limit": {},
+            "guarantee": amounts(Quota::guarantees),
+            "limit": amounts(Quota::limits),
             "consumed": role.consumed.scalars(),
         },
         "resources": role.allocated_or_offered.summary(),

@@ -175,7 +175,7 @@ fn example() -> Snapshot {
     cluster.restart(config, 3_000);
     at(&mut cluster, 100_250);
     let link = cluster.open_link();
-    let register = link::Register { agent: description(), nonce: "n".into() };
+    let register = link::Register { agent: description(), nonce: "n".into(), ..Default::default() };
     cluster.first_frame(link, agent_frame::Body::Register(register));
     at(&mut cluster, 120_500);
     cluster.subscribe(marathon());

@@ -7,15 +7,16 @@ mod events;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use model::v1::ReservedBy;
 use model::{Resources, Role};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::master::response::{
-    GetAgents, GetExecutors, GetFrameworks, GetState, GetTasks, get_agents, get_executors,
-    get_frameworks,
+    GetAgents, GetExecutors, GetFrameworks, GetOperations, GetState, GetTasks, get_agents,
+    get_executors, get_frameworks,
 };
 
 use crate::agents::Agent;
-use crate::convert::{Form, ReservedBy, write_resources};
+use crate::convert::{Form, write_resources};
 use crate::frameworks::Framework;
 use crate::offers::{Offer, offer_message};
 use crate::snapshot::Snapshot;
@@ -24,7 +25,7 @@ use crate::update::time_info;
 use crate::view::tasks::is_listed;
 
 pub use self::events::event;
-pub use super::roles::v1::roles;
+pub use super::roles::v1::{quota, roles};
 
 /// Response of GET_STATE.
 pub fn state(snapshot: &Snapshot) -> GetState {
@@ -58,6 +59,17 @@ pub fn tasks(snapshot: &Snapshot) -> GetTasks {
         completed_tasks: all.flat_map(|f| &f.completed_tasks).map(|t| task(t)).collect(),
         ..GetTasks::default()
     }
+}
+
+/// Response of GET_OPERATIONS: those that are under way, or whose outcome has not been acknowledged.
+pub fn operations(snapshot: &Snapshot) -> GetOperations {
+    let all = snapshot.agents.values().flat_map(|agent| agent.operations.values());
+    let shown = all.filter(|it| {
+        it.framework_id
+            .as_ref()
+            .is_none_or(|id| snapshot.frameworks.contains_key(id.value.as_str()))
+    });
+    GetOperations { operations: shown.map(|it| pb::Operation::clone(it)).collect() }
 }
 
 /// Response of GET_AGENTS.

@@ -74,8 +74,7 @@ fn check_endpoint(caller: &Caller, endpoint: Endpoint, request: &Request) -> Res
         | Classic::Slaves
         | Classic::Frameworks
         | Classic::Tasks
-        | Classic::Roles
-        | Classic::Quota => Ok(()),
+        | Classic::Roles => Ok(()),
         Classic::Flags => caller.check(Action::ViewFlags, None),
         Classic::Metrics | Classic::Prometheus => caller.check_endpoint("/metrics/snapshot"),
         Classic::Registry => caller.check(Action::Administer, None),
@@ -90,11 +89,12 @@ fn check_endpoint(caller: &Caller, endpoint: Endpoint, request: &Request) -> Res
 fn check_reading(caller: &Caller, control: Control) -> Result<(), Forbidden> {
     match control {
         // The handlers filter these responses by the caller's permissions.
-        Control::Weights | Control::Agents => Ok(()),
+        Control::Weights | Control::Quota | Control::Agents => Ok(()),
         Control::Schedule => caller.check(Action::GetMaintenanceSchedule, None),
         Control::Status => caller.check(Action::GetMaintenanceStatus, None),
         // These requests need no further check, because they are rejected with 405.
         Control::Down
+        | Control::Convert(_)
         | Control::Up
         | Control::AddWindow
         | Control::CancelMaintenance
@@ -139,9 +139,8 @@ pub(super) fn check_call(
         | Type::DrainAgent
         | Type::DeactivateAgent
         | Type::ReactivateAgent
-        | Type::MarkAgentGone => caller.check_operator(),
-        // These calls are unsupported, so they only get the general operator check.
-        Type::Unknown
+        | Type::MarkAgentGone
+        | Type::Unknown
         | Type::ReserveResources
         | Type::UnreserveResources
         | Type::CreateVolumes

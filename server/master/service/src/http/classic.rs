@@ -64,7 +64,6 @@ pub(super) async fn answer(shared: &Arc<Shared>, endpoint: Classic, request: &Pa
         | Classic::Slaves
         | Classic::Frameworks
         | Classic::Tasks
-        | Classic::Quota
         | Classic::Registry
         | Classic::Roles => match shared.leading() {
             Some(leading) => {
@@ -94,10 +93,6 @@ fn wrong_method(endpoint: Classic, method: &Method) -> Option<Response> {
     match (endpoint, method.as_str()) {
         (_, "GET" | "HEAD") | (Classic::Logging, "POST") => None,
         (Classic::Logging, _) => Some(responses::method_not_allowed("GET, POST", method)),
-        (Classic::Quota, "POST" | "DELETE") => {
-            let problem = "Quotas are not supported. Use weights or static reservations instead.";
-            Some(responses::text(StatusCode::NOT_IMPLEMENTED, problem))
-        }
         _ => Some(responses::method_not_allowed("GET", method)),
     }
 }
@@ -157,8 +152,6 @@ fn leader_response(
         },
         Classic::Roles => responses::json(query, &view::roles(snapshot)),
         Classic::Registry => responses::json(query, &view::registry(snapshot)),
-        // No role can have a quota, and Mesos leaves out empty lists.
-        Classic::Quota => responses::json(query, &serde_json::json!({})),
         Classic::Flags
         | Classic::Prometheus
         | Classic::System

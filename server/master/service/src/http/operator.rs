@@ -56,7 +56,7 @@ async fn serve(
         return Ok(responses::not_leading(&shared, head.uri.path()));
     }
     let caller = Caller::of(&head.extensions);
-    if let Some(switch) = changes::take_switch(&mut call)? {
+    if let Some(switch) = changes::take_switch(&mut call, &caller)? {
         return Ok(switches::operate(&shared, &caller, switch).await);
     }
     access::check_call(&caller, &call, &leading.snapshot())?;
@@ -107,7 +107,13 @@ async fn serve(
             let failed = |_| {
                 Rejection::new(StatusCode::INTERNAL_SERVER_ERROR, "failed to build the response")
             };
-            rendered.await.map_err(failed)?.ok_or_else(|| unsupported(kind))
+            let unknown = || {
+                Rejection::new(
+                    StatusCode::BAD_REQUEST,
+                    "'type' names no call that this master serves",
+                )
+            };
+            rendered.await.map_err(failed)?.ok_or_else(unknown)
         }
     }
 }
@@ -125,21 +131,4 @@ async fn change(leading: &Leading, command: impl FnOnce(RequestId) -> Command) -
         Ok(_) => StatusCode::OK.into_response(),
         Err(busy) => responses::unavailable(busy),
     }
-}
-
-fn unsupported(kind: Type) -> Rejection {
-    let reason = match kind {
-        Type::ReserveResources | Type::UnreserveResources => {
-            "Ekiden has no dynamic reservations; reserve with the agent's --resources"
-        }
-        Type::CreateVolumes | Type::DestroyVolumes | Type::GrowVolume | Type::ShrinkVolume => {
-            "Ekiden has no persistent volumes; mount a directory of the host instead"
-        }
-        Type::UpdateQuota | Type::SetQuota | Type::RemoveQuota => {
-            "Ekiden has no quota; use weights, or reserve with the agent's --resources"
-        }
-        _ => "'type' names no call that this master serves",
-    };
-    let text = format!("{} is not supported: {reason}", kind.as_str_name());
-    Rejection::new(StatusCode::NOT_IMPLEMENTED, text)
 }

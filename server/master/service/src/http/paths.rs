@@ -14,7 +14,7 @@ pub(super) enum Endpoint {
     Message,
     /// `/teardown`.
     Teardown,
-    /// An endpoint for operator controls: weights, maintenance and drains.
+    /// An endpoint for operator controls: weights, quota, reservations, volumes, maintenance and drains.
     Control(Control),
     /// One of the classic endpoints.
     Classic(Classic),
@@ -37,7 +37,6 @@ impl Endpoint {
                 | Classic::Frameworks
                 | Classic::Tasks
                 | Classic::Roles
-                | Classic::Quota
                 | Classic::Registry
                 | Classic::Redirect => true,
                 Classic::Flags
@@ -54,10 +53,12 @@ impl Endpoint {
     }
 }
 
-/// The endpoints for operator controls: weights, maintenance and drains.
+/// The endpoints for operator controls: weights, quota, reservations, volumes, maintenance and drains.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Control {
     Weights,
+    Quota,
+    Convert(Convert),
     Schedule,
     Status,
     Down,
@@ -66,6 +67,15 @@ pub(super) enum Control {
     CancelMaintenance,
     Agents,
     CancelDrain,
+}
+
+/// The endpoints that change reservations and volumes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Convert {
+    Reserve,
+    Unreserve,
+    Create,
+    Destroy,
 }
 
 /// The classic Mesos endpoints outside the v1 API, such as `/state`.
@@ -83,7 +93,6 @@ pub(super) enum Classic {
     Redirect,
     Metrics,
     Prometheus,
-    Quota,
     Registry,
     System,
     Logging,
@@ -142,7 +151,6 @@ fn exact(path: &str) -> Option<Endpoint> {
         "redirect" => Classic::Redirect,
         "metrics/snapshot" => Classic::Metrics,
         "metrics" => Classic::Prometheus,
-        "quota" => Classic::Quota,
         "registrar(1)/registry" => Classic::Registry,
         "system/stats.json" => Classic::System,
         "logging/toggle" => Classic::Logging,
@@ -159,6 +167,11 @@ fn exact(path: &str) -> Option<Endpoint> {
 fn control(path: &str) -> Option<Control> {
     Some(match path {
         "weights" => Control::Weights,
+        "quota" => Control::Quota,
+        "reserve" => Control::Convert(Convert::Reserve),
+        "unreserve" => Control::Convert(Convert::Unreserve),
+        "create-volumes" => Control::Convert(Convert::Create),
+        "destroy-volumes" => Control::Convert(Convert::Destroy),
         "maintenance/schedule" => Control::Schedule,
         "maintenance/status" => Control::Status,
         "machine/down" => Control::Down,

@@ -17,8 +17,8 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use driver::Busy;
-use master_core::{Command, Refusal, Reply, Snapshot, StreamId, validation};
-use model::formats::EXECUTORS;
+use master_core::{Command, Refusal, Reply, Rules, Snapshot, StreamId, validation};
+use model::formats::{EXECUTORS, RESERVATIONS};
 use proto::mesos::v1::scheduler::{self, Call, Event, call, event};
 use web::auth::Caller;
 use web::operator::transport::{self, Media, Rejection};
@@ -104,11 +104,12 @@ pub(super) async fn submit(
     stream: Option<StreamId>,
     call: Box<Call>,
 ) -> Result<Reply, Busy> {
-    let allowed_users = acls::allowed_users(caller, &call, &leading.snapshot());
-    let executor_support = shared.features.require(EXECUTORS);
-    let command =
-        |request| Command::Call { request, stream, call, allowed_users, executor_support };
-    leading.call(command).await
+    let rules = Rules {
+        no_executors: shared.features.require(EXECUTORS).err(),
+        no_operations: shared.features.require(RESERVATIONS).err(),
+        ..acls::rules(caller, &call, &leading.snapshot())
+    };
+    leading.call(|request| Command::Call { request, stream, call, rules }).await
 }
 
 /// Whether the call in a request must be persisted before the response is sent.
@@ -206,6 +207,7 @@ pub(super) fn status(refusal: &Refusal) -> StatusCode {
         | Refusal::WrongStream { .. }
         | Refusal::Invalid(_)
         | Refusal::NoSuchFramework => StatusCode::BAD_REQUEST,
+        Refusal::Operation(problem) => crate::operations::status(problem),
         Refusal::NotSubscribed => StatusCode::FORBIDDEN,
         Refusal::NotImplemented(_) => StatusCode::NOT_IMPLEMENTED,
     }

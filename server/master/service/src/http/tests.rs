@@ -36,6 +36,7 @@ mod libprocess;
 mod many_tasks;
 mod operator;
 mod permissions;
+mod reservations;
 mod suspended;
 mod switches;
 
@@ -226,8 +227,16 @@ impl TestService {
 
     /// Connects and registers an agent with four CPUs.
     async fn agent(&self) -> Agent {
+        self.agent_with("cpus:4;mem:1000;ports:[31000-31009]", Vec::new()).await
+    }
+
+    async fn agent_with(
+        &self,
+        total: &str,
+        capabilities: Vec<pb::agent_info::Capability>,
+    ) -> Agent {
         let mut agent = self.connect();
-        let total = model::Resources::parse("cpus:4;mem:1000;ports:[31000-31009]").unwrap();
+        let total = model::Resources::parse(total).unwrap();
         let description = link::AgentDescription {
             info: pb::AgentInfo {
                 hostname: "node1".to_owned(),
@@ -236,10 +245,15 @@ impl TestService {
             },
             address: pb::Address { ip: Some("10.0.0.21".to_owned()), port: 5051, hostname: None },
             version: "1.11.0".to_owned(),
+            capabilities,
             runs_executors: Some(true),
             ..link::AgentDescription::default()
         };
-        let register = link::Register { agent: description, nonce: Bytes::from_static(b"n") };
+        let register = link::Register {
+            agent: description,
+            nonce: Bytes::from_static(b"n"),
+            ..Default::default()
+        };
         agent.send(agent_frame::Body::Register(register)).await;
         let frame = agent.next().await;
         (agent.epoch, agent.link) = (frame.epoch, frame.link);

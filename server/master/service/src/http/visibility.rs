@@ -27,6 +27,10 @@ pub fn visible(caller: &Caller, snapshot: &Arc<Snapshot>) -> Arc<Snapshot> {
         Arc::make_mut(&mut shown)
             .retain_roles(|role| caller.check(Action::ViewRole, Some(role)).is_ok());
     }
+    if !snapshot.switches.quotas.is_empty() && !caller.may_on_all(Action::GetQuota) {
+        Arc::make_mut(&mut shown)
+            .retain_quotas(|role| caller.check(Action::GetQuota, Some(role)).is_ok());
+    }
     if !caller.may_on_all(Action::ViewFlags) {
         Arc::make_mut(&mut shown).hides_flags = true;
     }

@@ -115,9 +115,11 @@ impl FromStr for Acls {
 /// Looks up the action for a JSON key. An unknown key is an error: if it were ignored, a misspelt rule would silently
 /// allow what it was meant to deny.
 fn action_named(key: &str) -> Result<Action, String> {
-    // Compat: the name before Mesos 1.0.
-    if key == "shutdown_frameworks" {
-        return Ok(Action::TeardownFramework);
+    // Compat: the names before Mesos 1.0.
+    match key {
+        "shutdown_frameworks" => return Ok(Action::TeardownFramework),
+        "set_quotas" => return Ok(Action::UpdateQuota),
+        _ => {}
     }
     match Action::ALL.iter().min_by_key(|action| strsim::levenshtein(action.key(), key)) {
         Some(action) if action.key() == key => Ok(*action),

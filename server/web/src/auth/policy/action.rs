@@ -33,6 +33,12 @@ actions! {
     RunTask: "run_tasks" on "users",
     TeardownFramework: "teardown_frameworks" on "framework_principals",
     GetQuota: "get_quotas" on "roles",
+    UpdateQuota: "update_quotas" on "roles",
+    Reserve: "reserve_resources" on "roles",
+    Unreserve: "unreserve_resources" on "reserver_principals",
+    CreateVolume: "create_volumes" on "roles",
+    DestroyVolume: "destroy_volumes" on "creator_principals",
+    ResizeVolume: "resize_volumes" on "roles",
     UpdateWeight: "update_weights" on "roles",
     ViewRole: "view_roles" on "roles",
     GetEndpoint: "get_endpoints" on "paths",
@@ -66,13 +72,6 @@ actions! {
 
 /// Mesos actions that are not implemented here. ACL rules for them are accepted, but have no effect.
 pub(super) const UNAVAILABLE: &[&str] = &[
-    "reserve_resources",
-    "unreserve_resources",
-    "create_volumes",
-    "destroy_volumes",
-    "resize_volumes",
-    "update_quotas",
-    "set_quotas",
     "remove_quotas",
     "launch_nested_containers_as_user",
     "launch_nested_containers_under_parent_with_user",
@@ -97,7 +96,8 @@ impl Action {
     /// Whether ACL rules for this action may list objects by name. If not, a rule applies either to all objects or to
     /// none.
     pub(super) fn has_named_objects(self) -> bool {
-        matches!(self.objects_key(), "roles" | "users" | "framework_principals" | "paths")
+        matches!(self.objects_key(), "roles" | "users" | "paths")
+            || self.objects_key().ends_with("_principals")
     }
 
     /// Whether viewers and deployers may perform the action. `Caller::check_session` keeps viewers out of sessions.

@@ -53,6 +53,14 @@ pub(super) fn add(text: &mut Exposition, name: &str, value: f64) {
             let labels = vec![("resource", resource), ("type", amount)];
             Some((Gauge, "allocator_resources".to_owned(), labels))
         }
+        ["allocator", "mesos", "quota", "roles", rest] => {
+            let values = rest.split('/').enumerate().filter(|(at, _)| *at != 1).map(|(_, it)| it);
+            Some((
+                Gauge,
+                "allocator_quota".to_owned(),
+                ["role", "resource", "type"].into_iter().zip(values).collect(),
+            ))
+        }
         [process @ ("master" | "slave"), rest] => process_series(rest)
             .map(|(kind, name, labels)| (kind, format!("{process}_{name}"), labels)),
         _ => role_series(name).or_else(|| timer_series(name)),

@@ -21,7 +21,7 @@ impl World {
     fn room<'a>(&self, offers: &'a [Offer]) -> Room<'a> {
         let (maintenance_lead, wall) =
             (self.settings.maintenance_lead, self.core.state.wall(self.now));
-        Room { offers, maintenance_lead, wall, attempts: MAX_ATTEMPTS }
+        Room { offers, kept_free: &[], maintenance_lead, wall, attempts: MAX_ATTEMPTS }
     }
 
     fn fits(&self, specs: &[RunSpec]) -> Vec<Fit> {
@@ -202,6 +202,21 @@ fn during_a_staged_upgrade_each_instance_is_replaced_with_its_own_definition() {
             (2, new.to_string())
         );
     }
+}
+
+#[test]
+fn what_guarantees_keep_free_is_no_room() {
+    let world = agents(&[100; 3]);
+    let (offers, kept_free) =
+        (world.possible_offers(), [("mem".to_owned(), model::Scalar::from_units(170))]);
+    let room = Room { kept_free: &kept_free, ..world.room(&offers) };
+    let fit = forecast::fit(
+        &world.core.snapshot(),
+        room,
+        &[marked_with("/a", 6, 'a', json!({"mem": 40}))],
+    )
+    .unwrap();
+    assert_eq!(fit[0].outlook.placed(), 3);
 }
 
 /// The work grows with the square of the instances, so ten times as many take at most the whole limit.

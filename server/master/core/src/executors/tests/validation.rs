@@ -123,7 +123,14 @@ fn executors_wait_for_the_upgrade_of_the_agent_and_of_all_masters() {
     let mut old = cluster().framework("F");
     let agent = link::AgentDescription { runs_executors: None, ..description(5051, TOTAL) };
     let link = old.open_link();
-    old.first_frame(link, agent_frame::Body::Register(link::Register { agent, nonce: "n".into() }));
+    old.first_frame(
+        link,
+        agent_frame::Body::Register(link::Register {
+            agent,
+            nonce: "n".into(),
+            ..Default::default()
+        }),
+    );
     assert_refused(
         &mut old,
         job("t"),

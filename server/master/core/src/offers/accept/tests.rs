@@ -20,6 +20,8 @@ fn run_tasks(effects: &[Effect]) -> Vec<&proto::link::RunTask> {
             | master_frame::Body::Reregistered(_)
             | master_frame::Body::Refused(_)
             | master_frame::Body::Ping(_)
+            | master_frame::Body::ApplyOperation(_)
+            | master_frame::Body::AcknowledgeOperation(_)
             | master_frame::Body::KillTask(_)
             | master_frame::Body::AcknowledgeUpdate(_)
             | master_frame::Body::UpdateFramework(_)
@@ -219,7 +221,7 @@ fn unsupported_operations_get_an_error_status() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     let operation = pb::offer::Operation {
-        r#type: Some(pb::offer::operation::Type::Reserve.into()),
+        r#type: Some(pb::offer::operation::Type::CreateDisk.into()),
         id: Some(pb::OperationId { value: "op".into() }),
         ..Default::default()
     };
@@ -232,7 +234,7 @@ fn unsupported_operations_get_an_error_status() {
     let effects = cluster.call(Call { r#type, accept: Some(accept), ..Call::default() });
     let status = &events(&effects)[0].update_operation_status.as_ref().unwrap().status;
     assert_eq!(status.state(), pb::OperationState::OperationError);
-    assert_eq!(status.message(), "Operation RESERVE is not supported");
+    assert_eq!(status.message(), "Operation CREATE_DISK is not supported");
 }
 
 #[test]

@@ -115,7 +115,10 @@ fn a_capable_agent_is_told_when_its_drain_starts_and_ends() {
     let r#type = Some(agent_info::capability::Type::AgentDraining.into());
     agent.capabilities.push(agent_info::Capability { r#type });
     let link = cluster.open_link();
-    cluster.first_frame(link, agent_frame::Body::Register(Register { agent, nonce: uuid(9) }));
+    cluster.first_frame(
+        link,
+        agent_frame::Body::Register(Register { agent, nonce: uuid(9), ..Default::default() }),
+    );
     for (switch, is_draining) in [(drain("m-S0", Some(7), false), true), (reactivate(), false)] {
         let effects = cluster.operate_ok(switch);
         let Body::UpdateDrain(update) = frames(&effects)[0] else { panic!("{effects:?}") };

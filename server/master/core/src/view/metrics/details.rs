@@ -10,7 +10,7 @@ use super::float;
 use crate::counters::Counted;
 use crate::frameworks::Framework;
 use crate::snapshot::Snapshot;
-use crate::view::roles::dominant_shares;
+use crate::view::roles;
 
 /// A range that includes the protobuf enum value of every call type, event type and operation type, except 0 (UNKNOWN).
 const TYPE_NUMBERS: std::ops::Range<i32> = 1..32;
@@ -24,9 +24,7 @@ pub(super) fn add(metrics: &mut BTreeMap<String, f64>, snapshot: &Snapshot) {
         // Compat: metric names use the v0 term "slave" instead of "agent".
         metrics.insert(name.to_ascii_lowercase().replace("agent", "slave"), float(*count));
     }
-    for (role, share) in dominant_shares(snapshot) {
-        metrics.insert(format!("allocator/mesos/roles/{role}/shares/dominant"), share);
-    }
+    roles::add_metrics(metrics, snapshot);
     for sample in details.shares.iter() {
         let Some(framework) = snapshot.frameworks.get(&sample.share.framework) else { continue };
         let role = &sample.share.role;

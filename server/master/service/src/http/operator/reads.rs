@@ -75,9 +75,10 @@ pub(super) fn read(
             let schedule = snapshot.switches.maintenance.schedule().clone();
             reply.get_maintenance_schedule = Some(response::GetMaintenanceSchedule { schedule });
         }
-        // Offer operations and quotas are not supported, so these lists are always empty.
-        Type::GetOperations => reply.get_operations = Some(response::GetOperations::default()),
-        Type::GetQuota => reply.get_quota = Some(response::GetQuota::default()),
+        Type::GetOperations => reply.get_operations = Some(view::operations(snapshot)),
+        Type::GetQuota => {
+            reply.get_quota = Some(response::GetQuota { status: view::quota(snapshot) })
+        }
         _ => return None,
     }
     Some(reply)

@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use master_core::{Snapshot, roles_of};
+use master_core::{Rules, Snapshot, roles_of};
 use model::FrameworkId;
 use model::users::launch_users;
 use proto::mesos::v1::FrameworkInfo;
+use proto::mesos::v1::offer::operation::Type;
 use proto::mesos::v1::scheduler::Call;
 use web::auth::policy::Action;
 use web::auth::{Caller, Identity};
+
+use crate::operations;
 
 /// Checks the roles that a SUBSCRIBE or UPDATE_FRAMEWORK asks for.
 pub(super) fn check_roles(caller: &Caller, call: &Call) -> Result<(), String> {
@@ -50,17 +53,25 @@ pub(super) fn check_takeover(
     outcome.map_err(|reason| format!("Not authorized to take over a connected framework: {reason}"))
 }
 
-/// Returns the Unix users that an ACCEPT call requests for its tasks, except those that the ACLs deny. Returns `None`
-/// if no ACLs apply to the call.
-pub(super) fn allowed_users(
-    caller: &Caller,
-    call: &Call,
-    snapshot: &Snapshot,
-) -> Option<BTreeSet<String>> {
-    let accept = call.accept.as_ref().filter(|_| caller.acls.is_some())?;
+/// Works out which of the users and operations in an ACCEPT call the ACLs allow.
+pub(super) fn rules(caller: &Caller, call: &Call, snapshot: &Snapshot) -> Rules {
+    let Some(accept) = call.accept.as_ref().filter(|_| caller.acls.is_some()) else {
+        return Rules::default();
+    };
+    let conversions = accept
+        .operations
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| !matches!(it.r#type(), Type::Launch | Type::LaunchGroup));
     let id = call.framework_id.as_ref().and_then(|id| FrameworkId::named(&id.value));
     let Some(framework) = id.and_then(|id| snapshot.frameworks.get(&id)) else {
-        return Some(BTreeSet::new());
+        let forbidden_operations =
+            conversions.map(|(place, _)| (place, "Framework cannot be found".to_owned())).collect();
+        return Rules {
+            allowed_users: Some(BTreeSet::new()),
+            forbidden_operations,
+            ..Rules::default()
+        };
     };
     let subject = subject(caller, &framework.info);
     let launches = accept.operations.iter().flat_map(|operation| &operation.launch);
@@ -68,7 +79,14 @@ pub(super) fn allowed_users(
         .flat_map(|launch| &launch.task_infos)
         .flat_map(|task| launch_users(task, &framework.info))
         .filter(|&user| subject.check(Action::RunTask, Some(user)).is_ok());
-    Some(users.map(str::to_owned).collect())
+    let forbidden = conversions.filter_map(|(place, it)| {
+        Some((place, format!("Not authorized: {}", operations::check(&subject, it).err()?)))
+    });
+    Rules {
+        allowed_users: Some(users.map(str::to_owned).collect()),
+        forbidden_operations: forbidden.collect(),
+        ..Rules::default()
+    }
 }
 
 /// The identity for ACL checks. As in Mesos, a caller without a name (such as the built-in Marathon) is checked under

@@ -30,6 +30,7 @@ async fn fill(cluster: &TestService, count: usize, bytes: usize) -> ([Agent; 2],
         agent: (*known.description).clone(),
         frameworks: Vec::new(),
         executors: Vec::new(),
+        ..Default::default()
     };
     let mut agent = cluster.connect();
     agent.send(agent_frame::Body::Reregister(reregister)).await;

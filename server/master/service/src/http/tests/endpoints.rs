@@ -106,7 +106,7 @@ async fn only_the_leader_shows_the_registry_and_quotas() {
         assert_eq!(follower().get(path).await.status(), 503);
     }
     assert_eq!(cluster.get_json("/quota").await, json!({}));
-    assert_eq!(cluster.send(Request::post("/quota"), "{}").await.status(), 501);
+    assert_eq!(follower().get("/quota").await.status(), 503);
 }
 
 #[tokio::test]

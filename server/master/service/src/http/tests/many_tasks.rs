@@ -23,6 +23,7 @@ fn reregistration(agent: &pb::AgentId, description: link::AgentDescription) -> A
         tasks: (0..TASKS).map(held).collect(),
         frameworks: Vec::new(),
         executors: Vec::new(),
+        ..Default::default()
     };
     let body = Some(agent_frame::Body::Reregister(reregister));
     AgentFrame { epoch: 0, link: 0, body }

@@ -9,11 +9,11 @@ use web::auth::{Caller, Identity, Role};
 
 use super::*;
 
-async fn request_as(cluster: &TestService, caller: &Caller, target: &str) -> Response {
+pub(super) async fn request_as(cluster: &TestService, caller: &Caller, target: &str) -> Response {
     cluster.router.clone().oneshot(samples::request(caller, target)).await.unwrap()
 }
 
-async fn scheduler_call(
+pub(super) async fn scheduler_call(
     cluster: &TestService,
     caller: &Caller,
     stream: Option<&str>,
@@ -79,7 +79,9 @@ async fn every_route_and_call_enforces_its_role_and_acl() {
         ),
         ("PUT /weights, POST /machine/down, POST /ekiden/v1/drain/cancel", true, &[]),
         ("TEARDOWN", true, &[Action::TeardownFramework]),
-        ("POST /teardown, POST /api/v1/scheduler, RESERVE_RESOURCES", true, &[]),
+        ("POST /teardown, POST /api/v1/scheduler, POST /quota", true, &[]),
+        ("POST /reserve, POST /unreserve, POST /create-volumes, POST /destroy-volumes", true, &[]),
+        ("DELETE /quota/db", true, &[Action::UpdateQuota]),
         ("/ekiden/v1/agent-link", true, &[Action::RegisterAgent]),
         ("/registrar(1)/registry, POST /ekiden/v1/members", true, &[Action::Administer]),
         ("/ekiden/v1/backup, /ekiden/v1/unlisted", true, &[Action::Administer]),

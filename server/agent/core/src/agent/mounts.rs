@@ -1,0 +1,96 @@
+//! Which containers may be writing to which volumes.
+//!
+//! The master frees a volume when its task ends, and a container can outlast that: its framework was removed, it runs a
+//! custom executor, the engine has not answered its start, or it belongs to an earlier agent id.
+//!
+//! **Invariant:** a mount is journalled before its container is created, and dropped only once that cannot run any more.
+
+use std::collections::BTreeMap;
+
+use model::TaskState;
+use model::v1::resources_from_v1;
+use proto::mesos::v1::Resource;
+use proto::mesos::v1::task_status::Reason;
+
+use crate::Agent;
+use crate::container::{ContainerName, FoundState, Kind};
+use crate::effect::Effect;
+use crate::holdings::Folder;
+use crate::record::Entry;
+use crate::task::StatusChange;
+
+impl Agent {
+    /// Claims the volumes among `resources` for a container, or else returns the update that ends its launch.
+    pub(super) fn mount(
+        &mut self,
+        name: &ContainerName,
+        resources: &[Resource],
+    ) -> Result<Option<Effect>, Box<StatusChange>> {
+        let exclusive = self.folders_of(resources.iter().filter(|it| it.shared.is_none()));
+        for folder in &exclusive {
+            if let Some((other, _)) = self
+                .holdings
+                .mounts
+                .iter()
+                .find(|(other, all)| *other != name && all.contains(folder))
+            {
+                let text = format!(
+                    "Container {other} has not ended yet, and may be using the task's persistent volume; launch the task again afterwards"
+                );
+                return Err(StatusChange::from_agent(
+                    TaskState::Failed,
+                    Reason::ContainerLaunchFailed,
+                    text,
+                )
+                .into());
+            }
+        }
+        let folders = self.folders_of(resources.iter());
+        Ok((!folders.is_empty()).then(|| self.set_mounts(name.clone(), folders)))
+    }
+
+    /// Whether a container has all the volumes among `resources`.
+    pub(super) fn has_mounted(&self, name: &ContainerName, resources: &[Resource]) -> bool {
+        let mounted = self.holdings.mounts.get(name);
+        self.folders_of(resources.iter())
+            .iter()
+            .all(|folder| mounted.is_some_and(|all| all.contains(folder)))
+    }
+
+    pub(super) fn unmount(&mut self, name: &ContainerName) -> Option<Effect> {
+        self.holdings.mounts.contains_key(name).then(|| self.set_mounts(name.clone(), Vec::new()))
+    }
+
+    pub(super) fn set_mounts(&mut self, name: ContainerName, folders: Vec<Folder>) -> Effect {
+        if folders.is_empty() {
+            self.holdings.mounts.remove(&name);
+        } else {
+            self.holdings.mounts.insert(name.clone(), folders.clone());
+        }
+        Self::journal(Entry::Mounts { name, folders })
+    }
+
+    /// The containers that have volumes but no live executor. Only a listing tells when they have ended.
+    pub(super) fn strays(&self) -> impl Iterator<Item = &ContainerName> {
+        self.holdings.mounts.keys().filter(|name| self.live(name).is_none())
+    }
+
+    pub(super) fn unmount_ended_strays(
+        &mut self,
+        kind: Kind,
+        found: &BTreeMap<ContainerName, FoundState>,
+    ) -> Vec<Effect> {
+        let has_ended = |name: &&ContainerName| {
+            name.kind() == kind && found.get(name).is_none_or(|it| *it == FoundState::Exited)
+        };
+        let ended: Vec<_> = self.strays().filter(has_ended).cloned().collect();
+        ended.iter().filter_map(|name| self.unmount(name)).collect()
+    }
+
+    fn folders_of<'a>(&self, resources: impl Iterator<Item = &'a Resource>) -> Vec<Folder> {
+        let disks = resources
+            .filter(|it| it.disk.is_some())
+            .flat_map(|it| resources_from_v1(std::slice::from_ref(it)));
+        disks.filter_map(|disk| self.holdings.folder(disk.kinds().next()?).cloned()).collect()
+    }
+}

@@ -1,0 +1,120 @@
+//! Applies the master's operations on reservations and volumes, and deletes destroyed volumes once their time is up.
+
+use std::error::Error;
+use std::time::Duration;
+
+use bytes::Bytes;
+use model::v1::{ReservedBy, resources_in_form};
+use model::{Conversion, Instant, Timestamp};
+use proto::link::{UpdateOperation, agent_frame};
+use proto::mesos::v1::{Operation, OperationState};
+use tracing::{error, info};
+
+use crate::Agent;
+use crate::command::Timer;
+use crate::effect::Effect;
+use crate::holdings::{Change, Folder, stored};
+use crate::record::{Entry, Proto};
+
+/// The time between two attempts to delete a folder.
+const RETRY: Duration = Duration::from_secs(3_600);
+
+impl Agent {
+    pub(super) fn apply_operation(
+        &mut self,
+        now: Instant,
+        mut operation: Operation,
+    ) -> Vec<Effect> {
+        operation.latest_status.uuid = Some(operation.uuid.clone());
+        let change = match self.convert(&mut operation) {
+            Ok(change) => change,
+            // The re-registration lacks the operation, so the master takes it back and reports it as dropped.
+            Err(problem) => {
+                error!("the master has sent an operation that this agent cannot apply: {problem}");
+                return self.start_over("the master has a wrong picture of this agent's resources");
+            }
+        };
+        let mut effects = vec![Self::journal(Entry::Converted(Box::new(change.clone())))];
+        effects.extend(self.send(agent_frame::Body::UpdateOperation(UpdateOperation {
+            status: operation.latest_status,
+        })));
+        for (folder, since) in change.destroyed {
+            info!(
+                "the data of a destroyed volume stays in `{}` until --volume_removal_delay has passed",
+                folder.path(&self.settings.work_dir)
+            );
+            effects.push(self.plan_deletion(now, folder, since));
+        }
+        effects
+    }
+
+    /// Changes the holdings, and gives the operation its final status.
+    fn convert(
+        &mut self,
+        operation: &mut Operation,
+    ) -> Result<Change, Box<dyn Error + Send + Sync>> {
+        let conversion = Conversion::of(&operation.info)?;
+        conversion.apply(&self.holdings.total(&self.settings.description.info.resources)?)?;
+        operation.latest_status.set_state(OperationState::OperationFinished);
+        operation.latest_status.converted_resources =
+            resources_in_form(conversion.converted(), None, ReservedBy::Both);
+        operation.statuses = vec![operation.latest_status.clone()];
+        let destroyed =
+            conversion.volumes_destroyed().filter_map(|(kind, _)| self.holdings.folder(kind));
+        let change = Change {
+            removed: stored(conversion.consumed()),
+            added: stored(conversion.converted()),
+            destroyed: destroyed.map(|folder| (folder.clone(), self.wall)).collect(),
+            created: conversion
+                .volumes_created()
+                .filter_map(|(kind, _)| Folder::new(kind, &self.uuids.next_text()))
+                .collect(),
+            operation: operation.info.id.is_some().then(|| Proto::of(operation)),
+        };
+        self.holdings.apply(&change)?;
+        Ok(change)
+    }
+
+    pub(super) fn acknowledge_operation(&mut self, uuid: &Bytes) -> Vec<Effect> {
+        let known = self.holdings.operations.remove(uuid);
+        Vec::from_iter(
+            known.map(|_| Self::journal(Entry::OperationAcknowledged { uuid: uuid.to_vec() })),
+        )
+    }
+
+    /// Runs once after a start. From then on, a jump of the wall clock deletes nothing early.
+    pub(super) fn plan_deletions(&self, now: Instant) -> Vec<Effect> {
+        self.holdings
+            .kept
+            .iter()
+            .map(|(folder, since)| self.plan_deletion(now, folder.clone(), *since))
+            .collect()
+    }
+
+    fn plan_deletion(&self, now: Instant, folder: Folder, since: Timestamp) -> Effect {
+        let age = u64::try_from(self.wall.as_millis() - since.as_millis()).unwrap_or(0);
+        let left = self.settings.volume_removal_delay.saturating_sub(Duration::from_millis(age));
+        Effect::ArmTimer { at: now + left, timer: Timer::DeleteFolder(folder) }
+    }
+
+    pub(super) fn delete_folder(&self, now: Instant, folder: Folder) -> Vec<Effect> {
+        if !self.holdings.kept.contains_key(&folder) {
+            return Vec::new();
+        }
+        let is_mounted = self.holdings.mounts.values().any(|all| all.contains(&folder));
+        let delete = (!is_mounted).then(|| Effect::DeleteFolder(folder.clone()));
+        delete
+            .into_iter()
+            .chain([Effect::ArmTimer { at: now + RETRY, timer: Timer::DeleteFolder(folder) }])
+            .collect()
+    }
+
+    pub(super) fn folder_deleted(&mut self, folder: Folder) -> Vec<Effect> {
+        Vec::from_iter(
+            self.holdings
+                .kept
+                .remove(&folder)
+                .map(|_| Self::journal(Entry::FolderDeleted { folder })),
+        )
+    }
+}
