@@ -34,6 +34,9 @@ async fn drains_maintenance_and_weights_set_by_the_cli_survive_a_master_restart(
     let [old, new, spare] = [1, 2, 3].map(|number| cluster.agent_host(number));
     let run = async |args: &str, expected: &str| ekiden(&cluster, args, expected).await;
     run("roles weight web 2.5", "2.5").await?;
+    run("roles quota web --limit=cpus:2,mem:512", "guarantee -, limit cpus:2,mem:512").await?;
+    run("roles quota web --guarantee=cpus:3", "error: Invalid quota for role 'web'").await?;
+    run("roles quota web --guarantee=cpus:0.5", "guarantee cpus:0.5, limit cpus:2").await?;
     run(&format!("agents deactivate {new}"), "is deactivated").await?;
     run(&format!("maintenance add {spare} --start=+2hrs --duration=1hrs"), "is scheduled").await?;
     run(&format!("maintenance down {spare}"), "is down").await?;
@@ -56,7 +59,8 @@ async fn drains_maintenance_and_weights_set_by_the_cli_survive_a_master_restart(
         run("agents list", &format!("{new} deactivated yes 0")).await
     })
     .await?;
-    run("roles list", "web 2.5").await?;
+    run("roles list", "web 2.5 0 0 0 cpus:0.5 cpus:2,mem:512").await?;
+    run("roles remove-quota web", "removed").await?;
     run("maintenance list", &format!("{spare} down")).await?;
 
     // Omit `--mark_gone` here. Otherwise an agent that drains quickly would be marked gone, and the later commands for

@@ -1,5 +1,7 @@
 //! Flags of `ekiden agents`, `ekiden maintenance` and `ekiden roles`.
 
+use std::collections::BTreeMap;
+
 use clap::{Args, Subcommand};
 use host::duration::FlagDuration;
 
@@ -30,7 +32,7 @@ pub enum SwitchCommand {
         #[command(flatten)]
         target: Target,
     },
-    /// Lists the roles of frameworks, and sets their weights.
+    /// Lists the roles of frameworks, and sets their weights and quotas.
     Roles {
         #[command(subcommand)]
         command: RolesCommand,
@@ -126,7 +128,7 @@ pub struct MachineNames {
 /// What to do with the roles.
 #[derive(Debug, Subcommand)]
 pub enum RolesCommand {
-    /// Shows every role, its weight, and the resources that it uses or is offered.
+    /// Shows every role, its weight, the resources that it uses or is offered, and its quota.
     List,
     /// Sets a role's share of the cluster relative to other roles.
     Weight {
@@ -136,6 +138,41 @@ pub enum RolesCommand {
         #[arg(allow_negative_numbers = true, value_parser = positive_number)]
         weight: f64,
     },
+    /// Sets what is kept free for a top-level role, the most that it gets, or both.
+    #[command(group = clap::ArgGroup::new("bounds").required(true).multiple(true))]
+    Quota {
+        /// The role's name.
+        role: String,
+        /// Replaces the guarantees: `cpus:2,mem:4096`, with memory and disk in MiB. An empty value removes them.
+        #[arg(long, group = "bounds", value_parser = amounts)]
+        guarantee: Option<BTreeMap<String, f64>>,
+        /// Replaces the limits, in the same form.
+        #[arg(long, group = "bounds", value_parser = amounts)]
+        limit: Option<BTreeMap<String, f64>>,
+        /// Also if the cluster is too small for the guarantees, or the role is already beyond a limit.
+        #[arg(long)]
+        force: bool,
+    },
+    /// Removes a role's guarantees and limits.
+    RemoveQuota {
+        /// The role's name.
+        role: String,
+    },
+}
+
+fn amounts(text: &str) -> Result<BTreeMap<String, f64>, String> {
+    let mut all = BTreeMap::new();
+    for part in text.split([',', ';']).map(str::trim).filter(|part| !part.is_empty()) {
+        let (name, amount) = part.split_once([':', '=']).unwrap_or_default();
+        let amount = amount.trim().parse::<f64>().ok().filter(|it| it.is_finite() && *it >= 0.0);
+        let amount = amount.ok_or_else(|| {
+            format!("`{part}` is not a resource with a number, such as cpus:2 or mem:4096 (in MiB)")
+        })?;
+        if all.insert(name.trim().to_owned(), (amount * 1_000.0).round() / 1_000.0).is_some() {
+            return Err(format!("`{name}` is listed twice"));
+        }
+    }
+    Ok(all)
 }
 
 fn positive_number(text: &str) -> Result<f64, String> {
