@@ -3,8 +3,9 @@
 
 use crate::{Result, Workspace, command, images, packages, up, web};
 
-/// The benchmark that runs without a cluster.
-const COMMITS: &str = "commits";
+/// The benchmarks that run without a cluster, each with its package and its example.
+const ALONE: [[&str; 3]; 2] =
+    [["commits", "coordination", "commit_bench"], ["allocator", "allocator", "cycle"]];
 /// The benchmark that needs Debian's ZooKeeper.
 const ZOOKEEPER: &str = "zookeeper";
 /// The benchmark that needs Debian's nginx.
@@ -18,7 +19,8 @@ const WITHOUT_DOCKER: [&str; 7] =
 /// Runs the benchmarks named in `journeys`, or all benchmarks if `journeys` is empty. Prints the results as tables for
 /// `end2end/bench/README.md`.
 pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
-    let with_a_cluster: Vec<_> = journeys.iter().filter(|journey| *journey != COMMITS).collect();
+    let with_a_cluster: Vec<_> =
+        journeys.iter().filter(|journey| ALONE.iter().all(|[name, ..]| name != journey)).collect();
     let is_selected = |is_named: bool| journeys.is_empty() || is_named;
     if is_selected(!with_a_cluster.is_empty()) {
         if is_selected(
@@ -49,9 +51,12 @@ pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
         cargo.env("EKIDEN_BUNDLE_DIR", web::folder(workspace, up::Profile::Release));
         command::run(&mut cargo)?;
     }
-    if is_selected(journeys.iter().any(|journey| journey == COMMITS)) {
+    for [name, package, example] in ALONE {
+        if !is_selected(journeys.iter().any(|journey| journey == name)) {
+            continue;
+        }
         let mut cargo = workspace.cargo();
-        cargo.args(["run", "--quiet", "--package", "coordination", "--example", "commit_bench"]);
+        cargo.args(["run", "--quiet", "--package", package, "--example", example]);
         cargo.args(["--profile", up::Profile::Release.name(), "--"]).arg(workspace.target());
         command::run(&mut cargo)?;
     }

@@ -52,7 +52,7 @@ usage: cargo xtask <command>
   test --clients                           the tests with other people's programs that are too heavy for CI
   check                                    format, tidy, and every test that needs neither Docker nor a browser
   bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,
-                                           log-tail, losses, swarm, commands, master, groups, failover, bundle, zookeeper, commits,
+                                           log-tail, losses, swarm, commands, master, groups, failover, bundle, zookeeper, commits, allocator,
                                            state, reregister, executors, spark; all by default
   upgrade-test REV|PROGRAM                 upgrade three masters and an agent under load, from that commit or program to this checkout
   pictures                                 take the README's screenshots again, from a running cluster
