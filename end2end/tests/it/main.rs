@@ -41,6 +41,7 @@ mod overview;
 mod packages;
 mod placement;
 mod registries;
+mod reservations;
 mod resource_limits;
 mod secrets;
 mod sessions;

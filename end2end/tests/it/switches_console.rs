@@ -35,7 +35,7 @@ async fn an_agent_is_drained_in_the_console_without_a_failed_request() -> Result
     Box::pin(Browser::run("switches", BrowserProfile::ENGLISH, async |browser| {
         under_load(&address, Box::pin(drain(browser, &cluster, agent))).await?;
         Box::pin(reactivate_and_schedule(browser)).await?;
-        Box::pin(change_a_weight(browser, &cluster)).await?;
+        Box::pin(change_a_weight_and_a_quota(browser, &cluster)).await?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser reported {errors:?}");
         browser.ensure_not_reloaded().await
@@ -116,7 +116,7 @@ async fn reactivate_and_schedule(browser: &Browser) -> Result<()> {
     browser.find(&hook("calendar-window")).await.map(drop)
 }
 
-async fn change_a_weight(browser: &Browser, cluster: &Cluster) -> Result<()> {
+async fn change_a_weight_and_a_quota(browser: &Browser, cluster: &Cluster) -> Result<()> {
     browser.click(&hook("nav-roles")).await?;
     browser.click(&format!("{} {}", hook("row"), hook("open-weight"))).await?;
     browser.type_into("#field-weight", "2.5").await?;
@@ -124,6 +124,11 @@ async fn change_a_weight(browser: &Browser, cluster: &Cluster) -> Result<()> {
     shows(browser, "cell-weight", "2.5").await?;
     let roles = get(&cluster.master("/roles")).await?.expect(200)?;
     ensure!(roles["roles"][0]["weight"] == json!(2.5), "{roles}");
+    browser.click(&hook("open-quota")).await?;
+    browser.type_into("#field-role", "db").await?;
+    browser.type_into("[name=limit-cpus]", "1.5").await?;
+    confirm(browser).await?;
+    shows(browser, "cell-limit", "1.5").await?;
     browser.keep_screenshot("roles").await.map(drop)
 }
 
