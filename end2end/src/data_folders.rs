@@ -5,6 +5,7 @@
 //! `README.md` next to the archives.
 
 mod groups;
+mod reservations;
 mod settings;
 mod znodes;
 
@@ -37,7 +38,9 @@ const NETWORK: u8 = 252;
 const MAX_BYTES: u64 = 300 * 1024;
 
 /// Files excluded from the archive: runtime files, unneeded files, and the executor binary, which the agent recreates.
-const EXCLUDED: [&str; 7] = [
+const EXCLUDED: [&str; 9] = [
+    "./libmesos.so",
+    "./agent-1/libmesos.so",
     "./cluster_secret",
     "./control.sock",
     "./local.log",
@@ -133,6 +136,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "apps": apps,
         "groups": groups::describe(cluster).await?,
         "settings": settings::describe(cluster).await?,
+        "reservations": reservations::describe(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
     }))
@@ -175,6 +179,7 @@ pub async fn make(name: &str) -> Result<()> {
     let session = znodes::create(&cluster, "in-snapshot").await?;
     groups::create(&cluster, "in-snapshot").await?;
     settings::create(&cluster, "in-snapshot").await?;
+    reservations::create(&cluster, "in-snapshot").await?;
     grow_until_snapshot(&cluster, &session).await?;
     drop(session);
     cluster.stop().await?;
@@ -184,6 +189,7 @@ pub async fn make(name: &str) -> Result<()> {
     populate(&cluster).await?;
     groups::create(&cluster, "in-log").await?;
     settings::create(&cluster, "in-log").await?;
+    reservations::create(&cluster, "in-log").await?;
     let _session = znodes::create(&cluster, "in-log").await?;
     let mut state = collect_state(&cluster).await?;
     state["running"] = json!({
