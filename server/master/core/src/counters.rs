@@ -60,6 +60,8 @@ pub struct Counters {
     pub valid_operation_status_updates: u64,
     pub valid_operation_status_update_acknowledgements: u64,
     pub allocation_runs: u64,
+    /// No metric of Mesos: bookings that contradicted a ledger. Each is a bug, so tests and the simulation insist on 0.
+    pub refused_bookings: u64,
     pub(crate) details: Details,
 }
 

@@ -32,6 +32,8 @@ pub(crate) struct TestMaster {
     pub(crate) records: BTreeMap<String, Bytes>,
     /// Changes sent to subscribers so far.
     pub(crate) published: Vec<Arc<crate::Change>>,
+    /// How many bookings the test has made impossible on purpose.
+    pub(crate) wrong_bookings: u64,
 }
 
 pub(crate) fn config(id: &str) -> Config {
@@ -114,6 +116,7 @@ impl TestMaster {
             level: model::formats::NEWEST.level,
             records: BTreeMap::new(),
             published: Vec::new(),
+            wrong_bookings: 0,
         }
     }
 
@@ -338,6 +341,10 @@ impl TestMaster {
         let mut all = Vec::new();
         let mut pending = effects;
         loop {
+            assert_eq!(
+                self.master.counters.refused_bookings, self.wrong_bookings,
+                "refused bookings"
+            );
             for effect in pending.drain(..) {
                 if let Effect::ArmTimer { at, timer } = effect {
                     self.timers.push((at, timer));

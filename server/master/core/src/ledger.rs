@@ -16,9 +16,11 @@ impl Master {
         booking: impl FnOnce(&mut Allocator) -> Result<(), Unbalanced>,
     ) -> bool {
         let outcome = booking(&mut self.allocator);
-        debug_assert_eq!(outcome, Ok(()), "the ledger of agent `{agent}`");
         self.publish_ledger(agent);
-        outcome.inspect_err(|problem| error!(agent.id = %agent, "the ledger of agent `{agent}` refused a booking: {problem}; restart this master to rebuild it")).is_ok()
+        let Err(problem) = outcome else { return true };
+        self.counters.refused_bookings += 1;
+        error!(agent.id = %agent, "the ledger of agent `{agent}` refused a booking: {problem}; restart this master to rebuild it");
+        false
     }
 
     /// Frees offered resources, and keeps them from the share for the time `refuse`.

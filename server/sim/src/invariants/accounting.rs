@@ -14,6 +14,10 @@ fn sum<'a>(mut all: impl Iterator<Item = &'a Resources>) -> Option<Resources> {
 impl World {
     /// Checks that every agent's resources add up. Runs after each batch that the master processes.
     pub(crate) fn check_accounting(&mut self, snapshot: &Snapshot) {
+        // A refused booking changes nothing, so the sums alone would not show that something was freed twice.
+        if let refused @ 1.. = snapshot.counters.refused_bookings {
+            return self.fail("accounting", format!("the ledgers refused {refused} bookings"));
+        }
         for agent in snapshot.agents.values() {
             let tasks = snapshot.tasks().filter(|t| t.agent == agent.id && !t.state.is_terminal());
             let executors = snapshot.executors_on(agent).map(|executor| &executor.resources);
@@ -45,15 +49,28 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn a_wrong_sum_is_detected() {
+    fn balanced() -> (World, Snapshot) {
         let mut world = World::with_one_node();
         while world.nodes[0].master.as_ref().is_none_or(|m| m.published.agents.is_empty()) {
             world.run_until(world.now + std::time::Duration::from_millis(100));
         }
-        let mut snapshot = world.nodes[0].master.as_ref().unwrap().published.clone();
+        let snapshot = world.nodes[0].master.as_ref().unwrap().published.clone();
         world.check_accounting(&snapshot);
         assert_eq!(world.violation, None);
+        (world, snapshot)
+    }
+
+    #[test]
+    fn a_refused_booking_is_detected() {
+        let (mut world, mut snapshot) = balanced();
+        snapshot.counters.refused_bookings = 1;
+        world.check_accounting(&snapshot);
+        assert_eq!(world.violation.unwrap().invariant, "accounting");
+    }
+
+    #[test]
+    fn a_wrong_sum_is_detected() {
+        let (mut world, mut snapshot) = balanced();
         let offer = master_core::Offer {
             id: "unbooked".into(),
             framework: "F".into(),

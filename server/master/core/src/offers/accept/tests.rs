@@ -135,6 +135,7 @@ fn offers_that_cannot_be_combined_are_refused_and_offered_again() {
     // Break an invariant on purpose: no real agent can have these resources.
     let broken = cluster.master.offers.get_mut(&second).unwrap();
     std::sync::Arc::make_mut(broken).resources = resources("cpus:[1-2]");
+    cluster.wrong_bookings = 1;
     let rest = cluster.master.offers[&first].resources.clone();
     let effects = cluster.accept(&[second, first.clone()], &[task("b", "cpus:1")]);
     assert_eq!(
