@@ -3,7 +3,11 @@
 use std::{fs, time::Duration};
 
 use anyhow::{Context, Result, ensure};
-use end2end::{cluster::Cluster, curl::get, waiting::until};
+use end2end::{
+    cluster::Cluster,
+    curl::{get, send},
+    waiting::until,
+};
 use serde_json::json;
 use tokio::process::Command;
 
@@ -18,6 +22,18 @@ async fn framework(cluster: &Cluster, part: &str, expected: &str) -> Result<()> 
         Command::new(python).arg(script).args([&master, part]).kill_on_drop(true).output().await?;
     ensure!(output.stdout.trim_ascii() == expected.as_bytes(), "{output:?}\n{}", cluster.logs());
     Ok(())
+}
+
+/// Waits for the agent to report the volume, and returns its id.
+async fn holder(cluster: &Cluster) -> Result<String> {
+    until("the volume is back", TIMEOUT, async || {
+        let slaves = get(&cluster.master("/slaves")).await?.expect(200)?;
+        let agent = &slaves["slaves"][0];
+        let disk = &agent["reserved_resources_full"]["db"][0]["disk"];
+        ensure!(disk["persistence"]["id"] == "notes", "{slaves}");
+        Ok(agent["id"].as_str().context("the agent has no id")?.to_owned())
+    })
+    .await
 }
 
 #[tokio::test]
@@ -46,25 +62,18 @@ async fn a_pymesos_framework_keeps_a_volume_through_crashes_and_a_new_agent_id()
     for node in ["agent-1", "master-1"] {
         cluster.control("start", node).await?;
     }
-    until("the volume is back", TIMEOUT, async || {
-        let slaves = get(&cluster.master("/slaves")).await?.expect(200)?;
-        ensure!(
-            slaves["slaves"][0]["reserved_resources_full"]["db"][0]["disk"]["persistence"]["id"]
-                == "notes",
-            "{slaves}"
-        );
-        let page = get(&cluster.master(&format!(
-            "/ui/agents/{}",
-            slaves["slaves"][0]["id"].as_str().unwrap_or_default()
-        )))
-        .await?;
-        ensure!(
-            page.body.contains("table-reservations"),
-            "the agent's page lacks its reservations"
-        );
-        Ok(())
+    let id = holder(&cluster).await?;
+    let page = get(&cluster.master(&format!("/ui/agents/{id}"))).await?;
+    ensure!(page.body.contains("table-reservations"), "the agent's page lacks its reservations");
+
+    let gone = json!({"type": "MARK_AGENT_GONE", "mark_agent_gone": {"agent_id": {"value": id}}});
+    let reply = send("POST", &cluster.master("/api/v1"), &gone).await?;
+    ensure!(reply.status == 200, "{}", reply.body);
+    until("the agent has left and starts again", TIMEOUT, async || {
+        cluster.control("start", "agent-1").await
     })
     .await?;
+    ensure!(holder(&cluster).await? != id, "an agent that is gone has kept its id");
 
     framework(
         &cluster,
