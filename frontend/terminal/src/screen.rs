@@ -103,9 +103,21 @@ impl Screen {
         self.fresh = self.fresh.saturating_add(output.len());
         self.backlog.extend(output);
         if self.backlog.len() > MAX_BACKLOG {
-            self.backlog.drain(..self.backlog.len() - MAX_BACKLOG);
-            self.feed(CANCEL);
+            self.skip(self.backlog.len() - MAX_BACKLOG);
         }
+    }
+
+    /// Shortens the backlog by at least `excess` bytes. The cuts are at line ends, if those are near, since two halves
+    /// would make a line that was never written.
+    fn skip(&mut self, excess: usize) {
+        let next_line = |from: usize| {
+            let end = self.backlog.range(from..).take(STEP).position(|byte| *byte == b'\n');
+            end.map_or(from, |end| from + end + 1)
+        };
+        let start = next_line(0);
+        let end = next_line(start + excess + CANCEL.len());
+        self.backlog.drain(start..end);
+        self.backlog.insert(start, CANCEL.as_bytes()[0]);
     }
 
     /// Whether a flood has come since the last call.
@@ -249,13 +261,31 @@ mod tests {
     fn a_flood_leaves_its_newest_rows_and_the_next_line_costs_two() {
         let mut screen = Screen::new(SIZE);
         (0..200_000).for_each(|number| screen.receive(format!("{number}\r\n").as_bytes()));
-        assert_eq!(screen.backlog.len(), MAX_BACKLOG);
+        assert!((MAX_BACKLOG - STEP..=MAX_BACKLOG).contains(&screen.backlog.len()));
         write(&mut screen, "");
         assert!(text(&screen).lines().eq((194_997..200_000).map(|it| it.to_string())));
         screen.frame();
         write(&mut screen, "next\r\n");
         let Frame { dropped, changed, .. } = screen.frame();
         assert_eq!((dropped, changed), (1, vec![(5_002, "next\n".into()), (5_003, "\n".into())]));
+    }
+
+    #[test]
+    fn a_flood_that_outruns_the_screen_shows_only_lines_that_were_written() {
+        let mut screen = Screen::new(SIZE);
+        screen.receive("line\r\n".repeat(MAX_BACKLOG / 6).as_bytes());
+        for count in 500..510 {
+            screen.advance();
+            screen.receive("line\r\n".repeat(count).as_bytes());
+        }
+        assert_eq!(text(&screen).lines().rev().skip(1).find(|it| *it != "line"), None);
+    }
+
+    #[test]
+    fn a_flood_without_line_ends_is_skipped_too() {
+        let mut screen = Screen::new(SIZE);
+        screen.receive(&vec![b'x'; 2 * MAX_BACKLOG]);
+        assert_eq!(screen.backlog.len(), MAX_BACKLOG);
     }
 
     #[test]
