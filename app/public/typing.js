@@ -1,16 +1,19 @@
 // Typing begins before the WebAssembly program, or the part with a dialog, has arrived.
 (function () {
-  var edited = new Set();
+  var edited = new Set(), typedIn = new WeakSet();
   function isPath(field) { return field.matches("input[data-path]") && field.defaultValue.endsWith("/"); }
-  // Browsers put the caret before a prefilled text, but it is continued at its end...
+  // Browsers put the caret before a prefilled text, but a number is typed over, and a text is continued at its end...
   addEventListener("focusin", function (event) {
     var field = event.target;
-    if (field.matches && field.matches("input[autofocus]") && field.value === field.defaultValue && field.selectionEnd === 0) field.selectionStart = field.value.length;
+    if (!field.matches || !field.matches("input[autofocus]") || field.value !== field.defaultValue || typedIn.has(field)) return;
+    if (field.matches("[type=number], [inputmode=decimal]")) field.select();
+    else if (field.selectionEnd === 0) field.selectionStart = field.value.length;
   });
   addEventListener("input", function (event) {
     var field = event.target;
     // ...unless a leading slash begins another path than the prefilled folder.
     if (isPath(field) && field.value.startsWith(field.defaultValue + "/")) field.value = field.value.slice(field.defaultValue.length);
+    typedIn.add(field);
     if (edited) edited.add(field);
   }, true);
   // Text for a dialog that is still loading goes into its first field. Enter is not kept, since it would confirm what
