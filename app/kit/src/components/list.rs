@@ -236,39 +236,26 @@ pub fn Pager(
         let PageNumbers { first, last, matching, .. } = numbers.get();
         phrases::range_of(lang, first, last, matching)
     };
-    let links_to_pages = move || {
-        let PageNumbers { page: current, pages, .. } = numbers.get();
-        (pages > 1).then(|| {
-            page_numbers(current, pages)
-                .into_iter()
-                .map(|number| match number {
-                    None => view! { <span>"…"</span> }.into_any(),
-                    Some(number) => {
-                        let href = links.href(&query.get().at_page(number));
-                        let is_current = (number == current).then_some("page");
-                        view! { <a href=href aria-current=is_current>{number}</a> }.into_any()
-                    }
-                })
-                .collect_view()
-        })
+    let shown = Memo::new(move |_| numbers.with(|it| page_numbers(it.page, it.pages)));
+    // The links are keyed, so that the one that was followed keeps the focus.
+    let link = move |number: u32| {
+        let gap = move || {
+            (number > 1 && !shown.read().contains(&(number - 1)))
+                .then(|| view! { <span>"…"</span> })
+        };
+        let href = move || links.href(&query.get().at_page(number));
+        let is_current = move || (number == numbers.get().page).then_some("page");
+        view! { {gap}<a href=href aria-current=is_current>{number}</a> }.into_any()
     };
     view! {
-        <div class="pager" role="group" class:none=move || numbers.get().matching == 0 aria-label=words.pages data-testid="pager"><span>{text}</span>{links_to_pages}</div>
+        <div class="pager" role="group" class:none=move || numbers.get().matching == 0 aria-label=words.pages data-testid="pager"><span>{text}</span><For each=move || shown.get() key=|number| *number children=link/></div>
     }
 }
 
-/// Page numbers to link to: first, last, and the current page with two on either side. `None` marks a gap.
-fn page_numbers(current: u32, pages: u32) -> Vec<Option<u32>> {
-    let mut numbers = Vec::new();
-    for number in 1..=pages {
-        let is_near = number.abs_diff(current) <= 2;
-        if number == 1 || number == pages || is_near {
-            numbers.push(Some(number));
-        } else if numbers.last() != Some(&None) {
-            numbers.push(None);
-        }
-    }
-    numbers
+/// Page numbers to link to: first, last, and the current page with two on either side. A single page needs no link.
+fn page_numbers(current: u32, pages: u32) -> Vec<u32> {
+    let is_shown = |number: &u32| [1, pages].contains(number) || number.abs_diff(current) <= 2;
+    if pages > 1 { (1..=pages).filter(is_shown).collect() } else { Vec::new() }
 }
 
 #[cfg(test)]
@@ -288,10 +275,8 @@ mod tests {
 
     #[test]
     fn the_pager_shows_the_first_last_and_nearby_pages() {
-        assert_eq!(page_numbers(1, 3), [Some(1), Some(2), Some(3)]);
-        assert_eq!(
-            page_numbers(6, 12),
-            [Some(1), None, Some(4), Some(5), Some(6), Some(7), Some(8), None, Some(12)]
-        );
+        assert!(page_numbers(1, 1).is_empty());
+        assert_eq!(page_numbers(1, 3), [1, 2, 3]);
+        assert_eq!(page_numbers(6, 12), [1, 4, 5, 6, 7, 8, 12]);
     }
 }
