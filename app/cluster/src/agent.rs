@@ -77,7 +77,6 @@ fn agent(live: Live<Data>, charts: LiveCharts) -> impl IntoView {
                 <NeedsAttention attention=live.pick(|(detail, _)| detail.attention.clone())/>
                 {agent_actions::notes(row, "banner warn")}
                 <UsePanel charts=charts/>
-                {move || reserved.with(|all| (!all.is_empty()).then(|| reservations(all)))}
                 <ExecutorTable rows=live.pick(|(detail, _)| detail.executors.clone())/>
                 <PlainTaskTable scope=TaskScope::Active rows=live.pick(|(detail, _)| detail.tasks.clone())/>
                 <FrameworkTable
@@ -87,6 +86,7 @@ fn agent(live: Live<Data>, charts: LiveCharts) -> impl IntoView {
                     rows=live.pick(|(detail, _)| -> Vec<FrameworkRow> { detail.frameworks.clone() })
                 />
                 <PlainTaskTable scope=TaskScope::Completed rows=live.pick(|(detail, _)| detail.completed.clone())/>
+                {move || reserved.with(|all| (!all.is_empty()).then(|| reservations(all)))}
             </main>
         </div>
         {agent_actions::page_dialogs(row, live.pick(|(_, drain)| drain.clone()))}
@@ -109,7 +109,7 @@ fn reservations(all: &[Reserved]) -> AnyView {
             .zip(texts)
             .map(|(head, text)| view! { <td data-l=head>{text}</td> })
             .collect_view();
-        view! { <tr><td class="head"><span class="name">{role.clone()}</span></td>{cells}</tr> }
+        view! { <tr><td class="head"><span class="name role-name">{role.clone()}</span></td>{cells}</tr> }
     };
     let rows = all.iter().map(row).collect_view();
     let heads = [cluster.role]

@@ -90,8 +90,8 @@ mod side {
     pub(super) fn maintenance(query: console_data::MaintenanceQuery) -> Pending<MaintenancePlan> {
         ask::<dyn ClusterBackend, _, _>(move |backend| backend.maintenance(query))
     }
-    pub(super) fn roles(query: ListQuery) -> Pending<RoleList> {
-        ask::<dyn ClusterBackend, _, _>(move |backend| backend.roles(query))
+    pub(super) fn roles(query: ListQuery, subject: String) -> Pending<RoleList> {
+        ask::<dyn ClusterBackend, _, _>(move |backend| backend.roles(query, subject))
     }
 }
 
@@ -141,8 +141,8 @@ mod side {
     pub(super) fn maintenance(query: console_data::MaintenanceQuery) -> Pending<MaintenancePlan> {
         fetch::json(format!("/ui/api/v1/maintenance?{}", query.to_query()))
     }
-    pub(super) fn roles(query: ListQuery) -> Pending<RoleList> {
-        fetch::json(format!("/ui/api/v1/roles?{}", query.to_query("")))
+    pub(super) fn roles(query: ListQuery, subject: String) -> Pending<RoleList> {
+        fetch::json(format!("/ui/api/v1/roles?{}&subject={}", query.to_query(""), escape(&subject)))
     }
 }
 
@@ -207,7 +207,8 @@ pub fn maintenance(query: console_data::MaintenanceQuery) -> Pending<Maintenance
     side::maintenance(query)
 }
 
-/// Lists roles.
-pub fn roles(query: ListQuery) -> Pending<RoleList> {
-    side::roles(ListQuery { page: query.page_number(), ..query })
+/// Loads one page of roles, and the role `subject`.
+pub fn roles((query, subject): (ListQuery, String)) -> Pending<RoleList> {
+    // Without a size, the server would send every role.
+    side::roles(ListQuery { size: query.page_size(), ..query }, subject)
 }

@@ -3,7 +3,7 @@
 mod columns;
 pub(crate) mod quota;
 
-use console_data::{Amount, QuotaRow, RoleList, RoleRow, Topic};
+use console_data::{Amount, RoleList, RoleRow, Topic};
 use kit::boot::Boot;
 use kit::components::{Crumb, Crumbs, Find, ListLinks, Modal, PageTitle, Pager, ResourceBar};
 use kit::format;
@@ -20,7 +20,9 @@ use crate::i18n::switches::{self, SwitchWords};
 /// The list of roles.
 #[component]
 pub fn RolesPage() -> impl IntoView {
-    live_page(ListLinks::here("").query(), &[Topic::Agent, Topic::Framework], api::roles, roles)
+    let (list, subject) = (ListLinks::here("").query(), Modal::here().value("subject"));
+    let query = Memo::new(move |_| (list.get(), subject.get()));
+    live_page(query, &[Topic::Agent, Topic::Framework], api::roles, roles)
 }
 
 fn roles(live: Live<RoleList>) -> AnyView {
@@ -39,6 +41,7 @@ fn roles(live: Live<RoleList>) -> AnyView {
     });
     let timeout = live.pick(move |list| switches::limit(lang, list.offer_timeout_ms));
     let (columns, quotas) = (Columns::here(), live.pick(|list| list.quotas.clone()));
+    let list = live.pick(RoleList::clone);
     let table = move |columns: Columns| {
         let heads = columns
             .of(columns::labels())
@@ -76,7 +79,7 @@ fn roles(live: Live<RoleList>) -> AnyView {
                 {settings(vec![(words.allowed_roles, "--roles", allowed), (words.offer_timeout, "--offer_timeout", timeout)])}
             </main>
         </div>
-        {dialogs(&[Action::SetWeight, Action::SetQuota], move |action, role| Some(fields(action, &rows.get(), &quotas.get(), role)))}
+        {dialogs(&[Action::SetWeight, Action::SetQuota], move |action, role| Some(fields(action, &list.read(), role)))}
     }
     .into_any()
 }
@@ -108,30 +111,30 @@ fn cells(row: Memo<RoleRow>, total: Memo<Amount>, modal: Modal, columns: Columns
         view! { <td data-l=cluster.max_share>{move || row.with(|row| format::share(row.max_share))}</td> }.into_any(),
     ]);
     view! {
-        <td class="head"><span class="name">{name}</span></td>
+        <td class="head"><span class="name role-name">{name}</span></td>
         {cells}
         <td class="act">{edit_quota}" "{edit}</td>
     }
     .into_any()
 }
 
-/// Renders the inputs of a dialog, plus an input for the role name if `role` is not in `rows`.
-fn fields(action: Action, rows: &[RoleRow], quotas: &[QuotaRow], role: String) -> AnyView {
+/// Renders the inputs of a dialog, plus an input for the role name if `list` does not have `role`.
+fn fields(action: Action, list: &RoleList, role: String) -> AnyView {
     let words = SwitchWords::here();
-    let quota = (action == Action::SetQuota).then(|| quota::fields(quotas, &role));
-    let (role, weight) = match rows.iter().find(|row| row.name == role) {
-        Some(row) => (
-            view! { <input type="hidden" name="role" value=role/><b>{row.name.clone()}</b> }
-                .into_any(),
-            row.weight,
-        ),
-        None => (input("role", "text", ClusterWords::here().role, role, ""), 1.0),
+    // After a click in a row, the dialog opens before its subject has been loaded.
+    let (row, quotas) = match list.rows.iter().find(|row| row.name == role) {
+        Some(row) => (Some(row), &list.quotas),
+        None => (list.subject.as_ref().filter(|row| row.name == role), &list.subject_quotas),
     };
-    (
-        role,
-        quota.unwrap_or_else(|| {
-            input("weight", "number", words.weight, weight.to_string(), words.weight_hint)
-        }),
-    )
-        .into_any()
+    let values = if action == Action::SetQuota {
+        quota::fields(quotas, &role)
+    } else {
+        let weight = row.map(|row| row.weight.to_string()).unwrap_or_default();
+        input("weight", "number", words.weight, weight, words.weight_hint)
+    };
+    let role = match row {
+        Some(row) => view! { <input type="hidden" name="role" value=role/><b class="role-name">{row.name.clone()}</b> }.into_any(),
+        None => input("role", "text", ClusterWords::here().role, role, ""),
+    };
+    (role, values).into_any()
 }

@@ -124,8 +124,8 @@ pub trait ClusterBackend: FilesBackend + UseBackend {
     fn executor(&self, query: ExecutorQuery) -> BackendFuture<'_, ExecutorDetail>;
     /// Lists machines with their maintenance windows.
     fn maintenance(&self, query: MaintenanceQuery) -> BackendFuture<'_, MaintenancePlan>;
-    /// Lists roles.
-    fn roles(&self, query: ListQuery) -> BackendFuture<'_, RoleList>;
+    /// Lists roles, and looks up the role `subject` for a dialog.
+    fn roles(&self, query: ListQuery, subject: String) -> BackendFuture<'_, RoleList>;
     /// Looks up a node of the ZooKeeper tree.
     fn znode(&self, query: ZnodeQuery) -> BackendFuture<'_, ZnodeLookup>;
 }

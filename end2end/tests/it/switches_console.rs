@@ -36,9 +36,11 @@ async fn an_agent_is_drained_in_the_console_without_a_failed_request() -> Result
         under_load(&address, Box::pin(drain(browser, &cluster, agent))).await?;
         Box::pin(reactivate_and_schedule(browser)).await?;
         Box::pin(change_a_weight_and_a_quota(browser, &cluster)).await?;
+        browser.ensure_not_reloaded().await?;
+        Box::pin(page_through_many_roles(browser, &cluster)).await?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser reported {errors:?}");
-        browser.ensure_not_reloaded().await
+        Ok(())
     }))
     .await?;
     let phone =
@@ -130,6 +132,30 @@ async fn change_a_weight_and_a_quota(browser: &Browser, cluster: &Cluster) -> Re
     confirm(browser).await?;
     shows(browser, "cell-limit", "1.5").await?;
     browser.keep_screenshot("roles").await.map(drop)
+}
+
+async fn page_through_many_roles(browser: &Browser, cluster: &Cluster) -> Result<()> {
+    let names = (0..400).map(|n| format!("team-{n:03}")).chain(["a".repeat(200)]);
+    let weights = names.map(|role| json!({"role": role, "weight": 7})).collect();
+    let reply = send("PUT", &cluster.master("/weights"), &weights).await?;
+    ensure!(reply.status == 200, "{}", reply.body);
+    browser.go(&cluster.master("/ui/roles?modal=weight&subject=team-399")).await?;
+    browser.find("dialog:modal #field-weight:focus").await?;
+    ensure!(browser.value("#field-weight").await? == "7", "the weight of a role on another page");
+    browser.keys("3").await?;
+    confirm(browser).await?;
+    let widths =
+        "return Math.max(...[...document.querySelectorAll('td.head')].map(it => it.offsetWidth))";
+    let widest = browser.script(widths).await?;
+    ensure!(widest.as_u64().is_some_and(|it| it < 700), "a long name takes {widest} px");
+
+    browser.type_into(&hook("filter-input"), "team").await?;
+    shows(browser, "pager", "1-50 of 400").await?;
+    browser.click(&format!("{} a:last-of-type", hook("pager"))).await?;
+    shows(browser, "pager", "351-400 of 400").await?;
+    browser.find(&format!("{} [aria-current]:focus", hook("pager"))).await?;
+    let last = format!("tr:last-child {}", hook("cell-weight"));
+    browser.text(&last, |text| text == "3").await.map(drop)
 }
 
 async fn confirm(browser: &Browser) -> Result<()> {

@@ -96,6 +96,10 @@ pub(super) fn cluster_routes() -> Router {
         let query = query.as_deref();
         reply(backend.home(list(query, ""), list(query, "u-"), list(query, "c-")).await)
     };
+    let roles = |backend: Shared, RawQuery(query): RawQuery| async move {
+        let query = query.as_deref();
+        reply(backend.roles(list(query, ""), value(query, "subject")).await)
+    };
     let znode = |backend: Shared, RawQuery(query): RawQuery| async move {
         reply(backend.znode(ZnodeQuery::from_query(query.as_deref().unwrap_or_default())).await)
     };
@@ -121,7 +125,7 @@ pub(super) fn cluster_routes() -> Router {
         .route("/home", get(home))
         .route("/tasks", get(tasks))
         .route("/zookeeper", get(znode))
-        .route("/roles", get(|backend: Shared, RawQuery(query): RawQuery| async move { reply(backend.roles(list(query.as_deref(), "")).await) }))
+        .route("/roles", get(roles))
         .route(
             "/maintenance",
             get(|backend: Shared, RawQuery(query): RawQuery| async move {

@@ -350,8 +350,8 @@ impl ClusterBackend for ClusterConsole {
         self.read(|snapshot| Ok(switches::maintenance(snapshot, query)))
     }
 
-    fn roles(&self, query: ListQuery) -> BackendFuture<'_, RoleList> {
-        self.read(|snapshot| Ok(switches::roles(snapshot, &query)))
+    fn roles(&self, query: ListQuery, subject: String) -> BackendFuture<'_, RoleList> {
+        self.read(|snapshot| Ok(switches::roles(snapshot, &query, &subject)))
     }
 
     fn znode(&self, query: ZnodeQuery) -> BackendFuture<'_, ZnodeLookup> {

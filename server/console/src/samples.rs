@@ -342,7 +342,7 @@ impl ClusterBackend for SampleCluster {
         ready(Ok(MaintenancePlan::default()))
     }
 
-    fn roles(&self, _: ListQuery) -> BackendFuture<'_, RoleList> {
+    fn roles(&self, _: ListQuery, _: String) -> BackendFuture<'_, RoleList> {
         ready(Ok(RoleList::default()))
     }
 

@@ -70,7 +70,7 @@ fn cells(row: Memo<QuotaRow>) -> AnyView {
         (part, None) => unit(part).into_any(),
     };
     view! {
-        <td class="head"><span class="name">{role}</span></td>
+        <td class="head"><span class="name role-name">{role}</span></td>
         <td data-l=words.resource>{name(Boot::here().lang, &resource)}</td>
         <td data-l=words.consumed>{consumed}</td>
         <td data-l=words.reserved>{text(|row| row.reserved)}</td>

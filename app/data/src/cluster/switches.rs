@@ -238,6 +238,12 @@ pub struct RoleList {
     /// Sorted by role and resource.
     #[serde(default)]
     pub quotas: Vec<QuotaRow>,
+    /// The role that the query's `subject` names, on whichever page.
+    #[serde(default)]
+    pub subject: Option<RoleRow>,
+    /// Its quota and reservations.
+    #[serde(default)]
+    pub subject_quotas: Vec<QuotaRow>,
     /// Which of the roles these are.
     #[serde(default)]
     pub numbers: PageNumbers,

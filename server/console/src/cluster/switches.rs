@@ -135,7 +135,7 @@ fn answers(snapshot: &Snapshot) -> BTreeMap<AgentId, Vec<FrameworkAnswer>> {
 }
 
 /// Lists the same roles as the master's `/roles` endpoint. Scripts get pages only on request.
-pub(super) fn roles(snapshot: &Snapshot, query: &ListQuery) -> RoleList {
+pub(super) fn roles(snapshot: &Snapshot, query: &ListQuery, subject: &str) -> RoleList {
     let total = sum(snapshot.agents.values().map(|agent| agent.ledger.total()));
     let row = |role: &Value| {
         let [cpus, gpus, mem, disk] = ["cpus", "gpus", "mem", "disk"]
@@ -156,6 +156,7 @@ pub(super) fn roles(snapshot: &Snapshot, query: &ListQuery) -> RoleList {
     let listed = master_core::view::roles(snapshot);
     let (all, needle) =
         (listed["roles"].as_array().into_iter().flatten(), query.q.trim().to_lowercase());
+    let subject = all.clone().find(|it| it["name"] == subject);
     let found: Vec<_> = all
         .filter(|it| it["name"].as_str().is_some_and(|name| name.to_lowercase().contains(&needle)))
         .collect();
@@ -163,6 +164,8 @@ pub(super) fn roles(snapshot: &Snapshot, query: &ListQuery) -> RoleList {
     RoleList {
         rows: page.rows.iter().copied().filter_map(row).collect(),
         quotas: page.rows.iter().copied().flat_map(quota_rows).collect(),
+        subject: subject.and_then(row),
+        subject_quotas: subject.into_iter().flat_map(quota_rows).collect(),
         numbers: page.numbers(),
         allowed: snapshot.config.roles.iter().flatten().map(ToString::to_string).collect(),
         total,

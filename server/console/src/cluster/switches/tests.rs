@@ -113,9 +113,10 @@ async fn quotas_come_in_pages_and_their_form_keeps_unusual_resources() {
     operate(&mut master, Switch::UpdateQuota(serde_json::from_value(update).unwrap()));
     assert!(!assert_shows(&master, "/ui/roles", &["r000", "2 GiB"]).await.body.contains("r299"));
     assert_shows(&master, "/ui/api/v1/roles", &["r299"]).await;
+    assert_shows(&master, "/ui/roles?q=R299", &["r299"]).await;
     assert_shows(
         &master,
-        "/ui/roles?q=R299&modal=quota&subject=r299",
+        "/ui/roles?modal=quota&subject=r299",
         &["limit-seats", "value=\"2048\"", "name=\"edits\""],
     )
     .await;
