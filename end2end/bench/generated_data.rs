@@ -204,8 +204,8 @@ impl Bench {
 
     fn execute(&mut self, call: Call) {
         match call {
-            Call::Revive => self.wants_offers = true,
-            Call::Suppress => self.wants_offers = false,
+            Call::Revive(_) => self.wants_offers = true,
+            Call::Suppress(_) => self.wants_offers = false,
             Call::Accept { launches, .. } => {
                 for task in launches.iter().filter_map(|launch| launch.instance.task.as_ref()) {
                     let report = |state| update(&task.id, &task.agent, state);

@@ -124,7 +124,7 @@ impl World {
             calls.push(Call::Reconcile(silent));
         }
         if self.batch.tasks.len() < self.batch.desired {
-            calls.push(Call::Revive);
+            calls.push(Call::Revive("batch".into()));
         }
         self.reconcile_operations();
         for call in calls {

@@ -239,8 +239,8 @@ impl Bench {
 
     fn handle_call(&mut self, call: Call) {
         match call {
-            Call::Revive => self.is_suppressed = false,
-            Call::Suppress => self.is_suppressed = true,
+            Call::Revive(_) => self.is_suppressed = false,
+            Call::Suppress(_) => self.is_suppressed = true,
             Call::Accept { launches, .. } => {
                 for task in launches.iter().filter_map(|launch| launch.instance.task.as_ref()) {
                     self.tasks.insert(task.id.clone(), task.agent.clone());

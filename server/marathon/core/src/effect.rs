@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::{
-    AgentId, AppId, Instant, OfferId, RecordWrite, RequestId, Resources, TaskId, Timestamp,
+    AgentId, AppId, Instant, OfferId, RecordWrite, RequestId, Resources, Role, TaskId, Timestamp,
 };
 use wire::marathon::Event;
 
@@ -59,10 +59,10 @@ pub enum Call {
     },
     /// Report that we have vacated an agent. The master need not ask again until `refuse` has elapsed.
     AcceptInverseOffer { offer: OfferId, refuse: Duration },
-    /// Clear all offer filters and resume offers.
-    Revive,
-    /// Ask the master to send no offers until the next `Revive`.
-    Suppress,
+    /// Clear the offer filters of a role, and resume its offers.
+    Revive(Role),
+    /// Ask the master to send no offers for a role until the next `Revive`.
+    Suppress(Role),
     /// Kill a task.
     Kill {
         /// The task.

@@ -43,8 +43,14 @@ pub fn call_to_v1(call: &Call, framework: &FrameworkId) -> v1::scheduler::Call {
             });
             Type::AcceptInverseOffers
         }
-        Call::Revive => Type::Revive,
-        Call::Suppress => Type::Suppress,
+        Call::Revive(role) => {
+            message.revive = Some(call::Revive { roles: vec![role.to_string()] });
+            Type::Revive
+        }
+        Call::Suppress(role) => {
+            message.suppress = Some(call::Suppress { roles: vec![role.to_string()] });
+            Type::Suppress
+        }
         Call::Kill { task, agent } => {
             let agent_id = agent.as_ref().map(agent_id);
             message.kill = Some(call::Kill { task_id: task_id(task), agent_id, kill_policy: None });
@@ -290,8 +296,8 @@ mod tests {
     fn calls_round_trip_through_the_wire_format() {
         let framework = FrameworkId::from("M-0000");
         let calls = [
-            (Call::Revive, "REVIVE"),
-            (Call::Suppress, "SUPPRESS"),
+            (Call::Revive(Role::any()), "REVIVE"),
+            (Call::Suppress(Role::any()), "SUPPRESS"),
             (Call::Reconcile(vec![(TaskId::from("t"), Some(AgentId::from("S")))]), "RECONCILE"),
             (Call::Kill { task: TaskId::from("t"), agent: None }, "KILL"),
             (

@@ -128,8 +128,8 @@ impl Metrics {
             Effect::Call(Call::Decline { offers, .. }) => {
                 self.add(OFFERS_DECLINED, offers.len() as u64)
             }
-            Effect::Call(Call::Revive) => self.add(REVIVES, 1),
-            Effect::Call(Call::Suppress) => self.add(SUPPRESSES, 1),
+            Effect::Call(Call::Revive(_)) => self.add(REVIVES, 1),
+            Effect::Call(Call::Suppress(_)) => self.add(SUPPRESSES, 1),
             Effect::Publish(event) if matches!(**event, Event::GroupChangeSuccess(_)) => {
                 self.add(DEPLOYMENTS, 1)
             }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{AgentId, AppId, FrameworkId, Instant, RequestId, TaskId};
+use model::{AgentId, AppId, FrameworkId, Instant, RequestId, Role, TaskId};
 use wire::marathon::Event;
 
 use super::Marathon;
@@ -109,7 +109,7 @@ impl Marathon {
         if self.launches.is_idle() && !self.moves.is_enabled() {
             if !self.subscription.is_suppressed {
                 self.subscription.is_suppressed = true;
-                self.call(Call::Suppress);
+                self.call(Call::Suppress(Role::any()));
             }
             self.subscription.wants_offers = false;
             return;
@@ -126,7 +126,7 @@ impl Marathon {
                 self.subscription.wants_offers = false;
                 self.subscription.is_suppressed = false;
                 self.subscription.revived = Some(self.now);
-                self.call(Call::Revive);
+                self.call(Call::Revive(Role::any()));
             }
         }
     }

@@ -84,7 +84,7 @@ mod tests {
         let (calls, mut outgoing) = calls();
         let mut backlog = outgoing.backlog();
         for _ in 0..50_000 {
-            calls.push(Call::Revive);
+            calls.push(Call::Revive(model::Role::any()));
         }
         for taken in 0..50_000 {
             // A call that has been taken from the queue still counts as waiting until `next` is called again.

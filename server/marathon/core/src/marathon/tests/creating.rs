@@ -55,7 +55,7 @@ fn writes_come_before_the_reply_and_the_revive() {
     let reply = position(&|effect| matches!(effect, Effect::Reply { .. }));
     let writes = effects.iter().filter(|effect| matches!(effect, Effect::Persist(_))).count();
     assert!(effects[..reply].iter().filter(|e| matches!(e, Effect::Persist(_))).count() == writes);
-    assert!(position(&|effect| *effect == Effect::Call(Call::Revive)) > reply);
+    assert!(position(&|effect| *effect == Effect::Call(Call::Revive(model::Role::any()))) > reply);
 }
 
 #[test]
@@ -164,13 +164,17 @@ fn several_apps_share_one_pass_over_the_offers() {
 fn offers_are_suppressed_when_idle_and_revived_immediately_on_demand() {
     let mut world = world(1);
     world.settle();
-    assert_eq!(world.calls.last(), Some(&Call::Suppress));
+    assert_eq!(world.calls.last(), Some(&Call::Suppress(model::Role::any())));
     world.advance(Duration::from_secs(1));
     world.calls.clear();
     world.create(app("/a", 1, json!({}))).unwrap();
-    assert_eq!(world.calls, [Call::Revive]);
+    assert_eq!(world.calls, [Call::Revive(model::Role::any())]);
     world.create(app("/b", 1, json!({}))).unwrap();
-    assert_eq!(world.calls, [Call::Revive], "the next revive waits for the interval");
+    assert_eq!(
+        world.calls,
+        [Call::Revive(model::Role::any())],
+        "the next revive waits for the interval"
+    );
     world.advance(Duration::from_millis(200));
     assert_eq!(world.conditions("/b"), [Condition::Running]);
 }
@@ -200,7 +204,7 @@ fn the_revive_interval_does_not_apply_while_offers_are_suppressed() {
     for name in ["/a", "/b", "/c"] {
         world.calls.clear();
         world.create(app(name, 1, json!({}))).unwrap();
-        assert_eq!(world.calls, [Call::Revive], "{name}");
+        assert_eq!(world.calls, [Call::Revive(model::Role::any())], "{name}");
         world.settle();
         assert_eq!(world.conditions(name), [Condition::Running]);
     }

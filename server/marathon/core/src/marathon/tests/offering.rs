@@ -16,8 +16,8 @@ fn accepts(world: &World) -> Vec<(usize, Duration)> {
         Call::Accept { launches, refuse, .. } => Some((launches.len(), *refuse)),
         Call::Decline { .. }
         | Call::AcceptInverseOffer { .. }
-        | Call::Revive
-        | Call::Suppress
+        | Call::Revive(_)
+        | Call::Suppress(_)
         | Call::Kill { .. }
         | Call::Shutdown { .. }
         | Call::Acknowledge { .. }
@@ -61,7 +61,7 @@ fn offers_that_no_app_fits_are_declined_for_two_minutes() {
         |call| matches!(call, Call::Decline { offers, refuse: given } if offers.len() == 2 && *given == refuse),
     );
     assert!(declined, "{:?}", world.calls);
-    assert!(!world.calls.contains(&Call::Suppress), "the app is still waiting");
+    assert!(!world.calls.contains(&Call::Suppress(model::Role::any())), "the app is still waiting");
 }
 
 #[test]
@@ -80,8 +80,8 @@ fn offers_not_tried_with_every_app_are_declined_only_briefly() {
             Call::Decline { offers, refuse } => Some((offers.len(), *refuse)),
             Call::Accept { .. }
             | Call::AcceptInverseOffer { .. }
-            | Call::Revive
-            | Call::Suppress
+            | Call::Revive(_)
+            | Call::Suppress(_)
             | Call::Kill { .. }
             | Call::Shutdown { .. }
             | Call::Acknowledge { .. }
@@ -146,11 +146,11 @@ fn nothing_is_launched_while_the_app_backs_off() {
     let task = world.live_tasks().pop().unwrap();
     world.set_state(&task, TaskState::Failed);
     world.settle();
-    let last = world.calls.iter().rfind(|call| matches!(call, Call::Revive | Call::Suppress));
-    assert_eq!(last, Some(&Call::Suppress), "no offers are needed");
+    let last = world.calls.iter().rfind(|call| matches!(call, Call::Revive(_) | Call::Suppress(_)));
+    assert_eq!(last, Some(&Call::Suppress(model::Role::any())), "no offers are needed");
     world.calls.clear();
     world.advance(Duration::from_secs(59));
-    assert!(accepts(&world).is_empty() && !world.calls.contains(&Call::Revive));
+    assert!(accepts(&world).is_empty() && !world.calls.contains(&Call::Revive(model::Role::any())));
     world.advance(Duration::from_secs(1));
     assert_eq!(accepts(&world).len(), 1);
 }

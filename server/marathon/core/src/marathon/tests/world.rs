@@ -249,12 +249,12 @@ impl World {
 
     fn handle_call(&mut self, call: Call) {
         match call {
-            Call::Revive => {
+            Call::Revive(_) => {
                 self.is_suppressed = false;
                 self.agents.values_mut().for_each(|agent| agent.filtered = None);
             }
             Call::AcceptInverseOffer { .. } | Call::Shutdown { .. } => {}
-            Call::Suppress => self.is_suppressed = true,
+            Call::Suppress(_) => self.is_suppressed = true,
             Call::Decline { offers, .. } => {
                 for offer in offers {
                     let offer = self.offers.remove(&offer).expect("only known offers are declined");
