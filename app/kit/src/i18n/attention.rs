@@ -1,7 +1,10 @@
 //! The sentences for what needs attention.
 
-use wire::attention::{Cause, Concern, Fix, Leader, Resource, Shortage, Subject};
+mod fixes;
 
+use wire::attention::{Cause, Concern, Leader, Resource, Shortage, Subject};
+
+pub use self::fixes::{effect, label};
 use super::phrases::duration;
 use crate::boot::Lang;
 use crate::format::{self, mebibytes};
@@ -431,64 +434,6 @@ pub(super) fn lacking(lang: Lang, resource: Resource, others: &[Resource]) -> (S
         Resource::Disk => say!(lang, " Disk is short too.", "磁盘也不足。"),
     });
     (of, also.collect())
-}
-
-/// The label of a fix's button. It ends in an ellipsis if a dialog follows.
-pub fn label(lang: Lang, fix: &Fix) -> String {
-    match fix {
-        Fix::Raise { resource, to } => {
-            let to = amount(lang, *resource, *to);
-            say!(lang, "Raise to {to}…", "提高到 {to}…")
-        }
-        Fix::Lower { resource, to } => {
-            let to = amount(lang, *resource, *to);
-            say!(lang, "Ask for {to}…", "改为 {to}…")
-        }
-        Fix::AnyPort => say!(lang, "Use any port…", "使用任意端口…"),
-        Fix::Scale { to } => say!(lang, "Scale to {to}…", "缩容到 {to} 个…"),
-        Fix::RollBack { .. } => say!(lang, "Roll back…", "回滚…"),
-        Fix::Edit => say!(lang, "Edit…", "编辑…"),
-        Fix::SeeChange { .. } => say!(lang, "See the change", "查看更改"),
-        Fix::AddAgent => say!(lang, "See agents", "查看节点列表"),
-        Fix::MarkGone => say!(lang, "Mark Gone…", "永久移除…"),
-        Fix::CancelDrain => say!(lang, "Cancel Drain…", "取消排空…"),
-        Fix::Run { command } => command.clone(),
-    }
-}
-
-/// What a fix for waiting instances does.
-pub fn effect(lang: Lang, fix: &Fix) -> String {
-    match fix {
-        Fix::Scale { .. } => say!(
-            lang,
-            "Keep the instances that run. Nothing restarts.",
-            "保留正在运行的实例，不会重启任何实例。"
-        ),
-        Fix::Lower { .. } => say!(
-            lang,
-            "Ask for no more than is free. Instances restart.",
-            "把需求降到空闲资源以内。实例会重启。"
-        ),
-        Fix::AnyPort => say!(
-            lang,
-            "Let the agent give each instance a free port. Instances restart.",
-            "由节点为每个实例分配空闲端口。实例会重启。"
-        ),
-        Fix::Edit => say!(
-            lang,
-            "Loosen what the app asks for. Instances restart.",
-            "放宽应用的要求。实例会重启。"
-        ),
-        Fix::AddAgent => say!(
-            lang,
-            "Add an agent that fits. Its first offer is used right away.",
-            "添加符合条件的节点，它的第一个 Offer 会立即被使用。"
-        ),
-        Fix::RollBack { .. } => {
-            say!(lang, "Go back to the version that runs.", "回到正在运行的版本。")
-        }
-        _ => label(lang, fix),
-    }
 }
 
 /// "12 more"
