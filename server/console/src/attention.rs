@@ -28,7 +28,6 @@ use web::auth::Caller;
 use web::auth::policy::Action;
 use wire::attention::{Attention, Cause, Concern, PATH, Subject};
 
-use self::peer::Heard;
 pub use self::peer::Peer;
 use crate::ChangeFeed;
 use crate::api::{public_refusal, refusal, reply};
@@ -135,8 +134,8 @@ impl Request<'_> {
         let (mut own, heard) = tokio::join!(own, asking);
         let mut unanswered = None;
         match heard {
-            Some(Heard::Concerns(theirs)) => own.extend(theirs.iter().cloned()),
-            Some(Heard::Nothing) => unanswered = peer.map(Peer::leader),
+            Some(Some(theirs)) => own.extend(theirs.iter().cloned()),
+            Some(None) => unanswered = peer.map(Peer::leader),
             None => {}
         }
         let all = join::joined(own, millis(self.now)).into_iter();

@@ -1,4 +1,4 @@
-//! Asks the other leader for its concerns.
+//! Asks the other leader for a list, such as its concerns.
 //!
 //! However many pages ask, there is at most one request under way, and at most one a second. A page does not wait for
 //! a slow answer.
@@ -9,6 +9,7 @@ use std::time::Duration;
 use axum::http::{Request, StatusCode};
 use bytes::Bytes;
 use host::tasks::Tasks;
+use serde::de::DeserializeOwned;
 use tokio::time::{Instant, timeout};
 use web::auth::Login;
 use wire::attention::{Concern, Leader};
@@ -25,27 +26,22 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The other leader; clones share its answers.
 #[derive(Clone)]
-pub struct Peer {
+pub struct Peer<T = Concern> {
     pub(crate) other: OtherLeader,
-    known: Arc<Mutex<Known>>,
+    path: &'static str,
+    known: Arc<Mutex<Known<T>>>,
     /// Held across a request, so that those who come meanwhile wait for its answer instead of sending their own.
     turn: Arc<tokio::sync::Mutex<()>>,
     requests: Tasks,
 }
 
-#[derive(Default)]
-struct Known {
+struct Known<T> {
     asked: Option<Instant>,
-    answer: Option<(Instant, Arc<[Concern]>)>,
+    answer: Option<(Instant, Arc<[T]>)>,
     has_led: bool,
 }
 
-pub(super) enum Heard {
-    Concerns(Arc<[Concern]>),
-    Nothing,
-}
-
-impl std::fmt::Debug for Peer {
+impl<T> std::fmt::Debug for Peer<T> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_tuple("Peer").field(&self.other.leader).finish()
     }
@@ -53,28 +49,31 @@ impl std::fmt::Debug for Peer {
 
 impl Peer {
     pub fn new(leader: Leader, address: Address, login: Login) -> Self {
-        let (known, turn, requests) = Default::default();
-        Self { other: OtherLeader { leader, address, login }, known, turn, requests }
+        Self::at(OtherLeader { leader, address, login }, OWN_PATH)
+    }
+}
+
+impl<T: Clone + DeserializeOwned + Send + Sync + 'static> Peer<T> {
+    pub(crate) fn at(other: OtherLeader, path: &'static str) -> Self {
+        let known = Arc::new(Mutex::new(Known { asked: None, answer: None, has_led: false }));
+        Self { other, path, known, turn: Arc::default(), requests: Tasks::default() }
     }
 
     pub(super) fn leader(&self) -> Leader {
         self.other.leader
     }
 
-    pub(super) async fn ask(&self, reader: Reader) -> Heard {
+    pub(crate) async fn ask(&self, reader: Reader) -> Option<Arc<[T]>> {
         if !self.is_fresh() {
             let peer = self.clone();
             let asking = self.requests.spawn(async move { peer.refresh().await });
             let patience = if reader == Reader::Page { PAGE_PATIENCE } else { 2 * REQUEST_TIMEOUT };
             let _ = timeout(patience, asking).await;
         }
-        match &self.known().answer {
-            Some((at, concerns)) if at.elapsed() < STALE => Heard::Concerns(Arc::clone(concerns)),
-            Some(_) | None => Heard::Nothing,
-        }
+        self.known().answer.clone().filter(|(at, _)| at.elapsed() < STALE).map(|(_, list)| list)
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
+    fn known(&self) -> MutexGuard<'_, Known<T>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -90,9 +89,9 @@ impl Peer {
         let address = (self.other.address)();
         let answer = match &address {
             Some(address) => match timeout(REQUEST_TIMEOUT, self.fetch(address)).await {
-                Ok(Ok(concerns)) => Some(concerns),
+                Ok(Ok(list)) => Some(list),
                 Ok(Err(error)) => {
-                    tracing::debug!("cannot ask {address} what needs attention: {error:#}");
+                    tracing::debug!("cannot ask {address} for {}: {error:#}", self.path);
                     None
                 }
                 Err(_) => None,
@@ -103,14 +102,14 @@ impl Peer {
         let mut known = self.known();
         known.asked = Some(Instant::now());
         known.has_led |= address.is_some();
-        if let Some(concerns) = answer {
-            known.answer = Some((Instant::now(), concerns.into()));
+        if let Some(list) = answer {
+            known.answer = Some((Instant::now(), list.into()));
         }
     }
 
-    async fn fetch(&self, address: &str) -> anyhow::Result<Vec<Concern>> {
+    async fn fetch(&self, address: &str) -> anyhow::Result<Vec<T>> {
         let (status, body) =
-            self.other.send(address, Request::get(OWN_PATH).body(Bytes::new())?).await?;
+            self.other.send(address, Request::get(self.path).body(Bytes::new())?).await?;
         match status {
             StatusCode::OK => {}
             // A Marathon that runs alone may follow Apache Mesos, or a master that it may not administer.
