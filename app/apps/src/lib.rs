@@ -11,6 +11,7 @@ mod addresses;
 pub mod api;
 mod app;
 mod app_status;
+mod change_form;
 mod changes;
 mod configuration;
 mod debug;

@@ -1,21 +1,16 @@
 //! The dialogs that set and delete a secret, or move a variable into one. The secret's value is held only in the text area and in the request.
 
 use kit::boot::Boot;
-use kit::components::{Dialog, FormFields, Icon, Modal, Toasts};
+use kit::components::Modal;
 use kit::viewer;
-use leptos::ev::SubmitEvent;
 use leptos::html;
 use leptos::prelude::*;
 use wire::marathon::App;
 use wire::secrets::Summary;
 
-use super::super::actions::{announce, done};
 use crate::api::secrets::{self, DELETE, MOVE, SET};
-use crate::api::{Change, send};
-use crate::i18n::{AppWords, SecretWords};
-
-/// Reads a form and returns the changes to make, in order, or a validation error.
-type ReadForm = Callback<(), Result<Vec<Change>, &'static str>>;
+use crate::change_form::ChangeForm;
+use crate::i18n::SecretWords;
 
 /// Renders the dialog that the URL names, if any.
 #[component]
@@ -54,7 +49,7 @@ fn SetSecret(path: String, all: Memo<Vec<Summary>>) -> impl IntoView {
         if exists { words.exists } else { words.path_help }
     };
     view! {
-        <SecretForm action=SET title=words.set read=read>
+        <ChangeForm action=SET title=words.set read=read>
             <div class="field">
                 <label for="secret-path">{words.path}</label>
                 <input node_ref=name class="in" id="secret-path" name="path" data-path=true value=path.get_untracked() readonly=!is_new autofocus=is_new required=true
@@ -68,7 +63,7 @@ fn SetSecret(path: String, all: Memo<Vec<Summary>>) -> impl IntoView {
                 <span class="help" id="value-help">{words.value_help}</span>
             </div>
             <label class="check"><input node_ref=restart type="checkbox" id="secret-restart" name="restart" value="true"/>{words.restart}</label>
-        </SecretForm>
+        </ChangeForm>
     }
 }
 
@@ -99,14 +94,14 @@ fn MoveVariable(app: Memo<App>, variable: String) -> impl IntoView {
         secrets::moved(lang, &app.get_untracked(), &variable, &path, &existing)
     });
     view! {
-        <SecretForm action=MOVE title=words.move_title read=read>
+        <ChangeForm action=MOVE title=words.move_title read=read>
             <p><code>{name}</code></p>
             <p>{words.move_help}</p>
             <div class="field">
                 <label for="secret-path">{words.path}</label>
                 <input node_ref=field class="in" id="secret-path" value=path autofocus=true required=true autocomplete="off" autocapitalize="off" spellcheck="false"/>
             </div>
-        </SecretForm>
+        </ChangeForm>
     }
 }
 
@@ -116,62 +111,10 @@ fn DeleteSecret(path: String) -> impl IntoView {
     let (change, shown) = (secrets::delete(Boot::here().lang, &path), path.clone());
     let read = Callback::new(move |()| change.clone().map(|change| vec![change]));
     view! {
-        <SecretForm action=DELETE title=words.delete_title read=read>
+        <ChangeForm action=DELETE is_dangerous=true title=words.delete_title read=read>
             <input type="hidden" name="path" value=path/>
             <p><code>{shown}</code></p>
             <p>{words.delete_help}</p>
-        </SecretForm>
+        </ChangeForm>
     }
-}
-
-#[component]
-fn SecretForm(
-    action: &'static str,
-    title: &'static str,
-    read: ReadForm,
-    children: Children,
-) -> impl IntoView {
-    let (lang, toasts, close) = (Boot::here().lang, Toasts::here(), Modal::here().closing());
-    let (problem, is_busy) = (RwSignal::new(None::<String>), RwSignal::new(false));
-    let submit = move |event: SubmitEvent| {
-        event.prevent_default();
-        let changes = match read.run(()) {
-            Ok(_) if is_busy.get_untracked() => return,
-            Ok(changes) => changes,
-            Err(text) => return problem.set(Some(text.to_owned())),
-        };
-        is_busy.set(true);
-        leptos::task::spawn_local(async move {
-            for change in changes {
-                let notification = done(&change);
-                match send(change, false).await {
-                    Ok(outcome) => announce(lang, toasts, &notification, &outcome),
-                    Err(refusal) => {
-                        is_busy.try_set(false);
-                        problem.try_set(Some(secrets::explain(lang, &refusal)));
-                        return;
-                    }
-                }
-            }
-            close.try_run(());
-        });
-    };
-    let banner = move || {
-        problem.get().map(|text| view! { <div class="banner danger" role="alert" data-testid="form-errors"><Icon name="warn"/><div class="grow">{text}</div></div> })
-    };
-    let class = if action == DELETE { "btn danger solid" } else { "btn primary" };
-    view! {
-        <Dialog title=title.to_owned() size="small" on_close=close>
-            <form class="dialog-form" method="post" action=format!("/ui/do/{action}") on:submit=submit>
-                <FormFields fields=Vec::new()/>
-                <div class="body">{banner}{children()}</div>
-                <footer>
-                    <span class="grow"></span>
-                    <button type="button" class="btn scripted" data-testid="dialog-cancel" on:click=move |_| close.run(())>{AppWords::here().cancel}</button>
-                    <button type="submit" class=class data-testid="dialog-confirm">{title}</button>
-                </footer>
-            </form>
-        </Dialog>
-    }
-    .into_any()
 }
