@@ -1,7 +1,7 @@
 //! JSON types of Marathon's REST API (`/v2`, port 8080) and of its event stream.
 //!
 //! Requests ([`PostedApp`]) accept every format that Marathon 1.4 to 1.10 accepted. Responses ([`App`] and others)
-//! include and omit the same members as Marathon 1.10, in the same order. Nothing is validated here: `marathon-core`
+//! include and omit the same members as Marathon 1.10, in the same order. Nothing is validated here: `run-spec`
 //! converts a [`PostedApp`] to a run spec or to a list of validation errors.
 //!
 //! Source: d2iq-archive/marathon: docs/docs/rest-api/public/api/v2/types/*.raml.

@@ -12,7 +12,8 @@ use crate::access::Forbidden;
 use crate::health::ProbeRequest;
 use crate::identity::DeploymentId;
 use crate::instance::Instance;
-use crate::run_spec::{MAX_DEPTH, MAX_INSTANCES, Message, VersionedRunSpec};
+use crate::posted_group::MAX_DEPTH;
+use crate::run_spec::{MAX_INSTANCES, Message, VersionedRunSpec};
 
 /// One action for the driver (the code that performs the core's I/O) to carry out. The writes of a batch are committed
 /// before its other effects are carried out.

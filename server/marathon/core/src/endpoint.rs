@@ -1,7 +1,6 @@
 //! The address at which a check reaches a task. This is the agent's hostname and the host port; if there is no host
 //! port, it is the container's own address and port.
 
-use crate::environment;
 use crate::instance::Task;
 use crate::matching::ports;
 use crate::run_spec::{CheckPort, HealthCheck, Networking, Probe, RunSpec};
@@ -17,7 +16,7 @@ pub(crate) fn of_check(spec: &RunSpec, task: &Task, check: &HealthCheck) -> Opti
 
 /// The address at which Marathon reaches the declared port with this name.
 pub(crate) fn of_port_name(spec: &RunSpec, task: &Task, name: &str) -> Option<(String, u16)> {
-    let declared = environment::declared(spec.networking());
+    let declared = spec.networking().declared_ports();
     let index = declared.iter().position(|(_, port_name)| *port_name == Some(name))?;
     of_port(spec, task, index)
 }
@@ -29,7 +28,7 @@ pub(crate) fn local_port(spec: &RunSpec, task: &Task, port: CheckPort) -> Option
         CheckPort::Number(number) => Some(number),
         CheckPort::Index(index) => {
             let index = index as usize;
-            let (declared, _) = *environment::declared(spec.networking()).get(index)?;
+            let (declared, _) = *spec.networking().declared_ports().get(index)?;
             let is_host = matches!(spec.networking(), Networking::Host { .. });
             let own = Some(declared).filter(|port| *port != 0 && !is_host);
             own.or_else(|| ports::effective(spec.networking(), task).get(index).copied())

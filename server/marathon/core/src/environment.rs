@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use crate::effect::Launch;
 use crate::instance::Task;
 use crate::matching::ports;
-use crate::run_spec::{Networking, RunSpec};
+use crate::run_spec::RunSpec;
 
 /// A label becomes an environment variable only if its value is shorter than this. As in the original Marathon, the
 /// length is in UTF-16 code units.
@@ -84,22 +84,10 @@ fn sanitised(name: &str) -> String {
     clean
 }
 
-/// Declared number and name of each port, in the order of declaration.
-pub(crate) fn declared(networking: &Networking) -> Vec<(u16, Option<&str>)> {
-    match networking {
-        Networking::Host { port_definitions, .. } => {
-            port_definitions.iter().map(|port| (port.port, port.name.as_deref())).collect()
-        }
-        Networking::Bridge { port_mappings, .. } | Networking::Container { port_mappings, .. } => {
-            port_mappings.iter().map(|port| (port.container_port, port.name.as_deref())).collect()
-        }
-    }
-}
-
 fn add_ports(variables: &mut BTreeMap<String, String>, spec: &RunSpec, ports: &[u16]) {
     let Some(first) = ports.first() else { return };
     for (index, ((number, name), port)) in
-        declared(spec.networking()).into_iter().zip(ports).enumerate()
+        spec.networking().declared_ports().into_iter().zip(ports).enumerate()
     {
         let value = port.to_string();
         variables.insert(format!("PORT{index}"), value.clone());

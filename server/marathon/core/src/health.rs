@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use model::Timestamp;
 
-use crate::run_spec::{HealthCheck, Prober, RunSpec, Scheme};
+use crate::run_spec::{HealthCheck, RunSpec, Scheme};
 
 /// Identifies one of the checks in an instance's app definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -318,18 +318,6 @@ impl Checks {
             return Some(true);
         }
         self.results.iter().all(Option::is_some).then_some(false)
-    }
-}
-
-impl HealthCheck {
-    /// The delay between the start of a task and Marathon's first probe of it.
-    pub(crate) fn first_delay(&self) -> Duration {
-        const MAX_DELAY: Duration = Duration::from_secs(5);
-        self.interval.min(MAX_DELAY)
-    }
-
-    pub(crate) fn is_run_by_marathon(&self) -> bool {
-        self.prober() == Prober::Marathon
     }
 }
 

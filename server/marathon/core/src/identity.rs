@@ -7,9 +7,7 @@ use model::{AppId, InstanceId, TaskId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::entropy::Entropy;
-
-/// What precedes the task's id in the id of a custom executor.
-pub(crate) const EXECUTOR_PREFIX: &str = "marathon-";
+use crate::run_spec::EXECUTOR_PREFIX;
 
 /// The id of the custom executor that runs `task`.
 pub fn custom_executor_of(task: &TaskId) -> String {

@@ -1,4 +1,4 @@
-//! Marathon's pure core: definitions, groups, instances, deployments, offer matching.
+//! Marathon's pure core: groups, instances, deployments, offer matching.
 //!
 //! Synchronous and deterministic: no I/O, no clock, no randomness; time and ids come in as parameters.
 #![forbid(unsafe_code)]
@@ -9,7 +9,6 @@ mod backoff;
 pub mod change;
 pub mod command;
 pub mod deployment;
-pub mod difference;
 pub mod document;
 pub mod edit;
 pub mod effect;
@@ -25,11 +24,11 @@ mod marathon;
 mod matching;
 pub mod offer;
 mod plan;
+mod posted_group;
 pub mod queue;
 pub mod records;
 pub mod render;
 pub mod rollout;
-pub mod run_spec;
 pub mod scheduler_api;
 pub mod secret;
 mod settings;
@@ -47,6 +46,8 @@ pub use entropy::Entropy;
 pub use identity::DeploymentId;
 pub use marathon::{Marathon, Start};
 pub use matching::ports::fixed_ports;
+pub use posted_group::parse_group;
+pub use run_spec::{self, difference};
 pub use settings::{OLD_APP_FORM, Settings};
 pub use snapshot::Snapshot;
 pub use wall_clock::WallClock;

@@ -5,11 +5,8 @@
 
 mod change;
 mod check;
-mod definition;
 mod deployment;
 mod group;
-mod health;
-mod old_form;
 mod progress;
 mod queue;
 mod routes;
@@ -18,16 +15,13 @@ mod status;
 mod task;
 
 pub use change::{ChangePage, change, changes, dry_run, preview};
-pub(crate) use definition::posted;
-pub use definition::{app, definition};
 pub use deployment::{deployment, deployment_result, deployments};
 pub(crate) use deployment::{plan, step};
 pub use group::{GroupEmbed, group, subtree};
-pub use health::health_check;
-pub use old_form::{add_old_form, with_old_form};
 pub use progress::progress;
 pub use queue::{launch_queue, queue_item};
 pub use routes::{app_routes, routes};
+pub use run_spec::render::{add_old_form, app, definition, health_check, with_old_form};
 pub use stats::task_stats;
 pub use status::{Embed, app_with_status, created_app};
 pub(crate) use task::addresses;

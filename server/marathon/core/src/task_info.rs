@@ -85,7 +85,7 @@ fn command(launch: &Launch, task: &Task) -> v1::CommandInfo {
     }
 }
 
-fn uri(fetch: &crate::run_spec::Fetch) -> v1::command_info::Uri {
+fn uri(fetch: &run_spec::Fetch) -> v1::command_info::Uri {
     v1::command_info::Uri {
         value: fetch.uri.clone(),
         executable: Some(fetch.executable),
@@ -95,11 +95,7 @@ fn uri(fetch: &crate::run_spec::Fetch) -> v1::command_info::Uri {
     }
 }
 
-fn container(
-    spec: &RunSpec,
-    task: &Task,
-    container: &crate::run_spec::Container,
-) -> v1::ContainerInfo {
+fn container(spec: &RunSpec, task: &Task, container: &run_spec::Container) -> v1::ContainerInfo {
     use v1::container_info::DockerInfo;
     use v1::container_info::docker_info::Network;
     let secrets = spec.secrets().files.iter().map(secret_volume);

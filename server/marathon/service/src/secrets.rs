@@ -4,6 +4,7 @@
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use marathon_core::Snapshot;
+use marathon_core::document::DocumentKey;
 use marathon_core::secret::SecretPath;
 use model::Timestamp;
 use net::certificate::seal::{Purpose, Seal};
@@ -26,7 +27,7 @@ impl StoredSecret {
 
     /// Decrypts the secret at `path`; `None` if it does not exist or cannot be decrypted.
     pub(super) fn open(seal: Option<&Seal>, state: &Snapshot, path: &str) -> Option<Self> {
-        let key = SecretPath::parse(path).ok()?.key();
+        let key = DocumentKey::from(&SecretPath::parse(path).ok()?);
         seal?.open(Purpose::Secret(&key.name), &state.documents.get(&key)?.value)
     }
 }

@@ -4,7 +4,7 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 41] = [
+const MAY_USE: [(&str, &[&str]); 42] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
@@ -25,7 +25,8 @@ const MAY_USE: [(&str, &[&str]); 41] = [
     ("logs", &["wire"]),
     ("zookeeper-core", &["model"]),
     ("agent-core", &["runtime", "wire"]),
-    ("marathon-core", &["runtime", "wire"]),
+    ("run-spec", &["model", "wire"]),
+    ("marathon-core", &["run-spec", "runtime"]),
     ("master-core", &["allocator", "runtime", "wire"]),
     // What the services share.
     ("executor", &[]),

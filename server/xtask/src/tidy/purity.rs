@@ -5,7 +5,7 @@ use super::{File, Finding};
 use crate::crates::Crate;
 
 /// The pure crates, which hold the decision logic.
-const PURE: [&str; 8] = [
+const PURE: [&str; 9] = [
     "server/runtime",
     "server/model",
     "server/allocator",
@@ -13,17 +13,19 @@ const PURE: [&str; 8] = [
     "server/master/core",
     "server/agent/core",
     "server/marathon/core",
+    "server/marathon/run-spec",
     "server/zookeeper",
 ];
 
 /// What a pure crate may depend on: other pure crates, `proto`, `wire`, and crates that only compute.
-const ALLOWED: [&str; 28] = [
+const ALLOWED: [&str; 29] = [
     "agent-core",
     "allocator",
     "master-core",
     "marathon-core",
     "model",
     "proto",
+    "run-spec",
     "runtime",
     "wire",
     "zookeeper-core",

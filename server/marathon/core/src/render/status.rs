@@ -93,7 +93,7 @@ pub fn app_with_status(snapshot: &Snapshot, app: &snapshot::App, embed: Embed) -
 /// service ports were allocated.
 ///
 /// Compat: `versionInfo` and `tasks` are left out, and the task counts are 0.
-pub fn created_app(posted: &crate::run_spec::RunSpec, deploying: &Deploying) -> App {
+pub fn created_app(posted: &run_spec::RunSpec, deploying: &Deploying) -> App {
     App {
         version: Some(deploying.version.to_rfc3339_millis()),
         tasks_staged: Some(0),

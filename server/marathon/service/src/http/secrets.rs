@@ -10,7 +10,7 @@ use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use marathon_core::command::{AppChange, PutDocument};
-use marathon_core::document::{Collection, Expected};
+use marathon_core::document::{Collection, DocumentKey, Expected};
 use marathon_core::effect::Refusal;
 use marathon_core::secret::SecretPath;
 use marathon_core::{Command, Snapshot};
@@ -99,14 +99,14 @@ fn restarts(state: &Snapshot, path: &SecretPath, force: bool) -> Result<Vec<AppC
 }
 
 async fn write(api: &Api, path: &SecretPath, value: Option<Bytes>) -> Result<(), ApiError> {
-    let (key, expected) = (path.key(), Expected::Any);
+    let (key, expected) = (DocumentKey::from(path), Expected::Any);
     let command =
         move |request| Command::PutDocument(PutDocument { request, key, value, expected });
     api.perform(Box::new(command)).await
 }
 
 async fn describe(api: &Api, path: &SecretPath) -> Result<Summary, ApiError> {
-    let (state, key) = (api.snapshot().await?, path.key());
+    let (state, key) = (api.snapshot().await?, DocumentKey::from(path));
     if !state.documents.contains_key(&key) {
         return Err(ApiError::not_found(format!("Secret '{path}' does not exist")));
     }

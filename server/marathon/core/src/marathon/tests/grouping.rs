@@ -195,7 +195,7 @@ fn a_stored_app_that_is_nested_too_deeply_can_still_be_changed_and_restored() {
     let mut world = world(0);
     let (group, version) = ("/a".repeat(89), Timestamp::from_millis(1));
     let deep = |name: &str| app(&format!("{group}/{name}"), 0, json!({}));
-    let stored = crate::run_spec::VersionedRunSpec::new(deep("x"), version);
+    let stored = run_spec::VersionedRunSpec::new(deep("x"), version);
     for write in
         [put_version(&stored), put_pointer(stored.spec.id(), version), put_root_version(version)]
     {

@@ -1,0 +1,66 @@
+//! Compares two definitions of an app, field by field.
+//!
+//! Invariant: no value that looks like a secret appears in the result.
+
+use serde_json::Value;
+use wire::changes::Difference;
+use wire::hidden::{child_path, without_secrets};
+
+use crate::VersionedRunSpec;
+use crate::render;
+
+/// Fields that hold timestamps or runtime state rather than the definition itself.
+const IGNORED_FIELDS: [&str; 12] = [
+    "id",
+    "version",
+    "versionInfo",
+    "tasks",
+    "tasksStaged",
+    "tasksRunning",
+    "tasksHealthy",
+    "tasksUnhealthy",
+    "deployments",
+    "lastTaskFailure",
+    "readinessCheckResults",
+    "taskStats",
+];
+
+/// JSON of a stored definition, as API clients see it.
+pub fn json(definition: &VersionedRunSpec) -> Value {
+    serde_json::to_value(render::definition(&definition.spec)).unwrap_or_default()
+}
+
+/// The fields in which two definitions differ.
+pub fn between(before: &Value, after: &Value) -> Vec<Difference> {
+    let mut fields = Vec::new();
+    compare("", Some(before), Some(after), &mut fields);
+    // Put `instances` first: it is what most deployments change.
+    fields.sort_by_key(|field| field.path != "instances");
+    fields
+}
+
+/// Collects every leaf in which two values differ; arrays of equal length are compared element by element.
+fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec<Difference>) {
+    if from == to {
+        return;
+    }
+    match (from, to) {
+        (Some(Value::Object(old)), Some(Value::Object(new))) if !path.starts_with("env.") => {
+            let added = new.keys().filter(|name| !old.contains_key(*name));
+            for name in old.keys().chain(added) {
+                if !path.is_empty() || !IGNORED_FIELDS.contains(&name.as_str()) {
+                    compare(&child_path(path, name), old.get(name), new.get(name), found);
+                }
+            }
+        }
+        (Some(Value::Array(old)), Some(Value::Array(new))) if old.len() == new.len() => {
+            for (index, (old, new)) in old.iter().zip(new).enumerate() {
+                compare(&child_path(path, &index.to_string()), Some(old), Some(new), found);
+            }
+        }
+        _ => {
+            let value = |value: Option<&Value>| value.map(|value| without_secrets(path, value));
+            found.push(Difference { path: path.to_owned(), before: value(from), after: value(to) });
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Validates a container's type, image and volumes.
+
+use std::path::{Component, Path};
+
+use wire::marathon::{PostedApp, PostedContainer, PostedVolume};
+
+use super::{docker, unsupported};
+use crate::{Container, Violations, Volume};
+
+/// A container without a type has type DOCKER.
+pub(super) fn is_docker(container: &PostedContainer) -> bool {
+    container.kind.as_deref().is_none_or(|kind| kind.eq_ignore_ascii_case("DOCKER"))
+}
+
+/// Whether there is an image, which may have its own command.
+pub(super) fn has_image(container: &PostedContainer) -> bool {
+    let image = container.docker.as_ref().and_then(|docker| docker.image.as_deref());
+    is_docker(container) || image.is_some_and(|image| !image.trim().is_empty())
+}
+
+/// Parses the container; adds any violations to `errors`.
+pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Option<Container> {
+    let container = posted.container.as_ref()?;
+    if is_docker(container) {
+        let Some(docker) = &container.docker else {
+            errors.add("/container/docker", "not defined");
+            return None;
+        };
+        let docker = Some(docker::parse(docker, errors));
+        return Some(Container { docker, volumes: volumes(container, errors) });
+    }
+    check_no_image(container, errors);
+    let volumes = volumes(container, errors);
+    for (index, volume) in container.volumes.iter().flatten().enumerate() {
+        check_no_parent(index, volume, errors);
+    }
+    Some(Container { docker: None, volumes })
+}
+
+/// Refuses image settings in a MESOS container. They would have no effect, because the agent's built-in containerizer
+/// only runs commands.
+fn check_no_image(container: &PostedContainer, errors: &mut Violations) {
+    let error = unsupported::text("an image in the MESOS containerizer");
+    errors.forbid(has_image(container), "/container/type", error);
+    let Some(docker) = &container.docker else { return };
+    let has_parameters = docker.parameters.as_ref().is_some_and(|given| !given.is_empty());
+    for (name, is_given) in [
+        ("forcePullImage", docker.force_pull_image == Some(true)),
+        ("parameters", has_parameters),
+        ("privileged", docker.privileged == Some(true)),
+    ] {
+        let path = format!("/container/docker/{name}");
+        errors.forbid(is_given, path, "is only supported with container type DOCKER");
+    }
+}
+
+/// Refuses `..` in the volume paths of a MESOS container. The agent would reject such a path, because symbolic links
+/// can change what the path resolves to.
+fn check_no_parent(index: usize, volume: &PostedVolume, errors: &mut Violations) {
+    for (name, text) in [("containerPath", &volume.container_path), ("hostPath", &volume.host_path)]
+    {
+        let text = text.as_deref().unwrap_or_default();
+        let has_parent = Path::new(text).components().any(|part| part == Component::ParentDir);
+        let path = format!("/container/volumes({index})/{name}");
+        errors.forbid(has_parent, path, "must not contain `..`");
+    }
+}
+
+fn volumes(container: &PostedContainer, errors: &mut Violations) -> Vec<Volume> {
+    let given = container.volumes.iter().flatten().enumerate();
+    given.filter_map(|(index, given)| volume(index, given, errors)).collect()
+}
+
+fn volume(index: usize, given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
+    let path = format!("/container/volumes({index})");
+    for (is_requested, error) in [
+        (given.persistent.is_some(), unsupported::text("a persistent volume")),
+        (given.external.is_some(), unsupported::text("an external volume")),
+    ] {
+        if is_requested {
+            errors.add(path, error);
+            return None;
+        }
+    }
+    if given.secret.is_some() {
+        return None; // It is parsed with the secrets.
+    }
+    let (container_path, host_path) = (given.container_path.clone()?, given.host_path.clone()?);
+    for (name, text) in [("containerPath", &container_path), ("hostPath", &host_path)] {
+        errors.forbid(text.is_empty(), format!("{path}/{name}"), "must not be empty");
+        let has_nul = text.contains('\0');
+        errors.forbid(has_nul, format!("{path}/{name}"), "must not contain a NUL character");
+    }
+    let is_relative = |text: &str| !text.starts_with('/');
+    let error = format!(
+        "Both host_path '{host_path}' and container_path '{container_path}' of a volume are relative"
+    );
+    errors.forbid(is_relative(&host_path) && is_relative(&container_path), path, error);
+    let is_writable = given.mode.as_deref().is_some_and(|mode| mode.eq_ignore_ascii_case("RW"));
+    Some(Volume { container_path, host_path, is_writable })
+}
