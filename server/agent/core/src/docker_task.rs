@@ -17,7 +17,6 @@ use proto::mesos::v1::container_info::{DockerInfo, Type as ContainerType};
 use proto::mesos::v1::{CommandInfo, ContainerInfo, TaskInfo, value};
 
 use crate::container::{ContainerSpec, Network, Protocol, PublishedPort};
-use crate::engine_options::EngineOptions;
 use crate::network_dns::{self, NetworkDns};
 use crate::secrets;
 
@@ -73,7 +72,7 @@ pub fn container_spec(
         return Err(Unrunnable::Options(text.to_owned()));
     }
     let (entrypoint, arguments) = command(task.command.as_ref())?;
-    let (volumes, volume_driver) = volumes::bound(container, docker, context)?;
+    let (volumes, options) = volumes::bound(container, docker, context)?;
     let limits = limits::of(task, context.limits_cpu);
     let mut spec = ContainerSpec {
         name: context.container_name.to_owned(),
@@ -92,7 +91,7 @@ pub fn container_spec(
         memory_reservation_bytes: limits.memory_reservation_bytes,
         privileged: docker.privileged.unwrap_or(false),
         volumes,
-        options: EngineOptions { volume_driver, ..EngineOptions::default() },
+        options,
         // Compat: `command.user` determines only who owns the sandbox. The container's process runs as the user that
         // the image or the `user` parameter specifies.
         sandbox_owner: task.command.as_ref().and_then(|command| command.user.clone()),

@@ -2,21 +2,25 @@
 //!
 //! Source: apache/mesos: src/docker/docker.cpp (`Docker::RunOptions::create`).
 
+use std::collections::BTreeMap;
+
 use proto::mesos::v1::container_info::DockerInfo;
 use proto::mesos::v1::volume::{Mode, source};
 use proto::mesos::v1::{ContainerInfo, Volume};
 
 use super::{LaunchContext, Unrunnable, unsupported};
 use crate::container::VolumeMount;
+use crate::engine_options::{EngineOptions, Mount, MountKind};
 
-/// Returns the task's volumes and the volume driver that they specify, if any.
+/// Returns the task's volumes. The options have their driver, and those that need more than a name.
 pub(super) fn bound(
     container: &ContainerInfo,
     docker: &DockerInfo,
     context: LaunchContext<'_>,
-) -> Result<(Vec<VolumeMount>, Option<String>), Unrunnable> {
+) -> Result<(Vec<VolumeMount>, EngineOptions), Unrunnable> {
     let mut driver = docker.volume_driver.clone().filter(|name| !name.is_empty());
     let mut bound = Vec::with_capacity(container.volumes.len());
+    let mut mounts = Vec::new();
     for volume in &container.volumes {
         let source = match (&volume.host_path, &volume.source) {
             (Some(path), _) => host_path(path, volume, driver.is_some(), context)?,
@@ -39,9 +43,35 @@ pub(super) fn bound(
             (None, None) => return invalid("Host path or volume source is required"),
         };
         let target = resolve(&volume.container_path, context.sandbox_mount)?;
-        bound.push(VolumeMount { source, target, is_writable: volume.mode == Mode::Rw as i32 });
+        let (is_writable, driver_options) =
+            (volume.mode == Mode::Rw as i32, driver_options(volume));
+        if driver_options.is_empty() {
+            bound.push(VolumeMount { source, target, is_writable });
+        } else {
+            let (kind, source, driver) = (MountKind::Volume, Some(source), driver.clone());
+            let is_read_only = !is_writable;
+            mounts.push(Mount {
+                kind,
+                source,
+                target,
+                is_read_only,
+                driver,
+                driver_options,
+                ..Mount::default()
+            });
+        }
     }
-    Ok((bound, driver))
+    Ok((bound, EngineOptions { volume_driver: driver, mounts, ..EngineOptions::default() }))
+}
+
+fn driver_options(volume: &Volume) -> BTreeMap<String, String> {
+    let source = volume.source.as_ref().filter(|_| volume.host_path.is_none());
+    let options = source.and_then(|it| it.docker_volume.as_ref()?.driver_options.as_ref());
+    options
+        .iter()
+        .flat_map(|it| &it.parameter)
+        .map(|it| (it.key.clone(), it.value.clone()))
+        .collect()
 }
 
 fn invalid<T>(text: impl Into<String>) -> Result<T, Unrunnable> {
@@ -84,8 +114,5 @@ fn named(
     let Some(volume) = source.docker_volume.as_ref() else {
         return unsupported("a volume with a source of type DOCKER_VOLUME has no `docker_volume`");
     };
-    if volume.driver_options.as_ref().is_some_and(|options| !options.parameter.is_empty()) {
-        return unsupported("`driver_options` of a volume is not supported yet");
-    }
     Ok(Some((volume.name.clone(), volume.driver.clone().filter(|name| !name.is_empty()))))
 }
