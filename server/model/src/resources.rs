@@ -317,6 +317,19 @@ impl Resources {
         Some(())
     }
 
+    /// The same amounts of the same disks, with no other reservation than this one; `None` if they then overlap.
+    pub fn with_reservation(&self, reservation: Option<&Arc<Reservation>>) -> Option<Self> {
+        let reservations = || reservation.into_iter().cloned().collect();
+        self.map_kinds(|kind| Kind { reservations: reservations(), ..kind.without_volume() })
+    }
+
+    /// This amount of reserved disk as a volume; `None` if it is anything else.
+    pub fn as_volume(&self, volume: Volume) -> Option<Self> {
+        let [(kind, amount)] = self.0.as_slice() else { return None };
+        let kind = Kind { volume: Some(Arc::new(volume)), ..kind.clone() };
+        (kind.name() == "disk" && kind.role().is_some()).then(|| Self::of(kind, amount.clone()))
+    }
+
     /// The same amounts under other kinds; `None` if they then overlap.
     fn map_kinds(&self, change: impl Fn(&Kind) -> Kind) -> Option<Self> {
         let mut changed = Self::new();

@@ -272,6 +272,22 @@ pub struct UseReport {
     /// The traffic of the whole machine.
     #[prost(message, optional, tag = "2")]
     pub traffic: ::core::option::Option<Traffic>,
+    /// The persistent volumes that have been measured, whether or not a task has them.
+    #[prost(message, repeated, tag = "3")]
+    pub volumes: ::prost::alloc::vec::Vec<VolumeUse>,
+}
+/// What the files of one persistent volume take.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct VolumeUse {
+    /// Its role.
+    #[prost(string, required, tag = "1")]
+    pub role: ::prost::alloc::string::String,
+    /// Its id, which is unique within the role.
+    #[prost(string, required, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// In KiB.
+    #[prost(uint64, required, tag = "3")]
+    pub used_kib: u64,
 }
 /// What the container of one executor uses.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -1,4 +1,4 @@
-//! Measures what the containers use, every few seconds, and has the core report it to the master.
+//! Measures what the containers and volumes use, every few seconds, and has the core report it to the master.
 //!
 //! The kernel's counters only grow, so CPU and traffic are differences between two readings. A container's first report
 //! lacks them.
@@ -12,7 +12,7 @@ use agent_core::container::ContainerName;
 use agent_core::{Command, Executor, Snapshot};
 use containerizer::{Meter, Usage, machine_traffic};
 use host::clock::Clock;
-use proto::link::{Amounts, ContainerUse, Traffic, USE_INTERVAL, UseReport};
+use proto::link::{Amounts, ContainerUse, Traffic, USE_INTERVAL, UseReport, VolumeUse};
 use proto::mesos::v1;
 use tokio::sync::{mpsc, watch};
 use tokio::time::MissedTickBehavior;
@@ -47,7 +47,11 @@ pub(super) async fn run(
         let sampling = tokio::task::spawn_blocking(move || {
             let (seconds, machine) = (clock.wall().as_secs_f64(), machine_traffic());
             let now = Reading { seconds, machine, containers };
-            sizes.advance(running(&snapshot).map(|it| it.sandbox.as_str()));
+            let folders = snapshot.holdings.folders.values();
+            let volumes: Vec<_> = folders.map(|it| it.path(&snapshot.settings.work_dir)).collect();
+            sizes.advance(
+                running(&snapshot).map(|it| &it.sandbox).chain(&volumes).map(String::as_str),
+            );
             (report(&snapshot, &before, &now, &sizes), now, sizes)
         });
         let Ok((report, now, advanced)) = sampling.await else { return };
@@ -77,7 +81,12 @@ fn report(snapshot: &Snapshot, before: &Reading, now: &Reading, sizes: &Sizes) -
             traffic,
         })
     };
+    let volumes = snapshot.holdings.folders.iter().filter_map(|((role, id), folder)| {
+        let used_kib = sizes.of(&folder.path(&snapshot.settings.work_dir))? >> 10;
+        Some(VolumeUse { role: role.to_string(), id: id.to_string(), used_kib })
+    });
     UseReport {
+        volumes: volumes.collect(),
         containers: running(snapshot).filter_map(container).collect(),
         traffic: traffic(before.machine, now.machine, now.seconds - before.seconds),
     }
@@ -102,9 +111,9 @@ fn traffic(before: Option<[u64; 2]>, now: Option<[u64; 2]>, seconds: f64) -> Opt
     Some(Traffic { received: rate(0)?, sent: rate(1)? })
 }
 
-/// What is booked for a container, and what it may use.
+/// What is booked for a container, and what it may use. Its volumes are measured on their own.
 fn bounds(snapshot: &Snapshot, executor: &Executor) -> [Amounts; 2] {
-    let booked = allocated(snapshot, executor);
+    let booked = allocated(snapshot, executor).filter(|kind| kind.volume().is_none());
     let beyond = |name: &str| -> f64 {
         let live = snapshot.tasks_of(executor).filter(|task| !task.state.is_terminal());
         let beyond = live.filter_map(|task| {

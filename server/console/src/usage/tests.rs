@@ -63,8 +63,11 @@ impl Bench {
     /// Records the next step, in which the agent `m-S0` reports these containers.
     pub(crate) async fn step(&self, containers: Vec<ContainerUse>) {
         self.pass(STEP_MS);
-        let report =
-            Arc::new(UseReport { containers, traffic: Some(Traffic { received: 10, sent: 20 }) });
+        let report = Arc::new(UseReport {
+            containers,
+            volumes: Vec::new(),
+            traffic: Some(Traffic { received: 10, sent: 20 }),
+        });
         // No agent has registered on the second link.
         let reports = [7, 99].map(|link| (LinkId(link), Arc::clone(&report))).into();
         self.usage.advance(sample::points(&master().snapshot(), &reports)).await.unwrap();

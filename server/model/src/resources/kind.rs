@@ -6,6 +6,8 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::{Role, VolumeId};
 
 /// A kind of resource. Amounts of the same kind are interchangeable.
@@ -41,7 +43,7 @@ pub enum Origin {
 }
 
 /// A disk other than that of the work directory.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Source {
     /// The absolute path of its folder.
     pub root: String,
@@ -70,6 +72,11 @@ impl Kind {
         Self { name: name.into(), reservations: Box::default(), source: None, volume: None }
     }
 
+    /// The unreserved kind of a further disk, or of that of the work directory.
+    pub fn disk(source: Option<Source>) -> Self {
+        Self { source: source.map(Arc::new), ..Self::plain("disk") }
+    }
+
     /// The name of the resource, such as `cpus`.
     pub fn name(&self) -> &str {
         &self.name
@@ -83,6 +90,11 @@ impl Kind {
     /// The role of the most specific reservation.
     pub fn role(&self) -> Option<&Role> {
         self.reservations.last().map(|it| &it.role)
+    }
+
+    /// The value of a label of the most specific reservation.
+    pub fn label(&self, key: &str) -> Option<&str> {
+        self.reservations.last()?.labels().iter().find(|(known, _)| known == key)?.1.as_deref()
     }
 
     /// The disk, unless it is that of the work directory.

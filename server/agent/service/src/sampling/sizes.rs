@@ -1,4 +1,4 @@
-//! The sizes of sandboxes, counted a few files at a time.
+//! The sizes of sandboxes and volumes, counted a few files at a time.
 //!
 //! A round costs the same however many files there are. A sandbox with many takes several rounds, in which its last
 //! complete count is reported, and does not hold up the others.

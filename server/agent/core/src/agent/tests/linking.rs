@@ -49,7 +49,7 @@ fn a_pong_echoes_the_pings_sequence_number_and_says_how_full_the_disk_is() {
 fn use_is_reported_when_it_is_measured_and_again_to_the_next_leader() {
     let mut harness = Harness::admitted();
     let traffic = Some(proto::link::Traffic { received: 1, sent: 2 });
-    let report = proto::link::UseReport { containers: Vec::new(), traffic };
+    let report = proto::link::UseReport { traffic, ..Default::default() };
     let sent = [agent_frame::Body::UseReport(report.clone())];
     assert_eq!(frames(&harness.apply(Command::UseMeasured(report))), sent);
     harness.close();
