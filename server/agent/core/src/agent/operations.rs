@@ -7,6 +7,7 @@ use bytes::Bytes;
 use model::v1::{ReservedBy, resources_in_form};
 use model::{Conversion, Instant, Timestamp};
 use proto::link::{UpdateOperation, agent_frame};
+use proto::mesos::DELAYS_REMOVAL_LABEL;
 use proto::mesos::v1::{Operation, OperationState};
 use tracing::{error, info};
 
@@ -18,6 +19,8 @@ use crate::record::{Entry, Proto};
 
 /// The time between two attempts to delete a folder.
 const RETRY: Duration = Duration::from_secs(3_600);
+/// Stands for the end of a volume whose framework has delayed its removal already.
+const LONG_AGO: Timestamp = Timestamp::from_millis(0);
 
 impl Agent {
     pub(super) fn apply_operation(
@@ -39,10 +42,12 @@ impl Agent {
             status: operation.latest_status,
         })));
         for (folder, since) in change.destroyed {
-            info!(
-                "the data of a destroyed volume stays in `{}` until --volume_removal_delay has passed",
-                folder.path(&self.settings.work_dir)
-            );
+            if since != LONG_AGO {
+                info!(
+                    "the data of a destroyed volume stays in `{}` until --volume_removal_delay has passed",
+                    folder.path(&self.settings.work_dir)
+                );
+            }
             effects.push(self.plan_deletion(now, folder, since));
         }
         effects
@@ -59,12 +64,18 @@ impl Agent {
         operation.latest_status.converted_resources =
             resources_in_form(conversion.converted(), None, ReservedBy::Both);
         operation.statuses = vec![operation.latest_status.clone()];
-        let destroyed =
-            conversion.volumes_destroyed().filter_map(|(kind, _)| self.holdings.folder(kind));
+        let caller = operation.framework_id.as_ref().map(|it| it.value.as_str());
+        let destroyed = conversion.volumes_destroyed().filter_map(|(kind, _)| {
+            let has_waited = caller.is_some() && kind.label(DELAYS_REMOVAL_LABEL) == caller;
+            Some((
+                self.holdings.folder(kind)?.clone(),
+                if has_waited { LONG_AGO } else { self.wall },
+            ))
+        });
         let change = Change {
             removed: stored(conversion.consumed()),
             added: stored(conversion.converted()),
-            destroyed: destroyed.map(|folder| (folder.clone(), self.wall)).collect(),
+            destroyed: destroyed.collect(),
             created: conversion
                 .volumes_created()
                 .filter_map(|(kind, _)| Folder::new(kind, &self.uuids.next_text()))

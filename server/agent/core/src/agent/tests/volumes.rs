@@ -192,3 +192,26 @@ fn an_executor_keeps_the_volume_of_its_first_task_and_takes_no_other() {
     harness.ended(&name, 0);
     assert_eq!(harness.deleted_after(3_600).len(), 1);
 }
+
+#[test]
+fn only_the_framework_that_has_waited_itself_gets_a_volume_deleted_at_once() {
+    for (caller, deleted) in [(Some("F"), 1), (Some("G"), 0), (None, 0)] {
+        let (mut harness, mut labelled) = (Harness::with_volume(), disk().remove(0));
+        let label =
+            v1::Label { key: proto::mesos::DELAYS_REMOVAL_LABEL.into(), value: Some("F".into()) };
+        labelled.reservations[0].labels = Some(v1::Labels { labels: vec![label] });
+        let own = vec![as_volume(labelled.clone(), "two", "data")];
+        for info in [
+            op::destroy(vec![volume()]),
+            op::rereserve(disk(), vec![labelled]),
+            op::create(own.clone()),
+        ] {
+            harness.operate(info);
+        }
+        let framework_id = caller.map(|id| v1::FrameworkId { value: id.into() });
+        let operation =
+            v1::Operation { info: op::destroy(own), framework_id, ..Default::default() };
+        harness.answer(master_frame::Body::ApplyOperation(ApplyOperation { operation }.into()));
+        assert_eq!(harness.deleted_after(1).len(), deleted, "{caller:?}");
+    }
+}
