@@ -217,6 +217,7 @@ impl Bench {
             | Call::AcceptInverseOffer { .. }
             | Call::Shutdown { .. }
             | Call::Acknowledge { .. }
+            | Call::SetRoles(_)
             | Call::Reconcile(_) => {}
         }
     }

@@ -16,6 +16,7 @@ use leptos_router::hooks::{use_location, use_navigate};
 
 use super::fit::WhereItFits;
 use super::urls;
+use super::volumes::DataOfDestroyed;
 use crate::api::batch::parent_of;
 use crate::api::{Change, Outcome, curl, send};
 use crate::definition::MAX_INSTANCES;
@@ -192,6 +193,7 @@ fn ActionDialog(
                 <div class="body">
                     {problem}
                     <p>{action.question(lang, &subject)}</p>
+                    {(action == Action::Destroy).then(|| view! { <DataOfDestroyed within=vec![subject.clone()]/> })}
                     {is_rollback.then(|| view! { <Preview preview=preview/> })}
                     <ActionInput action=action.clone() subject=subject.clone() typed=typed/>
                     {is_scale.then(|| view! { <WhereItFits changes=Signal::derive(move || change.get().into_iter().collect())/> })}

@@ -5,6 +5,7 @@ pub mod batch;
 pub mod fit;
 mod review;
 pub mod secrets;
+pub mod volumes;
 
 use console_data::{
     AppDetail, AppList, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,

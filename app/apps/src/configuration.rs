@@ -39,12 +39,21 @@ fn secrets(app: &App) -> String {
     variables.chain(files).collect::<Vec<_>>().join("\n")
 }
 
-/// Folders and files of the agent, such as "/data ← /srv/data RW", one per line.
-fn volumes(app: &App) -> String {
+/// The volumes, such as "/data ← /srv/data RW", one per line.
+fn volumes(app: &App, form: &FormWords) -> String {
     let volumes = app.container.iter().flat_map(|container| &container.volumes);
-    let lines = volumes
-        .filter(|it| it.secret.is_none())
-        .map(|it| format!("{} ← {} {}", it.container_path, it.host_path, it.mode));
+    let lines = volumes.filter(|it| it.secret.is_none()).map(|it| {
+        let source = match (&it.persistent, &it.external) {
+            (Some(own), _) => {
+                format!("{} ({} MiB)", form.persistent_volume, own.size.unwrap_or_default())
+            }
+            (_, Some(own)) => {
+                format!("{} ({})", form.external_volume, own.name.as_deref().unwrap_or_default())
+            }
+            (None, None) => it.host_path.clone(),
+        };
+        format!("{} ← {source} {}", it.container_path, it.mode)
+    });
     lines.collect::<Vec<_>>().join("\n")
 }
 
@@ -108,7 +117,7 @@ fn facts(lang: Lang, app: &App) -> Vec<(&'static str, String)> {
             form.health_checks,
             app.health_checks.iter().map(health_check).collect::<Vec<_>>().join("\n"),
         ),
-        (form.volumes, volumes(app)),
+        (form.volumes, volumes(app, form)),
         (form.secrets, secrets(app)),
     ]
 }

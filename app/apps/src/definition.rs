@@ -19,6 +19,7 @@ mod template;
 mod tests;
 mod unknown;
 mod update;
+mod volumes;
 
 pub use compare::{Change, Line, changes, lines};
 pub use fields::{Field, Kind, MAX_INSTANCES};

@@ -7,6 +7,7 @@ use kit::api::FailedChange;
 use kit::boot::{Boot, Lang, Now};
 use kit::components::Icon;
 use kit::i18n::ShellWords;
+use kit::i18n::attention::volumes::may_leave;
 use kit::i18n::forecast::gap;
 use leptos::prelude::*;
 
@@ -69,6 +70,8 @@ fn line(lang: Lang, result: &Result<Fit, FailedChange>) -> AnyView {
         Err(failure) => (failure.reason(), Vec::new()),
     };
     let rest = rest.into_iter().map(|text| view! { {gap(lang)}<span>{text}</span> }).collect_view();
-    view! { <span class=tone><Icon name=icon/></span><p><b class=tone>{verdict}</b>{rest}</p> }
+    let movable = result.as_ref().ok().and_then(|it| it.movable.as_deref());
+    let warning = movable.map(|path| view! { <br/><span class="is-warn" data-testid="movable">{may_leave(lang, path)}</span> });
+    view! { <span class=tone><Icon name=icon/></span><p><b class=tone>{verdict}</b>{rest}{warning}</p> }
         .into_any()
 }

@@ -133,7 +133,7 @@ fn sections(words: &FormWords) -> [Section; 9] {
         section("env", words.environment, &[], &[List::Env]),
         section("labels", words.labels, &[], &[List::Labels]),
         section("health", words.health_checks, &[], &[List::Checks]),
-        section("volumes", words.volumes, &[], &[List::Volumes]),
+        section("volumes", words.volumes, &[], &[List::Persistent, List::Volumes, List::External]),
         section("secrets", words.secrets, &[], &[List::Secrets]),
         section(
             "optional",

@@ -14,6 +14,7 @@ pub mod secrets;
 pub mod terminal;
 pub mod timeline;
 pub mod traffic;
+pub mod volumes;
 
 pub use definition::FormWords;
 pub use deployments::DeploymentWords;

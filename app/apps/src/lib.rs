@@ -41,6 +41,7 @@ pub mod strategy_form;
 mod terminal;
 mod timeline;
 mod urls;
+mod volumes;
 mod waiting;
 
 pub use routes::routes;

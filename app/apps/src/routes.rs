@@ -17,6 +17,7 @@ use crate::i18n::AppWords;
 use crate::i18n::folders::FolderWords;
 use crate::list::AppsPage;
 use crate::secrets::SecretsPage;
+use crate::volumes::VolumesPage;
 
 /// The page at the current address.
 pub fn routes() -> AnyView {
@@ -30,6 +31,7 @@ pub fn routes() -> AnyView {
             <Route path=path!("/ui/deployments") view=lazy_page!(pages, DeploymentsPage)/>
             <Route path=path!("/ui/deployments/:id") view=lazy_page!(pages, DeploymentsPage)/>
             <Route path=path!("/ui/secrets") view=lazy_page!(pages, SecretsPage)/>
+            <Route path=path!("/ui/volumes") view=lazy_page!(pages, VolumesPage)/>
             <Route path=path!("/ui/changes") view=lazy_page!(pages, ChangesPage)/>
             <Route path=path!("/ui/changes/:version") view=lazy_page!(pages, ChangePage)/>
             <Route path=path!("/ui/users") view=lazy_page!(accounts, UsersPage)/>

@@ -249,6 +249,9 @@ pub struct AppDetail {
     /// The app's addresses; included with the instances and the overview.
     #[serde(default)]
     pub addresses: Option<Addresses>,
+    /// The first of the app's volumes, kept ones among them; included with the overview.
+    #[serde(default)]
+    pub volumes: Vec<wire::volumes::Volume>,
     /// The app's upgrade, rebalancing and drain settings; always included.
     #[serde(default)]
     pub strategy: Strategy,

@@ -112,6 +112,9 @@ pub struct Fit {
     pub short: u64,
     /// The first apps, beginning with those that do not fit.
     pub apps: Vec<AppFit>,
+    /// A writable `hostPath` that the only app would leave behind if it restarted elsewhere.
+    #[serde(default)]
+    pub movable: Option<String>,
     /// Why Marathon would refuse the change. That is an ordinary answer, because the console asks while one types.
     pub refusal: Option<ErrorBody>,
     /// Why the caller, a deployer, may not make the change.
@@ -208,6 +211,9 @@ pub struct Fate {
     pub down_first: u64,
     /// Whether its `unreachableStrategy` is `disabled`, so that nothing is replaced.
     pub waits_for_return: bool,
+    /// Whether that is because its data is there.
+    #[serde(default)]
+    pub is_resident: bool,
 }
 
 /// How well an app gets away, the worst first.

@@ -28,6 +28,7 @@ pub mod rollout;
 pub mod search;
 pub mod timeline;
 pub mod usage;
+pub mod volumes;
 mod zone;
 pub mod zookeeper;
 
@@ -49,6 +50,7 @@ pub use review::*;
 pub use rollout::*;
 pub use timeline::*;
 pub use usage::*;
+pub use volumes::*;
 pub use wire::mesos::v0::FileEntry;
 pub use zone::Zone;
 pub use zookeeper::*;

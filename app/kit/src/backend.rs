@@ -9,7 +9,7 @@ use console_data::{
     FileEntry, FilePart, Fit, FitQuery, Folder, Found, FrameworkDetail, FrameworkQuery, Frameworks,
     Home, ListQuery, LogQuery, Loss, LossQuery, MaintenancePlan, MaintenanceQuery, MapQuery,
     Overview, Page, PartQuery, Review, RoleList, SandboxPath, SearchQuery, TaskRow, TaskScope,
-    UseQuery, WhatIf, ZnodeLookup, ZnodeQuery,
+    UseQuery, VolumeList, VolumesQuery, WhatIf, ZnodeLookup, ZnodeQuery,
 };
 use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -140,6 +140,8 @@ pub trait AppsBackend: FilesBackend + UseBackend {
     fn deployments(&self, query: DeploymentsQuery) -> BackendFuture<'_, DeploymentList>;
     /// Lists change records, or returns one with its diffs.
     fn changes(&self, query: ChangesQuery) -> BackendFuture<'_, ChangeList>;
+    /// Lists persistent volumes.
+    fn volumes(&self, query: VolumesQuery) -> BackendFuture<'_, VolumeList>;
     /// Previews an app update without applying it. If Marathon would reject the update, the error carries the HTTP
     /// status Marathon would return.
     fn review(

@@ -244,6 +244,22 @@ pub enum Cause {
         /// How much of it is in use.
         used_percent: u32,
     },
+    /// The files of a persistent volume take nearly all of its size, or more. Of an app's, this is the fullest.
+    VolumeNearlyFull {
+        /// Its name.
+        volume: String,
+        /// The host name of its agent.
+        host: String,
+        /// Its size.
+        size: f64,
+        /// How much of that is in use.
+        used_percent: u32,
+    },
+    /// The app writes to a folder of its agent, but may restart on another. Listed only when that app is asked about.
+    MayLeaveData {
+        /// The `hostPath`.
+        path: String,
+    },
     /// A master does not answer.
     MasterDown {
         /// How many masters are in service.
@@ -270,6 +286,22 @@ pub enum Shortage {
         /// The other resources of which that agent has too little.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         also: Vec<Resource>,
+    },
+    /// An agent would have the disk, if the volumes that are kept there were deleted.
+    KeptVolumes {
+        /// That agent.
+        host: String,
+        /// What they take.
+        size: f64,
+    },
+    /// No agent has free disks of the types and sizes that the persistent volumes need.
+    NoDisk,
+    /// An instance can run only where its volumes are.
+    WithData {
+        /// That agent.
+        host: String,
+        /// What it lacks there; `None` if the agent does not offer the volumes.
+        why: Option<Box<Shortage>>,
     },
     /// No agent offers a port that the app insists on.
     PortOutside {
@@ -329,6 +361,23 @@ pub enum Fix {
         resource: Resource,
         /// The new amount.
         to: f64,
+    },
+    /// Make a persistent volume larger.
+    Grow {
+        /// Its name.
+        volume: String,
+        /// The new size.
+        to: u32,
+    },
+    /// Allow only one agent.
+    Pin {
+        /// Its host name.
+        host: String,
+    },
+    /// Look at the volumes of an agent.
+    SeeVolumes {
+        /// Its host name.
+        host: String,
     },
     /// Let the agents choose the host ports.
     AnyPort,

@@ -35,3 +35,4 @@ pub mod routes;
 pub mod secrets;
 pub mod strategy;
 pub mod terminal;
+pub mod volumes;

@@ -21,6 +21,7 @@ mod posted;
 mod queue;
 mod stats;
 mod task;
+mod volume;
 
 pub use app::{
     App, AppResponse, Apps, DeploymentRef, ExecutorResources, PortDefinition, TaskFailure,
@@ -59,6 +60,7 @@ pub use queue::{
 };
 pub use stats::{LifeTime, Stats, TaskCounts, TaskStats, TaskStatsByVersion};
 pub use task::{IpAddress, Task, TaskResponse, Tasks};
+pub use volume::{ExternalVolume, LocalVolume, PersistentVolume};
 
 #[cfg(test)]
 mod tests;

@@ -14,7 +14,7 @@ use axum::{Extension, Json, Router};
 use console_data::{
     AppQuery, AppsQuery, ChangesQuery, DeploymentsQuery, ExecutorQuery, FitQuery, FrameworkQuery,
     ListQuery, LossQuery, MaintenanceQuery, MapQuery, PartQuery, SearchQuery, TaskScope, UseQuery,
-    ZnodeQuery, query_pairs_with,
+    VolumesQuery, ZnodeQuery, query_pairs_with,
 };
 use kit::backend::{AppsBackend, ClusterBackend, ConsoleError, FilesBackend};
 use serde::Serialize;
@@ -214,6 +214,9 @@ pub(super) fn apps_routes() -> Router {
         let query = DeploymentsQuery::from_query(query.as_deref().unwrap_or_default());
         reply(backend.deployments(query).await)
     };
+    let volumes = |backend: Shared, RawQuery(query): RawQuery| async move {
+        reply(backend.volumes(VolumesQuery::from_query(&query.unwrap_or_default())).await)
+    };
     let review = |backend: Shared, RawQuery(query): RawQuery, update: Bytes| async move {
         let query = query.as_deref();
         let is_whole = value(query, "whole") == "true";
@@ -240,6 +243,7 @@ pub(super) fn apps_routes() -> Router {
         .route("/app", get(app))
         .route("/deployments", get(deployments))
         .route("/changes", get(changes))
+        .route("/volumes", get(volumes))
         .layer(middleware::from_fn(etag::tag))
         .route("/app/review", post(review))
         .route("/fit", post(fit))

@@ -29,6 +29,7 @@ mod tests;
 mod timeline;
 mod trouble;
 mod usage;
+mod volumes;
 mod waits;
 
 use std::sync::Arc;
@@ -37,7 +38,7 @@ use axum::response::Response;
 use console_data::{
     AppDetail, AppList, AppPart, AppQuery, AppsQuery, ChangeList, ChangesQuery, DeploymentList,
     DeploymentsQuery, FileEntry, FilePart, Fit, FitQuery, Folder, Found, ListQuery, LogQuery, Loss,
-    LossQuery, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail,
+    LossQuery, PartQuery, Review, SandboxPath, SearchQuery, TaskDetail, VolumeList, VolumesQuery,
 };
 use coordination::NoSpace;
 use futures_util::{StreamExt as _, stream};
@@ -58,11 +59,13 @@ use super::attention::{About, Peer, Reader, failure};
 use super::files::{Download, DownloadRequest};
 use super::forecast::PossibleOffers;
 use super::usage::Usage;
+use super::volume_use::{self, Measure};
 
 pub(super) use self::logs::routes as log_routes;
 pub use changes::mark_changes;
 pub use sandbox::MasterFiles;
 pub(super) use task_files::routes as task_file_routes;
+pub(super) use volumes::routes as volume_routes;
 
 /// Source of Marathon's current state.
 pub trait Marathon: Send + Sync + 'static {
@@ -116,6 +119,7 @@ pub struct AppsConsole {
     masters: Option<Masters>,
     mesos: Option<Peer>,
     offers: Option<PossibleOffers>,
+    measures: Option<Peer<Measure>>,
     forecasts: forecast::Worker,
     edge: Option<Edge>,
     output: output::LastLines,
@@ -143,6 +147,7 @@ impl AppsConsole {
             masters: None,
             mesos: None,
             offers: None,
+            measures: None,
             forecasts: forecast::Worker::default(),
             edge: None,
             output: output::LastLines::default(),
@@ -169,7 +174,12 @@ impl AppsConsole {
     }
 
     fn with_mesos(self, mesos: Peer) -> Self {
-        Self { offers: Some(PossibleOffers::new(mesos.other.clone())), mesos: Some(mesos), ..self }
+        Self {
+            offers: Some(PossibleOffers::new(mesos.other.clone())),
+            measures: Some(Peer::at(mesos.other.clone(), volume_use::PATH)),
+            mesos: Some(mesos),
+            ..self
+        }
     }
 
     /// Returns the latest snapshot, filtered by the caller's permissions, and the current time.
@@ -291,7 +301,8 @@ impl AppsBackend for AppsConsole {
             );
             match &query.part {
                 AppPart::Overview => {
-                    (detail.timeline, detail.output) = tokio::join!(
+                    (detail.volumes, detail.timeline, detail.output) = tokio::join!(
+                        self.first_volumes(&snapshot, &id),
                         self.latest_events(&snapshot, &id, overview::EVENTS),
                         self.last_output(&snapshot, &id)
                     );
@@ -339,6 +350,10 @@ impl AppsBackend for AppsConsole {
             let history = self.history_of(&snapshot, &scope, page).await?;
             Ok(ChangeList { scope: scope.to_string(), history, ..ChangeList::default() })
         })
+    }
+
+    fn volumes(&self, query: VolumesQuery) -> BackendFuture<'_, VolumeList> {
+        Box::pin(self.volume_page(query))
     }
 
     fn review(

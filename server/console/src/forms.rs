@@ -11,7 +11,7 @@ mod switches;
 
 use apps_pages::api::batch::{Operation, parent_of};
 use apps_pages::api::secrets::{DELETE, SET};
-use apps_pages::api::{Change, Control, Outcome};
+use apps_pages::api::{Change, Control, Outcome, volumes};
 use apps_pages::strategy_form::StrategyForm;
 use axum::body::{Body, Bytes};
 use axum::extract::{ConnectInfo, Path, Request, State};
@@ -25,7 +25,7 @@ use console_data::{Side, query_pairs};
 use http_body_util::{BodyExt, Limited};
 use kit::api::FailedChange;
 use kit::backend::ConsoleError;
-use kit::boot::{Boot, Refused};
+use kit::boot::{Boot, Lang, Refused};
 use model::{AppId, Timestamp};
 use subtle::ConstantTimeEq;
 use tower::ServiceExt as _;
@@ -53,7 +53,7 @@ impl Fields {
     }
 
     /// The change that the form requests.
-    fn change(&self, action: &str) -> Result<Change, ConsoleError> {
+    fn change(&self, action: &str, lang: Lang) -> Result<Change, ConsoleError> {
         match action {
             "create" => Ok(Change::Create { definition: self.get("definition").to_owned() }),
             "scale" => Ok(Change::Scale { app: self.app()?, instances: self.instances()? }),
@@ -74,6 +74,10 @@ impl Fields {
                 } else {
                     Err(refused(format!("type `{name}` to destroy {app}")))
                 }
+            }
+            volumes::WIPE | volumes::GIVE | volumes::DELETE => {
+                volumes::change(lang, action, self.get("volume"), self.get("typed"))
+                    .map_err(|it| refused(it.to_owned()))
             }
             "rollback" => Ok(Change::Rollback { deployment: self.deployment()? }),
             "restore-before" => self.restore(Side::Before),
@@ -175,6 +179,7 @@ fn redirect_target(change: &Change, outcome: &Outcome) -> String {
         },
         Change::Create { .. } => format!("/ui/apps{}", outcome.app.as_deref().unwrap_or_default()),
         Change::SetSecret { .. } | Change::DeleteSecret { .. } => "/ui/secrets".to_owned(),
+        Change::Volume { .. } => "/ui/volumes".to_owned(),
         Change::Rollback { .. } => "/ui/deployments".to_owned(),
         Change::Control { deployment, .. } => format!("/ui/deployments/{deployment}"),
         Change::Restore { scope, .. } => format!("/ui/changes?scope={scope}"),
@@ -247,7 +252,7 @@ async fn post_to_marathon(
             Err((status, refused)) => refuse(site, boot, head, status, refused).await,
         };
     }
-    let change = match fields.change(&action) {
+    let change = match fields.change(&action, boot.lang) {
         Ok(change) => change,
         Err(error) => {
             if let Some(page) = fields.strategy_page().filter(|_| action == "strategy") {
@@ -381,7 +386,8 @@ mod tests {
 
     #[test]
     fn a_form_becomes_the_request_that_a_script_would_send() {
-        let change = |action: &str, body: &str| Fields::of(body.as_bytes()).change(action);
+        let change =
+            |action: &str, body: &str| Fields::of(body.as_bytes()).change(action, Lang::En);
         let app = "/prod/web".to_owned();
         assert_eq!(
             change("scale", "subject=%2Fprod%2Fweb&typed=+3+"),
@@ -422,7 +428,10 @@ mod tests {
             ("kill", "subject=%2Fa"),
             ("explode", "subject=%2Fa"),
         ] {
-            assert!(Fields::of(body.as_bytes()).change(action).is_err(), "{action} {body}");
+            assert!(
+                Fields::of(body.as_bytes()).change(action, Lang::En).is_err(),
+                "{action} {body}"
+            );
         }
     }
 

@@ -30,6 +30,7 @@ mod security;
 #[cfg(test)]
 mod tests;
 pub mod usage;
+mod volume_use;
 pub mod zookeeper;
 
 use std::sync::Arc;
@@ -143,7 +144,8 @@ where
 {
     let api = api::cluster_routes();
     let pages = Router::new().route("/", get(pages::page));
-    let router = router(ConsoleKind::Cluster, pages, api, changes, config);
+    let volumes = config.master.clone().map(volume_use::routes).unwrap_or_default();
+    let router = router(ConsoleKind::Cluster, pages, api, changes, config).merge(volumes);
     caller::provide(router, backend, |backend| Backend::Cluster(backend))
 }
 
@@ -154,7 +156,8 @@ pub fn apps_router(
     config: ConsoleConfig,
 ) -> Router {
     let api = api::apps_routes();
-    let logs = apps::log_routes(Arc::clone(&backend), config.stop.clone());
+    let logs = apps::log_routes(Arc::clone(&backend), config.stop.clone())
+        .merge(apps::volume_routes(Arc::clone(&backend)));
     let logs =
         logs.layer(middleware::map_response(security::harden)).merge(apps::task_file_routes());
     let pages = Router::new()

@@ -2,7 +2,7 @@
 //!
 //! One rule decides both which apps a deployer may define and in which tasks a deployer may open a session.
 
-use proto::mesos::v1::{CommandInfo, ContainerInfo, Volume, container_info, volume};
+use proto::mesos::v1::{CommandInfo, ContainerInfo, Resource, Volume, container_info, volume};
 
 /// Docker parameters that affect only the container, whatever their value. Only operators may use any other parameter.
 const CONFINED: &[&str] = &[
@@ -49,6 +49,8 @@ pub struct DockerSettings<'a> {
     pub is_privileged: bool,
     /// The sources of its volumes, except for secret files.
     pub volumes: Vec<&'a str>,
+    /// Where in the sandbox its persistent volumes are.
+    pub persistent: Vec<&'a str>,
     /// What is fetched into its sandbox.
     pub uris: Vec<&'a str>,
     /// The names of its networks.
@@ -62,6 +64,7 @@ impl<'a> DockerSettings<'a> {
     pub fn of(
         command: Option<&'a CommandInfo>,
         container: Option<&'a ContainerInfo>,
+        resources: &'a [Resource],
     ) -> Option<Self> {
         let container = container.filter(|it| it.r#type() == container_info::Type::Docker)?;
         let docker = container.docker.as_ref()?;
@@ -74,6 +77,11 @@ impl<'a> DockerSettings<'a> {
             is_privileged: docker.privileged(),
             volumes: volumes
                 .map(|it| it.host_path.as_deref().unwrap_or(&it.container_path))
+                .collect(),
+            persistent: resources
+                .iter()
+                .filter_map(|it| Some(it.disk.as_ref()?.volume.as_ref()?.container_path.as_str()))
+                .filter(|path| !path.contains('/'))
                 .collect(),
             uris: command.into_iter().flat_map(|it| &it.uris).map(|it| it.value.as_str()).collect(),
             networks: container.network_infos.iter().map(|it| it.name()).collect(),
@@ -89,8 +97,9 @@ pub fn host_access(docker: Option<&DockerSettings<'_>>) -> Option<String> {
         return Some("a privileged container".to_owned());
     }
     // Even a volume with a relative path counts as host access. Such a path could name a volume that other apps use, or
-    // a symlink that was unpacked from a fetched archive.
-    if let Some(volume) = docker.volumes.first() {
+    // a symlink that was unpacked from a fetched archive. For the name of a persistent volume, the agent mounts that
+    // volume's own folder.
+    if let Some(volume) = docker.volumes.iter().find(|it| !docker.persistent.contains(it)) {
         return Some(format!("the host volume `{volume}`"));
     }
     let is_download = |uri: &&str| matches!(uri.split_once("://"), Some(("http" | "https", _)));
@@ -113,7 +122,7 @@ mod tests {
     fn access_of(uri: &str, container: Value) -> Option<String> {
         let command = from_value(json!({"uris": [{"value": uri}]})).unwrap();
         let container: Option<ContainerInfo> = from_value(container).unwrap();
-        host_access(DockerSettings::of(Some(&command), container.as_ref()).as_ref())
+        host_access(DockerSettings::of(Some(&command), container.as_ref(), &[]).as_ref())
     }
 
     #[test]
@@ -143,6 +152,23 @@ mod tests {
             *container.pointer_mut(pointer).unwrap() = value;
             let access = access_of("https://files/a", container).expect(pointer);
             assert!(access.contains(expected), "{access}");
+        }
+    }
+
+    #[test]
+    fn a_task_may_mount_its_own_persistent_volume_by_name() {
+        let disk =
+            json!({"persistence": {"id": "v"}, "volume": {"mode": "RW", "container_path": "data"}});
+        let resources =
+            [from_value(json!({"name": "disk", "type": "SCALAR", "disk": disk})).unwrap()];
+        for (path, is_confined) in [("data", true), ("data/link", false), ("/data", false)] {
+            let volume = json!({"mode": "RW", "container_path": "/a", "host_path": path});
+            let container = from_value(
+                json!({"type": "DOCKER", "docker": {"image": "a"}, "volumes": [volume]}),
+            )
+            .unwrap();
+            let settings = DockerSettings::of(None, Some(&container), &resources);
+            assert_eq!(host_access(settings.as_ref()).is_none(), is_confined, "{path}");
         }
     }
 }

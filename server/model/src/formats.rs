@@ -57,8 +57,17 @@ pub const RESERVATIONS: Format = Format {
     data_folder: "0.13.0",
 };
 
+/// Apps with persistent or external volumes, which masters of earlier versions cannot load.
+pub const RESIDENTS: Format = Format {
+    level: 7,
+    since: "0.14.0",
+    feature: "a persistent or external volume",
+    data_folder: "0.14.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 6] = [RECORDS, CHUNKS, ZNODES, OPERATION, EXECUTORS, RESERVATIONS];
+pub const ALL: [Format; 7] =
+    [RECORDS, CHUNKS, ZNODES, OPERATION, EXECUTORS, RESERVATIONS, RESIDENTS];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];
 

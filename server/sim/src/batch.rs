@@ -274,7 +274,8 @@ impl World {
 
     fn batch_calls(&mut self, call: &Call) {
         if let Some(framework) = self.batch.framework.clone() {
-            self.batch_sends(call_to_v1(call, &framework));
+            let id = Some(v1::FrameworkId { value: framework.to_string() });
+            self.batch_sends(call_to_v1(call, &v1::FrameworkInfo { id, ..Default::default() }));
         }
     }
 

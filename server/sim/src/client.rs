@@ -56,8 +56,8 @@ fn definition(
     capacities: (f64, f64),
     unreachable: &Value,
     checks: &Value,
-) -> RunSpec {
-    let posted = json!({
+) -> Value {
+    json!({
         "id": app.to_string(),
         "instances": instances,
         "cpus": 0.5,
@@ -77,9 +77,7 @@ fn definition(
             "minimumHealthCapacity": capacities.0,
             "maximumOverCapacity": capacities.1
         }
-    });
-    let posted = serde_json::from_value(posted).expect("the JSON above is an app");
-    RunSpec::parse(posted).expect("the JSON above is a valid app")
+    })
 }
 
 /// Returns a health check, run by the agent or by Marathon, that fails an unresponsive task within a few seconds.
@@ -185,8 +183,18 @@ impl World {
         let unreachable = self.random.pick(&strategies).unwrap_or_default();
         let checks = self.random.pick(&[None, None, Some("MESOS_HTTP"), Some("TCP")]).flatten();
         let checks = checks.map_or(json!([]), health_check);
-        let spec = definition(app, instances, &mark, capacities, &unreachable, &checks);
-        (spec, Some((instances, mark)))
+        let mut posted = definition(app, instances, &mark, capacities, &unreachable, &checks);
+        if self.check.residents.is_some() && app.as_str() == crate::residents::APP {
+            // Every upgrade makes the volume larger, and most change the reservation.
+            let persistent = json!({"size": self.client.marks});
+            posted["container"]["volumes"] =
+                json!([{"containerPath": "data", "persistent": persistent}]);
+            posted["mem"] = json!(64 + self.client.marks % 3);
+            posted["unreachableStrategy"] = json!("disabled");
+            posted["upgradeStrategy"]["maximumOverCapacity"] = json!(0);
+        }
+        let posted = serde_json::from_value(posted).expect("the JSON is an app");
+        (RunSpec::parse(posted).expect("the app is valid"), Some((instances, mark)))
     }
 
     fn change(&mut self, request: RequestId, change: AppChange) -> Command {

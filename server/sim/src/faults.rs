@@ -207,6 +207,7 @@ impl World {
                 self.trace.note(self.now, || what);
             }
             Fault::JumpClock => {
+                self.check.residents.iter_mut().for_each(|it| it.clock_jumped());
                 let jump = i64::try_from(self.random.below(7_200_000)).unwrap_or(0) - 3_600_000;
                 self.wall_offset += jump;
             }

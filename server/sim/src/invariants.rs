@@ -28,12 +28,14 @@ use self::epochs::Epochs;
 use self::started::Started;
 use self::terminal::Terminal;
 use self::updates::Updates;
+use crate::residents::Residents;
 use crate::world::World;
 
 /// State that the invariants keep between steps.
 #[derive(Debug, Default)]
 pub(crate) struct Checks {
     pub(crate) epochs: Epochs,
+    pub(crate) residents: Option<Residents>,
     pub(crate) started: Started,
     pub(crate) terminal: Terminal,
     pub(crate) updates: Updates,
@@ -49,6 +51,11 @@ impl World {
     pub(crate) fn check_marathon(&mut self, node: usize, before: &marathon_core::Snapshot) {
         if self.truly_leads_marathon(node) {
             self.check_apps(node);
+            if let (Some(residents), Some(marathon)) =
+                (&mut self.check.residents, &self.nodes[node].marathon)
+            {
+                residents.published(&marathon.published, self.now);
+            }
             self.check_capacity(node, before);
         }
     }

@@ -23,6 +23,7 @@ mod masters;
 mod network;
 mod node;
 mod random;
+mod residents;
 mod trace;
 mod world;
 
@@ -31,6 +32,7 @@ use std::time::Duration;
 pub use crate::batch::volumes::run_with_volumes;
 pub use crate::bug::Bug;
 pub use crate::drains::run_with_drains;
+pub use crate::residents::run_with_residents;
 pub use crate::world::{Options, Violation};
 
 use crate::world::World;

@@ -200,6 +200,7 @@ impl World {
         if self.machines[machine].agent.as_mut().is_some_and(|agent| agent.driver.turn(now)) {
             self.check_agent(machine);
             self.check_volumes(machine);
+            self.check_residents(machine);
             self.perform_agent(machine);
         }
         self.wake_agent(machine);
@@ -245,6 +246,7 @@ impl World {
 
     fn delete_folder(&mut self, machine: usize, folder: agent_core::holdings::Folder) {
         self.check_deletion(&folder);
+        self.check_kept(&folder);
         self.enqueue_for_agent(machine, Command::FolderDeleted(folder));
     }
 

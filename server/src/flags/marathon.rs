@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use host::address::{MasterAddress, ZkUrl};
+use host::duration::FlagDuration;
 use host::log::MarathonLevel;
 use marathon_core::{OLD_APP_FORM, Settings};
 use marathon_service::{CallbackUrl, MarathonConfig, WebhookConfig};
@@ -95,6 +96,10 @@ flags! {
         task_launch_timeout: u64 = "300000";
         /// Maximum time from accepting an offer until the first status update.
         task_launch_confirm_timeout: u64 = "300000";
+        /// How long a new instance waits for persistent volumes that its agent may not have created; at least a second.
+        task_reservation_timeout: u64 = "20000";
+        /// How long the persistent volumes of a destroyed or wiped instance are kept.
+        keep_volumes_for: FlagDuration = "7days";
         /// Delay between subscribing to Mesos and the second task reconciliation.
         reconciliation_initial_delay: u64 = "15000";
         /// Interval between reconciliations of tasks.
@@ -108,7 +113,7 @@ flags! {
         /// How many seconds before an agent's maintenance window Marathon starts to move instances off that agent. From
         /// then on, no instances are placed on the agent.
         draining_seconds: u64 = "0";
-        /// Whether users with the deployer role may use host volumes, privileged containers, and commands that run
+        /// Whether users with the deployer role may use host and external volumes, privileged containers, and commands that run
         /// outside Docker.
         trust_deployers: bool = "false";
         /// Minimum interval between two calls that revive offers.
@@ -251,10 +256,6 @@ impl MarathonFlags {
                 ..WebhookConfig::default()
             },
             login: self.mesos_login().ok().flatten().unwrap_or_default(),
-            principal: self
-                .mesos_authentication_principal
-                .clone()
-                .filter(|_| self.mesos_authentication),
             core: self.settings(),
             ..default
         }
@@ -284,6 +285,12 @@ impl MarathonFlags {
             max_concurrent_probes: self.max_concurrent_marathon_health_checks,
             max_kills_in_flight: self.kill_chunk_size,
             kill_retry: time(self.kill_retry_timeout),
+            principal: self
+                .mesos_authentication_principal
+                .clone()
+                .filter(|_| self.mesos_authentication),
+            reservation_timeout: time(self.task_reservation_timeout.max(1_000)),
+            keep_volumes_for: self.keep_volumes_for.0,
             trusts_deployers: self.trust_deployers,
             kept_versions: self.zk_max_versions,
             ..Settings::default()

@@ -122,7 +122,7 @@ fn choose_address(settings: &MasterNode) -> anyhow::Result<Address> {
 /// credentials only when authentication is required. So without this warning, the mistake would go unnoticed until
 /// someone added the first account, which makes authentication mandatory.
 fn warn_of_unknown_principal(config: &MarathonConfig, rules: &Rules) {
-    if let Some(name) = &config.principal
+    if let Some(name) = &config.core.principal
         && rules.principals.credentials.iter().all(|known| known.principal != *name)
     {
         warn!(

@@ -300,7 +300,7 @@ impl<'a> Parts<'a> {
         } else {
             Login::Master(self.accounts.clone())
         };
-        if config.principal.is_none() {
+        if config.core.principal.is_none() {
             config.login = login.clone();
         }
         config.webhooks.consumers = self.consumers.clone();

@@ -16,6 +16,7 @@ use super::announce;
 use crate::api::batch::{Batch, Operation, Report};
 use crate::api::{Change, send};
 use crate::fit::WhereItFits;
+use crate::volumes::DataOfDestroyed;
 use parts::{Buttons, Commands, Failures, Input, Subjects, title_and_question};
 
 /// Renders the dialog that the URL names, if any.
@@ -152,6 +153,7 @@ fn BatchDialog(
         event.prevent_default();
         state.submit();
     };
+    let destroys = matches!(state.operation, Operation::DestroyGroup | Operation::DestroyApps);
     let scales = matches!(state.operation, Operation::ScaleGroup | Operation::ScaleApps);
     let changes =
         Signal::derive(move || state.changes().into_iter().flatten().map(|(_, it)| it).collect());
@@ -163,6 +165,7 @@ fn BatchDialog(
                     <Failures state=state/>
                     <p>{question}</p>
                     <Subjects state=state group=group/>
+                    {destroys.then(|| view! { <DataOfDestroyed within=Vec::from_iter(state.batch.get_value().subjects)/> })}
                     <Input state=state/>
                     {scales.then(|| view! { <WhereItFits changes=changes/> })}
                     <Commands state=state/>

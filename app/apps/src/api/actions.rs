@@ -5,6 +5,7 @@ use kit::api::FailedChange;
 use wire::strategy::Strategy;
 
 use crate::api::secrets::SecretValue;
+use crate::api::volumes::Step;
 use crate::definition::Update;
 
 /// A change to an app or a deployment.
@@ -79,6 +80,8 @@ pub enum Change {
     SetSecret { path: String, value: SecretValue, restarts: bool },
     /// Deletes a secret.
     DeleteSecret { path: String },
+    /// Wipes, gives or deletes a persistent volume.
+    Volume { id: String, step: Step },
     /// Pauses, resumes or promotes a deployment.
     Control { deployment: String, control: Control },
     /// Kills tasks. Their instances are replaced, or the app is scaled down.
@@ -142,6 +145,7 @@ impl Change {
             Self::DeleteSecret { path } => {
                 ("DELETE", format!("{}{path}", wire::secrets::PATH), None)
             }
+            Self::Volume { id, step } => step.request(id),
             Self::Kill { tasks, scales, .. } => {
                 let query = if *scales { "?scale=true" } else { "" };
                 let body = serde_json::json!({ "ids": tasks }).to_string();

@@ -14,6 +14,10 @@ pub enum Kind {
     Text,
     /// The id of an app.
     Id,
+    /// The name of a persistent volume.
+    Name,
+    /// A path that begins with `/`.
+    AbsolutePath,
     /// A number in a range. `max` may be infinite.
     Number {
         /// Minimum.
@@ -104,7 +108,12 @@ impl Kind {
                 Some(all) => Some(Value::from(all).to_string()),
                 None => quoted(input),
             },
-            Self::Text | Self::Id | Self::Choice(_) | Self::Executor => quoted(input),
+            Self::Text
+            | Self::Id
+            | Self::Name
+            | Self::AbsolutePath
+            | Self::Choice(_)
+            | Self::Executor => quoted(input),
         }
     }
 }

@@ -19,6 +19,18 @@ pub fn fixed(app: &App, fix: &Fix) -> Option<App> {
         Fix::Raise { resource, to } | Fix::Lower { resource, to } => {
             json[name(resource)] = (*to).into()
         }
+        Fix::Grow { volume, to } => {
+            let volumes = json.pointer_mut("/container/volumes")?.as_array_mut()?;
+            let volume = volumes.iter_mut().find(|it| it["containerPath"] == **volume)?;
+            *volume.pointer_mut("/persistent/size")? = (*to).into();
+        }
+        Fix::Pin { host } => {
+            let pin = ["hostname", "IS", host].map(str::to_owned).to_vec();
+            return Some(App {
+                constraints: [app.constraints.clone(), vec![pin]].concat(),
+                ..app.clone()
+            });
+        }
         Fix::AnyPort => {
             json["requirePorts"] = false.into();
             let mappings =

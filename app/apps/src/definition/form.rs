@@ -7,6 +7,7 @@ use super::lists::List;
 use super::network;
 use super::problem::{Problem, problem};
 use super::secrets::{self, FILE, KIND, SOURCE, TARGET};
+use super::volumes;
 use crate::json::{parse, remove, set};
 
 /// A field of the form.
@@ -68,6 +69,8 @@ pub struct Form {
     next_key: u32,
     /// One flag per volume in the original JSON: whether that volume is a secret file.
     file_flags: Vec<bool>,
+    /// The other volumes of the original JSON.
+    volumes: Vec<volumes::Entry>,
 }
 
 impl Form {
@@ -84,8 +87,13 @@ impl Form {
             }
         };
         let values = Field::ALL.into_iter().map(value).collect();
-        let mut form =
-            Self { values, lists: Vec::new(), next_key: 0, file_flags: secrets::file_flags(text) };
+        let mut form = Self {
+            values,
+            lists: Vec::new(),
+            next_key: 0,
+            file_flags: secrets::file_flags(text),
+            volumes: volumes::read(text),
+        };
         for list in List::ALL {
             let mut rows = list.rows(text, &root);
             for row in &mut rows {
@@ -215,7 +223,9 @@ impl Form {
             };
             out = changed.unwrap_or(out);
         }
-        for list in List::ALL.into_iter().filter(|list| *list != List::Secrets) {
+        for list in
+            List::ALL.into_iter().filter(|it| *it != List::Secrets && !volumes::LISTS.contains(it))
+        {
             let (now, before) = (self.list_text(list), read.list_text(list));
             let was_and_is_empty =
                 read.list(list).is_empty() && self.included_rows(list).is_empty();
@@ -223,12 +233,17 @@ impl Form {
                 out = list.write(&out, now.as_deref()).unwrap_or(out);
             }
         }
+        let [now, before] = [self, &read]
+            .map(|form| Vec::from_iter(form.volume_entries().into_iter().map(|it| it.1)));
+        if now != before {
+            out = set(&out, List::Volumes.keys(), &List::Volumes.enclose(&now)).unwrap_or(out);
+        }
         // Write the secrets last. The code above rewrites the environment variables and the volumes, and in doing so
         // drops any variable or volume that refers to a secret. This step adds those back.
         let out = secrets::write(out, read.list(List::Secrets), &self.included_rows(List::Secrets));
         let is_container_new = self.secret_files().len() != read.secret_files().len()
             || differs(Field::Image)
-            || self.list_text(List::Volumes) != read.list_text(List::Volumes);
+            || now != before;
         if is_container_new { self.with_type(out) } else { out }
     }
 
@@ -238,7 +253,7 @@ impl Form {
     fn with_type(&self, text: String) -> String {
         let changed = if !self.value(Field::Image).is_empty() {
             set(&text, &["container", "type"], "\"DOCKER\"")
-        } else if !self.included_rows(List::Volumes).is_empty()
+        } else if !self.volume_entries().is_empty()
             || !self.secret_files().is_empty()
             || has_hidden_members(&text)
         {
@@ -271,13 +286,22 @@ impl Form {
                 if list.is_map() {
                     return format!("{path}/{}", self.text(Place::Cell(list, key, 0)));
                 }
-                let index =
-                    self.included_rows(list).iter().position(|row| row.key == key).unwrap_or(0);
-                let index =
-                    if list == List::Volumes { self.volume_index(index, false) } else { index };
+                let index = if volumes::LISTS.contains(&list) {
+                    let all = self.volume_entries();
+                    let find =
+                        |column| all.iter().position(|it| it.0 == Place::Cell(list, key, column));
+                    self.volume_index(find(column).or(find(0)).unwrap_or(usize::MAX), false)
+                } else {
+                    self.included_rows(list).iter().position(|row| row.key == key).unwrap_or(0)
+                };
                 format!("{path}({index})/{}", list.columns()[column].keys.join("/"))
             }
         }
+    }
+
+    fn volume_entries(&self) -> Vec<(Place, String)> {
+        let rows = |list| self.included_rows(list).into_iter().map(move |row| (list, row));
+        volumes::write(volumes::LISTS.into_iter().flat_map(rows), &self.volumes)
     }
 
     fn secret_files(&self) -> Vec<&Row> {
@@ -358,8 +382,8 @@ impl Form {
             return self.is_target_taken(self.row(list, key)?).then_some(Problem::Duplicate);
         }
         let names: BTreeSet<&str> = rows.iter().map(|row| row.cells[0].as_str()).collect();
-        let is_duplicate = list.is_map()
-            && column.name == "key"
+        let is_duplicate = (list.is_map() || list == List::Persistent)
+            && place == Place::Cell(list, key, 0)
             && names.len() < rows.len()
             && rows.iter().filter(|row| row.cells[0] == text).count() > 1;
         is_duplicate.then_some(Problem::Duplicate)

@@ -3,6 +3,7 @@
 use super::fields::{COUNT, Kind, MAX_COUNT, PORT, whole};
 use super::form::Row;
 use super::secrets::{self, Declared, FILE, VARIABLE};
+use super::volumes;
 use crate::json::{Node, parse, remove, set};
 
 /// A column of a list in the form, that is, a field present in every row.
@@ -65,7 +66,20 @@ const CHECK: &[Column] = &[
 const VOLUME: &[Column] = &[
     required("containerPath", &["containerPath"], Kind::Text),
     required("hostPath", &["hostPath"], Kind::Text),
-    column("mode", &["mode"], Kind::Choice(&["RW", "RO"]), "RW"),
+    MODE,
+];
+const MODE: Column = column("mode", &["mode"], Kind::Choice(&["RW", "RO"]), "RW");
+const PERSISTENT: &[Column] = &[
+    required("name", &["containerPath"], Kind::Name),
+    required("size", &["persistent", "size"], whole(1, MAX_COUNT)),
+    // This one belongs to a second volume, which shows the first.
+    column("containerPath", &["containerPath"], Kind::AbsolutePath, ""),
+];
+const EXTERNAL: &[Column] = &[
+    required("name", &["external", "name"], Kind::Text),
+    required("driver", &["external", "options", "dvdi/driver"], Kind::Text),
+    required("containerPath", &["containerPath"], Kind::Text),
+    MODE,
 ];
 const SECRET: &[Column] = &[
     required("source", &["source"], Kind::Text),
@@ -93,8 +107,12 @@ pub enum List {
     Labels,
     /// Health checks.
     Checks,
-    /// Volumes of the container.
+    /// Persistent volumes.
+    Persistent,
+    /// Files and folders of the agent.
     Volumes,
+    /// Volumes of Docker's drivers.
+    External,
     /// Files to fetch into the sandbox.
     Fetch,
     /// Environment variables and files whose value comes from a secret.
@@ -103,14 +121,16 @@ pub enum List {
 
 impl List {
     /// All lists, in the order of the enum.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 11] = [
         Self::Parameters,
         Self::Mappings,
         Self::Definitions,
         Self::Env,
         Self::Labels,
         Self::Checks,
+        Self::Persistent,
         Self::Volumes,
+        Self::External,
         Self::Fetch,
         Self::Secrets,
     ];
@@ -124,7 +144,9 @@ impl List {
             Self::Env => "env",
             Self::Labels => "labels",
             Self::Checks => "healthChecks",
+            Self::Persistent => "localVolumes",
             Self::Volumes => "containerVolumes",
+            Self::External => "externalVolumes",
             Self::Fetch => "fetch",
             Self::Secrets => "secrets",
         }
@@ -136,7 +158,9 @@ impl List {
             Self::Mappings => MAPPING,
             Self::Definitions => DEFINITION,
             Self::Checks => CHECK,
+            Self::Persistent => PERSISTENT,
             Self::Volumes => VOLUME,
+            Self::External => EXTERNAL,
             Self::Fetch => FETCH,
             Self::Secrets => SECRET,
         }
@@ -151,7 +175,7 @@ impl List {
             Self::Env => &["env"],
             Self::Labels => &["labels"],
             Self::Checks => &["healthChecks"],
-            Self::Volumes => &["container", "volumes"],
+            Self::Persistent | Self::Volumes | Self::External => &["container", "volumes"],
             Self::Fetch => &["fetch"],
             Self::Secrets => &["secrets"],
         }
@@ -168,7 +192,9 @@ impl List {
             | Self::Env
             | Self::Labels
             | Self::Checks
+            | Self::Persistent
             | Self::Volumes
+            | Self::External
             | Self::Secrets => None,
         }
     }
@@ -189,8 +215,11 @@ impl List {
         if self == Self::Secrets {
             return secrets::rows(text);
         }
+        if volumes::LISTS.contains(&self) {
+            return volumes::rows(self, &volumes::read(text));
+        }
         let mut rows = self.all_rows(text, root);
-        if matches!(self, Self::Env | Self::Volumes) {
+        if self == Self::Env {
             let declared = Declared::read(text);
             rows.retain(|row| row.raw.as_ref().is_none_or(|raw| declared.source_of(raw).is_none()));
         }
@@ -269,7 +298,7 @@ impl List {
     }
 
     /// The row as JSON. Writes every value for a new row, but only the changed values for an existing one.
-    fn row_text(self, row: &Row) -> String {
+    pub(super) fn row_text(self, row: &Row) -> String {
         if self.is_map() {
             let kept =
                 row.raw.as_ref().filter(|raw| Kind::Text.show(Some(raw), "") == row.cells[1]);
@@ -277,8 +306,10 @@ impl List {
             return format!("{}: {value}", quoted(&row.cells[0]));
         }
         let original = row.raw.as_ref().map(|raw| self.cells(raw));
-        let mut text = row.raw.clone().unwrap_or_else(|| "{}".to_owned());
-        for (index, column) in self.columns().iter().enumerate() {
+        let mut text = row.raw.clone().unwrap_or_else(|| volumes::blank(self).to_owned());
+        let own =
+            if self == Self::Persistent { &PERSISTENT[..volumes::ALIAS] } else { self.columns() };
+        for (index, column) in own.iter().enumerate() {
             let is_sent = self.is_sent(&row.cells, index);
             let is_kept = original.as_ref().is_some_and(|original| {
                 let never_applied =
@@ -291,6 +322,8 @@ impl List {
             let value = column.kind.read(&row.cells[index]).filter(|_| is_sent);
             let changed = match value {
                 Some(value) => set(&text, column.keys, &value),
+                // Without its inner object, a volume would turn into one of another kind.
+                None if volumes::LISTS.contains(&self) => remove(&text, column.keys),
                 None => remove(&text, &column.keys[..1]),
             };
             text = changed.unwrap_or(text);

@@ -10,6 +10,10 @@ pub enum Problem {
     Missing,
     /// Not a valid app id.
     Id,
+    /// Not the name of a volume.
+    Name,
+    /// Not an absolute path.
+    Relative,
     /// Not a number in this range.
     Number {
         /// Minimum.
@@ -34,6 +38,9 @@ pub(super) fn problem(kind: Kind, text: &str) -> Option<Problem> {
     }
     match kind {
         Kind::Id => (!is_id(text)).then_some(Problem::Id),
+        Kind::Name => (text.contains(['/', '#', ':', '\\']) || matches!(text, "." | ".."))
+            .then_some(Problem::Name),
+        Kind::AbsolutePath => (!text.starts_with('/')).then_some(Problem::Relative),
         Kind::Number { min, max, is_whole } => {
             let fits = |number: f64| {
                 (min..=max).contains(&number)

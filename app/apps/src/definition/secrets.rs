@@ -64,7 +64,7 @@ pub(super) fn name_of(row: &Row) -> Option<String> {
 }
 
 /// Lists a definition's environment variables as (name, JSON) pairs, or its volumes as (container path, JSON) pairs.
-fn entries(text: &str, list: List) -> Vec<(String, String)> {
+pub(super) fn entries(text: &str, list: List) -> Vec<(String, String)> {
     let root = parse(text);
     let Some(node) = root.as_ref().and_then(|root| root.at(list.keys())) else { return Vec::new() };
     let raw = |node: &Node| text[node.span.clone()].to_owned();

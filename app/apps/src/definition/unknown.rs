@@ -52,6 +52,8 @@ fn members_at(prefix: &str) -> Option<&'static [&'static str]> {
             names::<m::PostedPortMapping>()
         }
         "container.volumes." => names::<m::PostedVolume>(),
+        "container.volumes.external." => names::<m::ExternalVolume>(),
+        "container.volumes.persistent." => names::<m::PersistentVolume>(),
         "check." => names::<m::PostedCheck>(),
         "fetch." => names::<m::PostedFetch>(),
         "healthChecks." => names::<m::PostedHealthCheck>(),

@@ -120,7 +120,18 @@ words! {
         add_variable: "Add Variable", "添加变量";
         add_label: "Add Label", "添加标签";
         add_check: "Add Health Check", "添加健康检查";
-        add_volume: "Add Volume", "添加卷";
+        add_volume: "Add Host Volume", "添加主机卷";
+        add_persistent: "Add Persistent Volume", "添加持久卷";
+        add_external: "Add External Volume", "添加外部卷";
+        persistent_volume: "persistent volume", "持久卷";
+        external_volume: "external volume", "外部卷";
+        persistent_volumes: "Persistent Volumes", "持久卷";
+        host_volumes: "Host Volumes", "主机卷";
+        external_volumes: "External Volumes", "外部卷";
+        persistent_help: "Each instance gets its own, and always restarts on that agent. It is in the sandbox under its name, and at the container path if you give one. Later it can grow, but none can be added or removed.", "每个实例各有一个，并始终在同一节点上重启。它以其名称出现在沙箱中；填写容器路径后也会出现在该路径。之后可以扩大，但不能增减。";
+        external_help: "Provided by a Docker volume driver on any agent. Needs a Docker image.", "由 Docker 卷驱动在任意节点上提供，需要 Docker 镜像。";
+        size_mib: "Size (MiB)", "大小（MiB）";
+        driver: "Driver", "驱动";
         add_secret: "Add Secret", "添加密钥";
         secrets_help: "Set the value on the Secrets page first, and enter its path here, such as /shop/db", "请先在“密钥”页面设置值，再在此填写其路径，例如 /shop/db";
         add_uri: "Add URI", "添加 URI";
@@ -182,6 +193,8 @@ impl FormWords {
             "ignoreHttp1xx" => self.ignore_1xx,
             "containerPath" => self.container_path,
             "hostPath" => self.host_path,
+            "size" => self.size_mib,
+            "driver" => self.driver,
             "mode" => self.mode,
             "uri" => self.uri,
             "extract" => self.extract,
@@ -230,7 +243,11 @@ impl FormWords {
             List::Env => ("", "", self.add_variable),
             List::Labels => ("", "", self.add_label),
             List::Checks => ("", "", self.add_check),
-            List::Volumes => ("", "", self.add_volume),
+            List::Persistent => {
+                (self.persistent_volumes, self.persistent_help, self.add_persistent)
+            }
+            List::Volumes => (self.host_volumes, "", self.add_volume),
+            List::External => (self.external_volumes, self.external_help, self.add_external),
             List::Fetch => (self.fetch, "", self.add_uri),
             List::Secrets => ("", self.secrets_help, self.add_secret),
         }

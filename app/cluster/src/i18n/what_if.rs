@@ -156,6 +156,13 @@ pub fn brief(lang: Lang, fate: &Fate) -> String {
 
 /// Why an app finds no place, or has a gap. Empty if all is well.
 pub fn explanation(lang: Lang, fate: &Fate, is_drain: bool) -> String {
+    if fate.is_resident {
+        return say!(
+            lang,
+            "Its data is on that agent, so it waits for the agent to return.",
+            "其数据在该节点上，因此会一直等待节点恢复。"
+        );
+    }
     if fate.waits_for_return {
         return say!(
             lang,

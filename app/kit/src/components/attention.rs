@@ -92,6 +92,7 @@ fn key(concern: &Concern) -> String {
         Cause::NoPlace { .. } => " place",
         Cause::Unreachable { .. } => " unreachable",
         Cause::RolledBack { .. } => " rollback",
+        Cause::VolumeNearlyFull { .. } | Cause::MayLeaveData { .. } => " data",
         Cause::DrainStuck { .. } => " drain",
         Cause::DiskNearlyFull { .. } | Cause::KeptFree { resource: Resource::Disk, .. } => " disk",
         Cause::KeptFree { resource: Resource::Mem, .. } => " mem",
@@ -190,7 +191,7 @@ fn further(boot: &Boot, concern: &Concern) -> Vec<AnyView> {
 pub fn fix_button(subject: &Subject, fix: &Fix, class: &'static str) -> Option<AnyView> {
     let boot = Boot::here();
     let is_allowed = match (fix, subject) {
-        (Fix::SeeChange { .. }, _) => true,
+        (Fix::SeeChange { .. } | Fix::SeeVolumes { .. }, _) => true,
         (Fix::AddAgent, _) => viewer::may_operate(),
         (_, Subject::App { id, .. }) => viewer::may_deploy(id),
         _ => viewer::may_operate(),

@@ -1,8 +1,9 @@
 //! The sentences for what needs attention.
 
 mod fixes;
+pub mod volumes;
 
-use wire::attention::{Cause, Concern, Leader, Resource, Shortage, Subject};
+use wire::attention::{Cause, Concern, Fix, Leader, Resource, Shortage, Subject};
 
 pub use self::fixes::{effect, label};
 use super::phrases::duration;
@@ -50,7 +51,7 @@ fn instances(lang: Lang, count: u32) -> String {
 }
 
 /// A span of time in its largest unit: "40 s", "4 min", "12 days".
-pub(super) fn roughly(lang: Lang, ms: u64) -> String {
+pub fn roughly(lang: Lang, ms: u64) -> String {
     let (minutes, hours, days) = ((ms + 30_000) / 60_000, ms / 3_600_000, ms / 86_400_000);
     match ms {
         ..90_000 => {
@@ -154,6 +155,16 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
             let left = roughly(lang, expires_ms - now_ms);
             say!(lang, "expires in {left}", "将在 {left}后过期")
         }
+        Cause::VolumeNearlyFull { volume, used_percent, .. } => {
+            say!(
+                lang,
+                "has used {used_percent} % of its volume {volume}",
+                "的卷 {volume} 已使用 {used_percent}%"
+            )
+        }
+        Cause::MayLeaveData { .. } => {
+            say!(lang, "could restart away from its data", "重启后可能找不到自己的数据")
+        }
         Cause::DiskNearlyFull { used_percent } => {
             say!(lang, "has used {used_percent} % of its disk", "的磁盘已使用 {used_percent}%")
         }
@@ -235,6 +246,9 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
             say!(lang, "Applications must keep running. {attempts}", "应用必须持续运行。{attempts}")
         }
         Cause::NoPlace { why, .. } => shortage(lang, why),
+        Cause::Unreachable { .. } if matches!(concern.fixes[..], [Fix::SeeVolumes { .. }]) => {
+            volumes::with_data(lang, host, None)
+        }
         Cause::Unreachable { .. } => {
             say!(
                 lang,
@@ -243,6 +257,11 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
             )
         }
         Cause::KeptFree { resource, amount, apps, .. } => kept_free(lang, *resource, *amount, apps),
+        Cause::VolumeNearlyFull { host, size, .. } => volumes::nearly_full(lang, host, *size),
+        Cause::MayLeaveData { path } => volumes::may_leave(lang, path),
+        Cause::DrainStuck { deadline_ms, apps, why: Some(Shortage::WithData { .. }) } => {
+            volumes::holds_agent(lang, &some(lang, apps), &left(deadline_ms))
+        }
         Cause::AgentLost { tasks, apps } => lost_agent(lang, *tasks, apps),
         Cause::DrainStuck { deadline_ms, apps, why } => {
             let (left, all) = (left(deadline_ms), some(lang, apps));
@@ -393,6 +412,13 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
                 "端口 {port} 在每个可用节点上都已被占用。"
             )
         }
+        Shortage::KeptVolumes { host, size } => volumes::kept(lang, host, *size),
+        Shortage::WithData { host, why } => volumes::with_data(lang, host, why.as_deref()),
+        Shortage::NoDisk => say!(
+            lang,
+            "No free disk has the type and size that its volumes need.",
+            "没有类型和大小都符合其卷要求的空闲磁盘。"
+        ),
         Shortage::Ports => say!(lang, "Too few ports are free.", "空闲端口不足。"),
         Shortage::OnEveryHost => {
             say!(

@@ -23,6 +23,7 @@ words! {
         key_deployments: "Deployments", "部署";
         history: "History", "历史";
         secrets: "Secrets", "密钥";
+        volumes: "Volumes", "卷";
         key_home: "Master", "主节点 Master";
         key_agents: "Agents", "节点 Agents";
         key_frameworks: "Frameworks", "框架 Frameworks";

@@ -82,6 +82,9 @@ pub struct App {
     pub readiness_checks: Vec<ReadinessCheck>,
     /// Whether the ports in the port definitions must be used as the host ports.
     pub require_ports: bool,
+    /// Present if the app has persistent volumes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub residency: Option<Value>,
     /// Upper limit on a task's use of each resource, which may be above the requested amount: a number or `unlimited`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_limits: Option<BTreeMap<String, Value>>,

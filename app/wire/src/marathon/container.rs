@@ -57,6 +57,10 @@ pub struct Volume {
     /// `RO` or `RW`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub mode: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub persistent: Option<super::PersistentVolume>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub external: Option<super::ExternalVolume>,
     /// For a secret volume, the name of the secret to mount as a file. Secret volumes have no host path or mode.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,

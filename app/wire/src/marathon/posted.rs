@@ -129,7 +129,7 @@ pub struct PostedApp {
     /// Mesos role.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
-    /// Deprecated. Only has an effect for persistent volumes.
+    /// Deprecated. Allowed beside persistent volumes, where it has no effect.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub residency: Option<Value>,
     /// Upper limits on a task's CPU and memory use, which may be above the requested amounts.
@@ -198,7 +198,7 @@ pub struct PostedDocker {
     pub credential: Option<Value>,
 }
 
-/// An element of `container.volumes` in requests. Persistent and external volumes are not implemented yet.
+/// An element of `container.volumes` in requests.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct PostedVolume {
@@ -211,12 +211,12 @@ pub struct PostedVolume {
     /// `RO` or `RW`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mode: Option<String>,
-    /// A persistent volume; not implemented yet.
+    /// A volume on the agent's disk, with which the instance stays.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub persistent: Option<Value>,
-    /// A volume of a storage provider; not implemented yet.
+    pub persistent: Option<super::PersistentVolume>,
+    /// A volume of a Docker volume driver.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub external: Option<Value>,
+    pub external: Option<super::ExternalVolume>,
     /// For a secret volume, the name of the secret to mount as a file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret: Option<Value>,

@@ -1,7 +1,6 @@
 //! A task of an app.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::check::CheckResult;
 use super::health::HealthCheckResult;
@@ -42,7 +41,7 @@ pub struct Task {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Persistent volumes.
-    pub local_volumes: Vec<Value>,
+    pub local_volumes: Vec<super::LocalVolume>,
     /// Region of the agent's fault domain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,

@@ -26,7 +26,7 @@ impl AppsConsole {
         let caller = &self.caller;
         let request = Request { about, reader, caller, sees_apps: true, now: snapshot.wall(now) };
         let own = async {
-            let mut own = self.concerns(snapshot, now, &request.about).await;
+            let mut own = self.concerns(snapshot, now, &request.about, reader).await;
             if request.about == About::Cluster {
                 own.extend(self.masters.iter().flat_map(|masters| masters.concerns()));
             }
@@ -35,12 +35,20 @@ impl AppsConsole {
         request.answer(own, self.mesos.as_ref()).await
     }
 
-    async fn concerns(&self, snapshot: &Snapshot, now: Instant, about: &About) -> Vec<Concern> {
+    async fn concerns(
+        &self,
+        snapshot: &Snapshot,
+        now: Instant,
+        about: &About,
+        reader: Reader,
+    ) -> Vec<Concern> {
         let diagnosis = Diagnosis::new(snapshot, now);
-        let of_app = |app| diagnosis.of_app(app);
+        let measured = self.volume_use(snapshot, reader).await;
+        let of_app =
+            |app| diagnosis.of_app(app).into_iter().chain(diagnosis.full_volume(app, &measured));
         let mut all: Vec<Concern> = match about {
             About::Apps(id) => match snapshot.apps.get(id) {
-                Some(app) => of_app(app),
+                Some(app) => of_app(app).chain(diagnosis.movable(app)).collect(),
                 None => {
                     let within =
                         snapshot.apps.iter().filter(|(app, _)| about.has_app(app.as_str()));
@@ -136,7 +144,7 @@ impl Diagnose for AppsConsole {
     fn own_concerns(&self) -> BackendFuture<'_, Vec<Concern>> {
         Box::pin(async move {
             let (snapshot, now) = self.state()?;
-            Ok(self.concerns(&snapshot, now, &About::Cluster).await)
+            Ok(self.concerns(&snapshot, now, &About::Cluster, Reader::Page).await)
         })
     }
 }

@@ -59,6 +59,7 @@ pub(super) fn app(
         instance_numbers: instances.numbers(),
         instances: instances.rows,
         addresses: None,
+        volumes: Vec::new(),
         strategy: snapshot.strategy_of(id).json().clone(),
         versions: snapshot
             .own_versions(id)

@@ -48,13 +48,20 @@ impl AppsConsole {
         {
             return Ok(Fit { beyond: Some(beyond), ..Fit::default() });
         }
+        let movable = if let [only] = &specs[..] {
+            only.movable_host_path().map(str::to_owned)
+        } else {
+            None
+        };
         let forecast = self.forecast(move |state, room| {
             // Whatever its id is so far, a new app has no instances.
             let nothing = Snapshot::default();
             let state = if is_new { &nothing } else { state };
             Ok(summary(forecast::fit(state, room, &specs)?, room.open().count()))
         });
-        Ok(forecast.await?.unwrap_or_else(|why| Fit { unforeseen: Some(why), ..Fit::default() }))
+        let fit =
+            forecast.await?.unwrap_or_else(|why| Fit { unforeseen: Some(why), ..Fit::default() });
+        Ok(Fit { movable, ..fit })
     }
 
     /// Why a deployer may not store a definition. What only stands in for the missing parts of a `draft` does not count.
@@ -211,6 +218,7 @@ fn fate(fate: forecast::Fate) -> Fate {
         wanted: fate.wanted as u64,
         staying: fate.staying as u64,
         down_first: fate.down_first as u64,
+        is_resident: fate.outlook.definition.spec.is_resident(),
         waits_for_return: fate.waits_for_return,
     }
 }
@@ -225,7 +233,7 @@ fn outlook(outlook: &forecast::Outlook, max_landings: usize) -> Outlook {
     };
     Outlook {
         app: spec.id().to_string(),
-        each: Amount { cpus, gpus: 0.0, mem, disk },
+        each: Amount { cpus, gpus: 0.0, mem, disk: disk + spec.volume_size().to_f64() },
         needed: outlook.needed as u64,
         placed: placed as u64,
         agents: outlook.landings.len() as u64,

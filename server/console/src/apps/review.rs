@@ -65,6 +65,9 @@ fn merged(
     } else {
         before.merged(update)?
     };
+    if !before.keeps_volumes_in(&after, false) {
+        return Err(before.changed_volumes());
+    }
     // Show 0 for new service ports, because a free port is picked only when the change is applied.
     let unknown = iter::repeat(0);
     let numbered =

@@ -16,6 +16,7 @@ mod roles;
 mod sign_in;
 mod timeline;
 mod usage;
+mod volumes;
 
 use std::sync::{Arc, Mutex};
 
@@ -96,13 +97,21 @@ impl Core {
 
     /// Sends the core an offer from `agent`. For every task launched on that offer, reports that the task is running.
     fn run_on(&self, agent: &str) -> Vec<TaskId> {
+        self.run_with(agent, Role::any(), 1_000)
+    }
+
+    /// The same for an offer to `role` that has so much disk.
+    fn run_with(&self, agent: &str, role: Role, disk: u32) -> Vec<TaskId> {
         let effects = self.apply(Command::Offers(vec![Offer {
             id: OfferId::generate(format_args!("O-{agent}")),
             agent: AgentId::named(agent).unwrap(),
             host: format!("host-{agent}").into(),
-            resources: Resources::parse("cpus:4;mem:4096;disk:1000;ports:[31000-32000]").unwrap(),
+            resources: Resources::parse(&format!(
+                "cpus:4;mem:4096;disk:{disk};ports:[31000-32000]"
+            ))
+            .unwrap(),
             attributes: Arc::default(),
-            role: Role::any(),
+            role,
             unavailability: None,
         }]));
         let launches = effects.into_iter().filter_map(|effect| match effect {

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use console_data::app_of_task;
 use master_core::{Agent, Snapshot, view};
-use model::{AgentId, TaskId};
-use wire::attention::{Cause, Concern, Fix, Resource, Severity, Subject};
+use model::{AgentId, FrameworkId, TaskId};
+use wire::attention::{Cause, Concern, Fix, Resource, Severity, Shortage, Subject};
 
 use super::masters::full_disk;
 use super::millis;
@@ -82,14 +82,25 @@ fn drains(snapshot: &Snapshot) -> impl Iterator<Item = Concern> {
     snapshot.switches.deactivated.iter().filter_map(move |(id, drain)| {
         let since = millis(drain.as_ref().filter(|drain| !drain.is_drained)?.started_at);
         let agent = snapshot.agents.get(id)?;
-        let cause = Cause::DrainStuck {
-            deadline_ms: since.saturating_add(timeout),
-            apps: apps(agent.tasks.iter().map(|(_, task)| task)),
-            why: None,
+        let has_volumes = |(framework, task): &&(FrameworkId, TaskId)| {
+            let held = snapshot.frameworks.get(framework).and_then(|it| it.tasks.get(task)?.held());
+            held.is_some_and(|(_, it)| it.volumes().next().is_some())
         };
+        let residents = apps(agent.tasks.iter().filter(has_volumes).map(|(_, task)| task));
+        let (apps, why, fixes) = if residents.is_empty() {
+            (
+                apps(agent.tasks.iter().map(|(_, task)| task)),
+                None,
+                vec![Fix::CancelDrain, Fix::AddAgent],
+            )
+        } else {
+            let why = Shortage::WithData { host: agent.hostname().to_owned(), why: None };
+            (residents, Some(why), vec![Fix::CancelDrain])
+        };
+        let cause = Cause::DrainStuck { deadline_ms: since.saturating_add(timeout), apps, why };
         Some(Concern {
             since_ms: Some(since),
-            fixes: vec![Fix::CancelDrain, Fix::AddAgent],
+            fixes,
             ..Concern::new(Severity::Warning, subject(agent), cause)
         })
     })

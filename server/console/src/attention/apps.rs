@@ -1,8 +1,10 @@
 //! The concerns of apps, from one snapshot of Marathon. A healthy app costs a few lookups.
 
 mod checks;
+mod data;
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use marathon_core::Snapshot;
 use marathon_core::change::{Change, Kind, Outcome};
@@ -30,6 +32,7 @@ pub(crate) struct Diagnosis<'a> {
     now_ms: u64,
     /// For each app whose latest change is an automatic rollback, the change that failed, and why.
     rolled_back: BTreeMap<&'a AppId, (&'a Change, &'a str)>,
+    kept: OnceLock<data::Kept<'a>>,
 }
 
 impl<'a> Diagnosis<'a> {
@@ -43,7 +46,13 @@ impl<'a> Diagnosis<'a> {
                 rolled_back.extend(change.apps.keys().map(|app| (app, (&**change, &**reason))));
             }
         }
-        Self { snapshot, now, now_ms: millis(snapshot.wall(now)), rolled_back }
+        Self {
+            snapshot,
+            now,
+            now_ms: millis(snapshot.wall(now)),
+            rolled_back,
+            kept: OnceLock::new(),
+        }
     }
 
     /// The app's concerns, the most urgent first.
@@ -80,8 +89,12 @@ impl<'a> Diagnosis<'a> {
     /// Why the app's instances wait for a place, however briefly they have waited.
     pub(crate) fn shortage(&self, app: &App) -> Option<(Shortage, Vec<Fix>)> {
         let entry = self.snapshot.queue.get(app.definition.spec.id())?;
-        let (why, mut fixes) = (entry.is_overdue(self.now) && self.waiting(app) > 0)
-            .then(|| shortage::of(app, entry))?;
+        let (mut why, mut fixes) = (entry.is_overdue(self.now) && self.waiting(app) > 0)
+            .then(|| shortage::of(self.snapshot, app, entry))?;
+        if let Some((kept, fix)) = self.kept_in_the_way(app, entry) {
+            why = kept;
+            fixes.insert(0, fix);
+        }
         fixes.extend(self.undo(app));
         Some((why, fixes))
     }
@@ -245,9 +258,10 @@ fn unreachable<'a>(app: &App, instances: impl Iterator<Item = &'a Instance>) -> 
     let mut lost = instances.filter(|it| it.is_wanted() && it.condition.is_unreachable());
     let first = lost.next()?;
     let cause = Cause::Unreachable { instances: lost.map(|_| 1).sum::<u32>() + 1 };
+    let home = first.host().filter(|_| first.is_resident());
     Some(Concern {
         since_ms: Some(millis(first.since)),
-        fixes: vec![Fix::Edit],
+        fixes: vec![home.map_or(Fix::Edit, |host| Fix::SeeVolumes { host: host.to_owned() })],
         task: witness(first),
         ..Concern::new(Severity::Critical, subject(app), cause)
     })

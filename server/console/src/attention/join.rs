@@ -18,6 +18,7 @@ pub(super) fn joined(mut all: Vec<Concern>, now_ms: u64) -> Vec<Concern> {
             }
             true
         }
+        Cause::DrainStuck { why: Some(Shortage::WithData { .. }), .. } => true,
         Cause::DrainStuck { deadline_ms, apps: there, why } => {
             there.retain(|app| apps.troubled.contains(app));
             there.sort_by_key(|app| !apps.unplaced.contains_key(app));

@@ -1,9 +1,13 @@
 //! Why no agent takes an app's instances, and what would help. Read from the latest offer of each agent.
 
+use std::sync::Arc;
+
+use marathon_core::Snapshot;
 use marathon_core::queue::{QueueEntry, RejectReason, UnusedOffer};
-use marathon_core::run_spec::{Operator, RunSpec};
+use marathon_core::residence::Residence;
+use marathon_core::run_spec::{Disk, Operator, RunSpec};
 use marathon_core::snapshot::App;
-use model::{Ranges, Resources, Scalar};
+use model::{Kind, Ranges, Resources, Scalar};
 use wire::attention::{Fix, Resource, Shortage};
 
 /// An agent that has something to offer does so again within two minutes, by default. One that stays silent for this
@@ -11,18 +15,38 @@ use wire::attention::{Fix, Resource, Shortage};
 const OUTDATED_MS: i64 = 150_000;
 
 /// The requirement that stops the offers which come closest, and the steps that would help, the smallest first.
-pub(crate) fn of(app: &App, entry: &QueueEntry) -> (Shortage, Vec<Fix>) {
+pub(crate) fn of(snapshot: &Snapshot, app: &App, entry: &QueueEntry) -> (Shortage, Vec<Fix>) {
     let spec = &app.definition.spec;
     let newest = entry.offers.last_unused_at.map_or(0, |at| at.as_millis());
     let changed = app.definition.info.last_config_change_at.as_millis();
     let since = changed.clamp(newest - OUTDATED_MS, newest);
     let offers = entry.offers.last_unused.values().map(|it| &**it);
-    let (why, fix) = among(spec, offers.filter(|it| it.timestamp.as_millis() >= since));
+    let offers = offers.filter(|it| it.timestamp.as_millis() >= since);
+    let mut waiting = snapshot.instances_of(spec.id()).filter(|it| it.waits_for_launch());
+    if let Some((instance, home)) = waiting.find_map(|it| Some((it, snapshot.residence_of(it)?))) {
+        let own =
+            entry.offers.last_unused.get(&home.agent).filter(|it| it.timestamp >= instance.since);
+        return at_home(spec, home, own.map(|it| &**it));
+    }
+    let (why, fix) = among(spec, offers);
     // With none running, scaling would suspend the app. With all running, only a replacement waits.
     let running = app.counts.running;
     let fewer = (1..spec.instances()).contains(&running).then_some(Fix::Scale { to: running });
     let agent = (!matches!(why, Shortage::PortOutside { .. })).then_some(Fix::AddAgent);
     (why, fewer.into_iter().chain(fix).chain(agent).collect())
+}
+
+/// Why an instance does not start beside its volumes, given the latest offer of their agent.
+fn at_home(spec: &RunSpec, home: &Residence, unused: Option<&UnusedOffer>) -> (Shortage, Vec<Fix>) {
+    let host = home.host.to_string();
+    let own =
+        unused.map(|it| UnusedOffer { offer: Arc::new(home.share_of(&it.offer)), ..it.clone() });
+    match among(spec, own.iter()) {
+        (Shortage::NoOffer, _) => {
+            (Shortage::WithData { host: host.clone(), why: None }, vec![Fix::SeeVolumes { host }])
+        }
+        (why, fix) => (Shortage::WithData { host, why: Some(Box::new(why)) }, Vec::from_iter(fix)),
+    }
 }
 
 /// What stops those of `offers` that come closest, and the change to the definition that would help.
@@ -43,9 +67,17 @@ pub(crate) fn among<'a>(
         Some(RejectReason::InsufficientMemory) => {
             too_little(Resource::Mem, mem, spec.mem(), Resources::mem)
         }
-        Some(RejectReason::InsufficientDisk) => {
-            too_little(Resource::Disk, disk, spec.disk(), Resources::disk)
+        Some(RejectReason::InsufficientDisk)
+            if spec.persistent_volumes().any(|(_, it)| it.disk != Disk::Root) =>
+        {
+            (Shortage::NoDisk, None)
         }
+        Some(RejectReason::InsufficientDisk) => too_little(
+            Resource::Disk,
+            disk.saturating_add(spec.volume_size()),
+            spec.disk(),
+            Resources::disk,
+        ),
         Some(RejectReason::InsufficientPorts) => ports(spec, &closest),
         Some(RejectReason::UnfulfilledConstraint) => (constraints(spec), Some(Fix::Edit)),
         Some(RejectReason::UnfulfilledRole) => (Shortage::Role, Some(Fix::Edit)),
@@ -59,7 +91,7 @@ pub(crate) fn among<'a>(
     }
 }
 
-/// `needed` includes the share of a custom executor, and `own` does not.
+/// `needed` includes volumes and the share of a custom executor, and `own` does not.
 fn too_little(
     offers: &[&UnusedOffer],
     resource: Resource,
@@ -67,6 +99,7 @@ fn too_little(
     own: Scalar,
     free: fn(&Resources) -> Scalar,
 ) -> (Shortage, Option<Fix>) {
+    let free = |all: &Resources| free(&all.filter(Kind::is_fungible));
     let Some(best) = offers.iter().max_by_key(|it| free(&it.offer.resources)) else {
         return (Shortage::NoOffer, None);
     };
@@ -87,7 +120,7 @@ fn too_little(
 }
 
 fn ports(spec: &RunSpec, offers: &[&UnusedOffer]) -> (Shortage, Option<Fix>) {
-    let free = offers.iter().map(|it| it.offer.resources.ports());
+    let free = offers.iter().map(|it| it.offer.resources.unreserved().ports());
     let free = Ranges::from_pairs(free.flat_map(|it| it.pairs().collect::<Vec<_>>()));
     let mut fixed = marathon_core::fixed_ports(spec.networking()).map(u64::from).peekable();
     let has_fixed = fixed.peek().is_some();

@@ -95,6 +95,13 @@ fn a_drain_is_stuck_only_if_an_app_cannot_leave_or_its_deadline_has_passed() {
 }
 
 #[test]
+fn a_drain_is_stuck_at_once_if_an_instance_has_its_data_there() {
+    let why = json!({"kind": "with_data", "host": "a", "why": null});
+    let cause = json!({"kind": "drain_stuck", "deadline_ms": 600, "apps": ["/db"], "why": why});
+    assert_eq!(causes(&join::joined(vec![agent(cause.clone())], 0)), json!([cause]));
+}
+
+#[test]
 fn a_lost_agent_is_critical_while_one_of_its_apps_is_short() {
     let lost = || agent(json!({"kind": "agent_lost", "tasks": 2, "apps": ["/a", "/b"]}));
     assert_eq!(join::joined(vec![lost()], 0)[0].severity, Severity::Warning);

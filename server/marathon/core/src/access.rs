@@ -12,13 +12,15 @@ use std::sync::Arc;
 
 use model::identity::{app_of, instance_of};
 use model::{AppId, PathId, TaskId};
+use wire::volumes::Reason;
 
 use crate::change::Outcome;
-use crate::command::{AfterKill, Command, GroupChange, KillTasks, TaskSelection};
+use crate::command::{AfterKill, Command, GroupChange, KillTasks, TaskSelection, VolumeChange};
 use crate::document::{Collection, DocumentKey};
 use crate::edit::{Edit, Planned};
-use crate::effect::Refusal;
+use crate::effect::{Refusal, VolumeRefusal};
 use crate::identity::DeploymentId;
+use crate::residence::Standing;
 use crate::run_spec::RunSpec;
 use crate::secret::SecretPath;
 use crate::snapshot::Snapshot;
@@ -115,6 +117,9 @@ impl Scope {
                 self.check_id(app)
             }
             Command::KillTasks(kill) => self.check_kill(state, kill),
+            Command::ChangeVolume { volume, change, .. } => {
+                self.check_volume(state, volume, change)
+            }
             Command::PutDocument(put) => {
                 self.check_id(secret_of(&put.key).ok_or(Forbidden::OperatorsOnly)?.scope())
             }
@@ -193,6 +198,30 @@ impl Scope {
         let is_own =
             state.running(id)?.plan.intents.iter().all(|intent| self.contains(&intent.app));
         require(is_own, || Forbidden::ForeignDeployment(id.clone()))
+    }
+
+    fn check_volume(
+        &self,
+        state: &Snapshot,
+        volume: &str,
+        change: &VolumeChange,
+    ) -> Result<(), Refusal> {
+        let home = state.residence_with(volume).filter(|it| self.contains(&it.app));
+        let home = home.ok_or_else(|| VolumeRefusal::Unknown(volume.to_owned()))?;
+        // Only its first app is known, and it may have served another group since.
+        let is_found = matches!(home.standing, Standing::Kept { reason: Reason::Found, .. });
+        require(!is_found, || Forbidden::OperatorsOnly)?;
+        match change {
+            VolumeChange::Wipe => Ok(()),
+            VolumeChange::Give { app, .. } => {
+                self.check_id(app)?;
+                // The deployer has written the files, and the app may run what it finds there.
+                let access = state.tree.get(app).and_then(|it| host::access_of(&it.spec));
+                let access = access.filter(|_| !self.may_access_agents);
+                access.map_or(Ok(()), |it| Err(Forbidden::HostAccess(app.clone(), it).into()))
+            }
+            VolumeChange::Delete => Err(Forbidden::OperatorsOnly.into()),
+        }
     }
 
     fn check_kill(&self, state: &Snapshot, kill: &KillTasks) -> Result<(), Refusal> {

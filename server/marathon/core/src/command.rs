@@ -38,6 +38,9 @@ pub enum Command {
     Balancer { request: RequestId, name: String, report: BalancerReport },
     /// A client kills tasks. Answered by `Reply::Killing` or `Reply::Refused`.
     KillTasks(KillTasks),
+    /// A client changes the volume with this uuid, and the others of its instance. Answered by `Reply::Done` or
+    /// `Reply::Refused`.
+    ChangeVolume { request: RequestId, volume: String, change: VolumeChange },
     /// A client cancels a deployment. Answered by `Reply::Deploying` (a roll-back), `Reply::Done` or `Reply::Refused`.
     CancelDeployment {
         /// The request to reply to.
@@ -157,6 +160,17 @@ pub enum Control {
     /// Ends the current stage of each canary or blue/green upgrade, provided that the upgrade's new instances are
     /// ready.
     Promote,
+}
+
+/// What happens to the volumes of one instance.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum VolumeChange {
+    /// The instance ends, and they are kept.
+    Wipe,
+    /// They go from being kept to `app`, perhaps in place of its volume with the uuid `replace`.
+    Give { app: AppId, replace: Option<String> },
+    /// They are kept no longer.
+    Delete,
 }
 
 /// A request to write or delete a document.
@@ -282,7 +296,7 @@ pub enum AfterKill {
     Relaunch,
     /// The app is scaled down by the number of killed tasks.
     Scale,
-    /// The instances are removed and replaced with new ones.
+    /// The instances are removed and replaced with new ones. Their volumes are kept.
     Wipe,
 }
 

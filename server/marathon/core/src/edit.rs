@@ -5,10 +5,12 @@
 
 mod planning;
 mod preview;
+mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use model::PathId;
+use model::{AppId, PathId};
 
 use crate::change::{Outcome, Subtree};
 use crate::command::{AppChange, GroupChange, GroupUpdate};
@@ -32,6 +34,8 @@ pub(crate) struct Edit {
     /// edit.
     groups: BTreeMap<PathId, Option<BTreeSet<PathId>>>,
     is_rollback: bool,
+    /// The earlier definitions that a rollback restores.
+    pub(crate) restored: BTreeMap<AppId, Arc<VersionedRunSpec>>,
     /// The running deployment that this edit rolls back, and the outcome to record for it.
     pub(crate) reverts: Option<(DeploymentId, Outcome)>,
 }
@@ -104,6 +108,10 @@ impl Edit {
                 .map(|(id, group)| (id.clone(), dependencies(group.before.as_ref())))
                 .collect(),
             is_rollback: true,
+            restored: state
+                .reversal_of(deployment)
+                .filter_map(|(app, it)| Some((app.clone(), Arc::clone(it?))))
+                .collect(),
             reverts: Some((deployment.plan.id.clone(), outcome)),
         }
     }
@@ -159,6 +167,7 @@ impl Edit {
 
     fn restore(&mut self, state: &Snapshot, id: &PathId, past: &Subtree) {
         self.is_rollback = true;
+        self.restored.clone_from(&past.apps);
         self.delete(&state.tree, id);
         self.apps.retain(|deletion| !past.apps.contains_key(deletion.app()));
         self.groups.extend(

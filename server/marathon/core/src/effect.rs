@@ -6,6 +6,7 @@ use std::time::Duration;
 use model::{
     AgentId, AppId, Instant, OfferId, RecordWrite, RequestId, Resources, Role, TaskId, Timestamp,
 };
+use proto::mesos::v1::offer::Operation;
 use wire::marathon::Event;
 
 use crate::access::Forbidden;
@@ -46,6 +47,8 @@ pub enum Call {
     Accept {
         /// The offer.
         offer: OfferId,
+        /// What is reserved, created and given back first.
+        operations: Vec<Operation>,
         /// The tasks.
         launches: Vec<Launch>,
         /// How long the master should withhold the unused resources.
@@ -60,6 +63,8 @@ pub enum Call {
     },
     /// Report that we have vacated an agent. The master need not ask again until `refuse` has elapsed.
     AcceptInverseOffer { offer: OfferId, refuse: Duration },
+    /// Subscribe to these roles. Each says whether its offers are suppressed.
+    SetRoles(Vec<(Role, bool)>),
     /// Clear the offer filters of a role, and resume its offers.
     Revive(Role),
     /// Ask the master to send no offers for a role until the next `Revive`.
@@ -140,6 +145,9 @@ pub enum Refusal {
     /// HTTP 403.
     #[error(transparent)]
     Forbidden(#[from] Forbidden),
+    /// See there for the status.
+    #[error(transparent)]
+    Volume(#[from] VolumeRefusal),
     /// HTTP 409.
     #[error("An app with id [{0}] already exists.")]
     AppExists(AppId),
@@ -257,6 +265,54 @@ pub enum Refusal {
     },
 }
 
+/// Why a change that concerns volumes was refused.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum VolumeRefusal {
+    /// HTTP 404.
+    #[error("there is no volume with the id '{0}'; /ekiden/v1/volumes lists them")]
+    Unknown(String),
+    /// HTTP 409.
+    #[error(
+        "the volume belongs to an instance of '{0}'; wipe that instance first, or destroy the app"
+    )]
+    Held(AppId),
+    /// HTTP 409.
+    #[error("the volume's instance is still stopping; try again when it has ended")]
+    Stopping,
+    /// HTTP 409.
+    #[error("the volume is already being deleted")]
+    Deleting,
+    /// HTTP 409.
+    #[error(
+        "every instance of '{0}' has its own data; name the volume that makes way in `replace`"
+    )]
+    NoVacancy(AppId),
+    /// HTTP 422.
+    #[error("`replace` is '{1}', but must be the id of a volume that '{0}' has")]
+    NotOwn(AppId, String),
+    /// HTTP 422.
+    #[error("app '{0}' must have persistent volumes that match the kept ones: {1}")]
+    Unsuitable(AppId, String),
+    /// HTTP 422.
+    #[error("Persistent volumes can not be changed!")]
+    Changed(AppId),
+    /// HTTP 422.
+    #[error(
+        "app '{0}' may have only one instance, because its external volume `{1}` is not `shared`"
+    )]
+    OneInstance(AppId, String),
+    /// HTTP 422.
+    #[error(
+        "another app uses the external volume `{1}` of '{0}'; choose another name, or set `shared` in both"
+    )]
+    NameTaken(AppId, String),
+    /// HTTP 422.
+    #[error(
+        "{1} is not possible for '{0}', since the new instance could not have the data of the old"
+    )]
+    Strategy(AppId, &'static str),
+}
+
 impl Refusal {
     pub(crate) fn check_size(what: impl ToString, bytes: usize, limit: usize) -> Result<(), Self> {
         if bytes > limit {
@@ -283,7 +339,9 @@ impl Refusal {
                     .to_owned()
             }
             Self::GroupIsApp(id) => format!("`{id}` is already an app"),
+            Self::Volume(VolumeRefusal::Changed(id)) => return Message::changed_volumes(id),
             Self::AppExists(_)
+            | Self::Volume(_)
             | Self::Forbidden(_)
             | Self::GroupCreated(_)
             | Self::GroupUnknown(_)

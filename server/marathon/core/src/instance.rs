@@ -6,6 +6,7 @@ use std::sync::Arc;
 use model::{AgentId, AppId, Attributes, InstanceId, Role, TaskId, TaskState, Timestamp};
 
 use crate::health::Checks;
+use crate::residence::LocalVolume;
 
 /// The state of an instance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -107,7 +108,7 @@ impl Condition {
 pub enum Goal {
     /// Keep it running; relaunch it when it ends.
     Running,
-    /// Kill the instance and remove it. This goal cannot be changed again.
+    /// Kill the instance and remove it. This goal cannot be changed again, but a resident can come back later.
     Decommissioned,
 }
 
@@ -162,6 +163,8 @@ pub struct Instance {
     pub healthy: Option<bool>,
     /// The instance's check results, kept in memory only.
     pub checks: Checks,
+    /// The volumes of its residence, in whose record they are stored.
+    pub volumes: Vec<LocalVolume>,
 }
 
 impl Instance {
@@ -169,6 +172,11 @@ impl Instance {
     pub const fn waits_for_launch(&self) -> bool {
         matches!(self.goal, Goal::Running)
             && (matches!(self.condition, Condition::Scheduled) || self.condition.is_terminal())
+    }
+
+    /// Whether it has a residence, and so can run on one agent only.
+    pub const fn is_resident(&self) -> bool {
+        !self.volumes.is_empty()
     }
 
     /// Whether it is running and passes its health checks, if it has any.

@@ -19,6 +19,7 @@ mod rebalancing;
 mod reconciling;
 mod recovery;
 mod redo;
+mod residences;
 mod retention;
 mod rollouts;
 mod stages;
@@ -65,6 +66,7 @@ pub struct Marathon {
     drains: draining::Drains,
     moves: rebalancing::Moves,
     vacating: vacating::Vacating,
+    register: residences::Register,
     probes: probing::Probes,
     subscription: subscription::Subscription,
 }
@@ -116,6 +118,7 @@ impl Marathon {
     pub fn apply(&mut self, now: Instant, command: Command) -> Vec<Effect> {
         self.now = self.now.max(now);
         self.pending.begin_command(self.settings.max_instances_per_command);
+        self.register.turn += 1;
         match command {
             Command::Within { request, scope, command } => match scope.check(&self.state, &command)
             {
@@ -124,6 +127,9 @@ impl Marathon {
             },
             Command::ChangeApps(change) => self.change_apps(change),
             Command::KillTasks(kill) => self.kill_tasks(kill),
+            Command::ChangeVolume { request, volume, change } => {
+                self.confirm(request, |core| core.change_volume(&volume, change));
+            }
             Command::ChangeGroup(change) => self.change_group(change),
             Command::CancelDeployment { request, deployment, force, caller } => {
                 let reply = self.cancel_deployment(&deployment, force, caller.as_ref());
@@ -179,7 +185,9 @@ impl Marathon {
     fn settle(&mut self) {
         loop {
             if let Some(app) = self.pending.next_touched() {
+                self.review_residences(&app);
                 self.reconcile(&app);
+                self.prefer_suspended(&app);
                 self.update_vacating(&app);
             } else if let Some(deployment) = self.rollouts.next_due() {
                 self.advance(&deployment);
@@ -192,7 +200,9 @@ impl Marathon {
     fn fire_timers(&mut self) {
         while let Some(timer) = self.timers.take_due(self.now) {
             match timer {
-                Timer::Revive => {} // Handled after every command by `ask_for_offers`.
+                Timer::Revive(_) | Timer::Survey => {} // Handled after every command by `ask_for_offers`.
+                Timer::Reservation(label) => self.check_reservation(&label),
+                Timer::Standing(label) => self.end_standing(&label),
                 Timer::Backoff(app) => self.refresh_launchable(&app),
                 Timer::Kills => self.send_kills(),
                 Timer::Launch(instance) => self.check_launch(&instance),

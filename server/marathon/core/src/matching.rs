@@ -1,16 +1,18 @@
 //! Whether an offer can host one more instance of an app, and on which ports.
 
 mod constraints;
+pub(crate) mod disks;
 pub(crate) mod pass;
 pub(crate) mod ports;
 
-use model::{Resources, Role, Scalar};
+use model::{Kind, Resources, Role, Scalar};
 
 pub(crate) use constraints::{Spread, field_value};
 
 use crate::entropy::Entropy;
 use crate::offer::Offer;
 use crate::queue::RejectReason;
+use crate::residence::Residence;
 use crate::run_spec::{RunSpec, VersionedRunSpec};
 
 /// The ports and resources that one instance uses from an offer.
@@ -20,6 +22,8 @@ pub(crate) struct Placement {
     pub(crate) ports: Vec<u16>,
     /// The resources that the instance uses, with the same reservations as in the offer.
     pub(crate) used: Resources,
+    /// For each persistent volume, the disk that it is made of or grows by.
+    pub(crate) disks: Vec<Resources>,
     /// What is left of the offer.
     pub(crate) left: Resources,
 }
@@ -32,39 +36,82 @@ pub(crate) fn place(
     spread: &Spread,
     entropy: &mut Entropy,
 ) -> Result<Placement, Vec<RejectReason>> {
+    fit(definition, offer, left, spread, None, entropy)
+}
+
+/// Like [`place`], for an instance that has its volumes on this agent. `left` includes the rest of its residence.
+pub(crate) fn place_at_home(
+    definition: &VersionedRunSpec,
+    offer: &Offer,
+    left: &Resources,
+    home: &Residence,
+    entropy: &mut Entropy,
+) -> Result<Placement, Vec<RejectReason>> {
+    // It cannot make way for its neighbours, so only the constraints on the agent itself apply.
+    let alone = Spread::of(definition, std::iter::empty());
+    fit(definition, offer, left, &alone, Some(home), entropy)
+}
+
+fn fit(
+    definition: &VersionedRunSpec,
+    offer: &Offer,
+    left: &Resources,
+    spread: &Spread,
+    home: Option<&Residence>,
+    entropy: &mut Entropy,
+) -> Result<Placement, Vec<RejectReason>> {
     let spec = &definition.spec;
     let mut reasons = Vec::new();
-    // `*` in `acceptedResourceRoles` means unreserved resources.
-    let usable = left.only(|reserved_for| {
-        let role = reserved_for.cloned().unwrap_or_else(Role::any);
-        spec.accepted_resource_roles().is_none_or(|accepted| accepted.contains(&role))
-    });
-    if offer.role != *spec.role() || (usable.is_empty() && !left.is_empty()) {
-        reasons.push(RejectReason::UnfulfilledRole);
-    }
+    let usable = if spec.is_resident() {
+        left.unreserved()
+    } else {
+        // `*` in `acceptedResourceRoles` means unreserved resources.
+        let usable = left.only(|reserved_for| {
+            let role = reserved_for.cloned().unwrap_or_else(Role::any);
+            spec.accepted_resource_roles().is_none_or(|accepted| accepted.contains(&role))
+        });
+        if offer.role != *spec.role() || (usable.is_empty() && !left.is_empty()) {
+            reasons.push(RejectReason::UnfulfilledRole);
+        }
+        usable
+    };
     if !spread.allows(definition, offer) {
         reasons.push(RejectReason::UnfulfilledConstraint);
     }
+    let chosen = disks::choose(spec, home, &usable);
+    let usable = chosen.as_ref().map_or(&usable, |(_, rest)| rest).filter(Kind::is_fungible);
     let [cpus, mem, disk] = spec.footprint();
-    let scalars = [
-        (cpus, usable.cpus(), RejectReason::InsufficientCpus),
-        (mem, usable.mem(), RejectReason::InsufficientMemory),
-        (disk, usable.disk(), RejectReason::InsufficientDisk),
+    let shortages = [
+        (cpus > usable.cpus(), RejectReason::InsufficientCpus),
+        (mem > usable.mem(), RejectReason::InsufficientMemory),
+        (disk > usable.disk() || chosen.is_none(), RejectReason::InsufficientDisk),
     ];
-    reasons.extend(scalars.iter().filter(|(want, have, _)| want > have).map(|scalar| scalar.2));
-    if !reasons.is_empty() {
-        return Err(reasons);
-    }
+    reasons.extend(shortages.iter().filter(|(is_short, _)| *is_short).map(|(_, reason)| reason));
+    let Some((disks, _)) = chosen.filter(|_| reasons.is_empty()) else { return Err(reasons) };
     let no_ports = || vec![RejectReason::InsufficientPorts];
-    let ports = ports::choose(spec.networking(), &usable.ports(), entropy).ok_or_else(no_ports)?;
+    let (networking, free) = (spec.networking(), usable.ports());
+    let same = home.map(|it| it.ports.clone()).filter(|it| ports::will_do(it, networking, &free));
+    let ports = same.or_else(|| ports::choose(networking, &free, entropy)).ok_or_else(no_ports)?;
     let used = usable.pick(&wanted(definition, &ports)).ok_or_else(no_ports)?;
-    let left = left.checked_sub(&used).ok_or_else(no_ports)?;
-    Ok(Placement { ports, used, left })
+    let mut placement = Placement { ports, used, disks, left: Resources::new() };
+    placement.left = left.checked_sub(&placement.taken()).ok_or_else(no_ports)?;
+    Ok(placement)
+}
+
+impl Placement {
+    /// All that it takes from the offer.
+    pub(crate) fn taken(&self) -> Resources {
+        self.disks.iter().fold(self.used.clone(), |all, disk| all.reported_with(disk))
+    }
 }
 
 /// The resources that a task and its executor need, given the definition and host ports. Reservations are ignored.
 pub(crate) fn wanted(definition: &VersionedRunSpec, ports: &[u16]) -> Resources {
-    scalars(definition.spec.footprint()).with_ports(ports::as_ranges(ports))
+    resources(definition.spec.footprint(), ports)
+}
+
+pub(crate) fn resources(footprint: [Scalar; 3], ports: &[u16]) -> Resources {
+    scalars(footprint).with_ports(ports::as_ranges(ports))
 }
 
 /// The part of [`wanted`] that is for the custom executor.

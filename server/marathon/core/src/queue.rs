@@ -15,7 +15,7 @@ pub enum RejectReason {
     UnfulfilledRole,
     /// A placement constraint is not met.
     UnfulfilledConstraint,
-    /// The resources are reserved for an instance of a resident app, but that instance does not exist.
+    /// The instances that wait have volumes, and the offer has none of them.
     NoCorrespondingReservationFound,
     /// The agent is being drained.
     AgentMaintenance,

@@ -94,7 +94,9 @@ fn scale(target: &VersionedRunSpec, observed: &Instances) -> NextActions {
     let leaving = observed.values().any(|instance| instance.goal == Goal::Decommissioned);
     let settled = kept.iter().filter(|instance| instance.has_settled()).count();
     let surplus = kept.len().saturating_sub(wanted);
-    let must_wait = leaving && target.spec.is_single_instance();
+    let must_wait = leaving
+        && (target.spec.is_single_instance()
+            || target.spec.external_volumes().any(|it| !it.is_shared));
     let schedule = if must_wait { 0 } else { wanted.saturating_sub(kept.len()) };
     let is_done = surplus == 0 && settled == wanted && !leaving;
     let decommission = kill_order::choose(kept, target, surplus);
@@ -184,6 +186,11 @@ pub(crate) fn allows_extra_instance(definition: &VersionedRunSpec) -> bool {
     capacity(definition, wanted).1 > wanted
 }
 
+/// How many instances an upgrade leaves running.
+pub(crate) fn minimum(definition: &VersionedRunSpec) -> usize {
+    capacity(definition, definition.spec.instances() as usize).0
+}
+
 /// Tolerance for floating-point error: for example, 100 × 0.07 evaluates to slightly more than 7.
 const SLACK: f64 = 1e-9;
 
@@ -202,17 +209,19 @@ fn capacity(target: &VersionedRunSpec, healthy: usize) -> (usize, usize) {
 /// now.
 ///
 /// If `min` equals `cap` and that many instances are healthy, no instance could be stopped or started, so `cap` is
-/// temporarily raised by one.
+/// temporarily raised by one. If the new instance needs the data of the old, `min` is lowered instead.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
     reason = "shares lie between 0 and 1, so the products lie between 0 and twice the instances"
 )]
 fn capacity_for(target: &VersionedRunSpec, wanted: usize, healthy: usize) -> (usize, usize) {
-    let wanted = wanted as f64;
     let strategy = target.spec.upgrade_strategy();
-    let min = round_up(wanted * strategy.minimum_health_capacity);
-    let cap = (wanted * (1.0 + strategy.maximum_over_capacity) + SLACK).floor() as usize;
+    let min = round_up(wanted as f64 * strategy.minimum_health_capacity);
+    if target.spec.has_exclusive_data() {
+        return (min.min(wanted.saturating_sub(1)), wanted);
+    }
+    let cap = (wanted as f64 * (1.0 + strategy.maximum_over_capacity) + SLACK).floor() as usize;
     if min == cap && cap <= healthy { (min, cap + 1) } else { (min, cap) }
 }
 

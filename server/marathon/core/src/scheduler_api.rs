@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use model::v1::{attributes_from_v1, resources_from_v1};
-use model::{AgentId, FrameworkId, OfferId, Resources, Role, TaskId, TaskState, Timestamp};
+use model::{AgentId, OfferId, Resources, Role, TaskId, TaskState, Timestamp};
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::call::{self, Type};
 
@@ -12,28 +12,28 @@ use crate::effect::{Call, Launch};
 use crate::health::CheckResult;
 use crate::identity::custom_executor_of;
 use crate::offer::{InverseOffer, Offer, Unavailability};
+use crate::residence;
 use crate::task_info::task_info;
 
 /// Converts a call to its wire format.
-pub fn call_to_v1(call: &Call, framework: &FrameworkId) -> v1::scheduler::Call {
+pub fn call_to_v1(call: &Call, framework: &v1::FrameworkInfo) -> v1::scheduler::Call {
     let mut message = v1::scheduler::Call {
-        framework_id: Some(v1::FrameworkId { value: framework.to_string() }),
+        framework_id: framework.id.clone(),
         ..v1::scheduler::Call::default()
     };
     let kind = match call {
-        Call::Accept { offer, launches, refuse } => {
+        Call::Accept { offer, operations, launches, refuse } => {
+            let launch = (!launches.is_empty()).then(|| launch_operation(launches));
             message.accept = Some(call::Accept {
                 offer_ids: vec![offer_id(offer)],
-                operations: vec![launch_operation(launches)],
+                operations: operations.iter().cloned().chain(launch).collect(),
                 filters: Some(filters(*refuse)),
             });
             Type::Accept
         }
         Call::Decline { offers, refuse } => {
-            message.decline = Some(call::Decline {
-                offer_ids: offers.iter().map(offer_id).collect(),
-                filters: Some(filters(*refuse)),
-            });
+            let offer_ids = offers.iter().map(offer_id).collect();
+            message.decline = Some(call::Decline { offer_ids, filters: Some(filters(*refuse)) });
             Type::Decline
         }
         Call::AcceptInverseOffer { offer, refuse } => {
@@ -42,6 +42,10 @@ pub fn call_to_v1(call: &Call, framework: &FrameworkId) -> v1::scheduler::Call {
                 filters: Some(filters(*refuse)),
             });
             Type::AcceptInverseOffers
+        }
+        Call::SetRoles(roles) => {
+            message.update_framework = Some(with_roles(framework.clone(), roles));
+            Type::UpdateFramework
         }
         Call::Revive(role) => {
             message.revive = Some(call::Revive { roles: vec![role.to_string()] });
@@ -62,24 +66,38 @@ pub fn call_to_v1(call: &Call, framework: &FrameworkId) -> v1::scheduler::Call {
             Type::Shutdown
         }
         Call::Acknowledge { agent, task, uuid } => {
-            message.acknowledge = Some(call::Acknowledge {
-                agent_id: agent_id(agent),
-                task_id: task_id(task),
-                uuid: bytes::Bytes::copy_from_slice(uuid),
-            });
+            let (agent_id, task_id, uuid) = (agent_id(agent), task_id(task), uuid.to_vec().into());
+            message.acknowledge = Some(call::Acknowledge { agent_id, task_id, uuid });
             Type::Acknowledge
         }
         Call::Reconcile(tasks) => {
-            let tasks = tasks.iter().map(|(task, agent)| call::reconcile::Task {
-                task_id: task_id(task),
-                agent_id: agent.as_ref().map(agent_id),
-            });
-            message.reconcile = Some(call::Reconcile { tasks: tasks.collect() });
+            message.reconcile = Some(reconcile(tasks));
             Type::Reconcile
         }
     };
     message.r#type = Some(kind.into());
     message
+}
+
+fn with_roles(
+    mut framework_info: v1::FrameworkInfo,
+    roles: &[(Role, bool)],
+) -> call::UpdateFramework {
+    framework_info.roles = roles.iter().map(|(role, _)| role.to_string()).collect();
+    // No minimum: a kept volume must be offered even if its agent has no CPU and no memory left.
+    let filters = v1::OfferFilters { min_allocatable_resources: Some(Default::default()) };
+    framework_info.offer_filters.insert(residence::ROLE.to_owned(), filters);
+    let suppressed = roles.iter().filter(|(_, is_suppressed)| *is_suppressed);
+    let suppressed_roles = suppressed.map(|(role, _)| role.to_string()).collect();
+    call::UpdateFramework { framework_info, suppressed_roles, offer_constraints: None }
+}
+
+fn reconcile(tasks: &[(TaskId, Option<AgentId>)]) -> call::Reconcile {
+    let tasks = tasks.iter().map(|(task, agent)| call::reconcile::Task {
+        task_id: task_id(task),
+        agent_id: agent.as_ref().map(agent_id),
+    });
+    call::Reconcile { tasks: tasks.collect() }
 }
 
 fn launch_operation(launches: &[Launch]) -> v1::offer::Operation {
@@ -107,17 +125,14 @@ fn agent_id(agent: &AgentId) -> v1::AgentId {
     v1::AgentId { value: agent.to_string() }
 }
 
-/// Converts an offer; volumes, further disks and reservations that labels earmark are left out.
+/// Converts an offer, without the resources that cannot be read.
 ///
 /// Returns `None` if one of its ids is invalid.
 pub fn offer_from_v1(offer: &v1::Offer) -> Option<Offer> {
-    let usable = offer
-        .resources
-        .iter()
-        .filter_map(|resource| resources_from_v1(std::slice::from_ref(resource)).ok())
-        .map(|one| one.filter(model::Kind::is_fungible));
-    let resources =
-        usable.fold(Resources::new(), |sum, resource| sum.checked_add(&resource).unwrap_or(sum));
+    let resources = resources_from_v1(&offer.resources).unwrap_or_else(|_| {
+        let readable = offer.resources.chunks(1).flat_map(resources_from_v1);
+        readable.fold(Resources::new(), |sum, resource| sum.checked_add(&resource).unwrap_or(sum))
+    });
     let role = offer.allocation_info.as_ref().and_then(|info| info.role.as_deref());
     Some(Offer {
         id: OfferId::named(&offer.id.value)?,
@@ -262,7 +277,7 @@ mod tests {
             assert_eq!(status.has_custom_executor, expected, "{task} in {executor}");
         }
         let call = Call::Shutdown { task: TaskId::from("t"), agent: AgentId::from("S") };
-        let call = serde_json::to_value(call_to_v1(&call, &FrameworkId::from("F"))).unwrap();
+        let call = serde_json::to_value(call_to_v1(&call, &v1::FrameworkInfo::default())).unwrap();
         assert_eq!(call["type"], "SHUTDOWN");
         let expected = json!({"executor_id": {"value": "marathon-t"}, "agent_id": {"value": "S"}});
         assert_eq!(call["shutdown"], expected);
@@ -294,8 +309,10 @@ mod tests {
 
     #[test]
     fn calls_round_trip_through_the_wire_format() {
-        let framework = FrameworkId::from("M-0000");
+        let id = Some(v1::FrameworkId { value: "M-0000".to_owned() });
+        let framework = v1::FrameworkInfo { id, ..v1::FrameworkInfo::default() };
         let calls = [
+            (Call::SetRoles(vec![(Role::any(), true)]), "UPDATE_FRAMEWORK"),
             (Call::Revive(Role::any()), "REVIVE"),
             (Call::Suppress(Role::any()), "SUPPRESS"),
             (Call::Reconcile(vec![(TaskId::from("t"), Some(AgentId::from("S")))]), "RECONCILE"),
@@ -318,6 +335,7 @@ mod tests {
             (
                 Call::Accept {
                     offer: OfferId::from("O"),
+                    operations: Vec::new(),
                     launches: Vec::new(),
                     refuse: Duration::ZERO,
                 },

@@ -34,6 +34,12 @@ pub struct Settings {
     pub maintenance_lead: Option<Duration>,
     /// `--trust_deployers`: whether users who have the deployer role may define apps with access to the agent's host.
     pub trusts_deployers: bool,
+    /// The principal of `--mesos_authentication`, which reservations must name too.
+    pub principal: Option<String>,
+    /// `--task_reservation_timeout`: how long a new instance waits for a reservation that its agent may not have made.
+    pub reservation_timeout: Duration,
+    /// `--keep_volumes_for`: how long the volumes of a destroyed or wiped instance are kept.
+    pub keep_volumes_for: Duration,
     /// `--max_running_deployments`.
     pub max_running_deployments: u32,
     /// How long a kill may stay unconfirmed before it is sent again.
@@ -92,6 +98,9 @@ impl Default for Settings {
             min_revive_interval: Duration::from_millis(200),
             maintenance_lead: Some(Duration::ZERO),
             trusts_deployers: false,
+            principal: None,
+            reservation_timeout: Duration::from_secs(20),
+            keep_volumes_for: Duration::from_secs(7 * 86_400),
             max_running_deployments: 100,
             kill_retry: Duration::from_secs(30),
             max_kills_in_flight: 100,

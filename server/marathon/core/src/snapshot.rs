@@ -14,6 +14,7 @@ use crate::effect::Refusal;
 use crate::identity::{DeploymentId, custom_executor_of};
 use crate::instance::{Counts, Goal, Instance};
 use crate::queue::QueueEntry;
+use crate::residence::Residences;
 use crate::run_spec::VersionedRunSpec;
 use crate::strategy::Strategy;
 use crate::tree::Tree;
@@ -43,6 +44,8 @@ pub struct Snapshot {
     pub versions: OrdMap<AppId, OrdMap<Timestamp, Arc<VersionedRunSpec>>>,
     /// All instances, by app. Includes instances of removed apps until those instances have ended.
     pub instances: OrdMap<AppId, Instances>,
+    /// What agents have reserved for instances, by the app that has it or had it last.
+    pub residences: OrdMap<AppId, Residences>,
     /// Running deployments.
     pub deployments: OrdMap<DeploymentId, Arc<Deployment>>,
     /// For each locked app, the deployment that holds the lock.

@@ -8,6 +8,9 @@ use std::time::Duration;
 use model::Instant;
 use wire::strategy::{self as posted, MAX_SECONDS, MAX_STEPS, Upgrade};
 
+use crate::effect::VolumeRefusal;
+use crate::run_spec::RunSpec;
+
 /// A strategy that has passed validation.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Strategy(posted::Strategy);
@@ -70,6 +73,15 @@ impl Strategy {
     /// The strategy as clients see it.
     pub fn json(&self) -> &posted::Strategy {
         &self.0
+    }
+
+    /// Refuses what an app cannot do because of its data.
+    pub(crate) fn check_for(&self, spec: &RunSpec) -> Result<(), VolumeRefusal> {
+        let refuse = |what| Err(VolumeRefusal::Strategy(spec.id().clone(), what));
+        if spec.has_exclusive_data() && self.stages().iter().any(|it| it.split == Split::Blue) {
+            return refuse("a blue/green upgrade");
+        }
+        if spec.has_exclusive_data() && self.rebalances() { refuse("rebalancing") } else { Ok(()) }
     }
 
     pub(crate) fn rebalances(&self) -> bool {

@@ -14,7 +14,8 @@ use crate::environment;
 use crate::instance::Task;
 use crate::matching::ports;
 use crate::run_spec::{
-    Command, ContainerNetwork, Limit, Networking, Parameter, Protocol, RunSpec, SecretUse, Volume,
+    Command, ContainerNetwork, External, Limit, Networking, Parameter, Protocol, RunSpec,
+    SecretUse, Storage, Volume,
 };
 
 /// Builds the `TaskInfo` for a launch; `None` if the instance has no task. Secrets appear as references, which are
@@ -99,7 +100,9 @@ fn container(spec: &RunSpec, task: &Task, container: &run_spec::Container) -> v1
     use v1::container_info::DockerInfo;
     use v1::container_info::docker_info::Network;
     let secrets = spec.secrets().files.iter().map(secret_volume);
-    let volumes = container.volumes.iter().map(volume).chain(secrets).collect();
+    let mut volumes: Vec<_> = container.volumes.iter().filter_map(volume).chain(secrets).collect();
+    // After the volume of a driver, an agent takes a relative `host_path` for another one.
+    volumes.sort_by_key(|it| it.host_path.is_none());
     let Some(docker) = &container.docker else {
         // No image: the agent's built-in containerizer runs the command on the host network.
         let kind = v1::container_info::Type::Mesos;
@@ -147,13 +150,35 @@ fn network_info(network: &ContainerNetwork) -> v1::NetworkInfo {
     }
 }
 
-fn volume(volume: &Volume) -> v1::Volume {
+/// `None` for a persistent volume, which is among the task's resources.
+fn volume(volume: &Volume) -> Option<v1::Volume> {
     let mode = if volume.is_writable { v1::volume::Mode::Rw } else { v1::volume::Mode::Ro };
-    v1::Volume {
+    let (host_path, source) = match &volume.storage {
+        Storage::Host(path) => (Some(path.clone()), None),
+        Storage::External(external) => (None, Some(Box::new(driver_source(external)))),
+        Storage::Persistent(_) => return None,
+    };
+    let container_path = volume.container_path.clone();
+    Some(v1::Volume {
         mode: mode.into(),
-        container_path: volume.container_path.clone(),
-        host_path: Some(volume.host_path.clone()),
+        container_path,
+        host_path,
+        source,
         ..v1::Volume::default()
+    })
+}
+
+fn driver_source(volume: &External) -> v1::volume::Source {
+    let options =
+        volume.options.clone().into_iter().map(|(key, value)| v1::Parameter { key, value });
+    v1::volume::Source {
+        r#type: Some(v1::volume::source::Type::DockerVolume.into()),
+        docker_volume: Some(v1::volume::source::DockerVolume {
+            name: volume.name.clone(),
+            driver: Some(volume.driver.clone()),
+            driver_options: Some(v1::Parameters { parameter: options.collect() }),
+        }),
+        ..v1::volume::Source::default()
     }
 }
 

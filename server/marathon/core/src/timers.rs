@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::{AppId, InstanceId, Instant, TaskId};
+use model::{AppId, InstanceId, Instant, Role, TaskId};
 
 use crate::health::CheckId;
 
@@ -14,7 +14,13 @@ use crate::health::CheckId;
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Timer {
     /// Offers may be revived again.
-    Revive,
+    Revive(Role),
+    /// Offers may no longer be needed just to see what is reserved.
+    Survey,
+    /// No offer may have shown the residence with this label in time.
+    Reservation(InstanceId),
+    /// The residence with this label has been kept, or has waited for its deletion, long enough.
+    Standing(InstanceId),
     /// An app's back-off may have ended.
     Backoff(AppId),
     /// Kills may have to be repeated.
@@ -94,11 +100,11 @@ mod tests {
     fn a_rearmed_timer_fires_once_at_its_new_deadline() {
         let mut timers = Timers::default();
         timers.arm(Instant::from_secs(5), Timer::Kills);
-        timers.arm(Instant::from_secs(3), Timer::Revive);
+        timers.arm(Instant::from_secs(3), Timer::Survey);
         timers.arm(Instant::from_secs(9), Timer::Kills);
         timers.disarm(&Timer::Confirm);
         assert_eq!(timers.next(), Some(Instant::from_secs(3)));
-        assert_eq!(timers.take_due(Instant::from_secs(8)), Some(Timer::Revive));
+        assert_eq!(timers.take_due(Instant::from_secs(8)), Some(Timer::Survey));
         assert_eq!(timers.take_due(Instant::from_secs(8)), None);
         assert_eq!(timers.take_due(Instant::from_secs(9)), Some(Timer::Kills));
         assert_eq!(timers.next(), None);

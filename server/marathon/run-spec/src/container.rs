@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::Volume;
+
 /// An app's container settings. An app that uses the agent's built-in containerizer has no image, only volumes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct Container {
     /// The Docker image and options; `None` for type MESOS, where the agent runs the command without Docker.
     pub docker: Option<Docker>,
-    /// Files and folders to mount from the agent's machine.
+    /// What is mounted, apart from secrets.
     pub volumes: Vec<Volume>,
 }
 
@@ -33,17 +35,6 @@ pub struct Parameter {
     pub key: String,
     /// Its value.
     pub value: String,
-}
-
-/// A file or folder on the agent, made accessible to a container or a command.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Volume {
-    /// Path in the container; relative paths start from the sandbox.
-    pub container_path: String,
-    /// Path on the agent; relative paths start from the sandbox.
-    pub host_path: String,
-    /// Whether the container may write there.
-    pub is_writable: bool,
 }
 
 /// A Docker network other than the host network and the default bridge.

@@ -31,6 +31,7 @@ mod secrets;
 mod service_ports;
 mod strategy;
 mod version;
+mod volume;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -41,7 +42,7 @@ pub use check::{Check, CheckAction, ExecCommand};
 pub use constraint::{Constraint, Operator, Pattern};
 pub use container::{
     Container, ContainerNetwork, Docker, Networking, Parameter, PortDefinition, PortMapping,
-    Protocol, Volume,
+    Protocol,
 };
 pub use default_network::name_networks;
 pub use executor::{EXECUTOR_PREFIX, Executor, ExecutorResources};
@@ -60,6 +61,7 @@ pub use secrets::{SecretSource, SecretUse, Secrets};
 pub use service_ports::ServicePortsExhausted;
 pub use strategy::{Backoff, KillSelection, UnreachableStrategy, UpgradeStrategy};
 pub use version::{VersionInfo, VersionedRunSpec};
+pub use volume::{Disk, External, Persistent, Storage, Volume};
 
 /// An app definition that has passed validation; only [`RunSpec::parse`] and [`RunSpec::restore`] make one.
 #[derive(Debug, Clone, PartialEq)]

@@ -3,6 +3,7 @@
 use wire::marathon::PostedApp;
 
 use super::migrate::{migrate, mode_of};
+use super::parse::volumes_of;
 use super::{Executor, InvalidDefinition, RunSpec, Violations, limits, schema};
 use crate::render;
 
@@ -20,6 +21,10 @@ impl RunSpec {
     pub fn merged(&self, update: PostedApp) -> Result<Self, InvalidDefinition> {
         schema::check(&update)?;
         let update = migrate(update)?;
+        // Otherwise the client would first be told to mend the strategies, in vain.
+        if !self.is_resident() && volumes_of(&update).any(|it| it.persistent.is_some()) {
+            return Err(self.changed_volumes());
+        }
         let mut old = render::posted(self);
         let mode = |posted: &PostedApp| posted.networks.as_ref()?.first().map(mode_of);
         if mode(&update).is_some_and(|new| Some(new) != mode(&old)) {

@@ -12,13 +12,14 @@ mod networking;
 mod resource_limits;
 mod secrets;
 mod unsupported;
+mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use model::{AppId, PathId, Role, Scalar};
 use serde_json::Value;
-use wire::marathon::{PostedApp, PostedUnreachableStrategy};
+use wire::marathon::{PostedApp, PostedUnreachableStrategy, PostedVolume};
 
 use super::{
     Backoff, Command, InvalidDefinition, KillSelection, Message, Networking, RunSpec,
@@ -120,6 +121,7 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
     let error = unsupported::text("a bridge or container network without a Docker container");
     errors.forbid(!is_docker && !is_host_network, "/networks", error);
     check_single_instance(&spec, errors);
+    volumes::check(&spec, posted, errors);
     spec
 }
 
@@ -204,6 +206,8 @@ fn backoff_of(posted: &PostedApp) -> Backoff {
 fn upgrade_strategy_of(posted: &PostedApp) -> UpgradeStrategy {
     let default = if is_single_instance(posted) {
         UpgradeStrategy { minimum_health_capacity: 0.0, maximum_over_capacity: 0.0 }
+    } else if volumes_of(posted).any(|it| it.persistent.is_some() || it.external.is_some()) {
+        UpgradeStrategy { minimum_health_capacity: 0.5, maximum_over_capacity: 0.0 }
     } else {
         UpgradeStrategy::default()
     };
@@ -214,6 +218,10 @@ fn upgrade_strategy_of(posted: &PostedApp) -> UpgradeStrategy {
             .unwrap_or(default.minimum_health_capacity),
         maximum_over_capacity: given.maximum_over_capacity.unwrap_or(default.maximum_over_capacity),
     }
+}
+
+pub(super) fn volumes_of(posted: &PostedApp) -> impl Iterator<Item = &PostedVolume> {
+    posted.container.iter().flat_map(|it| it.volumes.iter().flatten())
 }
 
 fn is_single_instance(posted: &PostedApp) -> bool {
@@ -232,7 +240,13 @@ fn check_single_instance(spec: &RunSpec, errors: &mut Violations) {
 }
 
 fn unreachable_strategy_of(posted: &PostedApp, errors: &mut Violations) -> UnreachableStrategy {
+    let is_exclusive = |it: &PostedVolume| {
+        it.persistent.is_some() || it.external.as_ref().is_some_and(|it| it.shared != Some(true))
+    };
     let (inactive, expunge) = match &posted.unreachable_strategy {
+        None if volumes_of(posted).any(is_exclusive) => {
+            return UnreachableStrategy::Disabled;
+        }
         None => return UnreachableStrategy::default(),
         Some(PostedUnreachableStrategy::Text(_)) => return UnreachableStrategy::Disabled,
         Some(PostedUnreachableStrategy::Window {

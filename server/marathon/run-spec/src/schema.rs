@@ -229,8 +229,15 @@ fn check_container(errors: &mut Violations, container: &PostedContainer) {
 /// A host volume needs `containerPath`, `hostPath` and `mode`; other kinds of volume have their own rules.
 fn check_volume(errors: &mut Violations, path: &str, volume: &PostedVolume) {
     one_of(errors, format!("{path}/mode"), &["RO", "RW"], volume.mode.as_deref());
+    if let Some(persistent) = &volume.persistent {
+        let field = |name| format!("{path}/persistent/{name}");
+        one_of(errors, field("type"), &["root", "path", "mount"], persistent.kind.as_deref());
+        errors.forbid(persistent.size.is_none(), field("size"), Message::missing("size"));
+        within(errors, field("size"), persistent.size, 1, MAX_INT);
+        within(errors, field("maxSize"), persistent.max_size, 1, MAX_INT);
+    }
     let is_other =
-        [&volume.persistent, &volume.external, &volume.secret].iter().any(|kind| kind.is_some());
+        volume.persistent.is_some() || volume.external.is_some() || volume.secret.is_some();
     for (name, is_missing) in [
         ("containerPath", volume.container_path.is_none()),
         ("hostPath", volume.host_path.is_none() && !is_other),

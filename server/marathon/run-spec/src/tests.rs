@@ -18,6 +18,7 @@ mod properties;
 mod resource_limits;
 mod secrets;
 mod updates;
+mod volumes;
 
 use serde_json::{Value, json};
 

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use marathon_core::command::{AppChange, Control, GroupChange, KillTasks, TaskSelection};
+use marathon_core::command::{
+    AppChange, Control, GroupChange, KillTasks, TaskSelection, VolumeChange,
+};
 use marathon_core::document::Collection;
 use marathon_core::effect::Reply;
 use marathon_core::run_spec::RunSpec;
@@ -39,6 +41,9 @@ fn unnamed_apps(command: &Command, state: &Snapshot) -> BTreeSet<AppId> {
         }
         Command::KillTasks(KillTasks { tasks: TaskSelection::Named(tasks), .. }) => {
             tasks.iter().filter_map(|task| app_of(&instance_of(task)?.0)).collect()
+        }
+        Command::ChangeVolume { volume, .. } => {
+            state.residence_with(volume).iter().map(|it| it.app.clone()).collect()
         }
         _ => BTreeSet::new(),
     }
@@ -87,6 +92,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
             }
             TaskSelection::Named(tasks) => Note::new("KILL_TASKS").with_subjects(tasks),
         },
+        Command::ChangeVolume { volume, change, .. } => volume_note(change).with_subject(volume),
         Command::SetStrategy { app, .. } => Note::new("SET_STRATEGY").with_subject(app),
         Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").with_subject(app),
         Command::PutDocument(it) => {
@@ -104,6 +110,14 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
             }
         }
         _ => Note::default(),
+    }
+}
+
+fn volume_note(change: &VolumeChange) -> Note {
+    match change {
+        VolumeChange::Wipe => Note::new("WIPE_VOLUME"),
+        VolumeChange::Give { app, .. } => Note::new("GIVE_VOLUME").with_subject(app),
+        VolumeChange::Delete => Note::new("DELETE_VOLUME"),
     }
 }
 
@@ -129,6 +143,17 @@ mod tests {
         assert_eq!(
             command_note(&limited, &Snapshot::default()),
             Note::new("RESET_DELAY").with_subject("/shop/web")
+        );
+    }
+
+    #[test]
+    fn a_given_volume_is_noted_with_the_app_that_gets_it() {
+        let change = VolumeChange::Give { app: AppId::parse("/db").unwrap(), replace: None };
+        let command =
+            Command::ChangeVolume { request: RequestId(1), volume: "v".to_owned(), change };
+        assert_eq!(
+            command_note(&command, &Snapshot::default()),
+            Note::new("GIVE_VOLUME").with_subjects(["/db", "v"])
         );
     }
 }

@@ -34,8 +34,6 @@ pub struct MarathonConfig {
     pub mesos_user: String,
     /// Credentials for the Mesos master.
     pub login: Login,
-    /// The principal of `--mesos_authentication`.
-    pub principal: Option<String>,
     /// `--failover_timeout`.
     pub failover_timeout: Duration,
     /// `--access_control_allow_origin`, as shown in `/v2/info`.
@@ -68,7 +66,6 @@ impl MarathonConfig {
             framework_name: "marathon".to_owned(),
             mesos_user: "root".to_owned(),
             login: Login::None,
-            principal: None,
             failover_timeout: Duration::from_secs(604_800),
             allowed_origins: Vec::new(),
             event_stream_capacity: 1_024,

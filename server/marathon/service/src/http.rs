@@ -36,6 +36,7 @@ mod strategies;
 mod subscriptions;
 mod tasks;
 mod versions;
+mod volumes;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -210,6 +211,9 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/deployments/{id}/resume", progress::control(Control::Resume))
         .route("/ekiden/v1/deployments/{id}/promote", progress::control(Control::Promote))
         .route("/ekiden/v1/strategies/{*rest}", any(strategies::member))
+        .route("/ekiden/v1/volumes/{id}", any(volumes::delete))
+        .route("/ekiden/v1/volumes/{id}/wipe", any(volumes::wipe))
+        .route("/ekiden/v1/volumes/{id}/give", any(volumes::give))
         // Routes that store changes must be added above this line, so that the full-disk check covers them.
         .route_layer(middleware::from_fn_with_state(
             Arc::new(api.clone()),

@@ -12,15 +12,16 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use coordination::Lease;
+use marathon_core::effect::Call;
 use marathon_core::scheduler_api::{
     call_to_v1, inverse_offers_from_v1, offer_from_v1, status_from_v1,
 };
-use marathon_core::{Command, Marathon};
+use marathon_core::{Command, Marathon, residence};
 use model::{FrameworkId, OfferId};
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::event::Type;
 use tokio::sync::watch;
-use tracing::{debug, info, warn};
+use tracing::{debug, error, info, warn};
 use wire::marathon::{Event, FrameworkMessage};
 use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
@@ -140,7 +141,8 @@ impl Scheduler {
         let sending = async {
             let id = accepted_id.wait_for(Option::is_some).await.ok().and_then(|id| id.clone());
             let Some(id) = id else { return std::future::pending().await };
-            send(&lease, &connection, &stream_id, &id, calls, fill_in).await
+            let framework = framework_info(&self.config, Some(&id));
+            send(&lease, &connection, &stream_id, &framework, calls, fill_in).await
         };
         let ended = tokio::select! {
             ended = reading => ended,
@@ -266,7 +268,7 @@ async fn send(
     lease: &Lease,
     connection: &Connection,
     stream_id: &str,
-    framework: &FrameworkId,
+    framework: &v1::FrameworkInfo,
     calls: &mut Outgoing,
     fill_in_secrets: impl Fn(&mut v1::scheduler::Call),
 ) -> Ended {
@@ -274,8 +276,13 @@ async fn send(
         let mut message = call_to_v1(&call, framework);
         fill_in_secrets(&mut message);
         debug!(?call, "calling the Mesos master");
-        if let Err(error) = send_one(lease, connection, stream_id, &message).await {
-            return error.into();
+        match send_one(lease, connection, stream_id, &message).await {
+            Ok(()) => {}
+            Err(error) if error.is_refusal() && matches!(call, Call::SetRoles(_)) => error!(
+                "apps with persistent volumes cannot start without the role `{}`; allow it in the master's --roles and ACLs: {error}",
+                residence::ROLE
+            ),
+            Err(error) => return error.into(),
         }
     }
     Ended::NoCore
@@ -308,35 +315,35 @@ async fn send_one(
 
 /// The SUBSCRIBE call.
 fn subscribe_call(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v1::scheduler::Call {
+    let framework_info = framework_info(config, framework);
+    v1::scheduler::Call {
+        framework_id: framework_info.id.clone(),
+        r#type: Some(v1::scheduler::call::Type::Subscribe.into()),
+        subscribe: Some(v1::scheduler::call::Subscribe { framework_info, ..Default::default() }),
+        ..v1::scheduler::Call::default()
+    }
+}
+
+fn framework_info(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v1::FrameworkInfo {
     use v1::framework_info::Capability;
     use v1::framework_info::capability::Type as Kind;
     let id = framework.map(|id| v1::FrameworkId { value: id.to_string() });
     let capabilities = [Kind::PartitionAware, Kind::RegionAware, Kind::MultiRole];
     let label = |key: &str| v1::Label { key: key.to_owned(), value: Some("true".to_owned()) };
     let capability = |kind: Kind| Capability { r#type: Some(kind.into()) };
-    v1::scheduler::Call {
-        framework_id: id.clone(),
-        r#type: Some(v1::scheduler::call::Type::Subscribe.into()),
-        subscribe: Some(v1::scheduler::call::Subscribe {
-            framework_info: v1::FrameworkInfo {
-                user: config.mesos_user.clone(),
-                principal: config.principal.clone(),
-                name: config.framework_name.clone(),
-                id,
-                failover_timeout: Some(config.failover_timeout.as_secs_f64()),
-                checkpoint: Some(true),
-                roles: vec!["*".to_owned()],
-                hostname: Some(config.hostname.clone()),
-                webui_url: Some(config.webui_url()),
-                capabilities: capabilities.map(capability).into(),
-                labels: Some(v1::Labels {
-                    labels: [PROGRESS_LABEL, MOVES_TASKS_LABEL].map(label).into(),
-                }),
-                ..v1::FrameworkInfo::default()
-            },
-            ..v1::scheduler::call::Subscribe::default()
-        }),
-        ..v1::scheduler::Call::default()
+    v1::FrameworkInfo {
+        user: config.mesos_user.clone(),
+        principal: config.core.principal.clone(),
+        name: config.framework_name.clone(),
+        id,
+        failover_timeout: Some(config.failover_timeout.as_secs_f64()),
+        checkpoint: Some(true),
+        roles: vec!["*".to_owned()],
+        hostname: Some(config.hostname.clone()),
+        webui_url: Some(config.webui_url()),
+        capabilities: capabilities.map(capability).into(),
+        labels: Some(v1::Labels { labels: [PROGRESS_LABEL, MOVES_TASKS_LABEL].map(label).into() }),
+        ..v1::FrameworkInfo::default()
     }
 }
 

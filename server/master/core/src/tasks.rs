@@ -134,7 +134,7 @@ impl Task {
     }
 
     /// Returns its role and resources, unless it has ended.
-    pub(crate) fn held(&self) -> Option<(&Role, &Resources)> {
+    pub fn held(&self) -> Option<(&Role, &Resources)> {
         (!self.state.is_terminal()).then_some((&self.role, &self.resources))
     }
 

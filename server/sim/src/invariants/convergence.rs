@@ -51,6 +51,7 @@ impl World {
         self.check_containers_settled(&owned)?;
         self.check_executors_booked()?;
         self.check_operations_settled()?;
+        self.check_residences_settled(published)?;
         self.check_agents_settled()
     }
 

@@ -35,7 +35,8 @@ impl World {
         self.last_id += 1;
         let leadership = self.last_id;
         let seed = u128::from(self.random.next()) << 64 | u128::from(self.random.next());
-        let settings = Settings::default();
+        let settings =
+            Settings { keep_volumes_for: crate::residents::KEPT_FOR, ..Settings::default() };
         let start = Start { settings, seed, now: self.now, wall: self.wall() };
         let recovered = Marathon::recover(
             start,

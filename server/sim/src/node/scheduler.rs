@@ -200,7 +200,7 @@ impl World {
         subscription.call_in_flight = Some(number);
         let (master, stream) = (subscription.node, subscription.stream.clone());
         let caller = Caller { node, incarnation, leadership, number };
-        let call = Box::new(call_to_v1(&call, &framework));
+        let call = Box::new(call_to_v1(&call, &subscribe_call(Some(&framework)).framework_info));
         let delay = self.random.micros(30, 3_000);
         if !self.faults.loses_calls || !self.random.percent(10) {
             let what = Event::CallArrives { node: master, caller, stream, call };

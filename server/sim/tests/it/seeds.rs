@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sim::{Options, Report, run, run_with_drains, run_with_volumes};
+use sim::{Options, Report, run, run_with_drains, run_with_residents, run_with_volumes};
 
 fn assert_seeds_pass(seeds: Range<u64>) -> Vec<Report> {
     let mut failures = Vec::new();
@@ -62,4 +62,12 @@ fn seeds_pass_while_a_framework_with_a_quota_changes_volumes() {
         run_with_volumes(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}"))
     });
     assert!(deleted.sum::<usize>() > 30, "too few volumes have come and gone");
+}
+
+#[test]
+fn seeds_pass_while_an_app_stays_with_its_volumes() {
+    let returned = (0..30).map(|seed| {
+        run_with_residents(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}"))
+    });
+    assert!(returned.sum::<usize>() > 30, "too few instances have come back to their data");
 }

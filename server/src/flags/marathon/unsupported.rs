@@ -16,8 +16,6 @@ const NO_PROXY: &[&str] = &["forwarded requests do not time out unless the leade
 const NO_ZK_NODES: &[&str] = &["the state is stored in this process's own log, not in ZooKeeper"];
 const NO_LOST_TASKS: &[&str] =
     &["the unreachable strategy of an app defines when its lost instances are expunged"];
-const NO_RESIDENTS: &[&str] =
-    &["apps with persistent volumes are refused, so there are no reservations"];
 const SCALES_AT_ONCE: &[&str] =
     &["missing instances are started and surplus ones killed as soon as they are noticed"];
 const LAUNCHES_AT_ONCE: &[&str] = &["instances are launched as fast as offers arrive"];
@@ -85,7 +83,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("mesos_heartbeat_interval", &["a broken connection to the master is noticed at once"]),
     Flag::ignored("mesos_leader_ui_url", &["the console finds the Mesos master automatically"]),
     Flag::ignored("mesos_offer_constraints", &["Marathon receives all offers and filters them itself"]).switch("false"),
-    Flag::refused("mesos_role", &["Marathon only uses resources of the role `*`, so resources reserved for another role would stay unused; remove this flag"])
+    Flag::refused("mesos_role", &["apps use only unreserved resources, and persistent volumes work without this flag; remove it"])
         .default("*"),
     Flag::ignored("metrics", FIXED_METRICS).switch("false"),
     Flag::ignored("metrics_averaging_window", FIXED_METRICS),
@@ -133,7 +131,6 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("task_lost_expunge_initial_delay", NO_LOST_TASKS),
     Flag::ignored("task_lost_expunge_interval", NO_LOST_TASKS),
     Flag::ignored("task_operation_notification_timeout", NO_TUNING),
-    Flag::ignored("task_reservation_timeout", NO_RESIDENTS),
     Flag::ignored("task_tracker_request_timeout", NO_TUNING),
     Flag::ignored("task_update_request_timeout", NO_TUNING),
     Flag::ignored("tracing", NO_TUNING).switch("false").aliases(&["enable_tracing"]),

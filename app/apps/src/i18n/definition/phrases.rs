@@ -41,6 +41,14 @@ pub fn problem(lang: Lang, problem: Problem) -> String {
             "Write field:OPERATOR or field:OPERATOR:value. Operators are UNIQUE, CLUSTER, GROUP_BY, LIKE, UNLIKE, MAX_PER and IS.",
             "请写成 字段:操作符 或 字段:操作符:值。操作符有 UNIQUE、CLUSTER、GROUP_BY、LIKE、UNLIKE、MAX_PER 和 IS。",
         ),
+        Problem::Name => translate(
+            lang,
+            "Enter a name such as data, without /, #, : or \\.",
+            "请输入类似 data 的名称，不能含有 /、#、: 或 \\。",
+        ),
+        Problem::Relative => {
+            translate(lang, "Enter a path that begins with /.", "请输入以 / 开头的路径。")
+        }
         Problem::Executor => translate(
             lang,
             "Enter the path of a program, without // or a final slash. Leave this blank to use the built-in executor.",

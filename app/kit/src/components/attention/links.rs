@@ -30,7 +30,11 @@ impl Link {
     pub(super) fn of_fix(boot: &Boot, subject: &Subject, fix: &Fix) -> Option<Self> {
         let dialog = |query: &str| Self::to_page(boot, subject, &format!("?modal={query}"));
         match fix {
-            Fix::Raise { .. } | Fix::Lower { .. } | Fix::AnyPort => {
+            Fix::Raise { .. }
+            | Fix::Lower { .. }
+            | Fix::Grow { .. }
+            | Fix::Pin { .. }
+            | Fix::AnyPort => {
                 dialog(&format!("edit&fix={}", escape(&serde_json::to_string(fix).ok()?)))
             }
             Fix::Scale { to } => dialog(&format!("scale&instances={to}")),
@@ -48,6 +52,9 @@ impl Link {
                     ConsoleKind::Apps,
                     &format!("/changes/{version}?scope={}", escape(id)),
                 ))
+            }
+            Fix::SeeVolumes { host } => {
+                Some(Self::to(boot, ConsoleKind::Apps, &format!("/volumes?q={}", escape(host))))
             }
             Fix::AddAgent => Some(Self::to(boot, ConsoleKind::Cluster, "/agents")),
             Fix::Run { .. } => None,

@@ -4,6 +4,7 @@ use wire::attention::Fix;
 
 use super::amount;
 use crate::boot::Lang;
+use crate::format::mebibytes;
 
 /// The label of a fix's button. It ends in an ellipsis if a dialog follows.
 pub fn label(lang: Lang, fix: &Fix) -> String {
@@ -16,6 +17,12 @@ pub fn label(lang: Lang, fix: &Fix) -> String {
             let to = amount(lang, *resource, *to);
             say!(lang, "Ask for {to}…", "改为 {to}…")
         }
+        Fix::Grow { to, .. } => {
+            let to = mebibytes(f64::from(*to));
+            say!(lang, "Grow to {to}…", "扩大到 {to}…")
+        }
+        Fix::Pin { host } => say!(lang, "Pin to {host}…", "固定到 {host}…"),
+        Fix::SeeVolumes { .. } => say!(lang, "See volumes", "查看卷"),
         Fix::AnyPort => say!(lang, "Use any port…", "使用任意端口…"),
         Fix::Scale { to } => say!(lang, "Scale to {to}…", "缩容到 {to} 个…"),
         Fix::RollBack { .. } => say!(lang, "Roll back…", "回滚…"),
@@ -59,6 +66,11 @@ pub fn effect(lang: Lang, fix: &Fix) -> String {
         Fix::RollBack { .. } => {
             say!(lang, "Go back to the version that runs.", "回到正在运行的版本。")
         }
+        Fix::SeeVolumes { host } => say!(
+            lang,
+            "Decide what becomes of the volumes on {host}.",
+            "决定如何处理 {host} 上的卷。"
+        ),
         _ => label(lang, fix),
     }
 }

@@ -175,11 +175,14 @@ pub(super) fn session_target(
     all: &Snapshot,
 ) -> SessionTarget {
     let (command, container) = program_of(executor, all);
+    // A later task of a custom executor has had no say in its mounts.
+    let task = all.tasks_of(executor).next().filter(|_| executor.custom.is_none());
+    let resources = task.map_or(&[][..], |it| &it.info.resources);
     SessionTarget {
         task: task_of(executor).to_owned(),
         task_user: user(Action::OpenSessionIn, executor, all).map(str::to_owned),
         user: spec.user.as_deref().map(|user| acl_name(user).to_owned()),
-        host_access: host_access(DockerSettings::of(command, container).as_ref()),
+        host_access: host_access(DockerSettings::of(command, container, resources).as_ref()),
     }
 }
 

@@ -9,13 +9,13 @@ use web::auth::{self, Caller, Identity};
 use super::*;
 
 /// An app with `more` in its definition.
-fn create(core: &Core, id: &str, instances: u32, more: Value) {
+pub(super) fn create(core: &Core, id: &str, instances: u32, more: Value) {
     let mut app = json!({"id": id, "cmd": "x", "cpus": 0.5, "mem": 32, "backoffSeconds": 30});
     app.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
     core.create(app.to_string().as_bytes(), instances);
 }
 
-fn edit(core: &Core, id: &str, update: &str) {
+pub(super) fn edit(core: &Core, id: &str, update: &str) {
     let app = &core.snapshot().unwrap().apps[&AppId::parse(id).unwrap()];
     let spec = Box::new(app.definition.spec.merged(json(update)).unwrap());
     let changes = vec![AppChange::Put { spec, based_on: None }];
@@ -28,7 +28,7 @@ async fn concerns(core: &Arc<Core>) -> Vec<Value> {
     answer["concerns"].as_array().unwrap().clone()
 }
 
-async fn only(core: &Arc<Core>) -> Value {
+pub(super) async fn only(core: &Arc<Core>) -> Value {
     let [only] = concerns(core).await.try_into().unwrap();
     only
 }

@@ -40,6 +40,7 @@ impl Scope {
             strategies: self.select(&state.strategies),
             versions: self.select(&state.versions),
             instances: self.select(&state.instances),
+            residences: self.select(&state.residences),
             deployments: deployments.collect(),
             locks: self.select(&state.locks),
             queue: self.select(&state.queue),

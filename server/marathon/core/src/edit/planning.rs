@@ -70,6 +70,7 @@ impl Edit {
             (versions.before != versions.after).then_some(intent)
         });
         let mut intents: Vec<Intent> = intents.collect();
+        super::volumes::check(state, &intents, &draft.tree, self.is_rollback)?;
         let inherited = self.unfinished_upgrades(state, &intents, &draft);
         inherited.keys().for_each(|app| draft.renew(app));
         let Draft { tree, groups, .. } = draft;

@@ -30,7 +30,7 @@ pub struct Fit {
     pub is_blocked_by_old: bool,
     /// Whether the upgrade stops all old instances, and then starts no new one.
     pub is_down: bool,
-    /// How many agents could take one. Counted only if a single app changes.
+    /// How many agents could take one. Counted only if a single app changes, and has no data on any.
     pub takers: Option<usize>,
 }
 
@@ -67,7 +67,12 @@ fn play(
     let mut trial = Trial::new(room, &BTreeSet::new());
     let mut changes: Vec<_> =
         specs.iter().map(|it| Change::begin(state, it, old, &mut trial)).collect();
-    let takers = if let [only] = specs { Some(trial.takers(only.id())) } else { None };
+    let takers = match specs {
+        [only] if !state.residences_of(only.id()).any(|it| it.is_held()) => {
+            Some(trial.takers(only.id()))
+        }
+        _ => None,
+    };
     trial.run()?;
     loop {
         let mut has_moved = false;
@@ -119,6 +124,9 @@ impl Change {
             Some(original) => original.updated(spec.clone(), version),
             None => VersionedRunSpec::new(spec.clone(), version),
         });
+        if spec.is_resident() {
+            return Self::of_residents(state, target, trial);
+        }
         let intent = Intent {
             app: app.clone(),
             original: original.cloned(),
@@ -165,6 +173,31 @@ impl Change {
         Self { target, needed, is_upgrade, instances, stages, scheduled: 0, started: 0 }
     }
 
+    /// Residents restart where they are, so the order of the upgrade does not matter.
+    fn of_residents(state: &Snapshot, target: Arc<VersionedRunSpec>, trial: &mut Trial) -> Self {
+        let (app, wanted) = (target.spec.id(), target.spec.instances() as usize);
+        let running =
+            |home| state.tenant(home).filter(|it| it.is_wanted() && it.condition.is_active());
+        let mut homes: Vec<_> =
+            state.residences_of(app).map(|it| &**it).filter(|it| it.is_held()).collect();
+        homes.sort_by_key(|it| (running(*it).is_none(), it.order()));
+        homes.truncate(wanted);
+        let new = wanted - homes.len();
+        homes.retain(|it| {
+            running(*it).is_none_or(|it| it.version < target.info.last_config_change_at)
+        });
+        let is_upgrade = homes.iter().any(|it| running(*it).is_some());
+        let placed = trial.begin_resident(state, &target, &homes);
+        trial.schedule(app, new);
+        let (needed, instances, stages) = (homes.len() + new, Instances::new(), VecDeque::new());
+        let mut change =
+            Self { target, needed, is_upgrade, instances, stages, scheduled: 0, started: 0 };
+        // The upgrade leaves so many running if it gets stuck.
+        let kept = rollout::minimum(&change.target);
+        change.imagine(0..placed.max(kept), Condition::Running);
+        change
+    }
+
     /// Takes the next step of an upgrade. Returns whether there was one.
     fn step(&mut self, state: &Snapshot, trial: &mut Trial) -> Result<bool, TooLarge> {
         let Some(&mix) = self.stages.front() else { return Ok(false) };
@@ -207,5 +240,6 @@ fn imagined(target: &VersionedRunSpec, id: InstanceId, condition: Condition) -> 
         task: None,
         healthy: None,
         checks: Checks::default(),
+        volumes: Vec::new(),
     }
 }

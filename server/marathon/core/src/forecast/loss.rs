@@ -34,7 +34,7 @@ pub struct Fate {
     pub staying: usize,
     /// How many of those that leave are down before a replacement has started.
     pub down_first: usize,
-    /// Whether the app waits for a lost agent for ever, so that nothing is replaced.
+    /// Whether the app waits for the agent for ever, so that nothing is replaced.
     pub waits_for_return: bool,
 }
 
@@ -85,15 +85,15 @@ fn play(
             continue;
         }
         let staying = all.iter().filter(|it| !leaves(it) && it.is_ready()).count();
-        let waits_for_return = leaving == Leaving::Lost
+        let waits_for_return = (leaving == Leaving::Lost || definition.spec.is_resident())
             && definition.spec.unreachable_strategy() == UnreachableStrategy::Disabled;
         for (definition, count) in replacements(state, definition, &all, &there) {
             trial.begin(definition, all.iter().copied());
             trial.schedule(app, if waits_for_return { 0 } else { count });
         }
         let down_first = match leaving {
-            Leaving::Lost => there.len(),
-            Leaving::Drained => stopped_at_once(definition, &all, leaves),
+            Leaving::Drained if !waits_for_return => stopped_at_once(definition, &all, leaves),
+            Leaving::Drained | Leaving::Lost => there.len(),
         };
         affected.push((app, there.len(), staying, down_first, waits_for_return));
     }

@@ -13,6 +13,7 @@ use crate::matching::pass::{Pass, Placed, Queue, Turns};
 use crate::matching::{self, Spread};
 use crate::offer::Offer;
 use crate::queue::{RejectReason, UnusedOffer};
+use crate::residence::Residence;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::Snapshot;
 
@@ -23,6 +24,8 @@ pub(super) struct Trial {
     positions: BTreeMap<AgentId, usize>,
     /// The agents that instances have to leave.
     closed: BTreeSet<AgentId>,
+    /// The agents of residents that no longer fit there.
+    cramped: Vec<(AppId, UnusedOffer)>,
     wall: Timestamp,
 }
 
@@ -63,8 +66,9 @@ impl Queue for Waiting {
         let outcome = placement.map(|placement| {
             spread.add(definition, &offer.host, &offer.attributes);
             (*waiting, *placed) = (*waiting - 1, *placed + 1);
-            self.pool.take(&placement.used);
-            let left = left.checked_sub(&placement.used).unwrap_or(placement.left);
+            let taken = placement.taken();
+            self.pool.take(&taken);
+            let left = left.checked_sub(&taken).unwrap_or(placement.left);
             Placed { launch: app.clone(), left, spreads: definition.spec.spreads() }
         });
         if batches.iter().all(|batch| batch.waiting == 0) {
@@ -89,6 +93,7 @@ impl Trial {
             pass: Pass::new(open, room.attempts, usize::MAX),
             waiting: Waiting { batches: BTreeMap::new(), turns: Turns::default(), entropy, pool },
             closed: closed.map(|offer| &offer.agent).chain(gone).cloned().collect(),
+            cramped: Vec::new(),
             wall: room.wall,
         }
     }
@@ -107,6 +112,45 @@ impl Trial {
         let spread = Spread::of(definition, present.filter(|it| !self.displaces(it)));
         let batch = Batch { definition: Arc::clone(definition), spread, waiting: 0, placed: 0 };
         self.waiting.batches.entry(definition.spec.id().clone()).or_default().push(batch);
+    }
+
+    /// Begins the batch of a resident app, and restarts instances in `homes`. Returns how many of them fit there.
+    pub(super) fn begin_resident(
+        &mut self,
+        state: &Snapshot,
+        definition: &Arc<VersionedRunSpec>,
+        homes: &[&Residence],
+    ) -> usize {
+        let (app, mut placed) = (definition.spec.id(), 0);
+        for home in homes {
+            let Some(&at) = self.positions.get(&home.agent) else { continue };
+            let matching = &mut self.pass.offers[at];
+            let room = matching.left.reported_with(&home.room());
+            match matching::place_at_home(
+                definition,
+                &matching.offer,
+                &room,
+                home,
+                &mut self.waiting.entropy,
+            ) {
+                Ok(placement) => {
+                    (matching.left, placed) = (placement.left, placed + 1);
+                    matching.launches.push(app.clone());
+                }
+                Err(reasons) => {
+                    let offer = Arc::new(home.share_of(&Offer {
+                        resources: matching.left.clone(),
+                        ..Offer::clone(&matching.offer)
+                    }));
+                    self.cramped
+                        .push((app.clone(), UnusedOffer { offer, reasons, timestamp: self.wall }));
+                }
+            }
+        }
+        let spread = Spread::of_residents(definition, state);
+        let batch = Batch { definition: Arc::clone(definition), spread, waiting: 0, placed };
+        self.waiting.batches.insert(app.clone(), vec![batch]);
+        placed
     }
 
     /// Adds instances to the app's latest batch.
@@ -191,6 +235,9 @@ impl Trial {
         };
         let mut all: BTreeMap<_, _> =
             self.waiting.batches.into_iter().filter_map(outlook).collect();
+        for (app, unused) in self.cramped {
+            all.entry(app).and_modify(|it: &mut Outlook| it.unused.push(unused));
+        }
         for matching in self.pass.offers {
             let rest = Arc::new(Offer {
                 resources: self.waiting.pool.cap(&matching.left),

@@ -70,6 +70,10 @@ impl Marathon {
             let (deployment, caller) = (plan.id.clone(), caller.cloned());
             self.store(&plan, Change { version, deployment, kind, caller, apps, groups, end });
         }
+        let created = plan.intents.iter().filter(|it| it.original.is_none());
+        created
+            .filter_map(|it| edit.restored.get(&it.app))
+            .for_each(|it| self.reclaim(&it.spec, it.version));
         self.publish(events::group_change_success(&group, version, self.wall()));
         if let Some(caller) = caller.filter(|_| edit.has_posted_apps()) {
             for stored in

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use model::{AppId, InstanceId, Timestamp};
+use model::{AppId, InstanceId, Role, Timestamp};
 
 use super::Marathon;
 use crate::deployment::ActionKind;
@@ -13,6 +13,7 @@ use crate::identity;
 use crate::instance::{Condition, Counts, Goal, Instance};
 use crate::queue::QueueEntry;
 use crate::records::{self, Path};
+use crate::residence;
 use crate::rollout::{self, NextActions};
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::{App, Instances};
@@ -30,7 +31,8 @@ pub(super) struct Tally {
     leaving: u32,
     /// Instances that are waiting to be launched or have not reported a status yet.
     queued: u32,
-    all: u32,
+    pub(super) residents: u32,
+    pub(super) all: u32,
 }
 
 impl Tally {
@@ -42,6 +44,7 @@ impl Tally {
             settled: u32::from(instance.has_settled()),
             leaving: u32::from(instance.goal == Goal::Decommissioned),
             queued: u32::from(queued),
+            residents: u32::from(instance.is_resident()),
             all: 1,
         }
     }
@@ -53,6 +56,7 @@ impl Tally {
         self.settled = self.settled - old.settled + new.settled;
         self.leaving = self.leaving - old.leaving + new.leaving;
         self.queued = self.queued - old.queued + new.queued;
+        self.residents = self.residents - old.residents + new.residents;
         self.all = self.all - old.all + new.all;
     }
 }
@@ -281,6 +285,7 @@ impl Marathon {
             task: None,
             healthy: None,
             checks,
+            volumes: Vec::new(),
         };
         self.put(instance, Write::Never);
         id
@@ -296,6 +301,7 @@ impl Marathon {
             return;
         }
         instance.goal = Goal::Decommissioned;
+        self.leave_residence(&instance);
         let task = instance.task.clone();
         let is_reachable =
             instance.condition.is_active() && instance.condition != Condition::Unreachable;
@@ -354,7 +360,13 @@ impl Marathon {
     pub(super) fn refresh_launchable(&mut self, app: &AppId) {
         let until = self.state.apps.get(app).and_then(|app| self.backoffs.until(&app.definition));
         let delayed = until.is_some_and(|until| until > self.now);
-        self.subscription.wants_offers |= self.launches.set_delayed(app, delayed);
+        let next = self.launches.waiting(app).next().filter(|_| !delayed);
+        let role = next.and_then(|id| self.state.instances.get(app)?.get(id)).map(|next| {
+            let is_resident = next.is_resident()
+                || self.definition_for(next).is_some_and(|it| it.spec.is_resident());
+            if is_resident { Role::from(residence::ROLE) } else { Role::any() }
+        });
+        self.subscription.wants_offers |= self.launches.set_launchable(app, role.as_ref());
     }
 
     /// Updates the launch queue entries that may have changed.

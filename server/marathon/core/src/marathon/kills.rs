@@ -5,6 +5,7 @@ mod pending;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use model::identity::{app_of, instance_of};
 use model::{AgentId, AppId, TaskId};
 
 use super::Marathon;
@@ -90,7 +91,7 @@ impl Marathon {
             }
             AfterKill::Wipe => {
                 for instance in &selected {
-                    self.decommission(&instance.id);
+                    self.wipe(instance);
                 }
                 self.reply(kill.request, Reply::Killing { instances: selected, deployment: None });
             }
@@ -99,28 +100,36 @@ impl Marathon {
     }
 
     fn select(&self, tasks: &TaskSelection) -> Result<Vec<Arc<Instance>>, Refusal> {
-        let with_task = |instance: &&Arc<Instance>| instance.task.is_some();
         Ok(match tasks {
             TaskSelection::OfApp { app, host } => {
                 self.require_app(app)?;
-                let on_host = |instance: &&Arc<Instance>| {
-                    host.as_deref().is_none_or(|host| instance.host() == Some(host))
+                let is_selected = |it: &Arc<Instance>| {
+                    it.host().is_some_and(|own| host.as_deref().is_none_or(|host| own == host))
                 };
-                self.state.instances_of(app).filter(with_task).filter(on_host).cloned().collect()
+                self.state.listed_instances(app).filter(is_selected).collect()
             }
             TaskSelection::One { app, task } => {
                 self.require_app(app)?;
-                let found = self.state.instance_named_by(task).filter(|found| found.app == *app);
-                let found = found.filter(with_task);
-                vec![Arc::clone(found.ok_or_else(|| Refusal::TaskUnknown(task.clone()))?)]
+                let found = self.listed_instance(task).filter(|found| found.app == *app);
+                vec![found.ok_or_else(|| Refusal::TaskUnknown(task.clone()))?]
             }
             TaskSelection::Named(tasks) => {
-                let found = tasks.iter().filter_map(|task| self.state.instance_named_by(task));
+                let found = tasks.iter().filter_map(|task| self.listed_instance(task));
                 // Deduplicate by instance, because several of the requested task ids may belong to the same instance.
-                let by_id = found.filter(with_task).map(|instance| (&instance.id, instance));
-                by_id.collect::<BTreeMap<_, _>>().into_values().cloned().collect()
+                let by_id = found.map(|instance| (instance.id.clone(), instance));
+                by_id.collect::<BTreeMap<_, _>>().into_values().collect()
             }
         })
+    }
+
+    /// The instance that has or had this task, which may be a suspended one.
+    fn listed_instance(&self, task: &TaskId) -> Option<Arc<Instance>> {
+        if let Some(instance) = self.state.instance_named_by(task) {
+            return instance.task.is_some().then(|| Arc::clone(instance));
+        }
+        let (id, _) = instance_of(task)?;
+        let home = self.state.residences.get(&app_of(&id)?)?.get(&id)?;
+        home.is_held().then(|| Arc::new(home.stopped_instance()))
     }
 
     pub(super) fn require_app(&self, app: &AppId) -> Result<(), Refusal> {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::{AppId, InstanceId};
+use model::{AppId, InstanceId, Role};
 
 use crate::matching::pass::Turns;
 use crate::queue::OfferStatistics;
@@ -12,8 +12,8 @@ use crate::queue::OfferStatistics;
 #[derive(Debug, Default)]
 pub(super) struct Launches {
     waiting: BTreeMap<AppId, BTreeSet<InstanceId>>,
-    /// Apps in `waiting` whose back-off is over.
-    pub(super) launchable: Turns,
+    /// Apps in `waiting` whose back-off is over, by the role whose offers they use.
+    launchable: BTreeMap<Role, Turns>,
     statistics: BTreeMap<AppId, Arc<OfferStatistics>>,
     /// Apps whose queue entry may have changed.
     stale: BTreeSet<AppId>,
@@ -30,7 +30,7 @@ impl Launches {
         waiting.remove(instance);
         if waiting.is_empty() {
             self.waiting.remove(app);
-            self.launchable.apps.remove(app);
+            self.set_launchable(app, None);
         }
         self.mark_stale(app);
     }
@@ -39,19 +39,22 @@ impl Launches {
         self.waiting.get(app).into_iter().flatten()
     }
 
-    /// Records whether `app` is in back-off. Returns true if the app has just become launchable.
-    pub(super) fn set_delayed(&mut self, app: &AppId, is_delayed: bool) -> bool {
+    /// Records whose offers `app` can use now, if any. Returns true if it could not use those before.
+    pub(super) fn set_launchable(&mut self, app: &AppId, role: Option<&Role>) -> bool {
         self.mark_stale(app);
-        if self.waiting.contains_key(app) && !is_delayed {
-            return self.launchable.apps.insert(app.clone());
+        for (_, turns) in self.launchable.iter_mut().filter(|(other, _)| Some(*other) != role) {
+            turns.apps.remove(app);
         }
-        self.launchable.apps.remove(app);
-        false
+        role.is_some_and(|role| self.turns(role).apps.insert(app.clone()))
     }
 
-    /// Returns true if no app could use an offer now.
-    pub(super) fn is_idle(&self) -> bool {
-        self.launchable.apps.is_empty()
+    pub(super) fn turns(&mut self, role: &Role) -> &mut Turns {
+        self.launchable.entry(role.clone()).or_default()
+    }
+
+    /// Returns true if no app could use an offer for `role` now.
+    pub(super) fn is_idle(&self, role: &Role) -> bool {
+        self.launchable.get(role).is_none_or(|it| it.apps.is_empty())
     }
 
     pub(super) fn statistics(&self, app: &AppId) -> Arc<OfferStatistics> {

@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{AppId, Resources, Timestamp, identity};
+use model::{AppId, OfferId, Resources, Role, Timestamp, identity};
+use proto::mesos::v1::offer::Operation;
 
 use super::Marathon;
 use super::instances::Write;
@@ -14,33 +15,47 @@ use crate::effect::{Call, Launch};
 use crate::health::Checks;
 use crate::instance::{Condition, Instance, Task};
 use crate::matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
-use crate::matching::{self, Spread};
+use crate::matching::{self, Placement, Spread};
 use crate::offer::Offer;
 use crate::queue::{RejectReason, UnusedOffer};
+use crate::residence;
 use crate::run_spec::VersionedRunSpec;
 
-/// The launch queue during one pass.
+/// How long the rest of an offer is withheld that was only used to give something back. If the master refuses that,
+/// this is the pause before the next try.
+const AFTER_UPKEEP: Duration = Duration::from_secs(1);
+
+type Outcome = Option<Result<Placed<Launch>, Vec<RejectReason>>>;
+type Operations = BTreeMap<OfferId, Vec<Operation>>;
+
+/// The launch queue of one role during one pass.
 struct Launching<'a> {
     core: &'a mut Marathon,
+    role: &'a Role,
     /// For each app that has been tried, the version that was, and the spread for its constraints.
     spreads: BTreeMap<AppId, (Timestamp, Spread)>,
+    operations: &'a mut Operations,
 }
 
 impl Queue for Launching<'_> {
     type Launch = Launch;
 
     fn turns(&mut self) -> &mut Turns {
-        &mut self.core.launches.launchable
+        self.core.launches.turns(self.role)
     }
 
-    fn place(
-        &mut self,
-        app: &AppId,
-        offer: &Offer,
-        left: &Resources,
-    ) -> Option<Result<Placed<Launch>, Vec<RejectReason>>> {
+    fn place(&mut self, app: &AppId, offer: &Offer, left: &Resources) -> Outcome {
+        self.core.launches.waiting(app).next()?;
+        let mut reasons = vec![RejectReason::NoCorrespondingReservationFound];
+        for resident in self.core.residents_in(Some(app), left).cloned().collect::<Vec<_>>() {
+            let definition = self.core.definition_for(&resident)?;
+            match self.core.place_at_home(&resident, &definition, offer, left)? {
+                Ok(placement) => return self.launch(&resident, &definition, offer, placement),
+                Err(own) => reasons = own,
+            }
+        }
         let core = &mut *self.core;
-        let (instance, definition) = core.next_launch(app)?;
+        let Some(instance) = core.next_unbound(app) else { return Some(Err(reasons)) };
         if core.avoids(offer) {
             // Compat: report maintenance as the reason for refusing the offer. The original Marathon reports an
             // unfulfilled constraint instead, which hides the real cause.
@@ -49,34 +64,74 @@ impl Queue for Launching<'_> {
         if core.moves.of(app).is_some_and(|planned| planned.to != offer.agent) {
             return Some(Err(vec![RejectReason::UnfulfilledConstraint]));
         }
+        let definition = core.definition_for(&instance)?;
         if self.spreads.get(app).is_none_or(|(version, _)| *version != definition.version) {
             self.spreads.insert(app.clone(), (definition.version, core.spread(&definition)));
         }
         let (_, spread) = self.spreads.get_mut(app)?;
-        let placement = matching::place(&definition, offer, left, spread, &mut core.entropy);
-        Some(placement.map(|it| {
-            spread.add(&definition, &offer.host, &offer.attributes);
-            let launch = core.provision(&instance, &definition, offer, it.ports, it.used);
-            Placed { launch, left: it.left, spreads: definition.spec.spreads() }
-        }))
+        match matching::place(&definition, offer, left, spread, &mut core.entropy) {
+            Ok(placement) => {
+                spread.add(&definition, &offer.host, &offer.attributes);
+                self.launch(&instance, &definition, offer, placement)
+            }
+            Err(reasons) => Some(Err(reasons)),
+        }
+    }
+}
+
+impl Launching<'_> {
+    fn launch(
+        &mut self,
+        instance: &Instance,
+        definition: &Arc<VersionedRunSpec>,
+        offer: &Offer,
+        placement: Placement,
+    ) -> Outcome {
+        let launch = if definition.spec.is_resident() {
+            let (operations, launch) = self.core.lodge(instance, definition, offer, &placement)?;
+            self.operations.entry(offer.id.clone()).or_default().extend(operations);
+            launch
+        } else {
+            self.core.provision(instance, definition, offer, placement.ports, placement.used)
+        };
+        Some(Ok(Placed { launch, left: placement.left, spreads: definition.spec.spreads() }))
     }
 }
 
 impl Marathon {
     pub(super) fn offers(&mut self, offers: Vec<Offer>) {
         self.stop_vacating_offered(&offers);
-        self.start_moves(&offers);
+        let (mut for_residents, others): (Vec<_>, Vec<_>) =
+            offers.into_iter().partition(|it| it.role.as_str() == residence::ROLE);
+        if !for_residents.is_empty() {
+            let operations = self.keep_up(&mut for_residents);
+            self.use_offers(&Role::from(residence::ROLE), for_residents, operations);
+        }
+        self.start_moves(&others);
+        self.use_offers(&Role::any(), others, Operations::new());
+    }
+
+    fn use_offers(&mut self, role: &Role, offers: Vec<Offer>, mut operations: Operations) {
         let limits = &self.settings;
+        let owners: Vec<_> = offers.iter().map(|it| self.owners_of(&it.resources)).collect();
         let mut pass = Pass::new(offers, limits.max_match_attempts, limits.max_instances_per_offer);
-        pass.run(&mut Launching { core: self, spreads: BTreeMap::new() });
+        let mut queue =
+            Launching { core: self, role, spreads: BTreeMap::new(), operations: &mut operations };
+        for (at, apps) in owners.iter().enumerate() {
+            apps.iter().for_each(|app| pass.out_of_turn(at, app, &mut queue));
+        }
+        pass.run(&mut queue);
         for matching in &pass.offers {
             self.record_statistics(matching);
         }
-        self.accept_or_decline(pass.offers);
+        self.accept_or_decline(role, pass.offers, operations);
     }
 
     /// The spread of the app's instances, without those that are about to move.
     fn spread(&self, definition: &VersionedRunSpec) -> Spread {
+        if definition.spec.is_resident() {
+            return Spread::of_residents(definition, &self.state);
+        }
         let app = definition.spec.id();
         let leaving = self.moves.of(app).map(|planned| &planned.leaving);
         let all = self.state.instances_of(app).map(|instance| &**instance);
@@ -84,24 +139,26 @@ impl Marathon {
         Spread::of(definition, all.filter(stays))
     }
 
-    /// The instance of `app` to launch next, with its definition.
-    fn next_launch(&self, app: &AppId) -> Option<(Arc<Instance>, Arc<VersionedRunSpec>)> {
+    /// The instance of `app` to launch next, of those that may go to any agent.
+    fn next_unbound(&self, app: &AppId) -> Option<Arc<Instance>> {
         let instances = self.state.instances.get(app)?;
-        let waiting = || self.launches.waiting(app).filter_map(|id| instances.get(id));
+        let waiting = self.launches.waiting(app).filter_map(|id| instances.get(id));
+        let mut waiting = waiting.filter(|it| !it.is_resident());
         // Launch instances of the old version first, so that a canary that fits on no agent does not block them.
         let is_mixed = self
             .state
             .deployment_of(app)
             .is_some_and(|it| it.is_paused || it.staged.contains_key(app));
-        let instance =
-            if is_mixed { waiting().min_by_key(|it| it.version)? } else { waiting().next()? };
-        let definition =
-            self.state.held_definition(instance).or_else(|| self.state.tree.get(app))?;
-        Some((Arc::clone(instance), Arc::clone(definition)))
+        if is_mixed { waiting.min_by_key(|it| it.version) } else { waiting.next() }.cloned()
+    }
+
+    /// The definition with which an instance is launched next.
+    pub(super) fn definition_for(&self, instance: &Instance) -> Option<Arc<VersionedRunSpec>> {
+        self.state.held_definition(instance).or_else(|| self.state.tree.get(&instance.app)).cloned()
     }
 
     /// Creates a task on this offer for an instance that is waiting to launch.
-    fn provision(
+    pub(super) fn provision(
         &mut self,
         instance: &Instance,
         definition: &Arc<VersionedRunSpec>,
@@ -165,20 +222,25 @@ impl Marathon {
         }
     }
 
-    fn accept_or_decline(&mut self, offers_in_matching: Vec<OfferInMatching<Launch>>) {
+    fn accept_or_decline(
+        &mut self,
+        role: &Role,
+        offers: Vec<OfferInMatching<Launch>>,
+        mut operations: Operations,
+    ) {
+        let is_idle = self.launches.is_idle(role);
         // If more instances are waiting, ask the master to re-offer the unused resources immediately.
-        let refuse = if self.launches.is_idle() {
-            self.settings.decline_offer_duration
-        } else {
-            Duration::ZERO
-        };
+        let refuse = if is_idle { self.settings.decline_offer_duration } else { Duration::ZERO };
         let mut declined = Vec::new();
         let mut untried = Vec::new();
-        let is_idle = self.launches.is_idle();
-        for matching in offers_in_matching {
-            let offer = matching.offer.id.clone();
-            if !matching.launches.is_empty() {
-                self.call(Call::Accept { offer, launches: matching.launches, refuse });
+        for matching in offers {
+            let (offer, launches) = (matching.offer.id.clone(), matching.launches);
+            let operations = operations.remove(&offer).unwrap_or_default();
+            if !launches.is_empty() || !operations.is_empty() {
+                let is_upkeep =
+                    launches.is_empty() || operations.iter().any(|it| it.destroy.is_some());
+                let refuse = if is_upkeep { AFTER_UPKEEP } else { refuse };
+                self.call(Call::Accept { offer, operations, launches, refuse });
             } else if matching.is_done || is_idle {
                 declined.push(offer);
             } else {

@@ -42,6 +42,10 @@ impl Marathon {
             self.put(instance, Write::Never);
             return self.remove(&id);
         }
+        if instance.is_resident() {
+            // Its volumes may turn up under a new agent id. The next reconciliation leads here again.
+            self.survey_for(self.settings.reconciliation_interval);
+        }
         self.age_unreachable(instance);
     }
 

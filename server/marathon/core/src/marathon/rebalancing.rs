@@ -93,7 +93,10 @@ impl Marathon {
         let spec = &definition.spec;
         let instances = self.instances_of(spec.id());
         let all = || instances.values().map(|instance| &**instance);
-        if instances.len() != spec.instances() as usize || !all().all(|it| self.is_steady(it)) {
+        if spec.has_exclusive_data()
+            || instances.len() != spec.instances() as usize
+            || !all().all(|it| self.is_steady(it))
+        {
             return None;
         }
         let grouped =

@@ -114,7 +114,7 @@ impl Marathon {
         self.decommission_batch(app, &next.decommission);
         for (definition, count) in [(old, next.schedule_old), (new, next.schedule)] {
             let Some(definition) = definition else { continue };
-            for _ in 0..count {
+            for _ in self.resume(definition, count)..count {
                 self.schedule(definition);
             }
         }

@@ -81,6 +81,7 @@ impl Marathon {
             drains: Default::default(),
             moves: Default::default(),
             vacating: Default::default(),
+            register: Default::default(),
             probes: Default::default(),
             subscription: Default::default(),
         }
@@ -242,6 +243,9 @@ impl Marathon {
     }
 
     fn restore_instance(&mut self, mut instance: Instance) {
+        if let Some(home) = self.state.residence_of(&instance) {
+            instance.volumes.clone_from(&home.volumes);
+        }
         let is_ahead = instance.has_timestamp_after(self.wall());
         instance.clamp_timestamps_to(self.wall());
         if let Some(definition) = self.state.definition_of(&instance) {

@@ -20,7 +20,8 @@ const MAX_MESSAGE: usize = 500;
 
 impl Marathon {
     pub(super) fn set_strategy(&mut self, app: &AppId, strategy: Strategy) -> Result<(), Refusal> {
-        self.require_app(app)?;
+        let spec = &self.state.tree.get(app).ok_or_else(|| Refusal::AppUnknown(app.clone()))?.spec;
+        strategy.check_for(spec)?;
         self.store_strategy(app, strategy);
         self.pending.touch(app);
         Ok(())
@@ -69,7 +70,8 @@ impl Marathon {
         // If some live instances already run the target definition, the client is undoing an upgrade by resending the
         // previous definition. Such a request is in effect a rollback, and rollbacks are not done in stages.
         let is_new = new.is_upgrade_from(old) && self.state.matching_instances(intent).is_empty();
-        (is_serving && is_new && new.instances() > 0).then_some(upgrade)
+        let is_possible = upgrade.strategy.check_for(new).is_ok();
+        (is_serving && is_new && is_possible && new.instances() > 0).then_some(upgrade)
     }
 
     /// Evaluates the current stage of the upgrade to `target`. Returns whether the stage is still in progress.

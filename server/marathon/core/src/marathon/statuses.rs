@@ -30,11 +30,18 @@ impl Marathon {
             self.launches.forget_offers_of(agent);
         }
         let owner = update.instance().and_then(|(id, _)| self.instance(&id)).cloned();
-        match owner {
+        // A resident that has been scheduled again still shows its last task, but has given that up.
+        match owner.filter(|it| it.condition != Condition::Scheduled) {
             Some(owner) if owner.task.as_ref().is_some_and(|task| task.id == update.task) => {
+                self.confirm_residence(&owner, update);
                 self.own_update((*owner).clone(), update);
             }
             Some(_) | None => self.foreign_update(update),
+        }
+        if condition_of(update).is_terminal()
+            && let Some((instance, _)) = update.instance()
+        {
+            self.residence_freed(&instance);
         }
         if let (Some(uuid), Some(agent)) = (&update.uuid, &update.agent) {
             let (uuid, agent, task) = (Arc::clone(uuid), agent.clone(), update.task.clone());

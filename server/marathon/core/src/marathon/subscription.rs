@@ -14,6 +14,7 @@ use crate::effect::{Call, Refusal, Reply};
 use crate::events;
 use crate::instance::{Condition, Task};
 use crate::records::{self, Path};
+use crate::residence;
 use crate::timers::Timer;
 
 /// Maximum number of tasks in one reconcile call; the master accepts calls of up to 16 MiB.
@@ -23,10 +24,10 @@ const MAX_TASKS_PER_CALL: usize = 10_000;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Subscription {
     pub(super) is_connected: bool,
-    /// Whether new launches have been queued since offers were last revived.
+    /// Whether the present command has found a new use for offers.
     pub(super) wants_offers: bool,
-    is_suppressed: bool,
-    revived: Option<Instant>,
+    /// The roles that we are subscribed to.
+    roles: BTreeMap<Role, Demand>,
     /// Whether all tasks have been reconciled since we subscribed.
     is_reconciled: bool,
     /// Tasks whose reconcile request has not been answered yet.
@@ -37,14 +38,24 @@ pub(super) struct Subscription {
     pub(super) launch_timeouts_from: Option<Instant>,
 }
 
+/// What the master has been told about the offers of one role.
+#[derive(Debug, Clone, Copy, Default)]
+struct Demand {
+    /// Whether new launches have been queued since offers were last revived.
+    has_grown: bool,
+    is_suppressed: bool,
+    revived: Option<Instant>,
+}
+
 impl Marathon {
     pub(super) fn subscribed(&mut self, framework: FrameworkId, master: &str) {
         let is_new = self.state.framework.as_ref() != Some(&framework);
         self.state.master = Some(Arc::from(master));
+        let revived = self.subscription.roles.get(&Role::any()).and_then(|it| it.revived);
         self.subscription = Subscription {
             is_connected: true,
             wants_offers: true,
-            revived: self.subscription.revived,
+            roles: [(Role::any(), Demand { revived, ..Demand::default() })].into(),
             launch_timeouts_from: Some(self.now + self.settings.overdue_initial_delay),
             ..Subscription::default()
         };
@@ -105,28 +116,39 @@ impl Marathon {
         if !self.subscription.is_connected {
             return;
         }
+        let (any, own) = (Role::any(), Role::from(residence::ROLE));
+        let has_grown = std::mem::take(&mut self.subscription.wants_offers);
         // New machines are only discovered through offers, so do not suppress offers while rebalancing is enabled.
-        if self.launches.is_idle() && !self.moves.is_enabled() {
-            if !self.subscription.is_suppressed {
-                self.subscription.is_suppressed = true;
-                self.call(Call::Suppress(Role::any()));
-            }
-            self.subscription.wants_offers = false;
-            return;
+        self.demand(&any, !self.launches.is_idle(&any) || self.moves.is_enabled(), has_grown);
+        let is_wanted = !self.launches.is_idle(&own)
+            || self.register.surveys_until.is_some_and(|it| it > self.now);
+        // The master's `--roles` or ACLs may forbid this role, which must not cost the subscription.
+        if is_wanted && !self.subscription.roles.contains_key(&own) {
+            self.subscription.roles.insert(own.clone(), Demand::default());
+            let roles =
+                self.subscription.roles.iter().map(|(role, it)| (role.clone(), it.is_suppressed));
+            self.call(Call::SetRoles(roles.collect()));
         }
-        if !self.subscription.wants_offers {
+        self.demand(&own, is_wanted, has_grown);
+    }
+
+    fn demand(&mut self, role: &Role, is_wanted: bool, has_grown: bool) {
+        let Some(demand) = self.subscription.roles.get_mut(role) else { return };
+        demand.has_grown = is_wanted && (demand.has_grown || has_grown);
+        if !is_wanted && !std::mem::replace(&mut demand.is_suppressed, true) {
+            return self.call(Call::Suppress(role.clone()));
+        }
+        if !demand.has_grown {
             return;
         }
         // REVIVE calls are rate-limited, unless offers are suppressed. In that case, revive immediately.
-        let revived = self.subscription.revived.filter(|_| !self.subscription.is_suppressed);
+        let revived = demand.revived.filter(|_| !demand.is_suppressed);
         let earliest = revived.map(|at| at + self.settings.min_revive_interval);
         match earliest.filter(|earliest| *earliest > self.now) {
-            Some(earliest) => self.timers.arm(earliest, Timer::Revive),
+            Some(earliest) => self.timers.arm(earliest, Timer::Revive(role.clone())),
             None => {
-                self.subscription.wants_offers = false;
-                self.subscription.is_suppressed = false;
-                self.subscription.revived = Some(self.now);
-                self.call(Call::Revive(Role::any()));
+                *demand = Demand { revived: Some(self.now), ..Demand::default() };
+                self.call(Call::Revive(role.clone()));
             }
         }
     }
@@ -147,6 +169,11 @@ impl Marathon {
         self.confirm_tasks();
         // An empty list requests implicit reconciliation. Any reported task that no instance owns will be killed.
         self.call(Call::Reconcile(Vec::new()));
+        // Even earlier definitions count: their agents may have reservations of which there is no record.
+        let mut definitions = self.state.versions.values().flat_map(|all| all.values());
+        if !self.state.residences.is_empty() || definitions.any(|it| it.spec.is_resident()) {
+            self.survey();
+        }
         let delay = if self.subscription.is_reconciled {
             self.settings.reconciliation_interval
         } else {

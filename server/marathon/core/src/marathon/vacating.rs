@@ -44,9 +44,11 @@ impl Vacating {
         self.agents.values().any(|apps| apps.contains(app))
     }
 
-    /// Whether the instance has to leave its agent. Unreachable instances follow the unreachable strategy instead.
+    /// Whether the instance has to leave its agent. Unreachable instances follow the unreachable strategy instead,
+    /// and residents stay with their data.
     pub(super) fn displaces(&self, instance: &Instance) -> bool {
         !instance.condition.is_unreachable()
+            && !instance.is_resident()
             && occupied_agent(instance).is_some_and(|agent| self.agents.contains_key(agent))
     }
 }

@@ -7,6 +7,7 @@ use model::{Attributes, Timestamp};
 use crate::instance::{Condition, Instance};
 use crate::offer::Offer;
 use crate::run_spec::{Constraint, Operator, VersionedRunSpec};
+use crate::snapshot::Snapshot;
 
 /// Whether `instance` counts when constraints are evaluated: it must be placed on an agent, and its version must not be
 /// older than `configuration`, the time of the app's last configuration change.
@@ -61,6 +62,15 @@ impl Spread {
             for task in counted.filter_map(|it| it.task.as_ref()) {
                 spread.add(definition, &task.host, &task.attributes);
             }
+        }
+        spread
+    }
+
+    /// Counts the residences of an app, since their instances come back to them whatever their state and version.
+    pub(crate) fn of_residents(definition: &VersionedRunSpec, state: &Snapshot) -> Self {
+        let mut spread = Self::of(definition, std::iter::empty());
+        for home in state.residences_of(definition.spec.id()).filter(|it| it.is_held()) {
+            spread.add(definition, &home.host, &home.attributes);
         }
         spread
     }

@@ -111,6 +111,18 @@ impl<L> Pass<L> {
         }
     }
 
+    /// Tries `app` on an offer that has its volumes. Taking turns could use up the attempts before the two meet.
+    pub(crate) fn out_of_turn(
+        &mut self,
+        at: usize,
+        app: &AppId,
+        queue: &mut impl Queue<Launch = L>,
+    ) {
+        if queue.turns().apps.contains(app) && self.offers[at].launches.len() < self.max_per_offer {
+            self.attempt(at, app, queue);
+        }
+    }
+
     /// Places one instance of any app on the offer, or finds that none fits. `None` if it could not finish.
     fn fill(&mut self, at: usize, queue: &mut impl Queue<Launch = L>) -> Option<()> {
         let turns = queue.turns();

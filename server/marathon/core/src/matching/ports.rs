@@ -54,6 +54,19 @@ pub(super) fn choose(
     wanted.into_iter().map(choice).collect()
 }
 
+/// Whether the host ports of an earlier run are among those `offered`, and are what the declared ports need.
+pub(super) fn will_do(earlier: &[u16], networking: &Networking, offered: &Ranges) -> bool {
+    let wanted = wanted(networking);
+    let suits = |(wanted, port): (&Wanted, &u16)| match wanted {
+        Wanted::Nothing => *port == 0,
+        Wanted::Any => *port != 0,
+        Wanted::Exactly(number) => port == number,
+    };
+    wanted.len() == earlier.len()
+        && wanted.iter().zip(earlier).all(suits)
+        && offered.checked_sub(&as_ranges(earlier)).is_some()
+}
+
 /// The host ports that an instance insists on.
 pub fn fixed_ports(networking: &Networking) -> impl Iterator<Item = u16> {
     wanted(networking).into_iter().filter_map(|port| match port {

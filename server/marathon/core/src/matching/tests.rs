@@ -61,6 +61,7 @@ fn on(offer: &Offer) -> Instance {
         task: Some(task),
         healthy: None,
         checks: Default::default(),
+        volumes: Vec::new(),
     }
 }
 

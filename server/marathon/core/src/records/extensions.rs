@@ -1,4 +1,4 @@
-//! The records of groups, changes, strategies and documents.
+//! The records of groups, changes, strategies, residences and documents.
 //!
 //! These records are stored in a separate folder, because older Ekiden releases refuse to become leader if they find an
 //! unknown record below `/marathon`. If an older release leads during a rolling upgrade, it ignores the separate
@@ -9,7 +9,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use imbl::OrdMap;
-use model::{AgentId, AppId, PathId, RecordWrite, Timestamp};
+use model::{AgentId, AppId, InstanceId, PathId, RecordWrite, Timestamp};
 
 use super::paths::parse_id;
 use super::{DamagedRecord, Stored, put, read};
@@ -17,6 +17,7 @@ use crate::change::{Change, End, Kind, Transition};
 use crate::command::Caller;
 use crate::document::{Collection, Document, DocumentKey};
 use crate::identity::DeploymentId;
+use crate::residence::Residence;
 use crate::strategy::{StagedUpgrade, Strategy};
 use crate::tree::Group;
 
@@ -47,6 +48,8 @@ pub(crate) enum Path {
     ChangePart(Timestamp, usize),
     Strategy(AppId),
     Vacating(AgentId),
+    /// By its label, so that giving it to another app is one write.
+    Residence(InstanceId),
     Pause(DeploymentId),
     Stage(DeploymentId, AppId),
     Document(u64),
@@ -72,6 +75,7 @@ impl Path {
             ["changes", version, part] => Self::ChangePart(time(version)?, part.parse().ok()?),
             ["strategies", app] => Self::Strategy(parse_id(app)?),
             ["vacating", agent] => Self::Vacating(AgentId::named(agent)?),
+            ["residences", label] => Self::Residence(InstanceId::named(label)?),
             ["pauses", id] => Self::Pause(DeploymentId::new(id)),
             ["stages", id, app] => Self::Stage(DeploymentId::new(id), parse_id(app)?),
             ["documents", number] => Self::Document(number.parse().ok()?),
@@ -97,6 +101,7 @@ impl fmt::Display for Path {
             Self::ChangePart(version, part) => write!(f, "{}/{part}", Self::Change(*version)),
             Self::Strategy(app) => write!(f, "{PREFIX}/strategies/{}", app.safe_path()),
             Self::Vacating(agent) => write!(f, "{PREFIX}/vacating/{agent}"),
+            Self::Residence(label) => write!(f, "{PREFIX}/residences/{label}"),
             Self::Pause(id) => write!(f, "{PREFIX}/pauses/{id}"),
             Self::Stage(id, app) => write!(f, "{PREFIX}/stages/{id}/{}", app.safe_path()),
             Self::Document(number) => write!(f, "{PREFIX}/documents/{number}"),
@@ -150,6 +155,12 @@ pub(crate) fn put_vacating(agent: &AgentId, since: Timestamp) -> RecordWrite {
     Path::Vacating(agent.clone()).put(since)
 }
 
+pub(crate) fn put_residence(residence: &Residence) -> RecordWrite {
+    let json =
+        serde_json::to_string(residence).expect("a residence has only string keys and integers");
+    Path::Residence(residence.label.clone()).put(json)
+}
+
 pub(crate) fn put_pause(deployment: &DeploymentId) -> RecordWrite {
     Path::Pause(deployment.clone()).put(())
 }
@@ -188,6 +199,7 @@ pub(crate) struct Extensions {
     pub(crate) parts: Vec<(Timestamp, usize, Part)>,
     pub(crate) strategies: OrdMap<AppId, Strategy>,
     pub(crate) vacating: BTreeMap<AgentId, Timestamp>,
+    pub(crate) residences: Vec<Residence>,
     pub(crate) pauses: BTreeSet<DeploymentId>,
     pub(crate) stages: Vec<(DeploymentId, AppId, StagedUpgrade)>,
     pub(crate) documents: OrdMap<DocumentKey, Document>,
@@ -219,6 +231,10 @@ impl Extensions {
             }
             Path::Vacating(agent) => {
                 self.vacating.insert(agent, read(path, value)?);
+            }
+            Path::Residence(_) => {
+                let residence = serde_json::from_str(&read::<String>(path, value)?);
+                self.residences.push(residence.map_err(|error| DamagedRecord::new(path, error))?);
             }
             Path::Pause(deployment) => {
                 self.pauses.insert(deployment);

@@ -64,6 +64,7 @@ fn an_instance_round_trips() {
         }),
         healthy: Some(true),
         checks: Default::default(),
+        volumes: Vec::new(),
         id: id.clone(),
     };
     let write = put_instance(&instance);

@@ -8,6 +8,7 @@ use wire::marathon::{HealthCheckResult, IpAddress, ReadinessCheckResult, Readine
 use crate::health::Health;
 use crate::instance::{self, Condition, Instance};
 use crate::matching::ports;
+use crate::residence::LocalVolume;
 use crate::run_spec::RunSpec;
 use crate::snapshot::{App, Snapshot};
 
@@ -18,6 +19,12 @@ pub fn task(instance: &Instance) -> Option<Task> {
     let task = instance.task.as_ref()?;
     let is_active = instance.condition.is_active();
     let state = instance.task_state().map_or("TASK_STAGING", model::TaskState::name);
+    let volume = |it: &LocalVolume| wire::marathon::LocalVolume {
+        run_spec_id: instance.app.to_string(),
+        container_path: it.name.clone(),
+        uuid: it.uuid().to_owned(),
+        persistence_id: it.id.to_string(),
+    };
     Some(Task {
         app_id: instance.app.to_string(),
         check_result: instance.checks.check_result.map(super::check::check_result),
@@ -32,7 +39,7 @@ pub fn task(instance: &Instance) -> Option<Task> {
         staged_at: is_active.then(|| task.staged_at.to_rfc3339_millis()),
         started_at: task.started_at.filter(|_| is_active).map(|time| time.to_rfc3339_millis()),
         version: is_active.then(|| instance.version.to_rfc3339_millis()),
-        local_volumes: Vec::new(),
+        local_volumes: instance.volumes.iter().map(volume).collect(),
         region: None,
         zone: None,
         role: task.role.to_string(),
@@ -78,7 +85,7 @@ pub fn readiness_results(snapshot: &Snapshot, app: &model::AppId) -> Vec<Readine
 
 /// The tasks of one app, without service ports.
 pub fn tasks_of(snapshot: &Snapshot, app: &model::AppId) -> Vec<Task> {
-    snapshot.instances_of(app).filter_map(|instance| task(instance)).collect()
+    snapshot.listed_instances(app).filter_map(|instance| task(&instance)).collect()
 }
 
 /// `GET /v2/tasks`: the tasks of all apps, filtered by instance condition unless `conditions` is empty.
@@ -88,10 +95,10 @@ pub fn all_tasks(snapshot: &Snapshot, conditions: &[Condition]) -> Vec<Task> {
     let mut tasks = Vec::new();
     for (id, app) in &snapshot.apps {
         let service_ports = app.definition.spec.service_ports();
-        let wanted = snapshot.instances_of(id).filter(|instance| is_wanted(instance));
+        let wanted = snapshot.listed_instances(id).filter(|instance| is_wanted(instance));
         tasks.extend(
             wanted
-                .filter_map(|instance| task(instance))
+                .filter_map(|instance| task(&instance))
                 .map(|task| Task { service_ports: service_ports.clone(), ..task }),
         );
     }

@@ -58,6 +58,7 @@ fn instance(id: InstanceId, number: usize, version: Timestamp, condition: Condit
         task: (condition != Condition::Scheduled).then_some(task),
         healthy: None,
         checks: Default::default(),
+        volumes: Vec::new(),
     }
 }
 

@@ -18,7 +18,11 @@ pub(super) fn hand_over(
     task: &Task,
 ) -> Option<v1::TaskInfo> {
     let spec = &launch.definition.spec;
-    let own = launch.resources.pick(&matching::wanted_by_executor(spec))?;
+    let wanted = matching::wanted_by_executor(spec);
+    let own = match launch.resources.volumes().next() {
+        Some((volume, _)) => wanted.with_reservation(volume.reservations().last())?,
+        None => launch.resources.pick(&wanted)?,
+    };
     info.resources = resources_to_v1(&launch.resources.checked_sub(&own)?, Some(&task.role));
     let command = v1::CommandInfo {
         shell: Some(true),

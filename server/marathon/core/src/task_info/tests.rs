@@ -36,6 +36,7 @@ fn launch(posted: Value, ports: &[u16]) -> Launch {
         task: Some(task),
         healthy: None,
         checks: Default::default(),
+        volumes: Vec::new(),
     };
     let definition = VersionedRunSpec::new(spec, version);
     Launch {

@@ -4,8 +4,8 @@ use std::path::{Component, Path};
 
 use wire::marathon::{PostedApp, PostedContainer, PostedVolume};
 
-use super::{docker, unsupported};
-use crate::{Container, Violations, Volume};
+use super::{docker, unsupported, volumes};
+use crate::{Container, Violations};
 
 /// A container without a type has type DOCKER.
 pub(super) fn is_docker(container: &PostedContainer) -> bool {
@@ -27,10 +27,10 @@ pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Option<Conta
             return None;
         };
         let docker = Some(docker::parse(docker, errors));
-        return Some(Container { docker, volumes: volumes(container, errors) });
+        return Some(Container { docker, volumes: volumes::parse(container, errors) });
     }
     check_no_image(container, errors);
-    let volumes = volumes(container, errors);
+    let volumes = volumes::parse(container, errors);
     for (index, volume) in container.volumes.iter().flatten().enumerate() {
         check_no_parent(index, volume, errors);
     }
@@ -64,38 +64,4 @@ fn check_no_parent(index: usize, volume: &PostedVolume, errors: &mut Violations)
         let path = format!("/container/volumes({index})/{name}");
         errors.forbid(has_parent, path, "must not contain `..`");
     }
-}
-
-fn volumes(container: &PostedContainer, errors: &mut Violations) -> Vec<Volume> {
-    let given = container.volumes.iter().flatten().enumerate();
-    given.filter_map(|(index, given)| volume(index, given, errors)).collect()
-}
-
-fn volume(index: usize, given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
-    let path = format!("/container/volumes({index})");
-    for (is_requested, error) in [
-        (given.persistent.is_some(), unsupported::text("a persistent volume")),
-        (given.external.is_some(), unsupported::text("an external volume")),
-    ] {
-        if is_requested {
-            errors.add(path, error);
-            return None;
-        }
-    }
-    if given.secret.is_some() {
-        return None; // It is parsed with the secrets.
-    }
-    let (container_path, host_path) = (given.container_path.clone()?, given.host_path.clone()?);
-    for (name, text) in [("containerPath", &container_path), ("hostPath", &host_path)] {
-        errors.forbid(text.is_empty(), format!("{path}/{name}"), "must not be empty");
-        let has_nul = text.contains('\0');
-        errors.forbid(has_nul, format!("{path}/{name}"), "must not contain a NUL character");
-    }
-    let is_relative = |text: &str| !text.starts_with('/');
-    let error = format!(
-        "Both host_path '{host_path}' and container_path '{container_path}' of a volume are relative"
-    );
-    errors.forbid(is_relative(&host_path) && is_relative(&container_path), path, error);
-    let is_writable = given.mode.as_deref().is_some_and(|mode| mode.eq_ignore_ascii_case("RW"));
-    Some(Volume { container_path, host_path, is_writable })
 }

@@ -18,7 +18,6 @@ pub(super) fn text(what: &str) -> String {
 
 /// Reports every field that asks for something unsupported.
 pub(super) fn check(posted: &PostedApp, errors: &mut Violations) {
-    refuse(errors, "/residency", "residency", posted.residency.as_ref());
     errors.forbid(posted.tty == Some(true), "/tty", text("tty"));
     check_gpus(posted, errors);
     check_container(posted, errors);

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use wire::marathon::{
-    App, Container, Docker, Network, Parameter, PortDefinition, PortMapping, PostedApp,
-    UnreachableWindow, Volume,
+    App, Container, Docker, ExternalVolume, Network, Parameter, PersistentVolume, PortDefinition,
+    PortMapping, PostedApp, UnreachableWindow, Volume,
 };
 
 use super::health::readiness_check;
 use crate::{
-    Command, Constraint, ExecutorResources, Networking, RunSpec, UnreachableStrategy,
-    VersionedRunSpec,
+    Command, Constraint, Disk, ExecutorResources, External, Networking, Persistent, RunSpec,
+    Storage, UnreachableStrategy, VersionedRunSpec,
 };
 
 /// A definition in canonical form, without the version fields or the runtime fields.
@@ -55,6 +55,7 @@ pub fn definition(spec: &RunSpec) -> App {
             limits.named().map(|(name, limit)| (name.to_owned(), limit.to_json())).collect()
         }),
         require_ports: matches!(spec.networking(), Networking::Host { require_ports: true, .. }),
+        residency: spec.is_resident().then(|| json!({"relaunchEscalationTimeoutSeconds": 3_600, "taskLostBehavior": "WAIT_FOREVER"})),
         task_kill_grace_period_seconds: spec.task_kill_grace_period().map(|time| time.as_secs()),
         user: spec.user().map(ToOwned::to_owned),
         upgrade_strategy: wire::marathon::UpgradeStrategy {
@@ -150,11 +151,42 @@ fn container(spec: &RunSpec, container: &crate::Container) -> Container {
 }
 
 fn volume(volume: &crate::Volume) -> Volume {
-    Volume {
+    let plain = Volume {
         container_path: volume.container_path.clone(),
-        host_path: volume.host_path.clone(),
         mode: if volume.is_writable { "RW" } else { "RO" }.to_owned(),
-        secret: None,
+        ..Volume::default()
+    };
+    match &volume.storage {
+        Storage::Host(path) => Volume { host_path: path.clone(), ..plain },
+        Storage::Persistent(it) => Volume { persistent: Some(persistent(it)), ..plain },
+        Storage::External(it) => Volume { external: Some(external(it)), ..plain },
+    }
+}
+
+fn persistent(volume: &Persistent) -> PersistentVolume {
+    let (kind, max_size) = match volume.disk {
+        Disk::Root => ("root", None),
+        Disk::Path => ("path", None),
+        Disk::Mount { max_size } => ("mount", max_size),
+    };
+    PersistentVolume {
+        kind: Some(kind.to_owned()),
+        size: Some(volume.size.into()),
+        max_size: max_size.map(i64::from),
+        profile_name: None,
+        constraints: Some(volume.constraints.iter().map(constraint).collect()),
+    }
+}
+
+fn external(volume: &External) -> ExternalVolume {
+    let options = volume.options.iter().map(|(key, value)| (key.as_str(), value));
+    let options = options.chain([("driver", &volume.driver)]);
+    ExternalVolume {
+        name: Some(volume.name.clone()),
+        provider: Some("dvdi".to_owned()),
+        size: None,
+        options: Some(options.map(|(key, value)| (format!("dvdi/{key}"), value.clone())).collect()),
+        shared: Some(volume.is_shared),
     }
 }
 

@@ -66,16 +66,6 @@ fn invalid_and_unsupported_volumes_are_refused_with_the_reason() {
             "Both host_path 'b' and container_path 'a' of a volume are relative",
         ),
         (
-            json!({"containerPath": "a", "mode": "RW", "persistent": {"size": 10}}),
-            at(""),
-            "a persistent volume is not supported yet",
-        ),
-        (
-            json!({"containerPath": "/a", "mode": "RW", "external": {"name": "v", "provider": "dvdi"}}),
-            at(""),
-            "an external volume is not supported yet",
-        ),
-        (
             json!({"containerPath": "/a", "secret": "s"}),
             at(""),
             "volume.secret must refer to an existing secret",

@@ -207,6 +207,8 @@ fn the_schema_names_exactly_the_fields_that_are_read() {
     assert_fields::<posted::PostedPortMapping>(&all, "/container/docker/portMappings/0");
     assert_fields::<posted::PostedPortMapping>(&all, "/container/portMappings/0");
     assert_fields::<posted::PostedVolume>(&all, "/container/volumes/0");
+    assert_fields::<posted::ExternalVolume>(&all, "/container/volumes/0/external");
+    assert_fields::<posted::PersistentVolume>(&all, "/container/volumes/0/persistent");
     assert_fields::<posted::PostedFetch>(&all, "/fetch/0");
     assert_fields::<posted::PostedHealthCheck>(&all, "/healthChecks/0");
     assert_fields::<posted::PostedIpAddress>(&all, "/ipAddress");

@@ -42,7 +42,7 @@ fn a_command_keeps_its_volumes_in_every_form_without_an_image() {
         let spec = spec(&app);
         assert_eq!(spec.docker(), None);
         let volume = |source: &str, target: &str, is_writable| Volume {
-            host_path: source.to_owned(),
+            storage: crate::Storage::Host(source.to_owned()),
             container_path: target.to_owned(),
             is_writable,
         };
@@ -116,11 +116,6 @@ fn volumes_that_the_agent_would_refuse_are_refused_at_once() {
             json!({"containerPath": "a", "hostPath": "", "mode": "RO"}),
             at("/hostPath"),
             "must not be empty",
-        ),
-        (
-            json!({"containerPath": "a", "mode": "RW", "persistent": {"size": 10}}),
-            at(""),
-            "a persistent volume is not supported yet",
         ),
     ] {
         let (status, body) = refused(&command(json!({"volumes": [volume]})));

@@ -40,6 +40,8 @@ const DEPLOYABLE: &[&str] = &[
     "/ekiden/v1/deployments/{id}/promote",
     "/ekiden/v1/secrets/{*path}",
     "/ekiden/v1/strategies/{*rest}",
+    "/ekiden/v1/volumes/{id}/wipe",
+    "/ekiden/v1/volumes/{id}/give",
 ];
 
 /// Routes that every role may read.

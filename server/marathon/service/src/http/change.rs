@@ -96,7 +96,9 @@ impl Api {
 
     /// Refuses a definition that some master could not load.
     fn check_format(&self, app: &RunSpec) -> Result<(), ApiError> {
-        let format = if app.executor().is_some() {
+        let format = if app.is_resident() || app.external_volumes().next().is_some() {
+            formats::RESIDENTS
+        } else if app.executor().is_some() {
             formats::EXECUTORS
         } else if app.mixes_agent_checks() {
             let feature = "a COMMAND health check beside another check by the agent";

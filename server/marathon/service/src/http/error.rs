@@ -127,7 +127,7 @@ impl From<AskError> for ApiError {
 
 impl From<effect::Refusal> for ApiError {
     fn from(refusal: effect::Refusal) -> Self {
-        use effect::Refusal as R;
+        use effect::{Refusal as R, VolumeRefusal as V};
         let (message, validation_message) = (refusal.to_string(), refusal.message());
         match refusal {
             R::AppExists(_)
@@ -135,10 +135,13 @@ impl From<effect::Refusal> for ApiError {
             | R::GroupCreated(_)
             | R::NothingToPromote(_)
             | R::SecretInUse(..)
+            | R::Volume(V::Held(_) | V::Stopping | V::Deleting | V::NoVacancy(_))
             | R::DocumentChanged(_) => Self::new(StatusCode::CONFLICT, message),
-            R::AppUnknown(_) | R::NotQueued(_) | R::GroupUnknown(_) | R::ChangeUnknown(_) => {
-                Self::not_found(message)
-            }
+            R::AppUnknown(_)
+            | R::NotQueued(_)
+            | R::GroupUnknown(_)
+            | R::ChangeUnknown(_)
+            | R::Volume(V::Unknown(_)) => Self::not_found(message),
             R::TaskUnknown(_) | R::DeploymentUnknown(_) => Self::missing(message),
             R::Locked(deployments) => {
                 let mut error = Self::new(StatusCode::CONFLICT, message);
@@ -148,7 +151,11 @@ impl From<effect::Refusal> for ApiError {
                 error
             }
             R::TooManyDeployments(_) | R::Forbidden(_) => Self::new(StatusCode::FORBIDDEN, message),
-            R::GroupVersionUnknown(..) | R::TooManyDocuments(_) => Self::unprocessable(message),
+            R::GroupVersionUnknown(..)
+            | R::TooManyDocuments(_)
+            | R::Volume(V::NotOwn(..) | V::Unsuitable(..) | V::Strategy(..)) => {
+                Self::unprocessable(message)
+            }
             R::TooDeep(_) => run_spec::InvalidDefinition::rule("/id", validation_message).into(),
             R::SecretUnknown(..) => {
                 run_spec::InvalidDefinition::rule("/secrets", validation_message).into()
@@ -159,6 +166,7 @@ impl From<effect::Refusal> for ApiError {
             R::GroupExists(_)
             | R::GroupIsApp(_)
             | R::BelowApp(_)
+            | R::Volume(V::Changed(_) | V::OneInstance(..) | V::NameTaken(..))
             | R::CyclicDependencies(_)
             | R::ServicePortsExhausted { .. }
             | R::TooLarge { .. }

@@ -86,7 +86,7 @@ fn marathon_config(config: &MarathonConfig, master: Option<&str>) -> Value {
         "task_launch_timeout": millis(core.launch_timeout),
         "task_lost_expunge_initial_delay": 300_000,
         "task_lost_expunge_interval": 30_000,
-        "task_reservation_timeout": 20_000,
+        "task_reservation_timeout": millis(core.reservation_timeout),
         "webui_url": config.webui_url,
         "maintenance_mode": core.maintenance_lead.is_some(),
     })

@@ -16,6 +16,7 @@ mod strategies;
 mod streams;
 mod subscriptions;
 mod system;
+mod volumes;
 
 use axum::Router;
 use axum::body::{Body, to_bytes};

@@ -53,6 +53,11 @@ pub(super) enum ConnectionError {
 }
 
 impl ConnectionError {
+    /// Whether the master has found the call invalid or forbidden.
+    pub(super) fn is_refusal(&self) -> bool {
+        matches!(self, Self::Status { status: StatusCode::BAD_REQUEST | StatusCode::FORBIDDEN, .. })
+    }
+
     /// Whether the master is too busy and has not accepted the call.
     pub(super) fn is_busy(&self) -> bool {
         matches!(self, Self::Status { status: StatusCode::SERVICE_UNAVAILABLE, .. })

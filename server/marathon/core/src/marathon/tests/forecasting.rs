@@ -28,11 +28,11 @@ impl World {
         forecast::fit(&self.core.snapshot(), self.room(&self.possible_offers()), specs).unwrap()
     }
 
-    fn fit(&self, spec: &RunSpec) -> Fit {
+    pub(super) fn fit(&self, spec: &RunSpec) -> Fit {
         self.fits(std::slice::from_ref(spec)).remove(0)
     }
 
-    fn fates(&self, agents: &[&str], leaving: Leaving) -> Vec<Fate> {
+    pub(super) fn fates(&self, agents: &[&str], leaving: Leaving) -> Vec<Fate> {
         let agents: BTreeSet<_> = agents.iter().map(|it| AgentId::named(it).unwrap()).collect();
         let offers = self.possible_offers();
         forecast::loss(&self.core.snapshot(), self.room(&offers), &agents, leaving).unwrap()

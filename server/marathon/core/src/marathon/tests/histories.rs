@@ -40,6 +40,11 @@ pub(super) fn assert_minimum_capacity(served: &BTreeSet<InstanceId>, core: &Mara
             let spec = &app.definition.spec;
             let required =
                 f64::from(spec.instances()) * spec.upgrade_strategy().minimum_health_capacity;
+            let required = if spec.has_exclusive_data() {
+                required.min(f64::from(spec.instances()) - 1.0)
+            } else {
+                required
+            };
             let left = after.instances_of(id).filter(|it| serves(core, it)).count();
             assert!(
                 left as f64 + 1e-9 >= required,

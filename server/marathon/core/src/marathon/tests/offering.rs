@@ -16,6 +16,7 @@ fn accepts(world: &World) -> Vec<(usize, Duration)> {
         Call::Accept { launches, refuse, .. } => Some((launches.len(), *refuse)),
         Call::Decline { .. }
         | Call::AcceptInverseOffer { .. }
+        | Call::SetRoles(_)
         | Call::Revive(_)
         | Call::Suppress(_)
         | Call::Kill { .. }
@@ -80,6 +81,7 @@ fn offers_not_tried_with_every_app_are_declined_only_briefly() {
             Call::Decline { offers, refuse } => Some((offers.len(), *refuse)),
             Call::Accept { .. }
             | Call::AcceptInverseOffer { .. }
+            | Call::SetRoles(_)
             | Call::Revive(_)
             | Call::Suppress(_)
             | Call::Kill { .. }

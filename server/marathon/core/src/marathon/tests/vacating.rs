@@ -26,7 +26,7 @@ impl World {
         }
     }
 
-    fn announce(&mut self, agent: &str, in_seconds: i64, duration: Option<i64>) {
+    pub(super) fn announce(&mut self, agent: &str, in_seconds: i64, duration: Option<i64>) {
         let now = self.core.state.wall(self.now).as_millis();
         let at = |seconds: i64| Timestamp::from_millis(now + (in_seconds + seconds) * 1_000);
         self.unavailable.insert(

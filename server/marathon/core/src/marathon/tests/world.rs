@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::{
-    AgentId, AppId, Attributes, FrameworkId, Instant, OfferId, RequestId, Resources, Role, TaskId,
-    TaskState, Timestamp,
+    AgentId, AppId, Attributes, Conversion, FrameworkId, Instant, Kind, OfferId, RequestId,
+    Resources, Role, TaskId, TaskState, Timestamp,
 };
+use proto::mesos::v1::offer::Operation;
 use serde_json::{Value, json};
 use wire::marathon::Event;
 
@@ -44,7 +45,8 @@ pub(super) struct World {
     pub(super) unavailable: BTreeMap<AgentId, Unavailability>,
     replies: BTreeMap<RequestId, Reply>,
     offers: BTreeMap<OfferId, Offer>,
-    is_suppressed: bool,
+    /// The roles that are subscribed to, and whether their offers are suppressed.
+    roles: BTreeMap<Role, bool>,
     wakes_at: Option<Instant>,
     requests: u64,
     offer_count: u64,
@@ -75,7 +77,7 @@ struct SimAgent {
     attributes: Arc<Attributes>,
     total: Resources,
     /// Resources that Marathon has declined. They are not offered again until Marathon revives offers.
-    filtered: Option<Resources>,
+    filtered: BTreeMap<Role, Resources>,
     is_reachable: bool,
 }
 
@@ -136,7 +138,7 @@ pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
         unavailable: BTreeMap::new(),
         replies: BTreeMap::new(),
         offers: BTreeMap::new(),
-        is_suppressed: false,
+        roles: BTreeMap::new(),
         wakes_at: None,
         requests: 0,
         offer_count: 0,
@@ -156,7 +158,7 @@ pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
             host: format!("host{number}").into(),
             attributes: Arc::new(Attributes::parse(&format!("rack:r{}", number % 2)).unwrap()),
             total: Resources::parse(resources).unwrap(),
-            filtered: None,
+            filtered: BTreeMap::new(),
             is_reachable: true,
         };
         world.agents.insert(AgentId::generate(format_args!("S{number}")), agent);
@@ -179,8 +181,8 @@ impl World {
     pub(super) fn subscribe(&mut self) {
         self.offers.clear();
         self.reconcile_replies.clear();
-        self.agents.values_mut().for_each(|agent| agent.filtered = None);
-        self.is_suppressed = false;
+        self.agents.values_mut().for_each(|agent| agent.filtered.clear());
+        self.roles = [(Role::any(), false)].into();
         let framework = FrameworkId::from("F");
         self.send(Command::Subscribed { framework, master: "10.0.0.1:5050".to_owned() });
         self.send_inverse_offers();
@@ -206,7 +208,7 @@ impl World {
     }
 
     pub(super) fn send(&mut self, command: Command) -> Vec<Effect> {
-        let before = (!matches!(command, Command::KillTasks(_)))
+        let before = (!matches!(command, Command::KillTasks(_) | Command::ChangeVolume { .. }))
             .then(|| super::histories::serving(&self.core));
         let effects = self.core.apply(self.now, command);
         if let Some(before) = before {
@@ -249,19 +251,26 @@ impl World {
 
     fn handle_call(&mut self, call: Call) {
         match call {
-            Call::Revive(_) => {
-                self.is_suppressed = false;
-                self.agents.values_mut().for_each(|agent| agent.filtered = None);
+            Call::SetRoles(roles) => self.roles = roles.into_iter().collect(),
+            Call::Revive(role) => {
+                *self.roles.get_mut(&role).unwrap() = false;
+                self.agents.values_mut().for_each(|agent| drop(agent.filtered.remove(&role)));
             }
             Call::AcceptInverseOffer { .. } | Call::Shutdown { .. } => {}
-            Call::Suppress(_) => self.is_suppressed = true,
+            Call::Suppress(role) => *self.roles.get_mut(&role).unwrap() = true,
             Call::Decline { offers, .. } => {
                 for offer in offers {
                     let offer = self.offers.remove(&offer).expect("only known offers are declined");
-                    self.agents.get_mut(&offer.agent).unwrap().filtered = Some(offer.resources);
+                    self.agents
+                        .get_mut(&offer.agent)
+                        .unwrap()
+                        .filtered
+                        .insert(offer.role, offer.resources);
                 }
             }
-            Call::Accept { offer, launches, refuse } => self.accept(&offer, &launches, refuse),
+            Call::Accept { offer, operations, launches, refuse } => {
+                self.accept(&offer, &operations, &launches, refuse)
+            }
             Call::Kill { .. } if self.loses_kills => {}
             Call::Kill { task, agent } => match self.tasks.get(&task).map(|task| task.state) {
                 Some(_) if agent.as_ref().is_some_and(|agent| !self.is_reachable(agent)) => {}
@@ -305,7 +314,13 @@ impl World {
         self.reconcile_replies.push_back(reconciled(task, &agent, state));
     }
 
-    fn accept(&mut self, offer: &OfferId, launches: &[Launch], refuse: Duration) {
+    fn accept(
+        &mut self,
+        offer: &OfferId,
+        operations: &[Operation],
+        launches: &[Launch],
+        refuse: Duration,
+    ) {
         let Some(offer) = self.offers.remove(offer) else {
             panic!("accepted an offer that does not exist")
         };
@@ -313,9 +328,15 @@ impl World {
             return;
         }
         let mut left = offer.resources.clone();
+        let total = &mut self.agents.get_mut(&offer.agent).unwrap().total;
+        for conversion in operations.iter().map(|it| Conversion::of(it).unwrap()) {
+            (left, *total) = (conversion.apply(&left).unwrap(), conversion.apply(total).unwrap());
+        }
         for launch in launches {
             let task = launch.instance.task.as_ref().unwrap();
-            let resources = matching::wanted(&launch.definition, &task.ports);
+            let resources = launch.resources.clone();
+            let own = resources.filter(|it| it.volume().is_none()).without_reservations();
+            assert_eq!(own, matching::wanted(&launch.definition, &task.ports));
             left = left.checked_sub(&resources).expect("a task fits the offer it is launched on");
             let sim = SimTask {
                 agent: offer.agent.clone(),
@@ -334,8 +355,9 @@ impl World {
                 self.set_state(&task.id.clone(), TaskState::Running);
             }
         }
-        if refuse > Duration::ZERO {
-            self.agents.get_mut(&offer.agent).unwrap().filtered = Some(left);
+        // Filters never expire here, so the briefest are left out.
+        if refuse > Duration::from_secs(1) {
+            self.agents.get_mut(&offer.agent).unwrap().filtered.insert(offer.role, left);
         }
     }
 
@@ -393,39 +415,47 @@ impl World {
         true
     }
 
-    fn offer_of(&self, id: &AgentId) -> Offer {
+    fn offer_of(&self, id: &AgentId, role: &Role) -> Offer {
         let agent = &self.agents[id];
         Offer {
             id: OfferId::generate(format_args!("O{}", self.offer_count)),
             agent: id.clone(),
             host: Arc::clone(&agent.host),
-            resources: self.free(id),
+            resources: self.free(id).allocatable_to(role),
             attributes: Arc::clone(&agent.attributes),
-            role: Role::any(),
+            role: role.clone(),
             unavailability: self.unavailable.get(id).copied(),
         }
     }
 
     /// What the master would offer if no offer were outstanding or filtered.
     pub(super) fn possible_offers(&self) -> Vec<Offer> {
-        self.agents.keys().filter(|id| self.is_reachable(id)).map(|id| self.offer_of(id)).collect()
+        self.agents
+            .keys()
+            .filter(|id| self.is_reachable(id))
+            .map(|id| self.offer_of(id, &Role::any()))
+            .collect()
     }
 
     fn deliver_offers(&mut self) -> bool {
-        if self.is_suppressed {
-            return false;
-        }
+        self.roles
+            .clone()
+            .iter()
+            .any(|(role, is_suppressed)| !is_suppressed && self.deliver_offers_for(role))
+    }
+
+    fn deliver_offers_for(&mut self, role: &Role) -> bool {
         let mut offers = Vec::new();
         for (id, agent) in &self.agents {
-            let free = self.free(id);
+            let free = self.free(id).allocatable_to(role);
             let is_filtered =
-                agent.filtered.as_ref().is_some_and(|filtered| filtered.contains(&free));
+                agent.filtered.get(role).is_some_and(|filtered| filtered.contains(&free));
             let is_offered = self.offers.values().any(|offer| offer.agent == *id);
             if free.is_empty() || is_filtered || is_offered || !agent.is_reachable {
                 continue;
             }
             self.offer_count += 1;
-            offers.push(self.offer_of(id));
+            offers.push(self.offer_of(id, role));
         }
         if offers.is_empty() {
             return false;
@@ -495,6 +525,18 @@ impl World {
                 self.send(Command::StatusUpdate(update(&task, &agent, sim.state)));
             }
         }
+    }
+
+    /// The agent registers under a new id, with its reservations.
+    pub(super) fn rename_agent(&mut self, old: &str, new: &str) {
+        let agent = self.agents.remove(old).unwrap();
+        self.agents.insert(AgentId::named(new).unwrap(), agent);
+    }
+
+    /// The reservations and volumes of each agent that has any.
+    pub(super) fn reserved(&self) -> Vec<Resources> {
+        let all = self.agents.values().map(|it| it.total.filter(Kind::is_converted));
+        all.filter(|it| !it.is_empty()).collect()
     }
 
     // Client requests.

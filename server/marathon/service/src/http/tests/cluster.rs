@@ -142,6 +142,10 @@ impl TestMarathon {
 
     /// Offers a whole agent and returns the tasks that are launched on it.
     pub(super) fn offer(&self, agent: &str) -> Vec<TaskId> {
+        self.offer_to(Role::any(), agent)
+    }
+
+    pub(super) fn offer_to(&self, role: Role, agent: &str) -> Vec<TaskId> {
         let number = {
             let mut state = self.core.lock().unwrap();
             state.calls.clear();
@@ -154,7 +158,7 @@ impl TestMarathon {
             host: format!("host-{agent}").into(),
             resources: Resources::parse("cpus:4;mem:4096;disk:1000;ports:[31000-32000]").unwrap(),
             attributes: Arc::default(),
-            role: Role::any(),
+            role,
             unavailability: None,
         }]));
         let state = self.core.lock().unwrap();

@@ -29,8 +29,14 @@ pub(super) async fn routes() -> Router {
 pub(super) async fn document() -> Value {
     let mut document = get(&TestMarathon::standby(), "/ekiden/v1/openapi.json").await.json();
     document["paths"].as_object_mut().unwrap().retain(|path, _| {
-        !["/ekiden/v1/whoami", wire::attention::PATH, wire::logs::PATH, wire::terminal::PATH]
-            .contains(&&**path)
+        ![
+            "/ekiden/v1/whoami",
+            wire::attention::PATH,
+            wire::logs::PATH,
+            wire::terminal::PATH,
+            wire::volumes::PATH,
+        ]
+        .contains(&&**path)
             && !path.starts_with(wire::consumers::PATH)
     });
     document

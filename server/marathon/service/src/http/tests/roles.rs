@@ -24,7 +24,7 @@ fn app(id: &str) -> Value {
 }
 
 /// Sends a request such as `GET /ping`; a null body is left out.
-async fn expect(api: &Router, request: &str, body: Value, status: u16) -> String {
+pub(super) async fn expect(api: &Router, request: &str, body: Value, status: u16) -> String {
     let (method, path) = request.split_once(' ').unwrap();
     let answer = send(api, method, path, Some(body).filter(|body| !body.is_null())).await;
     assert_eq!(answer.status, status, "{request}: {}", answer.text);
@@ -48,6 +48,7 @@ async fn every_described_operation_respects_every_role() {
 
                 let reserved = ["logging", "eventSubscriptions", "certificate", "balancers"];
                 let is_reserved = reserved.iter().any(|word| template.contains(word))
+                    || template == "/ekiden/v1/volumes/{volume}"
                     || (template == "/v2/leader" && method != "GET");
                 let is_ruled_out = match role {
                     Role::Balancer => unreachable!("the gate decides for this role"),

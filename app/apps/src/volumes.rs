@@ -1,0 +1,162 @@
+//! The list of persistent volumes, `/ui/volumes`, and the first of them on an app's overview.
+
+mod dialog;
+
+use console_data::{AppDetail, Topic, VolumeList, VolumesQuery, escape};
+use kit::boot::{Boot, ConsoleKind, Now};
+use kit::components::{
+    Find, Icon, ListLinks, Modal, PageTitle, Pager, SortHead, StateChips, Status, Tone,
+};
+use kit::format::{self, mebibytes};
+use kit::i18n::ShellWords;
+use kit::link::Link;
+use kit::live::{Live, Rows, live_page};
+use kit::viewer::{self, ForDeployers};
+use leptos::prelude::*;
+use leptos_router::hooks::use_location;
+use wire::attention::NEARLY_FULL;
+use wire::volumes::{State, Volume};
+
+pub(crate) use self::dialog::DataOfDestroyed;
+use self::dialog::VolumeDialogs;
+use crate::api::volumes::{self, DELETE, GIVE, WIPE, tag};
+use crate::i18n::AppWords;
+use crate::i18n::volumes::{self as say, VolumeWords};
+use crate::urls;
+
+/// The list of volumes.
+#[component]
+pub fn VolumesPage() -> impl IntoView {
+    let search = use_location().search;
+    let query = Memo::new(move |_| VolumesQuery::from_query(search.get().trim_start_matches('?')));
+    live_page(
+        query,
+        &[Topic::App, Topic::Task, Topic::Metrics, Topic::Attention],
+        volumes::list,
+        content,
+    )
+}
+
+fn content(live: Live<VolumeList>) -> AnyView {
+    let (words, common, title) =
+        (VolumeWords::here(), AppWords::here(), ShellWords::here().volumes);
+    let links = ListLinks::here("");
+    let (rows, numbers) = (live.pick(|it| it.page.rows.clone()), live.pick(|it| it.page.numbers()));
+    let (total, states) = (live.pick(|it| it.page.total), live.pick(|it| it.page.states.clone()));
+    let (subject, keep_ms) = (live.pick(|it| it.subject.clone()), live.pick(|it| it.keep_ms));
+    let word = |name: &str| say::state(Boot::here().lang, name).to_owned();
+    let head = move |column, label| view! { <SortHead links=links column=column label=label default="app"/> };
+    let none = move || {
+        let title = if total.get() == 0 { words.none } else { words.none_found };
+        rows.with(Vec::is_empty).then(|| view! { <div class="empty" data-testid="empty"><h2>{title}</h2><p>{words.about}</p></div> })
+    };
+    view! {
+        <PageTitle text=title/>
+        <div class="shell solo">
+            <main class="main" id="main">
+                <div class="page-head"><h1>{title}</h1><span class="grow"></span><Find links=links/></div>
+                <section class="panel">
+                    <div class="panel-head"><StateChips links=links total=total states=states word=word/></div>
+                    <div class="scroll">
+                        <table class="tbl to-cards volumes" data-testid="table-volumes">
+                            <caption class="sr">{title}</caption>
+                            <thead>
+                                <tr>
+                                    {head("name", words.volume)}{head("app", words.app)}{head("host", common.agent)}{head("used", words.used)}
+                                    <th scope="col">{common.state}</th>
+                                    <th scope="col"><span class="sr">{common.more_actions}</span></th>
+                                </tr>
+                            </thead>
+                            <tbody><Rows rows=rows key=|row: &Volume| row.id.clone() cells=cells/></tbody>
+                        </table>
+                    </div>
+                    {none}
+                    <div class="panel-foot"><span></span><Pager links=links numbers=numbers/></div>
+                </section>
+            </main>
+        </div>
+        <ForDeployers><VolumeDialogs subject=subject keep_ms=keep_ms/></ForDeployers>
+    }
+    .into_any()
+}
+
+fn cells(row: Memo<Volume>) -> AnyView {
+    let (words, common, modal) = (VolumeWords::here(), AppWords::here(), Modal::here());
+    let owner = Memo::new(move |_| row.with(|it| (it.app.clone(), it.state.is_held())));
+    let app = move || match owner.get() {
+        (app, true) => view! { <a href=urls::app(&app)>{app.clone()}</a> }.into_any(),
+        (app, false) => view! { <span class="muted">{app}</span> }.into_any(),
+    };
+    let boot = Boot::here();
+    let agent = move || {
+        Link::to(&boot, ConsoleKind::Cluster, &format!("/agents/{}", escape(&row.get().agent))).href
+    };
+    let actions = Memo::new(move |_| match row.with(|it| it.state) {
+        _ if !viewer::may_deploy(&owner.get().0) => Vec::new(),
+        State::Kept { .. } if viewer::may_operate() => {
+            vec![(GIVE, words.give), (DELETE, words.delete)]
+        }
+        State::Kept { .. } => vec![(GIVE, words.give)],
+        State::Deleting => Vec::new(),
+        State::InUse | State::Waiting | State::Suspended => vec![(WIPE, words.wipe)],
+    });
+    let button = move |(kind, text): (&'static str, &'static str)| {
+        let href = move || modal.href_with(kind, "subject", &row.get().id);
+        let label = move || row.with(|it| format!("{text} {} {} {}", it.app, it.name, tag(&it.id)));
+        view! { <a class="btn sm" class:danger=kind == DELETE href=href aria-label=label data-noscroll="" data-testid=kind>{text}</a> }
+    };
+    view! {
+        <td class="head">{move || row.get().name}<span class="sub mono" title=move || row.get().id>{move || tag(&row.get().id).to_owned()}</span></td>
+        <td data-l=words.app>{app}</td>
+        <td data-l=common.agent><a href=agent rel="external">{move || row.get().host}</a></td>
+        <td data-l=words.used>{move || row.with(gauge)}</td>
+        <td data-l=common.state data-testid="cell-state">{move || state(row.get().state)}</td>
+        <td><span class="row">{move || actions.get().into_iter().map(button).collect_view()}</span></td>
+    }
+    .into_any()
+}
+
+fn gauge(&Volume { used, size, .. }: &Volume) -> AnyView {
+    let is_full = used.is_some_and(|used| 100.0 * used >= f64::from(NEARLY_FULL) * size);
+    let mark = is_full.then(|| view! { <Icon name="warn"/> });
+    let share = used.map(|used| format!("{} %", (100.0 * used / size).floor()));
+    view! {
+        <div class="filling" class:warn=is_full>
+            <span>{used.map_or_else(|| "–".to_owned(), mebibytes)}<span class="muted">" / "{mebibytes(size)}</span></span>
+            <span class=if is_full { "is-warn" } else { "muted" }>{mark}{share}</span>
+            <i style=format!("--v:{}", format::bar(used.unwrap_or_default(), size))></i>
+        </div>
+    }
+    .into_any()
+}
+
+fn state(state: State) -> AnyView {
+    let (lang, now) = (Boot::here().lang, Now::here());
+    let tone = match state {
+        State::InUse => Tone::OK,
+        State::Waiting | State::Deleting => Tone::WARN,
+        State::Suspended => Tone::NEUTRAL,
+        State::Kept { .. } => Tone { icon: "clock", ..Tone::NEUTRAL },
+    };
+    let word = say::state(lang, state.name()).to_owned();
+    view! { <div><Status tone=tone word=word/><span class="sub">{move || say::outlook(lang, state, now.get())}</span></div> }.into_any()
+}
+
+/// The panel of an app's overview, if it has volumes.
+pub(crate) fn panel(detail: Memo<AppDetail>) -> AnyView {
+    let volumes = Memo::new(move |_| detail.with(|it| it.volumes.clone()));
+    let has_any = Memo::new(move |_| !volumes.with(Vec::is_empty));
+    let all = move || detail.with(|it| format!("/ui/volumes?q={}", escape(&it.row.id)));
+    let item = |it: &Volume| {
+        view! { <li><div>{it.name.clone()}<span class="sub">{it.host.clone()}</span></div>{state(it.state)}{gauge(it)}</li> }.into_any()
+    };
+    let panel = move || {
+        has_any.get().then(|| view! {
+            <section class="panel" data-testid="volumes">
+                <div class="panel-head"><h2>{ShellWords::here().volumes}</h2><span class="grow"></span><a href=all>{VolumeWords::here().all}</a></div>
+                <ul class="volumes">{move || volumes.with(|all| all.iter().map(item).collect_view())}</ul>
+            </section>
+        })
+    };
+    panel.into_any()
+}

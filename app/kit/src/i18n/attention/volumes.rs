@@ -1,0 +1,70 @@
+//! What needs attention about an app's data.
+
+use wire::attention::Shortage;
+
+use super::{amount, lacking, shortage};
+use crate::boot::Lang;
+use crate::format::mebibytes;
+
+pub(super) fn nearly_full(lang: Lang, host: &str, size: f64) -> String {
+    let size = mebibytes(size);
+    say!(
+        lang,
+        "It has {size} on {host}. Beyond that, it takes disk that others count on.",
+        "它在 {host} 上预留了 {size}，超出后会占用其他应用的磁盘。"
+    )
+}
+
+/// The warning about a writable `hostPath`, with its cures.
+pub fn may_leave(lang: Lang, path: &str) -> String {
+    say!(
+        lang,
+        "What it writes to {path} stays behind if it restarts on another agent. Create it with a persistent volume instead, or pin it with the constraint hostname:IS:NAME. If all agents share that folder, add the label EKIDEN_MAY_MOVE=true.",
+        "若在其他节点上重启，写入 {path} 的数据不会跟随。请改用持久卷创建该应用，或用约束 hostname:IS:主机名 固定节点。若所有节点共享该目录，请添加标签 EKIDEN_MAY_MOVE=true。"
+    )
+}
+
+pub(super) fn holds_agent(lang: Lang, apps: &str, left: &str) -> String {
+    say!(
+        lang,
+        "It has the data of {apps}, which cannot move. What is left is killed in {left}, and waits until the agent is active again.",
+        "{apps} 的数据在该节点上，无法迁移。剩余任务将在 {left}后被终止，并等待节点重新启用。"
+    )
+}
+
+pub(super) fn kept(lang: Lang, host: &str, size: f64) -> String {
+    let size = mebibytes(size);
+    say!(
+        lang,
+        "It needs disk that kept volumes take: {size} on {host}. They stay until their time is up, unless an operator deletes them.",
+        "所需磁盘被保留的卷占用：{host} 上共 {size}。除非运维人员删除，它们会保留到期满。"
+    )
+}
+
+pub(super) fn with_data(lang: Lang, host: &str, why: Option<&Shortage>) -> String {
+    let why = match why {
+        Some(Shortage::TooLittle { resource, needed, most, also, .. }) => {
+            let [needed, most] = [needed, most].map(|it| amount(lang, *resource, *it));
+            let (of, also) = lacking(lang, *resource, also);
+            say!(
+                lang,
+                "It needs {needed}{of}, and can have {most} there.{also}",
+                "需要 {needed}{of}，而该节点最多能提供 {most}。{also}"
+            )
+        }
+        Some(Shortage::Constraints { constraints }) => {
+            let all = constraints.join(", ");
+            say!(lang, "That agent does not meet {all}.", "该节点不满足 {all}。")
+        }
+        Some(Shortage::PortTaken { port }) => {
+            say!(lang, "Port {port} is in use there.", "端口 {port} 在该节点上已被占用。")
+        }
+        Some(why) => shortage(lang, why),
+        None => say!(
+            lang,
+            "That agent does not offer it now. Bring the agent back, or wipe the volume to start empty.",
+            "该节点目前无法提供这些数据。请恢复该节点，或弃用此卷，从空卷重新开始。"
+        ),
+    };
+    say!(lang, "Its data is on {host}. {why}", "其数据在 {host} 上。{why}")
+}

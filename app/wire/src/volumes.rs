@@ -1,0 +1,107 @@
+//! The persistent volumes of apps, and those that are kept after their instance has gone.
+//!
+//! Times are in milliseconds since the Unix epoch; sizes are in MiB.
+
+use serde::{Deserialize, Serialize};
+
+/// `GET` returns [`List`], on Marathon's port. `app=ID` narrows it to an app or a group.
+pub const PATH: &str = "/ekiden/v1/volumes";
+
+/// Volumes, in the order of their apps.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct List {
+    /// The volumes.
+    pub volumes: Vec<Volume>,
+}
+
+/// One volume.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Volume {
+    /// Names it in requests. It never changes.
+    pub id: String,
+    /// Its `containerPath`.
+    pub name: String,
+    /// Its id in Mesos.
+    pub persistence_id: String,
+    /// The app that has it, or had it last.
+    pub app: String,
+    /// The instance of that app. The volumes of one instance are wiped, given and deleted together.
+    pub instance: String,
+    /// The id of its agent.
+    pub agent: String,
+    /// That agent's host name.
+    pub host: String,
+    /// What is reserved.
+    pub size: f64,
+    /// What its files take; `None` while its agent does not report that.
+    pub used: Option<f64>,
+    /// What it is doing.
+    #[serde(flatten)]
+    pub state: State,
+}
+
+/// What a volume is doing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "state", rename_all = "snake_case")]
+pub enum State {
+    /// Its instance has a task.
+    InUse,
+    /// Its instance should run, but does not, or its agent does not answer.
+    Waiting,
+    /// Its app has been scaled down, and gets it back when it is scaled up.
+    Suspended,
+    /// It belongs to no instance any more.
+    Kept {
+        /// Why.
+        reason: Reason,
+        /// Since when.
+        since_ms: i64,
+        /// When it is deleted.
+        until_ms: i64,
+    },
+    /// It is deleted as soon as its agent offers it.
+    Deleting,
+}
+
+impl State {
+    /// Its name in JSON.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::InUse => "in_use",
+            Self::Waiting => "waiting",
+            Self::Suspended => "suspended",
+            Self::Kept { .. } => "kept",
+            Self::Deleting => "deleting",
+        }
+    }
+
+    /// Whether the volume belongs to an app.
+    pub const fn is_held(self) -> bool {
+        matches!(self, Self::InUse | Self::Waiting | Self::Suspended)
+    }
+}
+
+/// How a volume has lost its instance.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Reason {
+    /// The app was destroyed.
+    Destroyed,
+    /// The instance was wiped.
+    Wiped,
+    /// Another volume was given to the app in its place.
+    Replaced,
+    /// An agent has offered it, and Marathon had no record of it.
+    Found,
+}
+
+/// The body of `POST /ekiden/v1/volumes/ID/give`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Give {
+    /// The app that gets the volume.
+    pub app: String,
+    /// The id of a volume of that app, which makes way and is kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replace: Option<String>,
+}

@@ -1,0 +1,246 @@
+//! A residence is what an agent has reserved for one instance of a resident app: volumes, CPUs, memory and ports.
+//!
+//! It outlives its instance. While the app is scaled down it waits, and the instance comes back to it with the same id.
+//! Once the app is destroyed or the instance wiped, its volumes are kept for a while, and can be given to an app again.
+//!
+//! **Invariant:** volumes are destroyed only in the standing [`Standing::Deleting`], which follows [`Standing::Kept`].
+
+pub(crate) mod operations;
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+use model::identity::task_of;
+use model::{
+    AgentId, AppId, Attributes, InstanceId, Resources, Role, Scalar, Source, TaskState, Timestamp,
+    VolumeId,
+};
+use serde::{Deserialize, Serialize};
+use wire::volumes::{Reason, State};
+
+use crate::health::Checks;
+use crate::instance::{Condition, Goal, Instance, Task};
+use crate::matching;
+use crate::offer::Offer;
+use crate::run_spec::RunSpec;
+use crate::snapshot::Snapshot;
+
+/// The role for which residences are reserved. Mesos reserves nothing for `*`, in which all other apps run.
+pub const ROLE: &str = "marathon";
+
+/// The residences of one app, by their instances.
+pub type Residences = OrdMap<InstanceId, Arc<Residence>>;
+
+/// One residence. It is stored as JSON, so the names of its fields are a format.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Residence {
+    /// The instance for which it was reserved. The reservation carries this for good.
+    pub label: InstanceId,
+    /// The app that has it, or had it last.
+    pub app: AppId,
+    /// The instance of that app.
+    pub instance: InstanceId,
+    /// The number of the latest run in it.
+    pub incarnation: u64,
+    /// The agent. It follows the volumes if they are offered under a new id.
+    pub agent: AgentId,
+    pub host: Arc<str>,
+    pub attributes: Arc<Attributes>,
+    pub volumes: Vec<LocalVolume>,
+    /// The CPUs, memory and disk that are reserved beside the volumes.
+    pub footprint: [Scalar; 3],
+    /// As in [`Task::ports`].
+    pub ports: Vec<u16>,
+    pub created_at: Timestamp,
+    /// Grows with the time at which its instance was stopped. The last to stop is the first to come back.
+    pub turn: u64,
+    /// Whether its instance was running until then.
+    pub was_running: bool,
+    /// Whether the agent is known to have it: not before it has been seen there, nor after a DESTROY.
+    pub is_confirmed: bool,
+    pub standing: Standing,
+}
+
+/// One persistent volume of a residence.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LocalVolume {
+    /// Compat: `<app>#<name>#<uuid>`, with the app and the name that it had at first.
+    pub id: VolumeId,
+    /// Its `containerPath`.
+    pub name: String,
+    pub size: Scalar,
+    /// Its disk, unless that is the one of the work directory.
+    pub source: Option<Source>,
+}
+
+/// Whether a residence still belongs to its app.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Standing {
+    /// It does.
+    Held,
+    /// It does not. Only its volumes stay reserved.
+    Kept { reason: Reason, since: Timestamp, until: Timestamp },
+    /// Its volumes go with the next offer that has them. Marathon waits for that `until` then.
+    Deleting { until: Timestamp },
+}
+
+impl LocalVolume {
+    /// The last part of its id, by which clients name it.
+    pub fn uuid(&self) -> &str {
+        self.id.as_str().rsplit('#').next().unwrap_or_default()
+    }
+}
+
+impl Residence {
+    /// One on the agent of `offer` that has nothing yet.
+    pub(crate) fn new(app: AppId, instance: InstanceId, offer: &Offer, wall: Timestamp) -> Self {
+        Self {
+            label: instance.clone(),
+            app,
+            instance,
+            incarnation: 1,
+            agent: offer.agent.clone(),
+            host: Arc::clone(&offer.host),
+            attributes: Arc::clone(&offer.attributes),
+            volumes: Vec::new(),
+            footprint: [Scalar::ZERO; 3],
+            ports: Vec::new(),
+            created_at: wall,
+            turn: 0,
+            was_running: false,
+            is_confirmed: false,
+            standing: Standing::Held,
+        }
+    }
+
+    /// Whether it belongs to its app.
+    pub fn is_held(&self) -> bool {
+        self.standing == Standing::Held
+    }
+
+    pub(crate) fn volume(&self, name: &str) -> Option<&LocalVolume> {
+        self.volumes.iter().find(|it| it.name == name)
+    }
+
+    /// Whether `spec` names exactly its volumes.
+    pub(crate) fn suits(&self, spec: &RunSpec) -> bool {
+        spec.persistent_volumes().count() == self.volumes.len()
+            && spec.persistent_volumes().all(|(name, _)| self.volume(name).is_some())
+    }
+
+    /// Whether it can be given to `spec`. A single volume takes the name that the app has for it.
+    pub fn can_serve(&self, spec: &RunSpec) -> bool {
+        self.suits(spec) || (self.volumes.len(), spec.persistent_volumes().count()) == (1, 1)
+    }
+
+    /// The size of all its volumes.
+    pub fn size(&self) -> Scalar {
+        self.volumes.iter().map(|it| it.size).fold(Scalar::ZERO, Scalar::saturating_add)
+    }
+
+    /// What is reserved beside the volumes, as if it were not.
+    pub(crate) fn room(&self) -> Resources {
+        matching::resources(self.footprint, &self.ports)
+    }
+
+    /// The offer as its instance sees it: what nobody has reserved, and all that it has itself.
+    pub fn share_of(&self, offer: &Offer) -> Offer {
+        let own = self.room().reported_with(&Resources::new().with_scalar("disk", self.size()));
+        Offer { resources: offer.resources.unreserved().reported_with(&own), ..offer.clone() }
+    }
+
+    /// Sorts first those that come back first: the last to stop, and of those that stopped together the oldest that ran.
+    pub(crate) fn order(&self) -> impl Ord + use<> {
+        (std::cmp::Reverse(self.turn), !self.was_running, self.created_at)
+    }
+
+    /// Its instance after it has been stopped.
+    pub(crate) fn stopped_instance(&self) -> Instance {
+        let task = Task {
+            id: task_of(&self.instance, self.incarnation),
+            agent: self.agent.clone(),
+            host: Arc::clone(&self.host),
+            attributes: Arc::clone(&self.attributes),
+            role: Role::from(ROLE),
+            state: Some(TaskState::Killed),
+            staged_at: self.created_at,
+            started_at: None,
+            ports: Vec::new(),
+            addresses: Vec::new(),
+            staging_progress: None,
+        };
+        Instance {
+            id: self.instance.clone(),
+            app: self.app.clone(),
+            version: self.created_at,
+            goal: Goal::Decommissioned,
+            condition: Condition::Killed,
+            since: self.created_at,
+            incarnation: self.incarnation,
+            task: Some(task),
+            healthy: None,
+            checks: Checks::default(),
+            volumes: self.volumes.clone(),
+        }
+    }
+}
+
+impl Snapshot {
+    /// The residences that `app` has or had last.
+    pub fn residences_of(&self, app: &AppId) -> impl Iterator<Item = &Arc<Residence>> + use<'_> {
+        self.residences.get(app).into_iter().flat_map(OrdMap::values)
+    }
+
+    /// The residence of an instance.
+    pub fn residence_of(&self, instance: &Instance) -> Option<&Arc<Residence>> {
+        self.residences.get(&instance.app)?.get(&instance.id)
+    }
+
+    /// The residence that has the volume with this uuid.
+    pub fn residence_with(&self, uuid: &str) -> Option<&Arc<Residence>> {
+        let mut all = self.residences.values().flat_map(OrdMap::values);
+        all.find(|it| it.volumes.iter().any(|volume| volume.uuid() == uuid))
+    }
+
+    /// Whether an app can take a residence without giving one up. An app without instances has room for its first.
+    pub fn has_vacancy(&self, spec: &RunSpec) -> bool {
+        self.residences_of(spec.id()).filter(|it| it.is_held()).count()
+            < spec.instances().max(1) as usize
+    }
+
+    /// The instance of a residence, unless that has been stopped and has ended.
+    pub(crate) fn tenant(&self, residence: &Residence) -> Option<&Arc<Instance>> {
+        self.instances.get(&residence.app)?.get(&residence.instance)
+    }
+
+    /// Compat: the API lists suspended instances too, with their last tasks. Clients wipe them by those.
+    pub(crate) fn listed_instances(&self, app: &AppId) -> impl Iterator<Item = Arc<Instance>> {
+        self.instances_of(app).cloned().chain(self.suspended_instances(app))
+    }
+
+    pub(crate) fn suspended_instances(
+        &self,
+        app: &AppId,
+    ) -> impl Iterator<Item = Arc<Instance>> + use<'_> {
+        let suspended =
+            self.residences_of(app).filter(|it| it.is_held() && self.tenant(it).is_none());
+        suspended.map(|it| Arc::new(it.stopped_instance()))
+    }
+
+    /// What the volumes of a residence are doing.
+    pub fn state_of(&self, residence: &Residence) -> State {
+        match (residence.standing, self.tenant(residence)) {
+            (Standing::Held, None) => State::Suspended,
+            (Standing::Held, Some(it))
+                if it.waits_for_launch() || it.condition.is_unreachable() =>
+            {
+                State::Waiting
+            }
+            (Standing::Held, Some(_)) => State::InUse,
+            (Standing::Kept { reason, since, until }, _) => {
+                State::Kept { reason, since_ms: since.as_millis(), until_ms: until.as_millis() }
+            }
+            (Standing::Deleting { .. }, _) => State::Deleting,
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! The operations that make an agent's reservations agree with a residence.
+//!
+//! They are worked out from what an offer has, never from what was asked for earlier. So one that was lost or refused is
+//! simply made again.
+
+use std::sync::Arc;
+
+use model::v1::{operations, resources_to_v1};
+use model::{FrameworkId, InstanceId, Kind, Origin, Reservation, Resources, Role, Volume};
+use proto::mesos::DELAYS_REMOVAL_LABEL;
+use proto::mesos::v1::Resource;
+use proto::mesos::v1::offer::Operation;
+
+use super::{LocalVolume, ROLE};
+
+/// Compat: the labels of the original's reservations. The second holds the id of an instance.
+pub(crate) const FRAMEWORK_LABEL: &str = "marathon_framework_id";
+pub(crate) const RESIDENCE_LABEL: &str = "marathon_task_id";
+
+/// The reservation of a new residence.
+pub(crate) fn reservation(
+    framework: &FrameworkId,
+    principal: Option<String>,
+    label: &InstanceId,
+) -> Arc<Reservation> {
+    let labels = [
+        (DELAYS_REMOVAL_LABEL, framework.as_str()),
+        (FRAMEWORK_LABEL, framework.as_str()),
+        (RESIDENCE_LABEL, label.as_str()),
+    ];
+    let mut labels = Vec::from(labels.map(|(key, value)| (key.to_owned(), Some(value.to_owned()))));
+    labels.sort();
+    Arc::new(Reservation { role: Role::from(ROLE), origin: Origin::Dynamic { principal, labels } })
+}
+
+/// The part of an offer that is reserved for one residence.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Reserved {
+    pub(crate) volumes: Resources,
+    pub(crate) rest: Resources,
+}
+
+impl Reserved {
+    pub(crate) fn within(offered: &Resources, label: &InstanceId) -> Self {
+        let all = offered.filter(|it| it.label(RESIDENCE_LABEL) == Some(label.as_str()));
+        Self {
+            volumes: all.filter(|it| it.volume().is_some()),
+            rest: all.filter(|it| it.volume().is_none()),
+        }
+    }
+
+    pub(crate) fn reservation(&self) -> Option<&Arc<Reservation>> {
+        self.volumes.kinds().next()?.reservations().last()
+    }
+
+    /// One volume; empty if it is not there.
+    pub(crate) fn volume(&self, wanted: &LocalVolume) -> Resources {
+        self.volumes.filter(|kind| kind.volume().is_some_and(|it| it.id == wanted.id))
+    }
+
+    pub(crate) fn has_all(&self, volumes: &[LocalVolume]) -> bool {
+        volumes.iter().all(|it| !self.volume(it).is_empty())
+    }
+
+    /// The volumes as they describe themselves.
+    pub(crate) fn described(&self) -> Vec<LocalVolume> {
+        let described = |(kind, volume): (&Kind, &Volume)| LocalVolume {
+            id: volume.id.clone(),
+            name: volume.container_path.clone(),
+            size: self.volumes.filter(|it| it == kind).disk(),
+            source: kind.source().cloned(),
+        };
+        self.volumes.volumes().map(described).collect()
+    }
+
+    /// Gives back all but the volumes.
+    pub(crate) fn trim(&self) -> Vec<Operation> {
+        Vec::from_iter((!self.rest.is_empty()).then(|| operations::unreserve(listed(&self.rest))))
+    }
+
+    /// Destroys the volumes, and gives back everything.
+    pub(crate) fn destroy(&self) -> Vec<Operation> {
+        let mut all = self.trim();
+        if let Some(disk) =
+            self.volumes.with_reservation(self.reservation()).filter(|it| !it.is_empty())
+        {
+            all.extend([
+                operations::destroy(listed(&self.volumes)),
+                operations::unreserve(listed(&disk)),
+            ]);
+        }
+        all
+    }
+
+    /// Makes ready for a task that needs `room`, and `volumes` with so much more disk each. Also returns its resources.
+    pub(crate) fn furnish<'a>(
+        &self,
+        reservation: &Arc<Reservation>,
+        room: &Resources,
+        volumes: impl Iterator<Item = (&'a LocalVolume, &'a Resources)>,
+    ) -> Option<(Vec<Operation>, Resources)> {
+        let (mut all, mut resources) = (Vec::new(), room.with_reservation(Some(reservation))?);
+        if resources != self.rest {
+            all.extend(self.trim().into_iter().chain([operations::reserve(listed(&resources))]));
+        }
+        for (volume, more) in volumes {
+            let (present, more) = (self.volume(volume), more.with_reservation(Some(reservation))?);
+            let disk = present.with_reservation(Some(reservation))?.checked_add(&more)?;
+            let whole = disk.as_volume(Volume {
+                id: volume.id.clone(),
+                is_shared: false,
+                principal: reservation.principal().map(str::to_owned),
+                container_path: volume.name.clone(),
+                is_writable: true,
+            })?;
+            if let Some(addition) = listed(&more).pop() {
+                all.push(operations::reserve(vec![addition.clone()]));
+                all.push(match listed(&present).pop() {
+                    Some(present) => operations::grow(present, addition),
+                    None => operations::create(listed(&whole)),
+                });
+            }
+            resources = resources.checked_add(&whole)?;
+        }
+        Some((all, resources))
+    }
+}
+
+fn listed(resources: &Resources) -> Vec<Resource> {
+    resources_to_v1(resources, Some(&Role::from(ROLE)))
+}

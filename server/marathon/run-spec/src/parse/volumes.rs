@@ -1,0 +1,224 @@
+//! Validates volumes, and what they demand of the rest of a definition.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use wire::marathon::{ExternalVolume, PersistentVolume, PostedApp, PostedContainer, PostedVolume};
+
+use super::container::is_docker;
+use super::is_blank;
+use crate::{
+    Constraint, Disk, External, Message, Operator, Pattern, Persistent, RunSpec, Storage,
+    UnreachableStrategy, Violations, Volume,
+};
+
+/// The most persistent volumes of one instance.
+const MAX_PERSISTENT: usize = 32;
+/// The most bytes of an app's id and a volume's name together. With two `#` and a uuid, they make a file name.
+const MAX_NAMES: usize = 255 - 2 - 36;
+
+pub(super) fn parse(container: &PostedContainer, errors: &mut Violations) -> Vec<Volume> {
+    let mut volumes = Vec::new();
+    for (index, given) in container.volumes.iter().flatten().enumerate() {
+        let mut own = Violations::default();
+        let error = "needs the container type DOCKER, since Docker's volume drivers provide it";
+        own.forbid(given.external.is_some() && !is_docker(container), "/external", error);
+        volumes.extend(volume(given, &mut own));
+        errors.add_nested(&format!("/container/volumes({index})"), own);
+    }
+    volumes
+}
+
+fn volume(given: &PostedVolume, errors: &mut Violations) -> Option<Volume> {
+    let container_path = given.container_path.clone()?;
+    let is_writable = given.mode.as_deref().is_none_or(|mode| mode.eq_ignore_ascii_case("RW"));
+    let storage = match (&given.host_path, &given.persistent, &given.external, &given.secret) {
+        (_, None, None, Some(_)) => return None, // It is parsed with the secrets.
+        (Some(path), None, None, None) => {
+            check_path("/hostPath", path, errors);
+            let error = format!(
+                "Both host_path '{path}' and container_path '{container_path}' of a volume are relative"
+            );
+            errors.forbid(!path.starts_with('/') && !container_path.starts_with('/'), "/", error);
+            Storage::Host(path.clone())
+        }
+        (None, Some(given), None, None) => {
+            check_name(&container_path, errors);
+            errors.forbid(!is_writable, "/mode", "got RO, expected RW");
+            Storage::Persistent(persistent(given, errors))
+        }
+        (None, None, Some(given), None) => Storage::External(external(given, errors)),
+        _ => {
+            let rule = "must have only one of `hostPath`, `persistent`, `external` and `secret`";
+            errors.add("/", Message::explained("Unknown app volume type", rule));
+            return None;
+        }
+    };
+    check_path("/containerPath", &container_path, errors);
+    Some(Volume { container_path, storage, is_writable })
+}
+
+fn check_path(field: &str, text: &str, errors: &mut Violations) {
+    errors.forbid(text.is_empty(), field, "must not be empty");
+    errors.forbid(text.contains('\0'), field, "must not contain a NUL character");
+}
+
+fn check_name(name: &str, errors: &mut Violations) {
+    let slash = Message::explained(
+        "value must not contain \"/\"",
+        "must be a name such as `data`; to see the volume at an absolute path, add a second volume with that name as its `hostPath`",
+    );
+    errors.forbid(name.contains('/'), "/containerPath", slash);
+    errors.forbid(matches!(name, "." | ".."), "/containerPath", "can not be one of (.,..)");
+    let is_odd = name.contains(|c: char| c.is_control() || "#:\\".contains(c));
+    errors.forbid(
+        is_odd,
+        "/containerPath",
+        "must not contain `#`, `:`, `\\` or a control character",
+    );
+    let error = "is the name of a log file in the sandbox; choose another";
+    errors.forbid(matches!(name, "stdout" | "stderr"), "/containerPath", error);
+}
+
+fn persistent(given: &PersistentVolume, errors: &mut Violations) -> Persistent {
+    let [size, max_size] = [given.size, given.max_size].map(|it| u32::try_from(it?).ok());
+    let disk = match given.kind.as_deref().map(str::to_ascii_lowercase).as_deref() {
+        Some("path") => Disk::Path,
+        Some("mount") => Disk::Mount { max_size },
+        Some(_) | None => Disk::Root,
+    };
+    let mut constraints = Vec::new();
+    for (index, parts) in given.constraints.iter().flatten().enumerate() {
+        match constraint(parts) {
+            Ok(constraint) => constraints.push(constraint),
+            Err(error) => errors.add(format!("/persistent/constraints({index})"), error),
+        }
+    }
+    for (is_broken, error) in [
+        (
+            max_size.is_some() && !matches!(disk, Disk::Mount { .. }),
+            "Only mount volumes can have maxSize",
+        ),
+        (max_size.is_some() && max_size <= size, "Max size must be larger than size"),
+        (
+            disk == Disk::Root && !constraints.is_empty(),
+            "Constraints on root volumes are not supported",
+        ),
+    ] {
+        errors.forbid(is_broken, "/persistent", error);
+    }
+    let error = "storage profiles are not supported; choose a disk with `type` and `constraints`";
+    errors.forbid(given.profile_name.is_some(), "/persistent/profileName", error);
+    Persistent { size: size.unwrap_or_default(), disk, constraints }
+}
+
+fn constraint(parts: &[String]) -> Result<Constraint, Message> {
+    let wrong = |error: &str| {
+        Message::explained(error, r#"must be ["path", "LIKE" or "UNLIKE", a regular expression]"#)
+    };
+    let (field, operator, value) = match parts {
+        [] | [_] => return Err(wrong("Missing field and operator")),
+        [field, operator, value] if field == "path" => (field.clone(), operator, value),
+        _ => return Err(wrong(&format!("Unsupported constraint {}", parts.join(",")))),
+    };
+    let pattern = Pattern::new(value).ok_or("Invalid regular expression")?;
+    match operator.to_ascii_uppercase().as_str() {
+        "LIKE" => Ok(Constraint { field, operator: Operator::Like(pattern) }),
+        "UNLIKE" => Ok(Constraint { field, operator: Operator::Unlike(pattern) }),
+        _ => Err("Operator must be one of LIKE, UNLIKE".into()),
+    }
+}
+
+fn external(given: &ExternalVolume, errors: &mut Violations) -> External {
+    let name = given.name.clone().unwrap_or_default();
+    check_path("/external/name", &name, errors);
+    let is_path = name.starts_with('/') || name.contains(':');
+    errors.forbid(is_path, "/external/name", "must not begin with `/` or contain `:`");
+    let error = "must be `dvdi`, which stands for Docker's volume drivers";
+    errors.forbid(given.provider.as_deref() != Some("dvdi"), "/external/provider", error);
+    let error = Message::explained(
+        "must be undefined for Docker containers",
+        "is up to the driver; pass it as an option such as `dvdi/size`",
+    );
+    errors.forbid(given.size.is_some(), "/external/size", error);
+    let mut options = BTreeMap::new();
+    for (key, value) in given.options.iter().flatten() {
+        match key.strip_prefix("dvdi/").filter(|key| !key.is_empty()) {
+            Some(key) => drop(options.insert(key.to_owned(), value.clone())),
+            None => errors.add("/external/options", Message::no_match("named `dvdi/…`", key)),
+        }
+    }
+    let driver = options.remove("driver").unwrap_or_default();
+    errors.forbid(
+        driver.is_empty(),
+        "/external/options",
+        "must name the volume driver in `dvdi/driver`",
+    );
+    External { name, driver, options, is_shared: given.shared.unwrap_or(false) }
+}
+
+/// Checks the rules that concern more than one volume, or other fields.
+pub(super) fn check(spec: &RunSpec, posted: &PostedApp, errors: &mut Violations) {
+    let (mut names, mut drivers) = (BTreeSet::new(), BTreeSet::new());
+    for volume in spec.external_volumes() {
+        errors.forbid(
+            !names.insert(&volume.name),
+            "/container/volumes",
+            "Volume names must be unique",
+        );
+        drivers.insert(&volume.driver);
+    }
+    errors.forbid(
+        drivers.len() > 1,
+        "/container/volumes",
+        "all external volumes of an app must have the same `dvdi/driver`",
+    );
+    if !spec.is_resident() {
+        // Compat: beside persistent volumes, it has no effect in the original either.
+        let has_residency = posted.residency.as_ref().is_some_and(|it| !is_blank(it));
+        return errors.forbid(has_residency, "/residency", "needs a persistent volume");
+    }
+    check_names(spec, errors);
+    let error = Message::explained(
+        "unreachableStrategy must be disabled for resident tasks",
+        "an instance with a persistent volume waits for its agent; remove `unreachableStrategy`, or set it to \"disabled\"",
+    );
+    errors.forbid(spec.unreachable_strategy != UnreachableStrategy::Disabled, "/", error);
+    let over = spec.upgrade_strategy.maximum_over_capacity;
+    let error = Message::explained(
+        format!("got {over:?}, expected 0.0"),
+        "must be 0 with a persistent volume, which the old instance has to leave first",
+    );
+    errors.forbid(over > 0.0, "/upgradeStrategy/maximumOverCapacity", error);
+}
+
+fn check_names(spec: &RunSpec, errors: &mut Violations) {
+    const FIELD: &str = "/container/volumes";
+    let count = spec.persistent_volumes().count();
+    if count > MAX_PERSISTENT {
+        return errors
+            .add(FIELD, format!("may have {MAX_PERSISTENT} persistent volumes, got {count}"));
+    }
+    let most = MAX_NAMES.saturating_sub(spec.id().safe_path().len());
+    let files = spec.secrets().files.iter().map(|it| &it.target);
+    let targets = spec.volumes().iter().map(|it| &it.container_path).chain(files);
+    for name in spec
+        .persistent_volumes()
+        .map(|(name, _)| name)
+        .filter(|it| !it.is_empty())
+        .collect::<BTreeSet<_>>()
+    {
+        let error = format!(
+            "with this app id, the name of a persistent volume may have {most} bytes, got {}",
+            name.len()
+        );
+        errors.forbid(name.len() > most, FIELD, error);
+        let is_twice = targets.clone().filter(|it| Path::new(it) == Path::new(name)).count() > 1;
+        errors.forbid(is_twice, FIELD, "Volume names must be unique");
+        let mut paths =
+            spec.host_volumes().map(|(path, _)| Path::new(path.trim_start_matches("./")));
+        let error =
+            format!("a `hostPath` lies inside the persistent volume `{name}`; mount all of that");
+        errors.forbid(paths.any(|it| it.starts_with(name) && it != Path::new(name)), FIELD, error);
+    }
+}

@@ -1,0 +1,97 @@
+//! Who may do what with volumes, and how requests about them are refused.
+
+use std::sync::Arc;
+
+use axum::Router;
+use marathon_core::residence::ROLE;
+use model::{Role, TaskState};
+use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
+
+use super::roles::{deployer, expect, with_role};
+use super::{TestMarathon, get};
+use crate::http::{Api, router};
+
+fn with_volumes(id: &str, volumes: &Value) -> Value {
+    json!({"id": id, "cpus": 0.1, "container": {"docker": {"image": "postgres"}, "volumes": volumes}})
+}
+
+fn database(id: &str) -> Value {
+    let volumes = json!([
+        {"containerPath": "data", "mode": "RW", "persistent": {"size": 100}},
+        {"containerPath": "/var/lib/data", "hostPath": "data", "mode": "RW"},
+    ]);
+    with_volumes(id, &volumes)
+}
+
+fn external(id: &str) -> Value {
+    let volume = json!({"name": "media", "provider": "dvdi", "options": {"dvdi/driver": "local"}});
+    with_volumes(id, &json!([{"containerPath": "/media", "external": volume}]))
+}
+
+/// Starts a database, and returns the path of its volume.
+async fn start(cluster: &TestMarathon, api: &Router, id: &str) -> String {
+    expect(api, "POST /v2/apps", database(id), 201).await;
+    cluster.report(&cluster.offer_to(Role::from(ROLE), "S1")[0], "S1", TaskState::Running);
+    let tasks = get(api, &format!("/v2/apps{id}/tasks")).await.json();
+    format!("/ekiden/v1/volumes/{}", tasks["tasks"][0]["localVolumes"][0]["uuid"].as_str().unwrap())
+}
+
+#[tokio::test]
+async fn a_deployer_uses_the_persistent_volumes_of_its_groups_and_no_others() {
+    let (cluster, api) = TestMarathon::leading();
+    let dana = with_role(&api, deployer("/shop"));
+    let foreign = start(&cluster, &api, "/bank/db").await;
+    let own = start(&cluster, &dana, "/shop/db").await;
+    expect(&dana, &format!("POST {foreign}/wipe"), Value::Null, 404).await;
+    expect(&api, &format!("POST {foreign}/wipe"), Value::Null, 204).await;
+    expect(&dana, &format!("POST {own}/wipe"), Value::Null, 204).await;
+    cluster.killed().iter().for_each(|task| cluster.report(task, "S1", TaskState::Killed));
+
+    expect(&dana, &format!("POST {foreign}/give"), json!({"app": "/shop/db"}), 404).await;
+    expect(&dana, &format!("POST {own}/give"), json!({"app": "/bank/db"}), 403).await;
+    expect(&dana, &format!("DELETE {own}"), Value::Null, 403).await;
+    expect(&dana, &format!("POST {own}/give"), json!({"app": "/shop/db"}), 204).await;
+}
+
+#[tokio::test]
+async fn external_volumes_and_other_host_paths_are_for_operators() {
+    let (_, api) = TestMarathon::leading();
+    let dana = with_role(&api, deployer("/shop"));
+    let mut beside = database("/shop/db");
+    beside["container"]["volumes"][1]["hostPath"] = json!("other");
+    for (app, reason) in
+        [(external("/shop/media"), "external volume `media`"), (beside, "host volume `other`")]
+    {
+        assert!(expect(&dana, "POST /v2/apps", app.clone(), 403).await.contains(reason));
+        expect(&api, "POST /v2/apps", app, 201).await;
+    }
+}
+
+#[tokio::test]
+async fn a_volume_is_neither_deleted_nor_given_while_its_instance_has_it() {
+    let (cluster, api) = TestMarathon::leading();
+    let volume = start(&cluster, &api, "/db").await;
+    let (give, delete) = (format!("POST {volume}/give"), format!("DELETE {volume}"));
+    assert!(expect(&api, &delete, Value::Null, 409).await.contains("wipe that instance first"));
+    expect(&api, "DELETE /v2/apps/db/tasks?wipe=true", Value::Null, 200).await;
+    assert!(expect(&api, &give, json!({"app": "/db"}), 409).await.contains("still stopping"));
+    cluster.report(&cluster.killed()[0], "S1", TaskState::Killed);
+    expect(&api, &give, json!({"app": "/nothing"}), 404).await;
+    expect(&api, &give, json!({"app": "/db", "replace": "x"}), 422).await;
+    expect(&api, &delete, Value::Null, 204).await;
+    assert!(expect(&api, &give, json!({"app": "/db"}), 409).await.contains("being deleted"));
+}
+
+#[tokio::test]
+async fn volumes_wait_for_feature_level_7() {
+    for (level, status) in [(6, 422), (7, 201)] {
+        let mut api = Api::new(TestMarathon::leading().0, CancellationToken::new());
+        api.require = Arc::new(move |format| format.require(level));
+        let api = router(api, Router::new());
+        for app in [database("/db"), external("/media")] {
+            let answer = expect(&api, "POST /v2/apps", app, status).await;
+            assert_eq!(answer.contains("needs feature level 7"), level == 6, "{answer}");
+        }
+    }
+}
