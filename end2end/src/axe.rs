@@ -10,7 +10,9 @@ const CHECK: &str = "
     const still = new CSSStyleSheet();
     still.replaceSync('* { animation: none !important; transition: none !important }');
     document.adoptedStyleSheets = [still];
-    const root = document.documentElement, wide = root.scrollWidth > root.clientWidth ? ['wider than the window'] : [];
+    const root = document.documentElement, isAtEdge = it => Math.abs(it.getBoundingClientRect().right - root.scrollWidth) < 1;
+    const widest = () => [...root.querySelectorAll('*')].findLast(isAtEdge)?.outerHTML.slice(0, 300);
+    const wide = root.scrollWidth > root.clientWidth ? [`wider than the window: ${widest()}`] : [];
     return axe.run({ resultTypes: ['violations'], preload: false }).then(({ violations }) =>
         wide.concat(violations.map(it => `${it.id}: ${it.nodes[0].html} ${it.nodes[0].failureSummary}`)))";
 

@@ -43,7 +43,9 @@ async fn axe_finds_nothing_on_any_page_wide_and_light_or_narrow_and_dark() -> Re
                 let found = axe::check(browser).await.err();
                 findings.extend(found.map(|it| format!("{page} in {}: {it}", profile.language)));
             }
-            Ok(())
+            // The top bar must also fit when the stream of changes breaks, which can happen on any page.
+            browser.script("document.querySelector('.live').textContent = '正在重新连接…'").await?;
+            axe::check(browser).await
         })
         .await?;
     }
