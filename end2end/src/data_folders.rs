@@ -6,6 +6,7 @@
 
 mod groups;
 mod reservations;
+mod residents;
 mod settings;
 mod znodes;
 
@@ -137,6 +138,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "groups": groups::describe(cluster).await?,
         "settings": settings::describe(cluster).await?,
         "reservations": reservations::describe(cluster).await?,
+        "residents": residents::describe(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
     }))
@@ -173,6 +175,7 @@ pub async fn make(name: &str) -> Result<()> {
     let network = Network::wait_for(NETWORK).await?;
     let mut cluster = Cluster::with_data(TempDir::with_prefix("ekiden-")?, network, 1)?;
     settings::use_fixed_key(&cluster)?;
+    cluster.set("MARATHON_KEEP_VOLUMES_FOR", "5000weeks");
     cluster.run().await?;
     let asleep = json!({"id": format!("/{SUSPENDED_APP}"), "cmd": "true", "instances": 0, "labels": {"of": "old"}});
     send("POST", &cluster.marathon("/v2/apps"), &asleep).await?.expect(201)?;
@@ -180,6 +183,7 @@ pub async fn make(name: &str) -> Result<()> {
     groups::create(&cluster, "in-snapshot").await?;
     settings::create(&cluster, "in-snapshot").await?;
     reservations::create(&cluster, "in-snapshot").await?;
+    residents::create(&cluster, "in-snapshot").await?;
     grow_until_snapshot(&cluster, &session).await?;
     drop(session);
     cluster.stop().await?;
@@ -190,6 +194,7 @@ pub async fn make(name: &str) -> Result<()> {
     groups::create(&cluster, "in-log").await?;
     settings::create(&cluster, "in-log").await?;
     reservations::create(&cluster, "in-log").await?;
+    residents::create(&cluster, "in-log").await?;
     let _session = znodes::create(&cluster, "in-log").await?;
     let mut state = collect_state(&cluster).await?;
     state["running"] = json!({

@@ -1,0 +1,49 @@
+//! The persistent volumes of apps in a data folder.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+
+use crate::{
+    cluster::Cluster,
+    curl::{delete, get, send},
+    waiting::until,
+};
+
+/// Leaves a suspended app with its volume, and the kept volume of a wiped instance.
+pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
+    let id = format!("resident-{name}");
+    let url = cluster.marathon(&format!("/v2/apps/{id}"));
+    let volumes = json!([{"containerPath": "data", "persistent": {"size": 1}}]);
+    let app = json!({"cmd": "exec sleep 1000", "cpus": 0.01, "mem": 16, "instances": 2, "container": {"type": "MESOS", "volumes": volumes}});
+    send("PUT", &url, &app).await?.expect(201)?;
+    let task = cluster.settled(&id, 2).await?["tasks"][0]["id"].take();
+    let task = task.as_str().context("the task has no id")?;
+    send("PUT", &url, &json!({"instances": 0})).await?.expect(200)?;
+    cluster.settled(&id, 0).await?;
+    delete(&format!("{url}/tasks/{task}?wipe=true")).await?.expect(200)?;
+    until(
+        "only its volume is reserved for the wiped instance",
+        Duration::from_secs(30),
+        async || {
+            let reserved =
+                super::reservations::describe(cluster).await?["reserved"]["marathon"].take();
+            let all = reserved.as_array().into_iter().flatten().map(Value::to_string);
+            ensure!(
+                all.filter(|it| it.contains(task.trim_end_matches("._app.1"))).count() == 1,
+                "{reserved}"
+            );
+            Ok(())
+        },
+    )
+    .await
+}
+
+pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
+    let mut volumes = get(&cluster.marathon("/ekiden/v1/volumes")).await?.json()?["volumes"].take();
+    for volume in volumes.as_array_mut().into_iter().flatten() {
+        volume["used"].take();
+    }
+    Ok(volumes)
+}
