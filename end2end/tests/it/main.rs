@@ -42,6 +42,7 @@ mod packages;
 mod placement;
 mod registries;
 mod reservations;
+mod residents;
 mod resource_limits;
 mod secrets;
 mod sessions;

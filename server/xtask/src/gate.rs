@@ -160,6 +160,7 @@ pub(crate) fn ensure_nextest(workspace: &Workspace) -> Result<()> {
 pub(crate) fn test_materials(workspace: &Workspace) -> Result<()> {
     images::run()?;
     images::make_debian()?;
+    images::make_postgres()?;
     if cfg!(target_arch = "x86_64") {
         kernel::ensure(workspace)?;
     }

@@ -43,6 +43,12 @@ pub fn make_debian() -> Result<&'static str> {
     Ok(recipes::DEBIAN.image)
 }
 
+/// Builds the image with Debian's PostgreSQL, and returns its name.
+pub fn make_postgres() -> Result<&'static str> {
+    ensure(&recipes::POSTGRES)?;
+    Ok(recipes::POSTGRES.image)
+}
+
 fn ensure(recipe: &Recipe) -> Result<()> {
     let docker = || Command::new("docker");
     let edition = recipe.edition.to_string();

@@ -45,6 +45,35 @@ const DEBIAN_COMMAND: &str = "CMD \
     for mount in $(grep cgroup /proc/mounts | cut -d ' ' -f 2); do mount -o remount,bind,rw $mount; done; \
     exec /lib/systemd/systemd";
 
+/// PostgreSQL with its clients, for the tests of volumes.
+pub(crate) const POSTGRES: Recipe = Recipe {
+    name: "postgres",
+    image: "ekiden-test-postgres",
+    edition: 1,
+    packages: &["postgresql", "busybox-static"],
+    changes: &["USER www-data", "ENV PGDATA=/var/lib/postgresql/data/main PGUSER=postgres"],
+    contents: Contents::Files(fill_postgres),
+};
+
+fn fill_postgres(root: &Root<'_>) -> Result<()> {
+    root.add_busybox()?;
+    write_users(root)?;
+    let versions = entries(&root.packages_folder().join("usr/lib/postgresql"));
+    let version = versions.first().and_then(|it| it.file_name()?.to_str());
+    let version =
+        version.ok_or_else(|| Failure::new("the unpacked packages contain no PostgreSQL"))?;
+    let home = format!("usr/lib/postgresql/{version}");
+    [&home, "usr/share/postgresql", "usr/share/zoneinfo"]
+        .into_iter()
+        .try_for_each(|it| root.copy(it))?;
+    root.remove(&format!("{home}/lib/bitcode"))?;
+    for program in ["postgres", "initdb", "psql", "pgbench", "pg_amcheck", "pg_isready"] {
+        root.add_libraries_of(&format!("{home}/bin/{program}"))?;
+        root.link(&format!("usr/bin/{program}"), &format!("/{home}/bin/{program}"))?;
+    }
+    Ok(())
+}
+
 const BUSYBOX: Recipe = Recipe {
     name: "busybox",
     image: "docker.io/busybox",

@@ -1,0 +1,137 @@
+//! A command's volume from the form to its deletion, and an external volume.
+
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, ensure};
+use end2end::axe;
+use end2end::browser::{Browser, BrowserProfile, hook, row};
+use end2end::cluster::Cluster;
+use end2end::containers::docker;
+use end2end::curl::{get, send};
+use end2end::waiting::until;
+use serde_json::json;
+
+use super::TIMEOUT;
+
+/// Notes each run, and fills 19 MiB.
+const COMMAND: &str =
+    "head -c 19M /dev/urandom > data/big; echo $MARATHON_APP_ID >> data/runs; exec sleep 600";
+
+async fn has_text(file: PathBuf, expected: &str) -> Result<()> {
+    until("the task has written", TIMEOUT, async || {
+        let text = fs::read_to_string(&file)?;
+        ensure!(text == expected, "{text}");
+        Ok(())
+    })
+    .await
+}
+
+/// Returns the id of the volume, and its folder.
+async fn create_and_grow(cluster: &Cluster, browser: &Browser) -> Result<(String, PathBuf)> {
+    browser.go(&cluster.marathon("/ui/apps")).await?;
+    browser.click(&hook("btn-create-app")).await?;
+    for (field, text) in [("#appId", "/notes"), ("#cpus", "0.1"), ("#cmd", COMMAND)] {
+        browser.paste(field, text).await?;
+    }
+    browser.click(&hook("add-localVolumes")).await?;
+    browser.type_into(&hook("field-localVolumes.0.name"), "data").await?;
+    browser.type_into(&hook("field-localVolumes.0.size"), "20").await?;
+    browser.keep_screenshot("volume-in-form").await?;
+    browser.click(&hook("btn-submit-app")).await?;
+    let volume = cluster.settled("notes", 1).await?["tasks"][0]["localVolumes"][0].take();
+    let text = |name| volume[name].as_str().context("the task has no volume");
+    let folder = cluster.data().join("agent-1/volumes/roles/marathon").join(text("persistenceId")?);
+    until("the volume needs attention", TIMEOUT, async || {
+        let attention =
+            get(&cluster.master("/ekiden/v1/attention?app=/notes")).await?.expect(200)?;
+        ensure!(attention["concerns"][0]["cause"]["used_percent"] == 95, "{attention}");
+        Ok(())
+    })
+    .await?;
+    browser.go(&cluster.marathon("/ui/apps/notes")).await?;
+    browser.text(&hook("volumes"), |text| text.contains("95 %")).await?;
+    browser.keep_screenshot("volume-nearly-full").await?;
+    browser.click(&hook("fix")).await?;
+    browser.click(&hook("btn-submit-app")).await?;
+    browser.text(&hook("volumes"), |text| text.contains("/ 40")).await?;
+    has_text(folder.join("runs"), "/notes\n/notes\n").await?;
+    cluster.idle().await?;
+    Ok((text("uuid")?.to_owned(), folder.canonicalize()?))
+}
+
+async fn destroy_give_and_delete(
+    cluster: &Cluster,
+    browser: &Browser,
+    id: &str,
+    folder: PathBuf,
+) -> Result<()> {
+    browser.go(&cluster.marathon("/ui/apps/notes?modal=destroy")).await?;
+    browser
+        .text(&hook("data-fate"), |text| text.contains("1 persistent volume is kept for 7 days"))
+        .await?;
+    browser.type_into(&hook("dialog-input"), "notes").await?;
+    browser.click(&hook("dialog-confirm")).await?;
+    browser.gone(&hook("dialog"), TIMEOUT).await?;
+    let volumes = json!([{"containerPath": "data", "persistent": {"size": 40}}]);
+    let heir = json!({"cmd": COMMAND, "cpus": 0.1, "instances": 0, "container": {"type": "MESOS", "volumes": volumes}});
+    send("PUT", &cluster.marathon("/v2/apps/heir"), &heir).await?.expect(201)?;
+    cluster.idle().await?;
+
+    browser.click(&hook("nav-volumes")).await?;
+    browser
+        .text(&row(id), |text| text.contains("Application destroyed; deleted in 7 days"))
+        .await?;
+    axe::check(browser).await?;
+    browser.keep_screenshot("volumes").await?;
+    let open = async |dialog| browser.click(&format!("{} {}", row(id), hook(dialog))).await;
+    open("give-volume").await?;
+    browser.choose(&hook("dialog-input"), "/heir").await?;
+    browser.click(&hook("dialog-confirm")).await?;
+    browser.text(&row(id), |text| text.contains("Suspended")).await?;
+    send("PUT", &cluster.marathon("/v2/apps/heir"), &json!({"instances": 1})).await?.expect(200)?;
+    has_text(folder.join("runs"), "/notes\n/notes\n/heir\n").await?;
+
+    open("wipe-volume").await?;
+    browser.click(&hook("dialog-confirm")).await?;
+    browser.gone(&hook("dialog"), TIMEOUT).await?;
+    open("delete-volume").await?;
+    browser.type_into(&hook("dialog-input"), &id[..8]).await?;
+    ensure!(folder.exists(), "a wipe has deleted the data");
+    browser.click(&hook("dialog-confirm")).await?;
+    browser.gone(&row(id), TIMEOUT).await?;
+    until("the disk is free", TIMEOUT, async || {
+        (!folder.exists()).then_some(()).context("the folder is there")
+    })
+    .await
+}
+
+/// With these options, Docker's own driver provides a folder of the machine.
+async fn use_external(cluster: &Cluster) -> Result<()> {
+    let (folder, name) = (tempfile::tempdir()?, format!("ekiden-{}", cluster.id()?));
+    let options = json!({"dvdi/driver": "local", "dvdi/type": "none", "dvdi/o": "bind", "dvdi/device": folder.path()});
+    let volume = json!({"containerPath": "/v", "external": {"name": name, "provider": "dvdi", "options": options}});
+    let app = json!({"cmd": "echo here > /v/note; exec sleep 600", "cpus": 0.1,
+        "container": {"docker": {"image": "docker.io/busybox"}, "volumes": [volume]}, "backoffSeconds": 300});
+    send("PUT", &cluster.marathon("/v2/apps/media"), &app).await?.expect(201)?;
+    has_text(folder.path().join("note"), "here\n").await?;
+    for container in cluster.containers().await? {
+        docker(&["rm", "--force", container.name()]).await?;
+    }
+    docker(&["volume", "rm", &name]).await.map(drop)
+}
+
+#[tokio::test]
+async fn a_volume_is_created_grown_kept_given_and_deleted_in_the_browser() -> Result<()> {
+    let cluster = Cluster::start(1).await?;
+    Browser::run("volumes", BrowserProfile::ENGLISH, async |browser| {
+        axe::install(browser).await?;
+        let (id, folder) = create_and_grow(&cluster, browser).await?;
+        destroy_give_and_delete(&cluster, browser, &id, folder).await?;
+        let errors = browser.console_errors().await?;
+        ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");
+        Ok(())
+    })
+    .await?;
+    use_external(&cluster).await
+}
