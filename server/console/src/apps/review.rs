@@ -46,11 +46,12 @@ pub(super) fn updated<'a>(
         return Err((404, ErrorBody { message, ..ErrorBody::default() }));
     };
     let before = &app.definition.spec;
-    let after = merged(before, settings, update, is_whole);
+    let after = merged(snapshot, before, settings, update, is_whole);
     Ok((before, after.map_err(|refusal| (refusal.status(), refusal.body()))?))
 }
 
 fn merged(
+    snapshot: &Snapshot,
     before: &RunSpec,
     settings: &Settings,
     update: &[u8],
@@ -65,7 +66,7 @@ fn merged(
     } else {
         before.merged(update)?
     };
-    if !before.keeps_volumes_in(&after, false) {
+    if !before.keeps_volumes_in(&after, |name| snapshot.largest_volume(before.id(), name)) {
         return Err(before.changed_volumes());
     }
     // Show 0 for new service ports, because a free port is picked only when the change is applied.

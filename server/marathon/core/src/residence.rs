@@ -202,6 +202,12 @@ impl Snapshot {
         all.find(|it| it.volumes.iter().any(|volume| volume.uuid() == uuid))
     }
 
+    /// The size of the largest volume with this name that `app` has. A growth that has not happened yet does not count.
+    pub fn largest_volume(&self, app: &AppId, name: &str) -> Scalar {
+        let held = self.residences_of(app).filter(|it| it.is_held());
+        held.filter_map(|it| Some(it.volume(name)?.size)).max().unwrap_or(Scalar::ZERO)
+    }
+
     /// Whether an app can take a residence without giving one up. An app without instances has room for its first.
     pub fn has_vacancy(&self, spec: &RunSpec) -> bool {
         self.residences_of(spec.id()).filter(|it| it.is_held()).count()

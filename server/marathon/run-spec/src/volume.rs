@@ -157,16 +157,18 @@ impl RunSpec {
         (!self.is_resident() && !is_pinned && !may_move).then_some(path)
     }
 
-    /// Whether its instances can run `new` with the volumes that they have. After a rollback, a volume that has grown
-    /// stays larger than its definition.
-    pub fn keeps_volumes_in(&self, new: &Self, is_rollback: bool) -> bool {
+    /// Whether its instances can run `new` with the volumes that they have. `least` says how far the size of the volume
+    /// with some name may be lowered.
+    pub fn keeps_volumes_in(&self, new: &Self, least: impl Fn(&str) -> Scalar) -> bool {
         let [old, new] = [self, new].map(|it| it.persistent_volumes().collect::<BTreeMap<_, _>>());
         old.keys().eq(new.keys())
-            && old.values().zip(new.values()).all(|(old, new)| {
-                let may_differ =
-                    !matches!(old.disk, Disk::Mount { .. }) && (new.size > old.size || is_rollback);
+            && old.iter().zip(new.values()).all(|((name, old), new)| {
+                let may_differ = || {
+                    !matches!(old.disk, Disk::Mount { .. })
+                        && (new.size > old.size || Scalar::from_units(new.size) >= least(name))
+                };
                 (old.disk, &old.constraints) == (new.disk, &new.constraints)
-                    && (old.size == new.size || may_differ)
+                    && (old.size == new.size || may_differ())
             })
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use model::PathId;
+use model::{PathId, Scalar};
 
 use crate::deployment::Intent;
 use crate::effect::VolumeRefusal;
@@ -19,7 +19,10 @@ pub(super) fn check(
     let mut external = BTreeMap::new();
     for Intent { app, original, target } in intents {
         let Some(new) = target.as_ref().map(|it| &it.spec) else { continue };
-        if original.as_ref().is_some_and(|old| !old.spec.keeps_volumes_in(new, is_rollback)) {
+        // After a rollback, a volume that has grown stays larger than its definition.
+        let least =
+            |name: &str| if is_rollback { Scalar::ZERO } else { state.largest_volume(app, name) };
+        if original.as_ref().is_some_and(|old| !old.spec.keeps_volumes_in(new, least)) {
             return Err(VolumeRefusal::Changed(app.clone()));
         }
         for volume in new.external_volumes() {

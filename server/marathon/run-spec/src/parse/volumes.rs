@@ -70,6 +70,7 @@ fn check_name(name: &str, errors: &mut Violations) {
     );
     errors.forbid(name.contains('/'), "/containerPath", slash);
     errors.forbid(matches!(name, "." | ".."), "/containerPath", "can not be one of (.,..)");
+    errors.forbid(name.trim() != name, "/containerPath", "must not begin or end with a space");
     let is_odd = name.contains(|c: char| c.is_control() || "#:\\".contains(c));
     errors.forbid(
         is_odd,
@@ -179,6 +180,7 @@ pub(super) fn check(spec: &RunSpec, posted: &PostedApp, errors: &mut Violations)
         return errors.forbid(has_residency, "/residency", "needs a persistent volume");
     }
     check_names(spec, errors);
+    check_spelling(spec, errors);
     let error = Message::explained(
         "unreachableStrategy must be disabled for resident tasks",
         "an instance with a persistent volume waits for its agent; remove `unreachableStrategy`, or set it to \"disabled\"",
@@ -220,5 +222,20 @@ fn check_names(spec: &RunSpec, errors: &mut Violations) {
         let error =
             format!("a `hostPath` lies inside the persistent volume `{name}`; mount all of that");
         errors.forbid(paths.any(|it| it.starts_with(name) && it != Path::new(name)), FIELD, error);
+    }
+}
+
+/// With a misspelt name as its `hostPath`, a database would write to the sandbox, and lose that at the next restart.
+fn check_spelling(spec: &RunSpec, errors: &mut Violations) {
+    let names: BTreeSet<_> = spec.persistent_volumes().map(|(name, _)| name).collect();
+    let mounted: BTreeSet<_> = spec.host_volumes().map(|(path, _)| path).collect();
+    let stray = spec
+        .host_volumes()
+        .find(|(path, it)| it.is_writable && !path.contains('/') && !names.contains(path));
+    if let (Some((path, _)), Some(name)) = (stray, names.difference(&mounted).next()) {
+        let error = format!(
+            "the `hostPath` `{path}` names no persistent volume; write `{name}`, or `./{path}` for a path in the sandbox, which is not kept"
+        );
+        errors.add("/container/volumes", error);
     }
 }

@@ -51,6 +51,8 @@ fn wrong_volumes_are_refused_at_their_field() {
         (vec![named(&"a".repeat(216))], "", "may have 215 bytes"),
         (vec![named("a"), named("a")], "", "Volume names must be unique"),
         (vec![named("a"); 33], "", "may have 32"),
+        (vec![named(" ")], "(0)/containerPath", "with a space"),
+        (vec![named("data"), host("dtaa")], "", "write `data`, or `./dtaa`"),
         (vec![named("a"), host("a/b")], "", "lies inside"),
         (vec![with(named("a"), json!({"hostPath": "/a"}))], "(0)", "Unknown app volume type"),
         (vec![data(json!({"size": 0}))], "(0)/persistent/size", "error.min"),

@@ -271,6 +271,15 @@ fn resources_and_size_can_change_in_place_as_forecast() {
 }
 
 #[test]
+fn a_growth_that_does_not_fit_can_be_corrected() {
+    let mut world = World::with_db(1);
+    let own = world.mounted();
+    world.roll_out(on_disk("/db", json!({"size": 99_999})));
+    world.roll_out(on_disk("/db", json!({"size": 200})));
+    assert_eq!((world.mounted(), world.reserved()[0].disk()), (own, Scalar::from_units(200)));
+}
+
+#[test]
 fn changes_that_would_lose_a_volume_are_refused() {
     let mut world = World::with_db(1);
     let renamed = with_volume(

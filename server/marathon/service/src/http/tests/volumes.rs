@@ -59,9 +59,9 @@ async fn external_volumes_and_other_host_paths_are_for_operators() {
     let (_, api) = TestMarathon::leading();
     let dana = with_role(&api, deployer("/shop"));
     let mut beside = database("/shop/db");
-    beside["container"]["volumes"][1]["hostPath"] = json!("other");
+    beside["container"]["volumes"][1]["hostPath"] = json!("./other");
     for (app, reason) in
-        [(external("/shop/media"), "external volume `media`"), (beside, "host volume `other`")]
+        [(external("/shop/media"), "external volume `media`"), (beside, "host volume `./other`")]
     {
         assert!(expect(&dana, "POST /v2/apps", app.clone(), 403).await.contains(reason));
         expect(&api, "POST /v2/apps", app, 201).await;
