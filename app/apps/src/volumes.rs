@@ -45,7 +45,8 @@ fn content(live: Live<VolumeList>) -> AnyView {
     let (total, states) = (live.pick(|it| it.page.total), live.pick(|it| it.page.states.clone()));
     let (subject, keep_ms) = (live.pick(|it| it.subject.clone()), live.pick(|it| it.keep_ms));
     let word = |name: &str| say::state(Boot::here().lang, name).to_owned();
-    let head = move |column, label| view! { <SortHead links=links column=column label=label default="app"/> };
+    let head =
+        move |column, label| view! { <SortHead links=links column=column label=label default=""/> };
     let none = move || {
         let title = if total.get() == 0 { words.none } else { words.none_found };
         rows.with(Vec::is_empty).then(|| view! { <div class="empty" data-testid="empty"><h2>{title}</h2><p>{words.about}</p></div> })
@@ -107,7 +108,7 @@ fn cells(row: Memo<Volume>) -> AnyView {
     };
     view! {
         <td class="head">{move || row.get().name}<span class="sub mono" title=move || row.get().id>{move || tag(&row.get().id).to_owned()}</span></td>
-        <td data-l=words.app>{app}</td>
+        <td data-l=words.app><div>{app}<span class="sub mono" title=move || row.get().instance>{move || format::task_tag(&row.get().instance)}</span></div></td>
         <td data-l=common.agent><a href=agent rel="external">{move || row.get().host}</a></td>
         <td data-l=words.used>{move || row.with(gauge)}</td>
         <td data-l=common.state data-testid="cell-state">{move || state(row.get().state)}</td>

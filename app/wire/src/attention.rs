@@ -374,7 +374,12 @@ pub enum Fix {
         /// Its host name.
         host: String,
     },
-    /// Look at the volumes of an agent.
+    /// Look at the kept volumes of an agent.
+    SeeKeptVolumes {
+        /// Its host name.
+        host: String,
+    },
+    /// Look at the app's volumes on an agent.
     SeeVolumes {
         /// Its host name.
         host: String,

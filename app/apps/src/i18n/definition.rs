@@ -128,7 +128,7 @@ words! {
         persistent_volumes: "Persistent Volumes", "持久卷";
         host_volumes: "Host Volumes", "主机卷";
         external_volumes: "External Volumes", "外部卷";
-        persistent_help: "Each instance gets its own, and always restarts on that agent. It is in the sandbox under its name, and at the container path if you give one. Later it can grow, but none can be added or removed.", "每个实例各有一个，并始终在同一节点上重启。它以其名称出现在沙箱中；填写容器路径后也会出现在该路径。之后可以扩大，但不能增减。";
+        persistent_help: "Each instance gets its own, and always restarts on that agent. It is in the sandbox under its name, and at the container path if you give one; without an image, that path must exist on the agent. Later it can grow, but none can be added or removed.", "每个实例各有一个，并始终在同一节点上重启。它以其名称出现在沙箱中；填写容器路径后也会出现在该路径（没有镜像时，该路径须已存在于节点上）。之后可以扩大，但不能增减。";
         external_help: "Provided by a Docker volume driver on any agent. Needs a Docker image.", "由 Docker 卷驱动在任意节点上提供，需要 Docker 镜像。";
         size_mib: "Size (MiB)", "大小（MiB）";
         driver: "Driver", "驱动";

@@ -32,7 +32,7 @@ words! {
         choose: "Choose an application", "请选择应用";
         delete: "Delete…", "删除…";
         delete_title: "Delete Volume", "删除卷";
-        delete_help: "The files are deleted now, and cannot be recovered.", "文件将立即删除，且无法恢复。";
+        delete_help: "The files are deleted as soon as their agent answers, and cannot be recovered.", "节点响应后文件即被删除，且无法恢复。";
         not_confirmed: "That is not the text to confirm with. Nothing was deleted.", "确认文字不正确，未删除任何内容。";
         gone: "This volume does not exist any more.", "该卷已不存在。";
         any_are_kept: "Persistent volumes, if there are any, are kept for a while and listed under Volumes.", "如有持久卷，它们会保留一段时间，并列在“卷”页面中。";

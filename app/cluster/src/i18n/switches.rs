@@ -24,7 +24,7 @@ words! {
         reactivate_effect: "The agent gets new tasks again.", "该节点将重新接收任务。";
         reactivate_done: "The agent has been reactivated.", "节点已重新启用。";
         mark_gone: "Mark Gone", "永久移除";
-        mark_gone_effect: "The agent is shut down and cannot return under this ID. If it is unreachable, first make sure that its machine is off: frameworks will replace its tasks. Any persistent volumes stay on its disk, and are not offered until an agent starts there again.", "该节点将被关闭，且不能再以此 ID 注册。如果节点已失联，请先确认机器已关机，因为框架会重建其任务。持久卷会保留在其磁盘上，该机器上的节点重新启动后才能再次使用。";
+        mark_gone_effect: "The agent is shut down and cannot return under this ID. If it is unreachable, first make sure that its machine is off: frameworks will replace its tasks. Any persistent volumes stay on its disk, and are not offered until an agent starts there again. Their instances wait for that, unless you wipe them.", "该节点将被关闭，且不能再以此 ID 注册。如果节点已失联，请先确认机器已关机，因为框架会重建其任务。持久卷会保留在其磁盘上，该机器上的节点重新启动后才能再次使用；除非弃用这些卷，其实例会一直等待。";
         mark_gone_done: "The agent has been marked gone.", "节点已永久移除。";
         has_window: "An agent with a maintenance window cannot be drained. Cancel the window first.", "已安排维护窗口的节点无法排空，请先取消该窗口。";
         confirm: "I understand that any remaining tasks will be killed.", "我已了解剩余任务将被终止。";

@@ -191,7 +191,7 @@ fn further(boot: &Boot, concern: &Concern) -> Vec<AnyView> {
 pub fn fix_button(subject: &Subject, fix: &Fix, class: &'static str) -> Option<AnyView> {
     let boot = Boot::here();
     let is_allowed = match (fix, subject) {
-        (Fix::SeeChange { .. } | Fix::SeeVolumes { .. }, _) => true,
+        (Fix::SeeChange { .. } | Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. }, _) => true,
         (Fix::AddAgent, _) => viewer::may_operate(),
         (_, Subject::App { id, .. }) => viewer::may_deploy(id),
         _ => viewer::may_operate(),

@@ -7,7 +7,7 @@ use axum::extract::RawQuery;
 use axum::response::IntoResponse as _;
 use axum::routing::get;
 use axum::{Extension, Json, Router};
-use console_data::{VolumeChoice, VolumeList, VolumesQuery, query_pairs};
+use console_data::{Direction, ListQuery, VolumeChoice, VolumeList, VolumesQuery, query_pairs};
 use kit::backend::ConsoleError;
 use marathon_core::Snapshot;
 use marathon_core::residence::Residence;
@@ -74,7 +74,13 @@ impl AppsConsole {
         });
         let held = all.iter().filter(|it| it.state.is_held()).count() as u64;
         let keep_ms = self.marathon.settings().keep_volumes_for.as_secs().saturating_mul(1_000);
-        Ok(VolumeList { page: page_of(all, &query.list), held, keep_ms, subject })
+        let dir = if query.list.sort.is_empty() { Direction::Asc } else { query.list.dir };
+        Ok(VolumeList {
+            page: page_of(all, &ListQuery { dir, ..query.list }),
+            held,
+            keep_ms,
+            subject,
+        })
     }
 
     pub(super) async fn first_volumes(&self, snapshot: &Snapshot, app: &AppId) -> Vec<Volume> {
@@ -140,7 +146,7 @@ impl Listed for Volume {
     const STATES: &'static [&'static str] = &["in_use", "waiting", "suspended", "kept", "deleting"];
 
     fn texts(&self) -> Vec<&str> {
-        vec![&self.name, &self.app, &self.host, &self.id]
+        vec![&self.name, &self.app, &self.host, &self.id, &self.instance]
     }
 
     fn state(&self) -> &str {

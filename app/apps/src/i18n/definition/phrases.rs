@@ -94,6 +94,13 @@ pub fn refused(lang: Lang, place: Option<Place>, error: &str, explanation: &str)
     if error.starts_with("AppDefinition must either contain") {
         return translate(lang, "Enter a command or a container image.", "请填写命令或容器镜像。");
     }
+    if error == "Persistent volumes can not be changed!" {
+        return translate(
+            lang,
+            "Persistent volumes cannot be added, removed, renamed or made smaller, and a whole disk cannot grow. Undo that, or create a new application.",
+            "持久卷不能增加、删除、改名或缩小，独占的磁盘也不能扩大。请撤销该修改，或创建新应用。",
+        );
+    }
     if let Some((path, _)) = error
         .split_once("needs the secret '")
         .and_then(|(_, rest)| rest.split_once("', which does not exist"))

@@ -54,8 +54,15 @@ impl Link {
                 ))
             }
             Fix::SeeVolumes { host } => {
-                Some(Self::to(boot, ConsoleKind::Apps, &format!("/volumes?q={}", escape(host))))
+                let Subject::App { id, .. } = subject else { return None };
+                let path = format!("/volumes?q={}&within={}", escape(host), escape(id));
+                Some(Self::to(boot, ConsoleKind::Apps, &path))
             }
+            Fix::SeeKeptVolumes { host } => Some(Self::to(
+                boot,
+                ConsoleKind::Apps,
+                &format!("/volumes?q={}&state=kept", escape(host)),
+            )),
             Fix::AddAgent => Some(Self::to(boot, ConsoleKind::Cluster, "/agents")),
             Fix::Run { .. } => None,
         }

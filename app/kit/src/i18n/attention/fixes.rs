@@ -22,7 +22,7 @@ pub fn label(lang: Lang, fix: &Fix) -> String {
             say!(lang, "Grow to {to}…", "扩大到 {to}…")
         }
         Fix::Pin { host } => say!(lang, "Pin to {host}…", "固定到 {host}…"),
-        Fix::SeeVolumes { .. } => say!(lang, "See volumes", "查看卷"),
+        Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } => say!(lang, "See volumes", "查看卷"),
         Fix::AnyPort => say!(lang, "Use any port…", "使用任意端口…"),
         Fix::Scale { to } => say!(lang, "Scale to {to}…", "缩容到 {to} 个…"),
         Fix::RollBack { .. } => say!(lang, "Roll back…", "回滚…"),
@@ -66,7 +66,7 @@ pub fn effect(lang: Lang, fix: &Fix) -> String {
         Fix::RollBack { .. } => {
             say!(lang, "Go back to the version that runs.", "回到正在运行的版本。")
         }
-        Fix::SeeVolumes { host } => say!(
+        Fix::SeeVolumes { host } | Fix::SeeKeptVolumes { host } => say!(
             lang,
             "Decide what becomes of the volumes on {host}.",
             "决定如何处理 {host} 上的卷。"

@@ -62,8 +62,8 @@ pub(super) fn with_data(lang: Lang, host: &str, why: Option<&Shortage>) -> Strin
         Some(why) => shortage(lang, why),
         None => say!(
             lang,
-            "That agent does not offer it now. Bring the agent back, or wipe the volume to start empty.",
-            "该节点目前无法提供这些数据。请恢复该节点，或弃用此卷，从空卷重新开始。"
+            "That agent does not offer it now. Bring the agent back or end its drain. To go on without this data, wipe the volume.",
+            "该节点目前无法提供这些数据。请恢复该节点或结束排空。若要放弃这些数据继续运行，请弃用此卷。"
         ),
     };
     say!(lang, "Its data is on {host}. {why}", "其数据在 {host} 上。{why}")

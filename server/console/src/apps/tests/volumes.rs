@@ -38,6 +38,8 @@ async fn the_list_is_narrowed_by_app_and_by_the_groups_of_a_deployer() {
         assert_has(&answer, &[own.uuid(), "host-S0", "in_use"]);
         assert!(!answer.body.contains(foreign.uuid()), "{path}");
     }
+    let page = get(core.router(), "/ui/volumes", &[]).await.body;
+    assert!(page.find(foreign.uuid()).unwrap() < page.find(own.uuid()).unwrap());
     assert_has(&get(core.router(), "/ekiden/v1/volumes?ap=x", &[]).await, &["`ap` is unknown"]);
 }
 
@@ -69,7 +71,7 @@ async fn the_operator_is_told_when_kept_volumes_take_the_disk_that_an_app_needs(
         concern["cause"]["why"],
         json!({"kind": "kept_volumes", "host": "host-S0", "size": 100.0})
     );
-    assert_eq!(concern["fixes"][0], json!({"action": "see_volumes", "host": "host-S0"}));
+    assert_eq!(concern["fixes"][0], json!({"action": "see_kept_volumes", "host": "host-S0"}));
 }
 
 #[tokio::test]
@@ -81,7 +83,7 @@ async fn an_instance_that_waits_for_its_agent_says_where_its_data_is() {
     core.advance(5);
     assert_has(
         &get(core.router(), "/ui/apps", &[]).await,
-        &["Its data is on host-S0", "Bring the agent back"],
+        &["Its data is on host-S0", "Bring the agent back", "q=host-S0&amp;within="],
     );
 }
 

@@ -79,7 +79,7 @@ impl Diagnosis<'_> {
                 (offer.host.to_string(), kept.iter().map(|it| it.size().to_f64()).sum());
             let shortage = Shortage::KeptVolumes { host: host.clone(), size };
             marathon_core::has_disk_without(spec, home.map(|it| &**it), offer, kept)
-                .then_some((shortage, Fix::SeeVolumes { host }))
+                .then_some((shortage, Fix::SeeKeptVolumes { host }))
         })
     }
 }
