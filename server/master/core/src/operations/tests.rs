@@ -251,7 +251,7 @@ fn older_masters_and_agents_and_too_many_open_operations_stop_new_ones() {
         ..Call::default()
     };
     assert!(crate::validation::call(&flood).unwrap_err().to_string().contains("at most 1000"));
-    cluster.level -= 1;
+    cluster.level = model::formats::RESERVATIONS.level - 1;
     assert!(reason(&mut cluster, vec![small(0)]).contains("needs feature level 6"));
     cluster.reregister(AGENT, TOTAL, &[]);
     assert_eq!(refusal(&cluster.by_operator(small(0))), InvalidOperation::OldAgent("node".into()));
