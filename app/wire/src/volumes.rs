@@ -2,7 +2,11 @@
 //!
 //! Times are in milliseconds since the Unix epoch; sizes are in MiB.
 
+mod copies;
+
 use serde::{Deserialize, Serialize};
+
+pub use self::copies::*;
 
 /// `GET` returns [`List`], on Marathon's port. `app=ID` narrows it to an app or a group.
 pub const PATH: &str = "/ekiden/v1/volumes";
@@ -17,7 +21,7 @@ pub struct List {
 /// One volume.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Volume {
-    /// Names it in requests. It never changes.
+    /// Names it in requests. A move or a restore makes a new volume, with a new id.
     pub id: String,
     /// Its `containerPath`.
     pub name: String,
@@ -38,6 +42,9 @@ pub struct Volume {
     /// What it is doing.
     #[serde(flatten)]
     pub state: State,
+    /// Its snapshots, and a move or a restore. They are the same for all volumes of an instance.
+    #[serde(default)]
+    pub copies: Copies,
 }
 
 /// What a volume is doing.
@@ -89,10 +96,16 @@ pub enum Reason {
     Destroyed,
     /// The instance was wiped.
     Wiped,
-    /// Another volume was given to the app in its place.
+    /// Another volume was given to the app in its place, or a snapshot was restored.
     Replaced,
     /// An agent has offered it, and Marathon had no record of it.
     Found,
+    /// Its instance has moved to another agent, with a copy of it.
+    Moved,
+    /// Its machine was lost, and a snapshot was restored elsewhere. It has what was written after that snapshot.
+    Lost,
+    /// It was restored from a snapshot for an app whose instances all had their own data.
+    Restored,
 }
 
 /// The body of `POST /ekiden/v1/volumes/ID/give`.
