@@ -19,6 +19,7 @@ mod process;
 mod session;
 mod task_access;
 mod usage;
+mod warden;
 
 use std::path::Path;
 use std::time::Duration;
@@ -38,6 +39,7 @@ pub use crate::process::{Process, ProcessConfig};
 pub use crate::session::{Output, Session, SessionControl, Signal, WaitStatus};
 pub use crate::task_access::{TaskAccess, TaskAccessByKind, TaskNetwork};
 pub use crate::usage::{Meter, Usage, machine_traffic};
+pub use crate::warden::{Pause, Warden};
 pub use executor::sandbox;
 
 /// What an engine reports about itself.

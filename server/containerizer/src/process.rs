@@ -7,7 +7,7 @@
 
 mod cgroups;
 mod memory;
-mod program;
+pub(crate) mod program;
 mod session;
 mod task_access;
 mod task_folder;

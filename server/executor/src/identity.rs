@@ -3,6 +3,9 @@
 use std::fs;
 use std::io::{self, ErrorKind};
 
+use rustix::io::Errno;
+use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open, pidfd_send_signal};
+
 use crate::pairs::{Malformed, Pairs};
 
 /// Identifies a process on this machine. The pid alone is not enough, because pids are reused.
@@ -37,6 +40,25 @@ pub fn boot_id() -> String {
         .unwrap_or_default()
 }
 
+/// Sends the signal, unless the pid has been reused by another process.
+pub fn send_signal(pid: u32, start: u64, signal: Signal) {
+    let Some(target) = i32::try_from(pid).ok().and_then(Pid::from_raw) else {
+        return;
+    };
+    // If the process has ended, or its pid has been reused by another process, there is nothing left to do.
+    let is_same_process = || Status::of(pid).ok().flatten().is_some_and(|now| now.start == start);
+    match pidfd_open(target, PidfdFlags::empty()) {
+        Ok(process) if is_same_process() => {
+            let _ = pidfd_send_signal(&process, signal);
+        }
+        // Without pidfds, the pid could be reused between this check and the signal, but the window is small.
+        Err(Errno::NOSYS | Errno::PERM) if is_same_process() => {
+            let _ = kill_process(target, signal);
+        }
+        Ok(_) | Err(_) => {}
+    }
+}
+
 impl Status {
     /// Reads the status of a process; `None` if there is no such process.
     ///
@@ -45,7 +67,7 @@ impl Status {
     pub fn of(pid: u32) -> io::Result<Option<Self>> {
         let gone = |error: &io::Error| {
             error.kind() == ErrorKind::NotFound
-                || error.raw_os_error() == Some(rustix::io::Errno::SRCH.raw_os_error())
+                || error.raw_os_error() == Some(Errno::SRCH.raw_os_error())
         };
         match fs::read(format!("/proc/{pid}/stat")) {
             // The kernel truncates process names to 15 bytes, which can split a UTF-8 character.

@@ -12,6 +12,8 @@
 //! the command, and closing the socket kills it. On standard output the agent gets [`STARTED`] if the command runs, and
 //! in any case an [`ExitReport`]. This exchange may change, because an agent always uses its own version for it.
 //!
+//! `ekiden-executor guard` and `ekiden-executor pause` act on the [`users`] of persistent volumes, in the agent's stead.
+//!
 //! The agent and the executor also write files in folders that the task can modify. The [`sandbox`] module opens those
 //! files.
 //!
@@ -23,13 +25,16 @@
 mod exit_report;
 mod extra_command;
 mod identity;
+mod lease;
 mod pairs;
 pub mod sandbox;
 mod spec;
+pub mod users;
 
 pub use crate::exit_report::{ExitReport, OutOfMemory, OutOfProcesses, TaskExit};
 pub use crate::extra_command::{ExtraCommand, receive_streams, send_streams};
-pub use crate::identity::{Identity, Status, boot_id};
+pub use crate::identity::{Identity, Status, boot_id, send_signal};
+pub use crate::lease::Lease;
 pub use crate::pairs::Malformed;
 pub use crate::spec::{Limit, MemoryCgroup, Spec, Volume};
 
@@ -52,6 +57,12 @@ pub const STARTED: &str = "started";
 
 /// What the executor prints if another executor has claimed the task, or if the agent has abandoned the task.
 pub const CLAIMED: &str = "claimed";
+
+/// What `ekiden-executor pause` prints once the users of its volumes have stopped.
+pub const PAUSED: &str = "paused\n";
+
+/// What it prints if there are none.
+pub const UNUSED: &str = "unused\n";
 
 /// The line that asks the executor to end its task within `grace_ms`.
 #[must_use]

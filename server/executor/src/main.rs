@@ -9,7 +9,9 @@
 mod account;
 mod alongside;
 mod enter;
+mod guard;
 mod memory;
+mod pause;
 mod processes;
 mod reaper;
 mod supervise;
@@ -18,8 +20,12 @@ mod volumes;
 
 use std::ffi::OsString;
 use std::io::Write as _;
+use std::os::unix::process::CommandExt as _;
 use std::path::Path;
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
+use std::time::Duration;
+
+use rustix::process::{Signal, set_parent_process_death_signal};
 
 fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
@@ -28,6 +34,12 @@ fn main() -> ExitCode {
         [subcommand, _folder] if subcommand == "enter" => enter::run(),
         [subcommand, folder] if subcommand == "ask" => alongside::run(Path::new(folder)),
         [subcommand, _folder] if subcommand == "enter-beside" => enter::run_alongside(),
+        [subcommand, folder] if subcommand == "guard" => guard::run(Path::new(folder)),
+        [subcommand, note, millis] if subcommand == "pause" => {
+            let millis = millis.to_str().and_then(|it| it.parse().ok()).unwrap_or(0);
+            pause::run(Path::new(note), Duration::from_millis(millis))
+        }
+        [subcommand, program, rest @ ..] if subcommand == "depend" => depend(program, rest),
         _ => {
             // Unknown arguments mean that somebody started the executor by hand, so print the usage. Errors while
             // printing are ignored, because the exit status reports the failure anyway.
@@ -37,4 +49,12 @@ fn main() -> ExitCode {
             ExitCode::from(2)
         }
     }
+}
+
+/// Becomes `program`, which is killed when the agent ends. The agent could arrange that itself only with unsafe code.
+fn depend(program: &OsString, arguments: &[OsString]) -> ExitCode {
+    let _ = set_parent_process_death_signal(Some(Signal::KILL));
+    let error = Command::new(program).args(arguments).exec();
+    let _ = writeln!(std::io::stderr(), "could not run {}: {error}", program.display());
+    ExitCode::FAILURE
 }

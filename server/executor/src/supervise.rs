@@ -57,18 +57,18 @@ pub(crate) fn run(folder: &Path) -> ExitCode {
 }
 
 /// Writes a message to the agent, which may have exited in the meantime.
-fn tell_agent(message: &str) {
+pub(crate) fn tell_agent(message: &str) {
     let _ = io::stdout().write_all(message.as_bytes());
     let _ = io::stdout().flush();
 }
 
-fn give_up(message: &str) -> ExitCode {
+pub(crate) fn give_up(message: &str) -> ExitCode {
     tell_agent(message);
     ExitCode::FAILURE
 }
 
 /// Closes the streams that connect the executor with the agent.
-fn detach() {
+pub(crate) fn detach() {
     if let Ok(dev_null) = OpenOptions::new().read(true).write(true).open("/dev/null") {
         let _ = dup2_stdin(&dev_null);
         let _ = dup2_stdout(&dev_null);
@@ -155,7 +155,7 @@ fn requested_grace(control: &mut impl Read) -> Option<u64> {
 }
 
 /// The current time on a clock that keeps running while the machine is suspended.
-fn now() -> Duration {
+pub(crate) fn now() -> Duration {
     let time = clock_gettime(ClockId::Boottime);
     let nanos = u64::try_from(time.tv_nsec).unwrap_or_default();
     Duration::from_secs(u64::try_from(time.tv_sec).unwrap_or_default())

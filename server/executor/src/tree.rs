@@ -3,33 +3,13 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use executor::Status;
-use rustix::io::Errno;
-use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open, pidfd_send_signal};
+use executor::{Status, send_signal};
+use rustix::process::Signal;
 
 /// Sends a signal to every process of the task.
 pub(crate) fn signal(signal: Signal) {
     for (pid, start) in descendants(std::process::id()) {
-        send(pid, start, signal);
-    }
-}
-
-/// Sends the signal, unless the pid has been reused by another process.
-fn send(pid: u32, start: u64, signal: Signal) {
-    let Some(target) = i32::try_from(pid).ok().and_then(Pid::from_raw) else {
-        return;
-    };
-    // If the process has ended, or its pid has been reused by another process, there is nothing left to do.
-    let is_same_process = || Status::of(pid).ok().flatten().is_some_and(|now| now.start == start);
-    match pidfd_open(target, PidfdFlags::empty()) {
-        Ok(process) if is_same_process() => {
-            let _ = pidfd_send_signal(&process, signal);
-        }
-        // Without pidfds, the pid could be reused between this check and the signal, but the window is small.
-        Err(Errno::NOSYS | Errno::PERM) if is_same_process() => {
-            let _ = kill_process(target, signal);
-        }
-        Ok(_) | Err(_) => {}
+        send_signal(pid, start, signal);
     }
 }
 
@@ -99,13 +79,13 @@ mod tests {
         assert_eq!(pids_below.len(), 1, "the sleep");
         assert_eq!(children_from_table(&parents(), shell.id()), pids_below);
         for (pid, start) in descendants(shell.id()) {
-            send(pid, start + 1, Signal::KILL);
+            send_signal(pid, start + 1, Signal::KILL);
             assert_eq!(
                 descendants(shell.id()).len(),
                 1,
                 "the signal was meant for a process with another start time"
             );
-            send(pid, start, Signal::KILL);
+            send_signal(pid, start, Signal::KILL);
         }
         shell.wait().unwrap();
     }

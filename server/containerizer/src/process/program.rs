@@ -14,7 +14,7 @@ const PROGRAM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/ekiden-executor
 const NAME: &str = concat!("ekiden-executor-", env!("EKIDEN_EXECUTOR_SUM"));
 
 /// Makes sure that the program is in `folder`, and returns its path.
-pub(super) fn unpack(folder: &Path) -> io::Result<PathBuf> {
+pub(crate) fn unpack(folder: &Path) -> io::Result<PathBuf> {
     fs::create_dir_all(folder)?;
     let path = folder.join(NAME);
     // A power failure may have left an incomplete file.

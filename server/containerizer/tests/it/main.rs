@@ -18,3 +18,4 @@ mod recovery;
 mod resized_commands;
 mod resized_containers;
 mod volumes;
+mod warden;
