@@ -65,9 +65,17 @@ pub const RESIDENTS: Format = Format {
     data_folder: "0.14.0",
 };
 
+/// Snapshots, moves and leases of volumes. Masters of earlier versions would forget them, and pass no job on to an agent.
+pub const COPIES: Format = Format {
+    level: 8,
+    since: "0.15.0",
+    feature: "copying or protecting a volume",
+    data_folder: "0.15.0",
+};
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 7] =
-    [RECORDS, CHUNKS, ZNODES, OPERATION, EXECUTORS, RESERVATIONS, RESIDENTS];
+pub const ALL: [Format; 8] =
+    [RECORDS, CHUNKS, ZNODES, OPERATION, EXECUTORS, RESERVATIONS, RESIDENTS, COPIES];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];
 

@@ -8,6 +8,7 @@
 
 mod attributes;
 pub mod confinement;
+pub mod copying;
 pub mod ended;
 pub mod formats;
 mod id;

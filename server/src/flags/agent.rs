@@ -138,6 +138,13 @@ sandbox_group: Option<String>;
         cgroups_enable_cfs: bool = "false";
         /// How long the data of a destroyed persistent volume is kept.
         volume_removal_delay: FlagDuration = "7days";
+        /// The program that copies persistent volumes to and from other machines.
+        restic: PathBuf = "restic";
+        /// Where off-site snapshots of volumes go, in restic's notation, such as `s3:HOST/BUCKET`. Give every agent the
+        /// same. Each instance gets a repository below it.
+        snapshot_repository: Option<String> => secret();
+        /// File with the variables that restic needs for `--snapshot_repository`, one `NAME=VALUE` a line.
+        snapshot_environment: Option<PathBuf> => guard();
         /// How long an exited container is kept in the Docker Engine.
         docker_remove_delay: FlagDuration = "6hrs";
         /// Minimum time between stopping a Docker container and killing it, unless the kill request or the task

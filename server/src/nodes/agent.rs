@@ -54,6 +54,30 @@ async fn sandbox_group(flags: &AgentFlags) -> anyhow::Result<Option<u32>> {
     Ok(found)
 }
 
+fn snapshots(flags: &AgentFlags) -> agent_service::SnapshotConfig {
+    let environment = flags.snapshot_environment.clone();
+    let offsite = flags
+        .snapshot_repository
+        .clone()
+        .map(|location| agent_service::Offsite { location, environment });
+    agent_service::SnapshotConfig { restic: flags.restic.clone(), offsite }
+}
+
+fn check_offsite(flags: &AgentFlags) -> anyhow::Result<()> {
+    let Some(offsite) = snapshots(flags).offsite else {
+        anyhow::ensure!(
+            flags.snapshot_environment.is_none(),
+            "--snapshot_environment needs --snapshot_repository"
+        );
+        return Ok(());
+    };
+    anyhow::ensure!(
+        offsite.location.starts_with('/') || offsite.location.contains(':'),
+        "--snapshot_repository must be an absolute path, or begin with a kind such as `s3:`, `sftp:` or `rest:`"
+    );
+    offsite.variables().map(drop).map_err(|error| error.context("--snapshot_environment"))
+}
+
 /// Files in which the agent finds registry credentials.
 fn credentials(flags: &AgentFlags) -> CredentialFiles {
     let given = flags.docker_config.as_ref().map(|config| config.value.0.clone());
@@ -165,6 +189,7 @@ fn agent_config(
         engine_log_limit: Some(flags.docker_log_max_size.0).filter(|bytes| *bytes > 0),
         sandbox_group,
         volume_removal_delay: flags.volume_removal_delay.0,
+        snapshots: snapshots(flags),
         remove_delay: flags.docker_remove_delay.0,
         kill_grace: flags.executor_shutdown_grace_period.0,
         docker_stop_timeout: flags.docker_stop_timeout.0,
@@ -184,6 +209,7 @@ fn agent_config(
 
 /// Runs an agent until it is told to stop.
 pub(crate) async fn agent(flags: AgentFlags, library: Option<JavaLibrary>) -> anyhow::Result<()> {
+    check_offsite(&flags)?;
     let address = agent_address(&flags).await?;
     let (secret, group) = (agent_secret(&flags).await?, sandbox_group(&flags).await?);
     let config = agent_config(&flags, &address, secret, group, library);

@@ -38,7 +38,7 @@ pub use self::gate::{Denied, Gate, Source};
 pub use self::login::Login;
 pub use self::policy::{Acls, Caller, Identity, Role};
 pub(crate) use self::realms::is_below_endpoint;
-pub use self::realms::{Rules, Service, is_administration};
+pub use self::realms::{REPOSITORIES, Rules, Service, is_administration};
 pub use self::records::stored_accounts;
 pub use self::refusal::Refusal;
 pub use self::registrar::Registrar;

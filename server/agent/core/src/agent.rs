@@ -15,8 +15,10 @@ mod containers;
 mod deadline;
 mod drain;
 mod endings;
+mod errands;
 mod kill;
 mod launch;
+mod leases;
 mod leftovers;
 mod link;
 mod mounts;
@@ -77,6 +79,8 @@ pub struct Agent {
     /// Frameworks that have been shut down, oldest first. The agent no longer sends status updates for their tasks.
     ended_frameworks: Vec<FrameworkId>,
     holdings: Holdings,
+    errands: errands::Errands,
+    leases: leases::Leases,
     checks: checking::Checks,
     launches: launch::Launches,
     /// Ended containers whose removal is already scheduled.
@@ -136,6 +140,7 @@ impl Agent {
         self.wall = wall;
         let mut effects = self.dispatch(now, command);
         effects.extend(self.create_waiting_containers());
+        effects.extend(self.start_errands(now));
         effects.extend(self.register_if_recovered(now));
         effects
     }
@@ -178,6 +183,8 @@ impl Agent {
                 self.report_use().into_iter().collect()
             }
             Command::FolderDeleted(folder) => self.folder_deleted(folder),
+            Command::ErrandNews(id, news) => self.errand_news(now, id, news),
+            Command::Guarded(folder, answer) => self.guarded(now, &folder, answer),
             Command::TimerFired(timer) => self.timer_fired(now, timer),
         }
     }

@@ -6,6 +6,7 @@ use proto::link::{MasterFrame, UseReport};
 
 use crate::check::{CheckKind, Outcome};
 use crate::container::{ContainerName, Exit, FoundContainer, Inspection, Kind};
+use crate::errand::{ErrandId, News};
 use crate::executor_api::ExecutorCall;
 use crate::holdings::Folder;
 use crate::launch::Step;
@@ -64,6 +65,10 @@ pub enum Command {
     ExitTimeFound(ContainerName, Option<Timestamp>),
     /// The folder of a destroyed volume is gone.
     FolderDeleted(Folder),
+    /// An errand has got on.
+    ErrandNews(ErrandId, News),
+    /// The guard knows of the lease on a volume, or else why it cannot enforce it.
+    Guarded(Folder, Result<(), String>),
     /// The disk that holds the work directory has become full, or has free space again.
     DiskChanged {
         /// Whether there is too little free space for another task's sandbox and journal records.
@@ -106,6 +111,8 @@ impl Command {
             Self::DiskMeasured { .. } => "DiskMeasured",
             Self::UseMeasured(_) => "UseMeasured",
             Self::FolderDeleted(_) => "FolderDeleted",
+            Self::ErrandNews(..) => "ErrandNews",
+            Self::Guarded(..) => "Guarded",
             Self::TimerFired(_) => "TimerFired",
         }
     }

@@ -10,6 +10,7 @@ use proto::mesos::v1::executor::Event;
 use crate::check::Probe;
 use crate::command::{ConnectionId, Timer};
 use crate::container::{ContainerName, Kind, Limits};
+use crate::errand::{Errand, ErrandId};
 use crate::executor_api::CallRefusal;
 use crate::holdings::Folder;
 use crate::launch::{Launch, Step};
@@ -78,6 +79,21 @@ pub enum Effect {
     FindExitTime(ContainerName),
     /// Delete the folder of a destroyed volume. Only success is reported.
     DeleteFolder(Folder),
+    /// Carry out an errand, and report its news.
+    RunErrand(Arc<Errand>),
+    /// Cut an errand short. Its end is still reported.
+    CancelErrand(ErrandId),
+    /// Have the users of a volume killed at `until`, even if the agent is gone by then. The answer is `Guarded`.
+    Guard {
+        /// The volume.
+        folder: Folder,
+        /// Replaces the earlier time.
+        until: Instant,
+        /// Whether a container runs on it, whose processes must then be within reach.
+        is_in_use: bool,
+    },
+    /// Call that off.
+    Unguard(Folder),
     /// Deliver `timer` to the agent as a `TimerFired` command at time `at`.
     ArmTimer {
         /// When it fires.

@@ -52,6 +52,18 @@ impl Folder {
         format!("{}/{VOLUMES}/data/{}", self.root.as_deref().unwrap_or(work_dir), self.name)
     }
 
+    /// The last part of its path, which no other volume has on any agent.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Where its copies are prepared. That is on its own disk, so that files can be cloned and renamed.
+    #[must_use]
+    pub fn workshop(&self, work_dir: &str) -> String {
+        format!("{}/{VOLUMES}/work/{}", self.root.as_deref().unwrap_or(work_dir), self.name)
+    }
+
     /// Compat: the path that the volume has in Mesos. A link there leads to the folder.
     #[must_use]
     pub fn link(&self, work_dir: &str) -> String {

@@ -19,6 +19,7 @@ pub mod docker_task;
 mod effect;
 pub mod engine_options;
 mod environment;
+pub mod errand;
 mod executor;
 mod executor_api;
 pub mod fetch;

@@ -173,6 +173,13 @@ pub enum Entry {
         /// Their folders.
         folders: Vec<Folder>,
     },
+    /// From now on, a volume may be used only under a lease, or without one again.
+    Leased {
+        /// Its folder.
+        folder: Folder,
+        /// Which of the two.
+        is_leased: bool,
+    },
 }
 
 /// An encoded protobuf message.
@@ -223,7 +230,11 @@ impl Record {
         let Record::V1(entry) = self;
         matches!(
             entry,
-            Entry::Admitted { .. } | Entry::Left | Entry::Generation { .. } | Entry::Converted(_)
+            Entry::Admitted { .. }
+                | Entry::Left
+                | Entry::Generation { .. }
+                | Entry::Converted(_)
+                | Entry::Leased { .. }
         )
     }
 
@@ -233,7 +244,10 @@ impl Record {
         journal.retain(|Record::V1(entry)| {
             matches!(
                 entry,
-                Entry::Converted(_) | Entry::FolderDeleted { .. } | Entry::Mounts { .. }
+                Entry::Converted(_)
+                    | Entry::FolderDeleted { .. }
+                    | Entry::Mounts { .. }
+                    | Entry::Leased { .. }
             )
         });
         if !journal.is_empty() {
@@ -399,6 +413,10 @@ mod tests {
                     folders: vec![folder.clone()],
                 },
                 [&[0, 21, 1, 1, b'n', 1], bytes].concat(),
+            ),
+            (
+                Entry::Leased { folder: folder.clone(), is_leased: true },
+                [&[0, 22], bytes, &[1]].concat(),
             ),
             (Entry::FolderDeleted { folder }, [&[0, 20], bytes].concat()),
         ] {

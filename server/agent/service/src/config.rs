@@ -13,8 +13,8 @@ use model::{Attributes, Resources};
 use proto::mesos::v1::DomainInfo;
 use web::auth::{Login, MasterCheck};
 
-use super::JavaLibrary;
 use super::reconfiguration::Policy;
+use super::{JavaLibrary, SnapshotConfig};
 
 /// Configuration of an agent.
 #[derive(Debug, Clone)]
@@ -73,6 +73,8 @@ pub struct AgentConfig {
     pub remove_delay: Duration,
     /// How long the data of a destroyed volume is kept.
     pub volume_removal_delay: Duration,
+    /// How volumes are copied.
+    pub snapshots: SnapshotConfig,
     /// The executor shutdown grace period.
     pub kill_grace: Duration,
     /// Minimum time that a Docker container gets to exit before it is killed.

@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::ShutDownByMaster;
+use super::copying::Copier;
 use super::engine::Containers;
 use super::executor_calls::ExecutorCalls;
 use super::link::Link;
@@ -21,6 +22,7 @@ pub(super) struct EffectRunner {
     pub(super) containers: Containers,
     pub(super) prober: Prober,
     pub(super) deleter: Deleter,
+    pub(super) copier: Arc<Copier>,
     pub(super) executors: ExecutorCalls,
     /// Name and value of the label that identifies this work directory's containers in the engine.
     pub(super) label: (&'static str, String),
@@ -56,6 +58,12 @@ impl EffectRunner {
             }
             Effect::FindExitTime(name) => self.containers.find_exit_time(name),
             Effect::DeleteFolder(folder) => self.deleter.delete(folder),
+            Effect::RunErrand(errand) => self.copier.run(errand),
+            Effect::CancelErrand(id) => self.copier.cancel(id),
+            Effect::Guard { folder, until, is_in_use } => {
+                self.copier.guards.guard(folder, until, is_in_use)
+            }
+            Effect::Unguard(folder) => self.copier.guards.release(folder),
             Effect::Exit(message) => {
                 self.shutdown_reason.get_or_init(|| ShutDownByMaster(message));
                 self.stop.cancel();

@@ -30,7 +30,7 @@ use host::duration::FlagDuration;
 use model::Timestamp;
 use percent_encoding::percent_decode_str;
 use tokio::sync::{Mutex, Semaphore, watch};
-use web::auth::{Caller, MasterCheck};
+use web::auth::{Caller, MasterCheck, REPOSITORIES};
 use web::build_info::Build;
 use web::operator::transport::Rejection;
 use web::operator::{help, logging, system};
@@ -43,6 +43,7 @@ pub(super) use self::executor_api::ExecutorApi;
 use self::usage::Sampler;
 use super::activity::Activity;
 use super::config::{AgentConfig, Retention};
+use super::copying::Repositories;
 use super::libprocess::Adapter;
 use super::line_times::LineTimes;
 use super::sessions::Sessions;
@@ -59,6 +60,7 @@ pub(super) struct Instruments {
     pub(super) fetcher: Arc<Fetcher>,
     pub(super) activity: Activity,
     pub(super) line_times: LineTimes,
+    pub(super) repositories: Arc<Repositories>,
 }
 
 /// The state that the handlers read.
@@ -81,6 +83,7 @@ struct Shared {
     clock: Clock,
     file_limits: files::Limits,
     line_times: LineTimes,
+    repositories: Arc<Repositories>,
     scanning: Arc<Semaphore>,
     /// Limits how many clients can follow containers at the same time.
     following: Arc<Semaphore>,
@@ -116,6 +119,7 @@ impl Api {
             clock,
             file_limits: files::Limits::default(),
             line_times: instruments.line_times,
+            repositories: instruments.repositories,
             scanning: Arc::new(Semaphore::new(lines::MAX_SCANNING)),
             following: Arc::new(Semaphore::new(MAX_FOLLOWING)),
             sampler: Mutex::new(Sampler { meter: instruments.meter, latest: None }),
@@ -141,6 +145,9 @@ async fn answer(State(api): State<Api>, request: Request) -> Response {
     // The gate lets messages through, and the adapter finds out who has sent them.
     if libprocess::name_in(request.uri().path(), libprocess::AGENT).is_some() {
         return Box::pin(api.shared.messages.answer(request)).await;
+    }
+    if let Some(path) = request.uri().path().strip_prefix(REPOSITORIES).map(str::to_owned) {
+        return Box::pin(api.shared.repositories.answer(&path, request)).await;
     }
     let path = endpoint(request.uri().path());
     let endpoint = Endpoint::at(&path);

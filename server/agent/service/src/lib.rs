@@ -8,6 +8,7 @@
 
 mod activity;
 mod config;
+mod copying;
 mod driver;
 mod effects;
 mod engine;
@@ -47,6 +48,7 @@ use tokio_util::task::TaskTracker;
 use tracing::{error, info, warn};
 
 pub use self::config::{AgentConfig, Commands, Engine, Executors, FetchConfig, ImageGc, Retention};
+pub use self::copying::{Offsite, SnapshotConfig};
 pub use self::java_library::JavaLibrary;
 pub use self::reconfiguration::{Policy, UnknownPolicy};
 pub use self::work_dir::admitted_ip;
@@ -54,6 +56,7 @@ pub use self::work_dir::admitted_ip;
 use host::clock::Clock;
 
 use self::activity::Activity;
+use self::copying::Copier;
 use self::driver::Driver;
 use self::effects::EffectRunner;
 use self::engine::{Containers, LaunchServices};
@@ -205,8 +208,16 @@ async fn recover_and_start(
         access,
     };
     tracker.spawn(until_stopped(volumes::follow(snapshot.clone()), stop.clone()));
+    let copier = Copier::start(
+        &config,
+        &core,
+        snapshot.clone(),
+        inbox.clone(),
+        (tracker.clone(), stop.clone()),
+    );
+    let repositories = Arc::clone(&copier.repositories);
     let deleter = volumes::Deleter {
-        work_dir: settings.work_dir.clone(),
+        workshops: Arc::clone(&copier.workshops),
         inbox: inbox.clone(),
         tracker: tracker.clone(),
     };
@@ -218,6 +229,7 @@ async fn recover_and_start(
         containers,
         prober,
         deleter,
+        copier,
         executors: executors.calls.clone(),
         label,
         shutdown_reason: Arc::clone(&shutdown_reason),
@@ -242,8 +254,16 @@ async fn recover_and_start(
         snapshot: snapshot.clone(),
         tracker: tracker.clone(),
     });
-    let instruments =
-        Instruments { executors, messages, sessions, meter, fetcher, activity, line_times };
+    let instruments = Instruments {
+        executors,
+        messages,
+        sessions,
+        meter,
+        fetcher,
+        activity,
+        line_times,
+        repositories,
+    };
     let api = Api::new(&config, work_dir.path().to_owned(), started, clock, snapshot, instruments);
     let mut driver = Driver {
         pipeline: runtime::Pipeline::new(core),

@@ -118,6 +118,7 @@ pub(super) fn config(folder: &TempDir, master: &Master, engine: Engine) -> Agent
         engine_log_limit: None,
         sandbox_group: None,
         volume_removal_delay: Duration::ZERO,
+        snapshots: crate::SnapshotConfig { restic: "restic".into(), offsite: None },
         remove_delay: Duration::from_secs(6 * 3_600),
         kill_grace: Duration::from_secs(5),
         docker_stop_timeout: Duration::ZERO,

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
-use std::io::{self, ErrorKind};
+use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, symlink};
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -19,6 +19,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::spawn_blocking;
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
+
+use crate::copying::Workshops;
 
 const OPEN: u32 = 0o777;
 
@@ -131,21 +133,19 @@ fn unlink(link: &Path) -> io::Result<()> {
 
 /// Deletes the folders of destroyed volumes.
 pub(crate) struct Deleter {
-    pub(crate) work_dir: String,
+    pub(crate) workshops: Arc<Workshops>,
     pub(crate) inbox: mpsc::Sender<Command>,
     pub(crate) tracker: TaskTracker,
 }
 
 impl Deleter {
     pub(crate) fn delete(&self, folder: Folder) {
-        let (path, inbox) = (folder.path(&self.work_dir), self.inbox.clone());
+        let (workshops, inbox) = (Arc::clone(&self.workshops), self.inbox.clone());
         self.tracker.spawn(async move {
-            match tokio::fs::remove_dir_all(&path).await {
-                Err(error) if error.kind() != ErrorKind::NotFound => {
-                    warn!("could not delete the destroyed volume in `{path}`; will retry: {error}")
-                }
-                Ok(()) | Err(_) => {
-                    info!("deleted the destroyed volume in `{path}`");
+            match workshops.demolish(&folder).await {
+                Err(error) => warn!("a destroyed volume is still there; will retry: {error:#}"),
+                Ok(path) => {
+                    info!("deleted the destroyed volume in `{}`", path.display());
                     let _stopping = inbox.send(Command::FolderDeleted(folder)).await;
                 }
             }

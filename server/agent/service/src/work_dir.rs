@@ -13,7 +13,8 @@
 //! meta/slaves/<agent>/     address.json: name and address at admission; offered.json: resources and attributes
 //! meta/slaves/latest       -> <agent>
 //! slaves/<agent>/…         sandboxes
-//! volumes/                 persistent volumes
+//! meta/warden/             the leases on volumes, and the pauses that are under way
+//! volumes/                 persistent volumes, their clones, and the snapshots of other agents
 //! ```
 
 use std::fs::{self, File};

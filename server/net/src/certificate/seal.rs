@@ -9,6 +9,7 @@ use std::sync::Arc;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use host::cluster_secret::ClusterSecret;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use ring::hmac;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use wire::certificates::Sealed;
@@ -40,14 +41,20 @@ impl Purpose<'_> {
 
 /// The key. `Debug` shows only its algorithm.
 #[derive(Debug, Clone)]
-pub struct Seal(Arc<LessSafeKey>);
+pub struct Seal(Arc<LessSafeKey>, Arc<hmac::Key>);
 
 impl Seal {
     /// Derives the key.
     pub fn new(secret: &ClusterSecret) -> Self {
         let bytes = secret.sign(&[b"ekiden-certificates/1"]).0;
         let key = UnboundKey::new(&CHACHA20_POLY1305, &bytes).expect("the key has 32 bytes");
-        Self(Arc::new(LessSafeKey::new(key)))
+        let passwords = hmac::Key::new(hmac::HMAC_SHA256, &secret.sign(&[b"ekiden-passwords/1"]).0);
+        Self(Arc::new(LessSafeKey::new(key)), Arc::new(passwords))
+    }
+
+    /// The password for `name`. It need not be stored, since the cluster secret always gives the same.
+    pub fn password(&self, name: &str) -> String {
+        hmac::sign(&self.1, name.as_bytes()).as_ref().iter().map(|it| format!("{it:02x}")).collect()
     }
 
     /// Encrypts and authenticates a value.

@@ -13,6 +13,9 @@ use crate::libprocess;
 /// Where an agent serves its executors, which have tokens instead of accounts.
 const EXECUTOR_API: [&str; 2] = ["/api/v1/executor", "/slave(1)/api/v1/executor"];
 
+/// Below this, an agent serves the repositories that it holds. Each has a token of its own.
+pub const REPOSITORIES: &str = "/ekiden/v1/repositories/";
+
 /// The kind of service that listens on a port.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Service {
@@ -76,6 +79,9 @@ impl Rules {
 
     fn is_public(&self, method: &Method, path: &str) -> bool {
         let has_console = self.service != Service::Agent;
+        if !has_console && path.starts_with(REPOSITORIES) {
+            return true;
+        }
         if !method.is_safe() {
             // These handlers check credentials themselves.
             let paths: &[&str] = match has_console {

@@ -31,6 +31,12 @@ impl Checks {
     pub(super) fn end_all(&mut self) {
         self.running.clear();
     }
+
+    /// Disregards the probes that are under way in containers that are being paused.
+    pub(super) fn excuse(&mut self, containers: &[ContainerName]) {
+        let paused = self.running.values_mut().filter(|it| containers.contains(&it.container));
+        paused.for_each(|it| it.is_excused = true);
+    }
 }
 
 /// The state of one check for one launch of a task.
@@ -44,6 +50,8 @@ struct Check {
     pending_probe: Option<u64>,
     /// When the next probe is due; `None` while a probe is outstanding.
     due: Option<Instant>,
+    /// Whether the task has been paused since the latest probe began.
+    is_excused: bool,
 }
 
 impl Agent {
@@ -70,7 +78,15 @@ impl Agent {
             effects.push(Effect::ArmTimer { at, timer });
             let (plan, container) = (Arc::new(plan), name.clone());
             let (count, due) = (HealthCount::resumed(last_reported), Some(at));
-            let check = Check { container, plan, started_at: now, count, pending_probe: None, due };
+            let check = Check {
+                container,
+                plan,
+                started_at: now,
+                count,
+                pending_probe: None,
+                due,
+                is_excused: false,
+            };
             self.checks.running.insert((key.clone(), kind), check);
         }
         effects
@@ -85,6 +101,7 @@ impl Agent {
     ) -> Vec<Effect> {
         // Timers cannot be cancelled, so this one may be stale.
         let Some(task) = self.checked_task(name) else { return Vec::new() };
+        let is_paused = self.is_paused(name);
         let check = self.checks.running.get_mut(&(task.clone(), kind));
         let Some(check) = check.filter(|check| check.due.is_some_and(|due| due <= now)) else {
             return Vec::new();
@@ -92,7 +109,7 @@ impl Agent {
         self.checks.probes_started += 1;
         let number = self.checks.probes_started;
         let (action, timeout) = (check.plan.action.clone(), check.plan.timeout);
-        (check.pending_probe, check.due) = (Some(number), None);
+        (check.pending_probe, check.due, check.is_excused) = (Some(number), None, is_paused);
         let probe = Probe { task, name: name.clone(), kind, number, action, timeout };
         vec![Effect::Probe(Box::new(probe))]
     }
@@ -115,7 +132,7 @@ impl Agent {
         let due = now + check.plan.interval;
         (check.pending_probe, check.due) = (None, Some(due));
         let plan = Arc::clone(&check.plan);
-        let container = check.container.clone();
+        let (container, is_excused) = (check.container.clone(), check.is_excused);
         if self.checked_task(&container).is_none() {
             self.checks.running.remove(&(key.clone(), kind));
             return Vec::new();
@@ -123,6 +140,7 @@ impl Agent {
         let timer = Timer::Check(container, kind);
         let mut effects = vec![Effect::ArmTimer { at: due, timer }];
         effects.extend(match kind {
+            _ if is_excused => Vec::new(),
             CheckKind::Health => self.handle_health_outcome(now, key, outcome),
             CheckKind::Status => self.handle_status_outcome(now, key, &plan, outcome),
         });

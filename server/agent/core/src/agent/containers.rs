@@ -72,6 +72,13 @@ impl Agent {
         let (has_secrets, is_auto_removed) = (executor.has_secrets, executor.is_auto_removed);
         let change = terminal_change(exit, executor.stop.is_some(), resources);
         let change = if executor.is_timed_out { change.timed_out() } else { change };
+        let change = if change.state == TaskState::Failed && self.has_outlived_lease(now, name) {
+            change.with_message(
+                "Killed because its lease had ended: the agent had not heard from Marathon in time",
+            )
+        } else {
+            change
+        };
         let change = StatusChange { healthy: self.end_checks(name), ..change };
         let mut effects = self.end_executor(now, name, change);
         effects.extend(self.unmount(name));

@@ -107,10 +107,10 @@ impl Agent {
             Ok(launch) => Arc::new(launch),
             Err(refusal) => return self.end_executor(now, name, refused(&refusal)),
         };
-        match self.mount(name, &resources) {
-            Ok(record) => {
+        match self.mount(now, name, &resources) {
+            Ok(claim) => {
                 self.launches.all.insert(name.clone(), Launching { launch, step: None, pulls: 0 });
-                record.into_iter().chain(self.launches.take_step(name, Step::Prepare)).collect()
+                claim.into_iter().chain(self.launches.take_step(name, Step::Prepare)).collect()
             }
             Err(conflict) => self.end_executor(now, name, *conflict),
         }

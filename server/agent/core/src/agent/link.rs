@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{AgentId, Epoch, FrameworkId, Instant};
+use model::{AgentId, Epoch, FrameworkId, Instant, copying};
 use proto::link::{
     AgentDescription, AgentFrame, HeldExecutor, HeldTask, MasterFrame, Pong, Refused, Register,
     Reregister, Terms, agent_frame, master_frame, refused,
@@ -412,6 +412,11 @@ impl Agent {
             Some(master_frame::Body::ShutdownExecutor(request)) => {
                 let name = self.custom_named(&request.framework_id, &request.executor_id);
                 name.map(|name| self.end_custom(now, &name, Ending::Shutdown)).unwrap_or_default()
+            }
+            Some(master_frame::Body::ExecutorMessage(it))
+                if it.executor_id.value == copying::ADDRESSEE =>
+            {
+                self.request_arrived(now, &it)
             }
             Some(master_frame::Body::ExecutorMessage(message)) => self.message_to_executor(message),
             Some(master_frame::Body::ApplyOperation(it)) => self.apply_operation(now, it.operation),

@@ -7,8 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use model::TaskState;
 use model::v1::resources_from_v1;
+use model::{Instant, TaskState};
 use proto::mesos::v1::Resource;
 use proto::mesos::v1::task_status::Reason;
 
@@ -23,9 +23,10 @@ impl Agent {
     /// Claims the volumes among `resources` for a container, or else returns the update that ends its launch.
     pub(super) fn mount(
         &mut self,
+        now: Instant,
         name: &ContainerName,
         resources: &[Resource],
-    ) -> Result<Option<Effect>, Box<StatusChange>> {
+    ) -> Result<Vec<Effect>, Box<StatusChange>> {
         let exclusive = self.folders_of(resources.iter().filter(|it| it.shared.is_none()));
         for folder in &exclusive {
             if let Some((other, _)) = self
@@ -46,7 +47,20 @@ impl Agent {
             }
         }
         let folders = self.folders_of(resources.iter());
-        Ok((!folders.is_empty()).then(|| self.set_mounts(name.clone(), folders)))
+        let busy = self.is_transferring(&folders).then(|| {
+            "The task's persistent volume is still being copied; launch the task again afterwards".to_owned()
+        });
+        if let Some(text) = busy.or_else(|| self.lease_problem(now, &folders)) {
+            return Err(StatusChange::from_agent(
+                TaskState::Failed,
+                Reason::ContainerLaunchFailed,
+                text,
+            )
+            .into());
+        }
+        let mut effects = self.disturb(&folders);
+        effects.extend((!folders.is_empty()).then(|| self.set_mounts(name.clone(), folders)));
+        Ok(effects)
     }
 
     /// Whether a container has all the volumes among `resources`.

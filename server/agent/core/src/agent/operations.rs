@@ -121,11 +121,11 @@ impl Agent {
     }
 
     pub(super) fn folder_deleted(&mut self, folder: Folder) -> Vec<Effect> {
-        Vec::from_iter(
-            self.holdings
-                .kept
-                .remove(&folder)
-                .map(|_| Self::journal(Entry::FolderDeleted { folder })),
-        )
+        if self.holdings.kept.remove(&folder).is_none() {
+            return Vec::new();
+        }
+        let mut effects = self.release(folder.clone());
+        effects.push(Self::journal(Entry::FolderDeleted { folder }));
+        effects
     }
 }

@@ -58,6 +58,8 @@ impl Agent {
             completed: BTreeMap::new(),
             ended_frameworks: Vec::new(),
             holdings: Default::default(),
+            errands: Default::default(),
+            leases: Default::default(),
             checks: Default::default(),
             launches: Default::default(),
             removals: BTreeSet::new(),
@@ -142,6 +144,9 @@ impl Agent {
             entries.push(Entry::Follows { epoch: self.epoch });
         }
         entries.extend(self.holdings.checkpoint());
+        entries.extend(
+            self.leases.keys().cloned().map(|folder| Entry::Leased { folder, is_leased: true }),
+        );
         entries.extend(self.frameworks.values().map(|info| Entry::framework(info)));
         let from_earlier_boots = self.executors.values().filter(|it| it.is_from_earlier_boot);
         entries.extend(from_earlier_boots.flat_map(|executor| self.checkpoint_of(executor)));
@@ -272,6 +277,10 @@ impl Agent {
             Entry::OperationAcknowledged { uuid } => drop(self.acknowledge_operation(&uuid.into())),
             Entry::Mounts { name, folders } => drop(self.set_mounts(name, folders)),
             Entry::FolderDeleted { folder } => drop(self.folder_deleted(folder)),
+            Entry::Leased { folder, is_leased: true } => {
+                drop(self.leases.insert(folder, Default::default()))
+            }
+            Entry::Leased { folder, is_leased: false } => drop(self.release(folder)),
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ mod commands;
 mod cost;
 mod crashing;
 mod custom;
+mod errands;
 mod harness;
 mod time_limits;
 

@@ -13,7 +13,7 @@ use crate::{Command, Effect};
 
 /// An nginx task with an HTTP health check: first probe after 15 s, then every 10 s, with a grace period of 10 s. The
 /// second failure kills the task.
-fn checked(task: &str) -> v1::TaskInfo {
+pub(super) fn checked(task: &str) -> v1::TaskInfo {
     let http = v1::health_check::HttpCheckInfo {
         port: 80,
         path: Some("/health".to_owned()),
@@ -40,7 +40,7 @@ fn running(info: v1::TaskInfo) -> (Harness, ContainerName) {
 }
 
 /// Lets time pass second by second, while the master keeps pinging.
-fn pass(harness: &mut Harness, seconds: u64) -> Vec<Effect> {
+pub(super) fn pass(harness: &mut Harness, seconds: u64) -> Vec<Effect> {
     let mut effects = Vec::new();
     for _ in 0..seconds {
         harness.answer(master_frame::Body::Ping(Ping::default()));
@@ -49,14 +49,14 @@ fn pass(harness: &mut Harness, seconds: u64) -> Vec<Effect> {
     effects
 }
 
-fn probe(effects: &[Effect]) -> Option<Probe> {
+pub(super) fn probe(effects: &[Effect]) -> Option<Probe> {
     effects.iter().find_map(|effect| match effect {
         Effect::Probe(probe) => Some(Probe::clone(probe)),
         _ => None,
     })
 }
 
-fn answer(harness: &mut Harness, probe: &Probe, outcome: Outcome) -> Vec<Effect> {
+pub(super) fn answer(harness: &mut Harness, probe: &Probe, outcome: Outcome) -> Vec<Effect> {
     let (task, kind, number) = (probe.task.clone(), probe.kind, probe.number);
     harness.apply(Command::Probed { task, kind, number, outcome })
 }

@@ -36,17 +36,17 @@ impl Harness {
         harness
     }
 
-    fn operate(&mut self, info: v1::offer::Operation) -> Vec<Effect> {
+    pub(super) fn operate(&mut self, info: v1::offer::Operation) -> Vec<Effect> {
         let operation =
             v1::Operation { info, uuid: v1::Uuid { value: "u".into() }, ..Default::default() };
         self.answer(master_frame::Body::ApplyOperation(ApplyOperation { operation }.into()))
     }
 
-    fn folder(&self) -> Folder {
+    pub(super) fn folder(&self) -> Folder {
         self.agent.snapshot().holdings.folders.values().next().unwrap().clone()
     }
 
-    fn run_on(&mut self, mut task: v1::TaskInfo, volume: v1::Resource) -> Vec<Effect> {
+    pub(super) fn run_on(&mut self, mut task: v1::TaskInfo, volume: v1::Resource) -> Vec<Effect> {
         task.resources.push(volume);
         self.run_info(task)
     }

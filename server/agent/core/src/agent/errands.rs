@@ -1,0 +1,242 @@
+//! Takes a framework's requests about its volumes, decides when each job may run, and reports back.
+//!
+//! Jobs are not journalled: the framework repeats its request, and every job can be done twice.
+//!
+//! **Invariants:**
+//! * A volume is never filled and mounted at the same time.
+//! * A snapshot succeeds only if every container that had its volumes was paused for all of the final pass.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use model::copying::{self, Job, Moment, Order, Outcome, Report, Request, Status};
+use model::{FrameworkId, Instant, Role, VolumeId};
+use proto::link::{ExecutorMessage, agent_frame};
+use proto::mesos::v1;
+
+use crate::Agent;
+use crate::container::ContainerName;
+use crate::effect::Effect;
+use crate::errand::{Errand, ErrandId, News};
+use crate::executor::Phase;
+use crate::holdings::Folder;
+
+const DISTURBED: &str = "the instance started or stopped while it was copied; try again";
+const UNSEEN: &str = "the agent found none of the instance's processes; unless they had just ended, run the agent as \
+                      root, in the same process namespace as the Docker Engine";
+
+#[derive(Debug, Default)]
+pub(super) struct Errands {
+    /// The latest request of each framework.
+    requests: BTreeMap<FrameworkId, Request>,
+    all: BTreeMap<ErrandId, Tracked>,
+    last_id: u64,
+}
+
+#[derive(Debug)]
+struct Tracked {
+    errand: Arc<Errand>,
+    /// `None` once the job is no longer wanted.
+    framework: Option<FrameworkId>,
+    status: Status,
+    /// Whether the driver is at work on it.
+    is_running: bool,
+    /// Whether a container had its volumes when the pause began.
+    expects_users: bool,
+}
+
+impl Tracked {
+    fn is_waiting(&self) -> bool {
+        !self.is_running && !matches!(self.status, Status::Ended(_))
+    }
+
+    fn has_any(&self, folders: &[Folder]) -> bool {
+        self.errand.folders.iter().any(|it| folders.contains(it))
+    }
+
+    fn is_in_the_way_of(&self, other: &Errand) -> bool {
+        let is_about_repository = |it: &Job| matches!(it.order, Order::Hold | Order::Discard);
+        let [own, job] = [&self.errand.job, &other.job];
+        let shares_repository = own.repository == job.repository
+            && is_about_repository(own)
+            && is_about_repository(job);
+        self.is_running && (shares_repository || self.has_any(&other.folders))
+    }
+
+    /// Ends it for its framework. The driver's own result no longer counts.
+    fn fail(&mut self, reason: &str) -> Effect {
+        self.status = Status::Ended(Err(reason.to_owned()));
+        Effect::CancelErrand(self.errand.id)
+    }
+}
+
+impl Agent {
+    pub(super) fn request_arrived(
+        &mut self,
+        now: Instant,
+        message: &ExecutorMessage,
+    ) -> Vec<Effect> {
+        let framework = FrameworkId::named(&message.framework_id.value);
+        let Some((framework, request)) = framework.zip(copying::decode::<Request>(&message.data))
+        else {
+            tracing::warn!("ignoring a request about volumes that this version cannot read");
+            return Vec::new();
+        };
+        let mut effects = self.take_leases(now, &request);
+        let mut new: BTreeMap<_, _> = request.jobs.iter().map(|it| (&it.id, it)).collect();
+        self.errands.all.retain(|id, it| {
+            if it.framework.as_ref() == Some(&framework) && new.remove(&it.errand.job.id).is_none()
+            {
+                it.framework = None;
+                effects.extend(it.is_running.then_some(Effect::CancelErrand(*id)));
+            }
+            it.framework.is_some() || it.is_running
+        });
+        new.into_values().for_each(|job| self.track(&framework, job));
+        self.errands.requests.insert(framework.clone(), request);
+        effects.extend(self.start_errands(now));
+        effects.extend(self.report_to(now, &framework));
+        effects
+    }
+
+    pub(super) fn folder_of(&self, volume: &VolumeId) -> Option<&Folder> {
+        self.holdings.folders.get(&(Role::from(copying::ROLE), volume.clone()))
+    }
+
+    fn track(&mut self, framework: &FrameworkId, job: &Job) {
+        let folder =
+            |id| self.folder_of(id).cloned().ok_or(format!("the agent has no volume `{id}`"));
+        let is_name = !job.repository.is_empty()
+            && job.repository.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-');
+        let (folders, status) = match job.volumes.iter().map(folder).collect() {
+            Ok(folders) if is_name => (folders, Status::Running(None)),
+            Ok(_) => {
+                (Vec::new(), Status::Ended(Err("the repository has no valid name".to_owned())))
+            }
+            Err(problem) => (Vec::new(), Status::Ended(Err(problem))),
+        };
+        self.errands.last_id += 1;
+        let (id, framework) = (ErrandId(self.errands.last_id), Some(framework.clone()));
+        let errand = Arc::new(Errand { id, job: job.clone(), folders });
+        let tracked =
+            Tracked { errand, framework, status, is_running: false, expects_users: false };
+        self.errands.all.insert(id, tracked);
+    }
+
+    /// Runs after every command, and starts the errands that need not wait any longer.
+    pub(super) fn start_errands(&mut self, now: Instant) -> Vec<Effect> {
+        let waiting = self.errands.all.values().filter(|it| it.is_waiting());
+        let mut effects = Vec::new();
+        for errand in waiting.map(|it| Arc::clone(&it.errand)).collect::<Vec<_>>() {
+            let is_idle = self.users_of(&errand.folders).next().is_none();
+            let is_ready = match errand.job.order {
+                Order::AwaitIdle | Order::Fill { .. } | Order::Send { after: Some(_), .. } => {
+                    is_idle
+                }
+                Order::Take { .. } => self.are_all_running(&errand.folders),
+                Order::Hold | Order::Discard | Order::Thin { .. } | Order::Send { .. } => true,
+            };
+            if !is_ready || self.errands.all.values().any(|it| it.is_in_the_way_of(&errand)) {
+                continue;
+            }
+            if errand.job.order == Order::AwaitIdle {
+                effects.extend(self.errand_news(now, errand.id, News::Ended(Ok(Outcome::Done))));
+            } else if let Some(tracked) = self.errands.all.get_mut(&errand.id) {
+                tracked.is_running = true;
+                effects.push(Effect::RunErrand(errand));
+            }
+        }
+        effects
+    }
+
+    pub(super) fn errand_news(&mut self, now: Instant, id: ErrandId, news: News) -> Vec<Effect> {
+        let Some(mut it) = self.errands.all.remove(&id) else { return Vec::new() };
+        let mut effects = Vec::new();
+        it.is_running = !matches!(news, News::Ended(_));
+        match news {
+            _ if matches!(it.status, Status::Ended(_)) => {}
+            News::Progress(percent) => it.status = Status::Running(Some(percent)),
+            News::Pausing if self.are_all_running(&it.errand.folders) => {
+                let users: Vec<_> = self.users_of(&it.errand.folders).cloned().collect();
+                self.checks.excuse(&users);
+                (it.status, it.expects_users) = (Status::Pausing, !users.is_empty());
+            }
+            News::Pausing => effects.push(it.fail(DISTURBED)),
+            News::Resumed { had_users: false } if it.expects_users => effects.push(it.fail(UNSEEN)),
+            News::Resumed { .. } => it.status = Status::Running(None),
+            News::Ended(result) => it.status = Status::Ended(result),
+        }
+        let framework = it.framework.clone();
+        if framework.is_some() || it.is_running {
+            self.errands.all.insert(id, it);
+        }
+        effects.extend(framework.and_then(|it| self.report_to(now, &it)));
+        effects
+    }
+
+    /// Whether an errand needs one of the folders to stay unused.
+    pub(super) fn is_transferring(&self, folders: &[Folder]) -> bool {
+        let is_exclusive = |order: &Order| {
+            matches!(order, Order::Fill { .. } | Order::Send { after: Some(_), .. })
+        };
+        self.errands
+            .all
+            .values()
+            .any(|it| it.is_running && is_exclusive(&it.errand.job.order) && it.has_any(folders))
+    }
+
+    /// Gives up the snapshots that a new container could spoil, since it would not be paused.
+    pub(super) fn disturb(&mut self, folders: &[Folder]) -> Vec<Effect> {
+        let pausing = self.errands.all.values_mut().filter(|it| it.status == Status::Pausing);
+        pausing.filter(|it| it.has_any(folders)).map(|it| it.fail(DISTURBED)).collect()
+    }
+
+    pub(super) fn is_paused(&self, name: &ContainerName) -> bool {
+        let mut pausing = self.errands.all.values().filter(|it| it.status == Status::Pausing);
+        self.holdings.mounts.get(name).is_some_and(|folders| pausing.any(|it| it.has_any(folders)))
+    }
+
+    /// The containers that may be using one of the folders.
+    pub(super) fn users_of<'a>(
+        &'a self,
+        folders: &'a [Folder],
+    ) -> impl Iterator<Item = &'a ContainerName> {
+        let all = self.holdings.mounts.iter();
+        all.filter(|(_, mounted)| mounted.iter().any(|it| folders.contains(it)))
+            .map(|(name, _)| name)
+    }
+
+    pub(super) fn is_running(&self, name: &ContainerName) -> bool {
+        self.live(name).is_some_and(|it| it.phase == Phase::Running && !it.is_recovering)
+    }
+
+    fn are_all_running(&self, folders: &[Folder]) -> bool {
+        self.users_of(folders).all(|name| self.is_running(name))
+    }
+
+    /// Tells every framework how its leases are.
+    pub(super) fn report_to_all(&self, now: Instant) -> Vec<Effect> {
+        self.errands.requests.keys().filter_map(|it| self.report_to(now, it)).collect()
+    }
+
+    pub(super) fn process(&self) -> &str {
+        self.settings.description.incarnation.as_deref().unwrap_or_default()
+    }
+
+    fn report_to(&self, now: Instant, framework: &FrameworkId) -> Option<Effect> {
+        let request = self.errands.requests.get(framework)?;
+        let own = self.errands.all.values().filter(|it| it.framework.as_ref() == Some(framework));
+        let volumes = request.leased.iter().chain(&request.released);
+        let report = Report {
+            serial: request.serial,
+            at: Moment { process: self.process().to_owned(), millis: now.as_millis() },
+            jobs: own.map(|it| (it.errand.job.id.clone(), it.status.clone())).collect(),
+            leases: volumes.map(|id| (id.clone(), self.lease_status(id))).collect(),
+        };
+        self.send(agent_frame::Body::ExecutorMessage(ExecutorMessage {
+            framework_id: v1::FrameworkId { value: framework.to_string() },
+            executor_id: v1::ExecutorId { value: copying::ADDRESSEE.to_owned() },
+            data: copying::encode(&report),
+        }))
+    }
+}

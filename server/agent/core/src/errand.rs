@@ -1,0 +1,36 @@
+//! Errands: the jobs on volumes and repositories that frameworks have ordered, as the driver gets them.
+
+use model::copying::{Job, Outcome};
+
+use crate::holdings::Folder;
+
+/// Identifies an errand within one process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ErrandId(pub(crate) u64);
+
+/// A job, with the folders of its volumes. No other errand works on those, or holds or discards its repository.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Errand {
+    /// Its id.
+    pub id: ErrandId,
+    /// What to do.
+    pub job: Job,
+    /// In the order of the job's volumes.
+    pub folders: Vec<Folder>,
+}
+
+/// What the driver reports of an errand.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum News {
+    /// So many percent are done.
+    Progress(u8),
+    /// The users of the volumes are about to be paused.
+    Pausing,
+    /// They have been resumed.
+    Resumed {
+        /// Whether there were any.
+        had_users: bool,
+    },
+    /// It is over. This also follows a cancellation, once nothing works on the folders any more.
+    Ended(Result<Outcome, String>),
+}

@@ -1,0 +1,214 @@
+//! Runs the core's errands: snapshots of volumes, moves and restores. restic does the copying between machines.
+//!
+//! Each volume has a workshop, `volumes/work/NAME` on its own disk, with what these need on the way.
+
+mod filling;
+mod gateway;
+mod guarding;
+mod mirror;
+mod repositories;
+mod restic;
+mod taking;
+mod unchanged;
+mod workshop;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use agent_core::errand::{Errand, ErrandId, News};
+use agent_core::holdings::Folder;
+use agent_core::{Agent, Command, Snapshot};
+use anyhow::Context as _;
+use containerizer::Warden;
+use model::copying::{Order, Outcome, Place};
+use tokio::sync::{Semaphore, mpsc, watch};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{info, warn};
+
+pub(crate) use self::guarding::Guards;
+pub(crate) use self::repositories::Repositories;
+pub use self::restic::{Offsite, SnapshotConfig};
+use self::restic::{Restic, Run};
+use self::workshop::Workshop;
+pub(crate) use self::workshop::Workshops;
+use crate::{AgentConfig, until_stopped};
+
+/// How many snapshots are taken or thinned at a time. Moves and restores do not wait, since somebody waits for them.
+const MAX_BACKGROUND: usize = 2;
+
+/// The errands of one agent.
+pub(crate) struct Copier {
+    config: SnapshotConfig,
+    warden: Arc<Warden>,
+    pub(crate) guards: Guards,
+    pub(crate) repositories: Arc<Repositories>,
+    pub(crate) workshops: Arc<Workshops>,
+    /// `host:port` of this agent.
+    address: String,
+    inbox: mpsc::Sender<Command>,
+    background: Semaphore,
+    running: Mutex<BTreeMap<ErrandId, CancellationToken>>,
+    tracker: TaskTracker,
+    stop: CancellationToken,
+}
+
+/// An errand that is under way. It looks at `cancel` itself, so that nothing is still at work once it has ended.
+struct Work<'a> {
+    copier: &'a Copier,
+    errand: &'a Errand,
+    workshops: Vec<Workshop>,
+    cancel: CancellationToken,
+}
+
+impl Copier {
+    /// Resumes what an earlier process has left paused, and starts the work that goes on in the background.
+    pub(crate) fn start(
+        config: &AgentConfig,
+        core: &Agent,
+        snapshots: watch::Receiver<Arc<Snapshot>>,
+        inbox: mpsc::Sender<Command>,
+        (tracker, stop): (TaskTracker, CancellationToken),
+    ) -> Arc<Self> {
+        let (work_dir, leased) = (core.snapshot().settings.work_dir.clone(), core.leased_folders());
+        let leased: Vec<_> = leased.iter().map(Folder::name).collect();
+        let warden = Arc::new(Warden::open(Path::new(&work_dir).join("meta/warden"), &leased));
+        let (guards, guarding) = Guards::new(Arc::clone(&warden), inbox.clone());
+        let (repositories, workshops) =
+            (Arc::new(Repositories::open(Path::new(&work_dir))), Workshops::new(work_dir));
+        tracker.spawn(until_stopped(guarding, stop.clone()));
+        tracker.spawn(until_stopped(Arc::clone(&workshops).keep_tidy(snapshots), stop.clone()));
+        Arc::new(Self {
+            config: config.snapshots.clone(),
+            address: host::address::authority(&config.advertised_ip.to_string(), config.port),
+            warden,
+            guards,
+            repositories,
+            workshops,
+            inbox,
+            background: Semaphore::new(MAX_BACKGROUND),
+            running: Mutex::default(),
+            tracker,
+            stop,
+        })
+    }
+
+    /// Starts an errand, and reports its end.
+    pub(crate) fn run(self: &Arc<Self>, errand: Arc<Errand>) {
+        let (copier, cancel) = (Arc::clone(self), self.stop.child_token());
+        self.running().insert(errand.id, cancel.clone());
+        self.tracker.spawn(async move {
+            let workshops = copier.workshops.enter(&errand.folders).await;
+            let mut work = Work { copier: &copier, errand: &errand, workshops, cancel };
+            let outcome = Box::pin(work.carry_out()).await.map_err(|error| format!("{error:#}"));
+            match &outcome {
+                Err(_) if work.cancel.is_cancelled() => info!("job {} is cancelled", errand.job.id),
+                Err(problem) => warn!("job {} has failed: {problem}", errand.job.id),
+                Ok(_) => info!("job {} is done", errand.job.id),
+            }
+            copier.running().remove(&errand.id);
+            // The next process does the job again.
+            if !copier.stop.is_cancelled() {
+                work.tell(News::Ended(outcome)).await;
+            }
+        });
+    }
+
+    pub(crate) fn cancel(&self, id: ErrandId) {
+        self.running().get(&id).into_iter().for_each(CancellationToken::cancel);
+    }
+
+    fn running(&self) -> MutexGuard<'_, BTreeMap<ErrandId, CancellationToken>> {
+        self.running.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<'a> Work<'a> {
+    async fn carry_out(&mut self) -> anyhow::Result<Outcome> {
+        let (copier, job) = (self.copier, &self.errand.job);
+        let _turn = match job.order {
+            Order::Take { .. } | Order::Thin { .. } => Some(
+                self.cancel
+                    .run_until_cancelled(copier.background.acquire())
+                    .await
+                    .context("cancelled")??,
+            ),
+            _ => None,
+        };
+        let repositories = Arc::clone(&copier.repositories);
+        let (name, token) = (job.repository.clone(), job.keys.token.clone());
+        match &job.order {
+            Order::Hold => {
+                let at = self.workshops.first().map(Workshop::repository);
+                blocking(move || repositories.hold(&name, &token, at.as_deref())).await?;
+                return Ok(Outcome::Held(Place::Agent(copier.address.clone())));
+            }
+            Order::Discard => blocking(move || repositories.discard(&name, &token)).await?,
+            Order::Take { to, snapshot, max_pause_seconds, next_in_seconds } => {
+                return self.take(to, *snapshot, *max_pause_seconds, *next_in_seconds).await;
+            }
+            Order::Thin { at, up_to, keep } => self.thin(at, *up_to, keep).await?,
+            Order::Send { to, after } => return self.send(to, after.as_deref()).await,
+            Order::Fill { from, is_final } => self.fill(from, *is_final).await?,
+            Order::AwaitIdle => anyhow::bail!("only the core knows whether a volume is idle"),
+        }
+        Ok(Outcome::Done)
+    }
+
+    /// Opens the job's repository in one place.
+    async fn restic(&self, place: &Place) -> anyhow::Result<Restic<'a>> {
+        let cache = self.workshops.first().context("the job names no volume")?.cache();
+        let Copier { config, warden, .. } = self.copier;
+        Restic::open(
+            Run { config, warden, job: &self.errand.job, cache, cancel: self.cancel.clone() },
+            place,
+        )
+        .await
+    }
+
+    async fn tell(&self, news: News) {
+        let _stopping = self.copier.inbox.send(Command::ErrandNews(self.errand.id, news)).await;
+    }
+
+    /// Returns what reports the progress of step `at` of `steps`, given its share that is done.
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        reason = "the cast saturates"
+    )]
+    fn progress(&self, at: usize, steps: usize) -> impl Fn(f64) + Send + Sync + use<'a> {
+        let (inbox, id) = (&self.copier.inbox, self.errand.id);
+        move |share| {
+            let percent = (100.0 * (at as f64 + share.clamp(0.0, 1.0)) / steps as f64) as u8;
+            let _busy = inbox.try_send(Command::ErrandNews(id, News::Progress(percent)));
+        }
+    }
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> anyhow::Result<T> + Send + 'static,
+) -> anyhow::Result<T> {
+    tokio::task::spawn_blocking(work).await?
+}
+
+/// Copies may not take the last of a disk, which the tasks and the journal need: 5 %, or 1 GiB if that is less.
+fn check_room(folder: &Path) -> anyhow::Result<()> {
+    let space = rustix::fs::statvfs(folder)?;
+    let least = (space.f_blocks / 20).min((1 << 30) / space.f_frsize.max(1));
+    anyhow::ensure!(
+        space.f_bavail > least,
+        "the disk of `{}` is nearly full; free some space",
+        folder.display()
+    );
+    Ok(())
+}
+
+fn remove_all(folder: PathBuf) -> anyhow::Result<()> {
+    match std::fs::remove_dir_all(&folder) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+            Err(error).with_context(|| format!("could not delete `{}`", folder.display()))
+        }
+        Ok(()) | Err(_) => Ok(()),
+    }
+}

@@ -1,0 +1,407 @@
+//! Runs restic on one repository. Written for version 0.14, which Debian 12 has.
+
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use containerizer::Warden;
+use host::settings_file;
+use model::copying::{Job, Place, Stored};
+use serde::Deserialize;
+use tokio::io::{AsyncBufReadExt as _, AsyncRead, BufReader};
+use tokio::time::{Instant, timeout_at};
+use tokio_util::sync::CancellationToken;
+
+use super::gateway::Gateway;
+use super::unchanged::Changes;
+
+/// How long a backup may go without progress.
+const STALL: Duration = Duration::from_secs(1_800);
+/// The limit for the commands that report no progress.
+const LONGEST: Duration = Duration::from_secs(86_400);
+/// restic's exit status if a snapshot lacks files that could not be read.
+const INCOMPLETE: i32 = 3;
+const MAX_COMPLAINT_CHARS: usize = 400;
+const MAX_FORGOTTEN: usize = 5_000;
+const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/// How snapshots are copied.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SnapshotConfig {
+    /// The program.
+    pub restic: PathBuf,
+    /// Where off-site copies go.
+    pub offsite: Option<Offsite>,
+}
+
+/// A place for repositories that the operator has named.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Offsite {
+    /// In restic's notation. It may contain a password.
+    pub location: String,
+    /// A file with lines like `NAME=VALUE`, for restic's environment.
+    pub environment: Option<PathBuf>,
+}
+
+impl std::fmt::Debug for Offsite {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Offsite").finish_non_exhaustive()
+    }
+}
+
+impl SnapshotConfig {
+    pub(super) fn check(&self) -> Result<()> {
+        let is_there = self.restic.is_file()
+            || PATH.split(':').any(|it| Path::new(it).join(&self.restic).is_file());
+        ensure!(
+            is_there,
+            "the agent has no program `{}`; run `apt install restic` there, or set --restic",
+            self.restic.display()
+        );
+        Ok(())
+    }
+}
+
+impl Offsite {
+    /// Reads the variables. That happens for every use, so credentials can be replaced without a restart.
+    ///
+    /// # Errors
+    /// If the file cannot be read, or a line is no assignment. The message quotes no line.
+    pub fn variables(&self) -> Result<Vec<(String, String)>> {
+        let Some(path) = &self.environment else { return Ok(Vec::new()) };
+        let text = settings_file::secret(path).map_err(anyhow::Error::msg)?;
+        let lines = text
+            .lines()
+            .map(str::trim)
+            .zip(1..)
+            .filter(|(it, _)| !it.is_empty() && !it.starts_with('#'));
+        let assignment = |(line, number): (&str, u32)| {
+            let pair = line.strip_prefix("export ").unwrap_or(line).split_once('=');
+            let (name, value) = pair.with_context(|| {
+                format!("line {number} of {} must be NAME=VALUE", path.display())
+            })?;
+            let value = value.trim();
+            let quoted =
+                ['"', '\''].into_iter().find_map(|it| value.strip_prefix(it)?.strip_suffix(it));
+            Ok((name.trim().to_owned(), quoted.unwrap_or(value).to_owned()))
+        };
+        lines.map(assignment).collect()
+    }
+}
+
+/// What every run for one job has in common.
+pub(super) struct Run<'a> {
+    pub(super) config: &'a SnapshotConfig,
+    pub(super) warden: &'a Warden,
+    pub(super) job: &'a Job,
+    pub(super) cache: PathBuf,
+    pub(super) cancel: CancellationToken,
+}
+
+/// A repository in one place.
+pub(super) struct Restic<'a> {
+    run: Run<'a>,
+    location: String,
+    variables: Vec<(String, String)>,
+    gateway: Option<Gateway>,
+}
+
+/// A folder to store.
+pub(super) struct Backup<'a> {
+    pub(super) folder: &'a Path,
+    pub(super) options: &'a [&'a str],
+    /// Whether files may vanish while they are read.
+    pub(super) is_live: bool,
+}
+
+/// A line of restic's JSON.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Line {
+    message_type: String,
+    percent_done: f64,
+    bytes_done: u64,
+    files_done: u64,
+    snapshot_id: Option<String>,
+    data_added: u64,
+    path: String,
+    modifier: String,
+}
+
+#[derive(Deserialize)]
+struct Listed {
+    id: String,
+    tags: Option<Vec<String>>,
+}
+
+/// restic has run, and has failed.
+#[derive(Debug, thiserror::Error)]
+#[error("restic: {complaint}")]
+struct Failed {
+    status: Option<i32>,
+    complaint: String,
+}
+
+/// Takes a line of output, and returns whether that shows progress.
+type Reader<'a> = &'a mut (dyn FnMut(&str) -> bool + Send);
+
+impl<'a> Restic<'a> {
+    pub(super) async fn open(run: Run<'a>, place: &Place) -> Result<Self> {
+        run.config.check()?;
+        match place {
+            Place::Agent(address) => {
+                let gateway = Gateway::open(address, run.job).await?;
+                Ok(Self {
+                    run,
+                    location: gateway.location.clone(),
+                    variables: Vec::new(),
+                    gateway: Some(gateway),
+                })
+            }
+            Place::Offsite => {
+                let offsite =
+                    run.config.offsite.as_ref().context(
+                        "the agent has no --snapshot_repository; give every agent the same",
+                    )?;
+                let location =
+                    format!("{}/{}", offsite.location.trim_end_matches('/'), run.job.repository);
+                Ok(Self { run, location, variables: offsite.variables()?, gateway: None })
+            }
+        }
+    }
+
+    /// Adds a part to `stored`. Creates the repository, or removes the locks of dead processes, if that is in the way.
+    pub(super) async fn back_up(
+        &self,
+        backup: &Backup<'_>,
+        stored: &mut Stored,
+        progress: &(dyn Fn(f64) + Sync),
+    ) -> Result<()> {
+        let mut summary = self.try_backup(backup, progress).await;
+        let complaint = summary
+            .as_ref()
+            .err()
+            .and_then(|it| it.downcast_ref::<Failed>())
+            .map_or("", |it| &it.complaint);
+        if complaint.contains("unable to open config file") {
+            self.quietly(&["init"]).await?;
+            stored.is_first = true;
+            summary = self.try_backup(backup, progress).await;
+        } else if complaint.contains("locked") {
+            self.quietly(&["unlock"]).await?;
+            summary = self.try_backup(backup, progress).await;
+        }
+        let Line { snapshot_id, data_added, .. } = summary?;
+        stored.parts.push(snapshot_id.context("restic has not named its snapshot")?);
+        stored.added_bytes += data_added;
+        Ok(())
+    }
+
+    async fn try_backup(
+        &self,
+        backup: &Backup<'_>,
+        progress: &(dyn Fn(f64) + Sync),
+    ) -> Result<Line> {
+        let (above, name) =
+            backup.folder.parent().zip(backup.folder.file_name()).context("no folder")?;
+        // A fixed host lets restic find the snapshot before, and skip the files that have not changed.
+        let fixed =
+            ["backup", "--json", "--host=ekiden"].iter().chain(backup.options).chain(&["--"]);
+        let arguments: Vec<_> = fixed.map(OsStr::new).chain([name]).collect();
+        let mut last = Line::default();
+        let mut read = |text: &str| {
+            let Ok(line) = serde_json::from_str::<Line>(text) else { return false };
+            let is_progress =
+                (line.bytes_done, line.files_done) != (last.bytes_done, last.files_done);
+            if last.snapshot_id.is_none() {
+                if is_progress && line.message_type == "status" {
+                    progress(line.percent_done);
+                }
+                last = line;
+            }
+            is_progress
+        };
+        match self.execute(&arguments, above, STALL, &mut read).await {
+            Err(error)
+                if !(backup.is_live
+                    && error
+                        .downcast_ref::<Failed>()
+                        .is_some_and(|it| it.status == Some(INCOMPLETE))) =>
+            {
+                Err(error)
+            }
+            Ok(()) | Err(_) => Ok(last),
+        }
+    }
+
+    /// Reading takes no lock, since a dead machine may have left one.
+    pub(super) async fn restore(&self, part: &str, into: &Path, except: &[String]) -> Result<()> {
+        let excluded = except.iter().flat_map(|it| ["--exclude", it]);
+        let arguments =
+            ["restore", "--no-lock", "--target=."].into_iter().chain(excluded).chain(["--", part]);
+        self.execute(&Vec::from_iter(arguments.map(OsStr::new)), into, LONGEST, &mut |_| false)
+            .await
+    }
+
+    pub(super) async fn changes(&self, from: &str, to: &str) -> Result<Changes> {
+        let (mut changes, mut is_whole) = (Changes::default(), false);
+        let mut read = |text: &str| {
+            let line: Line = serde_json::from_str(text).unwrap_or_default();
+            is_whole |= line.message_type == "statistics";
+            if line.message_type == "change" {
+                changes.note(&line.path, &line.modifier);
+            }
+            true
+        };
+        let arguments =
+            ["diff", "--no-lock", "--metadata", "--json", "--", from, to].map(OsStr::new);
+        self.execute(&arguments, Path::new("/"), STALL, &mut read).await?;
+        ensure!(is_whole, "restic has not listed the changes; it must be of version 0.14 or later");
+        Ok(changes)
+    }
+
+    /// Deletes the snapshots whose tag is at most `up_to`, and that `keep` does not name.
+    pub(super) async fn thin(&self, up_to: i64, keep: &[String]) -> Result<()> {
+        self.quietly(&["unlock"]).await?;
+        let mut listed = None;
+        let mut read = |text: &str| {
+            listed = listed.take().or_else(|| serde_json::from_str::<Vec<Listed>>(text).ok());
+            true
+        };
+        self.execute(
+            &["snapshots", "--no-lock", "--json"].map(OsStr::new),
+            Path::new("/"),
+            STALL,
+            &mut read,
+        )
+        .await?;
+        let listed = listed.context("restic has not listed the snapshots")?;
+        let is_old = |it: &Listed| {
+            it.tags.iter().flatten().any(|tag| tag.parse().is_ok_and(|id: i64| id <= up_to))
+        };
+        let unwanted =
+            listed.iter().filter(|it| is_old(it) && !keep.iter().any(|id| it.id.starts_with(id)));
+        let ids: Vec<_> = unwanted.map(|it| it.id.as_str()).take(MAX_FORGOTTEN).collect();
+        if ids.is_empty() {
+            Ok(())
+        } else {
+            self.quietly(&[&["forget", "--prune"], &ids[..]].concat()).await
+        }
+    }
+
+    async fn quietly(&self, arguments: &[&str]) -> Result<()> {
+        self.execute(
+            &Vec::from_iter(arguments.iter().map(OsStr::new)),
+            Path::new("/"),
+            LONGEST,
+            &mut |_| false,
+        )
+        .await
+    }
+
+    /// Returns only once restic has ended.
+    async fn execute(
+        &self,
+        arguments: &[&OsStr],
+        folder: &Path,
+        patience: Duration,
+        read: Reader<'_>,
+    ) -> Result<()> {
+        let Run { config, warden, job, cache, cancel } = &self.run;
+        let mut command = warden.dependent(&config.restic).await?;
+        command.args(arguments).current_dir(folder).stderr(Stdio::piped());
+        command.env("PATH", PATH).envs(self.variables.iter().cloned());
+        command.env("RESTIC_REPOSITORY", &self.location).env("RESTIC_PASSWORD", &job.keys.password);
+        command.env("RESTIC_CACHE_DIR", cache).env("RESTIC_PROGRESS_FPS", "1");
+        let mut process = command.spawn().context("could not start restic")?;
+        let (output, errors) =
+            process.stdout.take().zip(process.stderr.take()).context("no pipes")?;
+        let broken = async {
+            match &self.gateway {
+                Some(gateway) => gateway.broken().await,
+                None => std::future::pending().await,
+            }
+        };
+        let ended = tokio::select! {
+            ended = async { tokio::try_join!(follow(output, patience, read), complaint(errors)) } => ended,
+            problem = broken => Err(anyhow!(problem)),
+            () = cancel.cancelled() => Err(anyhow!("cancelled")),
+        };
+        if ended.is_err() {
+            process.kill().await?;
+        }
+        let (status, ((), complaint)) = (process.wait().await?, ended?);
+        // Some versions go on after a file that they could not restore, and succeed.
+        if !status.success() || complaint.contains("ignoring error") {
+            let complaint =
+                if complaint.is_empty() { status.to_string() } else { self.redact(&complaint) };
+            bail!(Failed { status: status.code(), complaint });
+        }
+        Ok(())
+    }
+
+    /// Viewers read these messages, and a location may contain a password.
+    fn redact(&self, text: &str) -> String {
+        let login = self.location.split_once("://").and_then(|(_, rest)| rest.rsplit_once('@'));
+        let password = login
+            .and_then(|(login, _)| login.split_once(':'))
+            .map(|(_, it)| it)
+            .filter(|it| !it.is_empty());
+        let text = password.map_or_else(|| text.to_owned(), |it| text.replace(it, "***"));
+        text.chars().take(MAX_COMPLAINT_CHARS).collect()
+    }
+}
+
+async fn follow(
+    output: impl AsyncRead + Unpin,
+    patience: Duration,
+    read: Reader<'_>,
+) -> Result<()> {
+    let (mut lines, mut deadline) =
+        (BufReader::new(output).split(b'\n'), Instant::now() + patience);
+    let stalled = || format!("restic has made no progress for {} minutes", patience.as_secs() / 60);
+    while let Some(line) =
+        timeout_at(deadline, lines.next_segment()).await.with_context(stalled)??
+    {
+        if read(&String::from_utf8_lossy(&line)) {
+            deadline = Instant::now() + patience;
+        }
+    }
+    Ok(())
+}
+
+/// The line that says best what went wrong: the first about a file, or else the fatal one, or else the last.
+async fn complaint(errors: impl AsyncRead + Unpin) -> Result<String> {
+    let (mut lines, mut best, mut is_settled) =
+        (BufReader::new(errors).split(b'\n'), String::new(), false);
+    while let Some(line) = lines.next_segment().await? {
+        let line = String::from_utf8_lossy(&line);
+        if !is_settled && !line.trim().is_empty() {
+            is_settled = ["Fatal:", "ignoring error", "locked"].iter().any(|it| line.contains(it));
+            line.trim().trim_start_matches("Fatal: ").clone_into(&mut best);
+        }
+    }
+    Ok(best)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn variables_are_read_as_people_save_them_and_a_bad_line_is_not_quoted() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let offsite =
+            Offsite { location: String::new(), environment: Some(file.path().to_owned()) };
+        std::fs::write(&file, "\u{feff}# keys\r\nexport A = \"b=#c\"\r\n\r\nD='e'\r\n").unwrap();
+        assert_eq!(
+            offsite.variables().unwrap(),
+            [("A".into(), "b=#c".into()), ("D".into(), "e".into())]
+        );
+        std::fs::write(&file, "A=b\nhush").unwrap();
+        let problem = offsite.variables().unwrap_err().to_string();
+        assert!(problem.starts_with("line 2 ") && !problem.contains("hush"), "{problem}");
+    }
+}

@@ -1,0 +1,181 @@
+//! The errands that read volumes: taking and thinning snapshots, and sending the data of a move.
+
+use std::fs::{self, File};
+use std::path::Path;
+use std::time::Duration;
+
+use agent_core::errand::News;
+use anyhow::{Context as _, Result, anyhow, ensure};
+use model::copying::{Outcome, Place, Stored};
+use tokio::time::Instant;
+
+use super::mirror::{self, FileTime};
+use super::restic::Backup;
+use super::{Work, blocking};
+
+/// A live pass that took longer has left much to do, so another comes before the pause.
+const SHORT_PASS: Duration = Duration::from_secs(1);
+const MAX_LIVE_PASSES: usize = 3;
+
+impl Work<'_> {
+    pub(super) async fn take(
+        &mut self,
+        to: &[Place],
+        id: i64,
+        max_pause: u32,
+        next_in: u32,
+    ) -> Result<Outcome> {
+        self.copier.config.check()?;
+        for _ in 0..MAX_LIVE_PASSES {
+            let began = Instant::now();
+            if let Err(error) = self.clone_all(None).await {
+                for workshop in &mut self.workshops {
+                    workshop.sweep().await;
+                }
+                return Err(error);
+            }
+            if began.elapsed() < SHORT_PASS {
+                break;
+            }
+        }
+        let paused = self.clone_paused(Duration::from_secs(max_pause.into())).await;
+        let mut copies = Vec::new();
+        for (at, place) in to.iter().enumerate().filter(|_| paused.is_ok()) {
+            let stored = self.upload(place, id, (at, to.len())).await;
+            copies.push((place.clone(), stored.map_err(|error| format!("{error:#}"))));
+        }
+        for workshop in &mut self.workshops {
+            workshop.memory.needed_until =
+                Some(Instant::now() + Duration::from_secs(next_in.into()) * 2);
+        }
+        Ok(Outcome::Copied { pause_ms: paused?.as_millis().try_into()?, copies })
+    }
+
+    /// Makes the final pass over all volumes in one pause, and returns how long that was.
+    async fn clone_paused(&mut self, limit: Duration) -> Result<Duration> {
+        self.tell(News::Pausing).await;
+        let began = Instant::now();
+        let names = self.workshops.iter().map(|it| it.name.clone()).collect();
+        let pause =
+            self.copier.warden.pause(names, limit).await.context("could not pause the instance")?;
+        let pause = pause.ok_or_else(|| too_long(limit))?;
+        let had_users = pause.has_users;
+        let cloned = self.clone_all(Some((began, limit))).await;
+        let has_lasted = pause.end().await?;
+        let length = began.elapsed();
+        self.tell(News::Resumed { had_users }).await;
+        cloned?;
+        ensure!(has_lasted, too_long(limit));
+        Ok(if had_users { length } else { Duration::ZERO })
+    }
+
+    async fn clone_all(&mut self, pause: Option<(Instant, Duration)>) -> Result<()> {
+        for workshop in &mut self.workshops {
+            let (volume, clone) = (workshop.volume.clone(), workshop.clones().join(&workshop.name));
+            let (mut mirror, cancel) =
+                (std::mem::take(&mut workshop.memory.mirror), self.cancel.clone());
+            let pass = move || {
+                let go_on = || match pause {
+                    _ if cancel.is_cancelled() => Err(anyhow!("cancelled")),
+                    Some((began, limit)) if began.elapsed() > limit => Err(too_long(limit)),
+                    _ => Ok(()),
+                };
+                crate::volumes::create(&volume)?;
+                let updated = mirror.update(&volume, &clone, pause.is_none(), &go_on);
+                Ok((mirror, updated))
+            };
+            let (mirror, updated) = blocking(pass).await?;
+            workshop.memory.mirror = mirror;
+            updated?;
+        }
+        Ok(())
+    }
+
+    async fn upload(
+        &self,
+        place: &Place,
+        id: i64,
+        (turn, turns): (usize, usize),
+    ) -> Result<Stored> {
+        let (restic, mut stored) = (self.restic(place).await?, Stored::default());
+        let count = self.workshops.len();
+        for (at, workshop) in self.workshops.iter().enumerate() {
+            let backup = Backup {
+                folder: &workshop.clones().join(&workshop.name),
+                options: &["--tag", &id.to_string()],
+                is_live: false,
+            };
+            restic
+                .back_up(&backup, &mut stored, &self.progress(turn * count + at, turns * count))
+                .await?;
+        }
+        Ok(stored)
+    }
+
+    pub(super) async fn thin(&self, places: &[Place], up_to: i64, keep: &[String]) -> Result<()> {
+        let mut outcome = Ok(());
+        for place in places {
+            let thinned = async { self.restic(place).await?.thin(up_to, keep).await }.await;
+            outcome = outcome.and(thinned.with_context(|| place.to_string()));
+        }
+        outcome
+    }
+
+    /// A move needs neither a clone nor a pause: its first copy is never used as it is, and its last is of idle volumes.
+    pub(super) async fn send(&mut self, to: &Place, after: Option<&[String]>) -> Result<Outcome> {
+        let (restic, mut stored) = (self.restic(to).await?, Stored::default());
+        for at in 0..self.workshops.len() {
+            let (progress, workshop) =
+                (self.progress(at, self.workshops.len()), &mut self.workshops[at]);
+            let (volume, path) = (workshop.volume.clone(), workshop.path.clone());
+            let first = workshop
+                .memory
+                .sent
+                .take()
+                .filter(|(part, _)| after.and_then(|it| it.get(at)) == Some(part));
+            let (since, is_live) = (first.as_ref().map(|(_, since)| *since), after.is_none());
+            let began = blocking(move || prepare(&volume, &path, is_live, since)).await?;
+            let options = match &first {
+                Some((part, _)) => vec!["--compression=off", "--parent", part],
+                None => vec!["--compression=off", "--force"],
+            };
+            let backup = Backup { folder: &workshop.volume, options: &options, is_live };
+            restic.back_up(&backup, &mut stored, &progress).await?;
+            workshop.memory.sent = stored.parts.last().cloned().zip(is_live.then_some(began));
+        }
+        Ok(Outcome::Copied { pause_ms: 0, copies: vec![(to.clone(), Ok(stored))] })
+    }
+}
+
+/// Sees to it that the final copy reads every file again that was written to during the first, even through `mmap`.
+///
+/// The flush before the first makes the next write to a file touch it. Whatever has been touched `since` is touched again,
+/// so that restic finds it changed.
+fn prepare(
+    volume: &Path,
+    workshop: &Path,
+    is_live: bool,
+    since: Option<FileTime>,
+) -> Result<FileTime> {
+    crate::volumes::create(volume)?;
+    let began = mirror::time_in(workshop)?;
+    if is_live || since.is_some() {
+        mirror::each_file(&File::open(volume)?, 0, &|file, facts| {
+            if is_live {
+                File::open(file)?.sync_data()?;
+            } else if since.is_some_and(|it| mirror::changed_at(facts) >= it) {
+                fs::set_permissions(file, facts.permissions())?;
+            }
+            Ok(())
+        })?;
+    }
+    Ok(began)
+}
+
+fn too_long(limit: Duration) -> anyhow::Error {
+    anyhow!(
+        "the instance would have to be paused for more than {} s; raise `max_pause_seconds`, or put the volume on XFS \
+         or Btrfs, which clone a file without copying it",
+        limit.as_secs()
+    )
+}

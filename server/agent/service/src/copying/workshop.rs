@@ -1,0 +1,129 @@
+//! The folder beside each volume in which its copies are made, and what is remembered of its content.
+//!
+//! None of that is needed after a restart: the next errand then copies everything.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use agent_core::Snapshot;
+use agent_core::holdings::Folder;
+use tokio::sync::{OwnedMutexGuard, watch};
+use tokio::time::{Instant, sleep};
+use tracing::warn;
+
+use super::mirror::{FileTime, Mirror};
+use super::{blocking, remove_all};
+
+const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The workshops of all volumes.
+#[derive(Debug)]
+pub(crate) struct Workshops {
+    work_dir: String,
+    memories: Mutex<BTreeMap<Folder, Arc<tokio::sync::Mutex<Memory>>>>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Memory {
+    pub(super) mirror: Mirror,
+    /// The first copy of a move that has been sent from here, and when its reading began.
+    pub(super) sent: Option<(String, FileTime)>,
+    /// The part of a snapshot that `incoming` holds, whole.
+    pub(super) fetched: Option<String>,
+    /// Until when the clone or `incoming` is worth its space.
+    pub(super) needed_until: Option<Instant>,
+    is_swept: bool,
+}
+
+/// One workshop, which nothing else uses meanwhile.
+pub(super) struct Workshop {
+    /// The name of the volume's folder. The clone and every snapshot have a single entry with this name.
+    pub(super) name: String,
+    pub(super) volume: PathBuf,
+    pub(super) path: PathBuf,
+    pub(super) memory: OwnedMutexGuard<Memory>,
+}
+
+impl Workshop {
+    pub(super) fn clones(&self) -> PathBuf {
+        self.path.join("clone")
+    }
+
+    pub(super) fn incoming(&self) -> PathBuf {
+        self.path.join("incoming")
+    }
+
+    pub(super) fn repository(&self) -> PathBuf {
+        self.path.join("repository")
+    }
+
+    pub(super) fn cache(&self) -> PathBuf {
+        self.path.join("cache")
+    }
+
+    /// Frees the space of the clone and of what has been fetched.
+    pub(super) async fn sweep(&mut self) {
+        *self.memory =
+            Memory { sent: self.memory.sent.take(), is_swept: true, ..Memory::default() };
+        let folders = [self.clones(), self.incoming()];
+        if let Err(error) = blocking(|| folders.into_iter().try_for_each(remove_all)).await {
+            warn!("{error:#}");
+        }
+    }
+}
+
+impl Workshops {
+    pub(crate) fn new(work_dir: String) -> Arc<Self> {
+        Arc::new(Self { work_dir, memories: Mutex::default() })
+    }
+
+    pub(super) async fn enter(&self, folders: &[Folder]) -> Vec<Workshop> {
+        let mut all = Vec::new();
+        for folder in folders {
+            let mut memory = self.memory_of(folder).lock_owned().await;
+            memory.is_swept = false;
+            all.push(self.workshop(folder, memory));
+        }
+        all
+    }
+
+    /// Deletes a volume and its workshop, once the errands there have ended. Returns where the volume was.
+    pub(crate) async fn demolish(&self, folder: &Folder) -> anyhow::Result<PathBuf> {
+        let workshop = self.workshop(folder, self.memory_of(folder).lock_owned().await);
+        let folders = [workshop.path.clone(), workshop.volume.clone()];
+        blocking(|| folders.into_iter().try_for_each(remove_all)).await.map(|()| workshop.volume)
+    }
+
+    /// Removes the clones that no schedule needs any more. Never returns.
+    pub(crate) async fn keep_tidy(self: Arc<Self>, snapshots: watch::Receiver<Arc<Snapshot>>) {
+        loop {
+            sleep(SWEEP_INTERVAL).await;
+            let holdings = snapshots.borrow().holdings.clone();
+            let folders: std::collections::BTreeSet<_> =
+                holdings.folders.values().chain(holdings.kept.keys()).collect();
+            let is_wanted = |folder: &Folder, memory: &mut Arc<_>| {
+                folders.contains(folder) || Arc::strong_count(memory) > 1
+            };
+            self.memories.lock().unwrap_or_else(PoisonError::into_inner).retain(is_wanted);
+            for folder in folders {
+                let Ok(memory) = self.memory_of(folder).try_lock_owned() else { continue };
+                if !memory.is_swept && memory.needed_until.is_none_or(|it| it < Instant::now()) {
+                    self.workshop(folder, memory).sweep().await;
+                }
+            }
+        }
+    }
+
+    fn memory_of(&self, folder: &Folder) -> Arc<tokio::sync::Mutex<Memory>> {
+        let mut all = self.memories.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(all.entry(folder.clone()).or_default())
+    }
+
+    fn workshop(&self, folder: &Folder, memory: OwnedMutexGuard<Memory>) -> Workshop {
+        let (volume, path) =
+            (folder.path(&self.work_dir).into(), folder.workshop(&self.work_dir).into());
+        Workshop { name: folder.name().to_owned(), volume, path, memory }
+    }
+}

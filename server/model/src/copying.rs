@@ -1,0 +1,207 @@
+//! What Marathon and an agent say to each other about copies of volumes, and about leases.
+//!
+//! The messages travel as those between a framework and an executor do, so any of them may be lost. Each therefore says
+//! all there is to say: a [`Request`] lists every job that is wanted, and a [`Report`] has the status of each.
+
+use std::fmt;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::VolumeId;
+
+/// The executor id under which an agent itself is addressed.
+pub const ADDRESSEE: &str = "ekiden.volumes";
+/// The role whose frameworks may do that, about the volumes of that role.
+pub const ROLE: &str = "marathon";
+
+/// From Marathon to an agent.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Request {
+    /// Changes with `leased` and `released`.
+    pub serial: u64,
+    /// The agent starts those that are new, and cancels those that are missing.
+    pub jobs: Vec<Job>,
+    /// The volumes that may be used only until `until`.
+    pub leased: Vec<VolumeId>,
+    /// Those that need no lease any more.
+    pub released: Vec<VolumeId>,
+    /// Counted from the time in a report, so that no delay makes a lease last longer than Marathon thinks.
+    pub until: Option<Moment>,
+}
+
+/// From an agent to Marathon: in answer to a request, and whenever a job has news.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Report {
+    /// That of the latest request.
+    pub serial: u64,
+    /// When it was made.
+    pub at: Moment,
+    /// The status of each job of that request, by its id.
+    pub jobs: Vec<(String, Status)>,
+    /// The same for its volumes.
+    pub leases: Vec<(VolumeId, LeaseStatus)>,
+}
+
+/// A time on an agent's clock.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Moment {
+    /// The agent's process. A time of another one may be from before a reboot.
+    pub process: String,
+    /// Since the machine's start.
+    pub millis: u64,
+}
+
+/// Whether the users of a volume are killed when its lease ends.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LeaseStatus {
+    /// They are not.
+    Absent,
+    /// It cannot be told yet.
+    Pending,
+    /// They are, whatever becomes of the agent.
+    Guarded,
+    /// The agent cannot promise it, for this reason.
+    Failed(String),
+}
+
+/// Something for an agent to do.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Job {
+    /// Never used for anything else. An agent that has restarted does the job again.
+    pub id: String,
+    /// The name of the restic repository, which is the same in every place.
+    pub repository: String,
+    /// The volumes that it works on.
+    pub volumes: Vec<VolumeId>,
+    /// What to do.
+    pub order: Order,
+    /// Added on the way out, so that no core has them.
+    pub keys: Keys,
+}
+
+/// What opens a repository.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Keys {
+    /// Decrypts it. An agent that only holds the repository does not get this.
+    pub password: String,
+    /// Admits to it at an agent that holds it.
+    pub token: String,
+}
+
+impl fmt::Debug for Keys {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Keys").finish_non_exhaustive()
+    }
+}
+
+/// What a [`Job`] is.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Order {
+    /// Serve the repository from now on. With a volume, it is kept beside that, and goes when that is filled or destroyed.
+    Hold,
+    /// Delete the repository.
+    Discard,
+    /// Take a snapshot.
+    Take {
+        /// Where it goes.
+        to: Vec<Place>,
+        /// Its id.
+        snapshot: i64,
+        /// How long the volumes' users may be paused.
+        max_pause_seconds: u32,
+        /// How long the clone is worth keeping for the next snapshot.
+        next_in_seconds: u32,
+    },
+    /// Delete the snapshots up to an id, except for some. One that a later owner of the repository has taken is safe.
+    Thin {
+        /// Where.
+        at: Vec<Place>,
+        /// The id.
+        up_to: i64,
+        /// The parts of those that stay.
+        keep: Vec<String>,
+    },
+    /// Copy the volumes as they are, for a move.
+    Send {
+        /// Where to.
+        to: Place,
+        /// For the final copy, which waits until the volumes are idle: the parts of the first.
+        after: Option<Vec<String>>,
+    },
+    /// Restore volumes that have never been used.
+    Fill {
+        /// The places to try, each with one part for each volume.
+        from: Vec<(Place, Vec<String>)>,
+        /// If not, the data is only fetched, so that the final one has less to do.
+        is_final: bool,
+    },
+    /// Wait until no container has the volumes.
+    AwaitIdle,
+}
+
+/// Where a repository is.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Place {
+    /// At the agent with this `host:port`.
+    Agent(String),
+    /// Below the `--snapshot_repository` of the agent that does the job.
+    Offsite,
+}
+
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Agent(address) => write!(f, "the agent at {address}"),
+            Self::Offsite => f.write_str("the off-site repository"),
+        }
+    }
+}
+
+/// How a job is.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Status {
+    /// It waits or runs, and is so far.
+    Running(Option<u8>),
+    /// It has paused the volumes' users.
+    Pausing,
+    /// It has succeeded, or failed for this reason.
+    Ended(Result<Outcome, String>),
+}
+
+/// What a job has achieved.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Outcome {
+    /// What it was told.
+    Done,
+    /// The repository is served here.
+    Held(Place),
+    /// The volumes have been copied.
+    Copied {
+        /// How long their users were paused.
+        pause_ms: u64,
+        /// How that went for each place.
+        copies: Vec<(Place, Result<Stored, String>)>,
+    },
+}
+
+/// A snapshot in one place.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stored {
+    /// The id of restic's snapshot of each volume.
+    pub parts: Vec<String>,
+    /// How much the repository did not have yet.
+    pub added_bytes: u64,
+    /// Whether the repository had to be created, and so has no earlier snapshot.
+    pub is_first: bool,
+}
+
+/// The `data` of the message that carries a request or a report.
+pub fn encode(message: &impl Serialize) -> Bytes {
+    serde_json::to_vec(message).expect("the messages have only string keys and integers").into()
+}
+
+/// Reads what [`encode`] has written; `None` for anything else.
+pub fn decode<T: serde::de::DeserializeOwned>(data: &[u8]) -> Option<T> {
+    serde_json::from_slice(data).ok()
+}
