@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use model::{AgentId, ExecutorId, FrameworkId};
+use model::{AgentId, ExecutorId, FrameworkId, copying};
 use proto::link::{ExecutorMessage, ShutdownExecutor, master_frame};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::scheduler::{call, event};
@@ -13,6 +13,7 @@ use tracing::{debug, info};
 
 use crate::command::LinkId;
 use crate::executors::Executor;
+use crate::frameworks::Framework;
 use crate::master::Master;
 use crate::tasks::Task;
 use crate::update::events;
@@ -72,11 +73,28 @@ impl Master {
         }
     }
 
+    /// Whether a message is between an agent itself and a framework that may have the volumes of apps copied.
+    fn is_about_volumes(&self, framework: &FrameworkId, executor: &pb::ExecutorId) -> bool {
+        let has_role =
+            |it: &Arc<Framework>| it.roles().iter().any(|role| role.as_str() == copying::ROLE);
+        executor.value == copying::ADDRESSEE && self.frameworks.get(framework).is_some_and(has_role)
+    }
+
     /// Handles MESSAGE. The built-in executors ignore messages, so theirs are only counted.
     pub(crate) fn message_executor(&mut self, framework: &FrameworkId, call: call::Message) {
-        self.counters.messages_framework_to_executor += 1;
         let call::Message { agent_id, executor_id, data } = call;
         let link = AgentId::named(&agent_id.value).and_then(|id| self.agents.link(&id));
+        if self.is_about_volumes(framework, &executor_id) {
+            let (is_small, framework_id) =
+                (data.len() <= MAX_PAYLOAD, pb::FrameworkId { value: framework.to_string() });
+            let message = master_frame::Body::ExecutorMessage(ExecutorMessage {
+                framework_id,
+                executor_id,
+                data,
+            });
+            return link.filter(|_| is_small).map_or((), |link| self.send_frame(link, message));
+        }
+        self.counters.messages_framework_to_executor += 1;
         let addressee = self.addressee(framework, &agent_id, &executor_id);
         let Some((link, addressee)) = link.zip(addressee).filter(|_| data.len() <= MAX_PAYLOAD)
         else {
@@ -93,8 +111,21 @@ impl Master {
 
     /// Passes an executor's message on to its framework, if that is connected.
     pub(crate) fn message_framework(&mut self, link: LinkId, message: ExecutorMessage) {
-        self.counters.messages_executor_to_framework += 1;
         let ExecutorMessage { framework_id, executor_id, data } = message;
+        if let Some(framework) = FrameworkId::named(&framework_id.value)
+            .filter(|it| self.is_about_volumes(it, &executor_id))
+        {
+            let stream = self.frameworks.get(&framework).and_then(|it| it.stream()).cloned();
+            if let Some((agent, stream)) = self.agents.of_link(link).zip(stream) {
+                let agent_id = pb::AgentId { value: agent.id.to_string() };
+                self.send_event(
+                    &stream,
+                    events::message(event::Message { agent_id, executor_id, data }),
+                );
+            }
+            return;
+        }
+        self.counters.messages_executor_to_framework += 1;
         let route = self.executor_behind(link, &framework_id, &executor_id).and_then(|executor| {
             let stream = self.frameworks.get(&executor.framework)?.stream()?.clone();
             Some((pb::AgentId { value: executor.agent.to_string() }, stream))
@@ -149,6 +180,29 @@ mod tests {
         }
         cluster.update("m-S0", "t", TaskState::Finished, 2);
         assert!(frames(&shutdown(&mut cluster, "t", "m-S0")).is_empty());
+    }
+
+    #[test]
+    fn only_a_framework_in_the_role_of_the_volumes_reaches_an_agent_itself() {
+        for (role, passed) in [("other", 0), (copying::ROLE, 1)] {
+            let mut cluster = cluster().agent("cpus:4;mem:1000");
+            let multi_role = pb::framework_info::capability::Type::MultiRole;
+            let capabilities =
+                vec![pb::framework_info::Capability { r#type: Some(multi_role.into()) }];
+            cluster.subscribe(pb::FrameworkInfo {
+                roles: vec![role.to_owned()],
+                capabilities,
+                ..crate::fixture::framework_info("F")
+            });
+            let message = Some(call::Message {
+                agent_id: PbAgentId { value: "m-S0".into() },
+                executor_id: ExecutorId { value: copying::ADDRESSEE.into() },
+                data: vec![1].into(),
+            });
+            let call =
+                Call { r#type: Some(call::Type::Message.into()), message, ..Call::default() };
+            assert_eq!(frames(&cluster.call(call)).len(), passed, "{role}");
+        }
     }
 
     #[test]
