@@ -15,7 +15,9 @@ use model::{AppId, PathId, TaskId};
 use wire::volumes::Reason;
 
 use crate::change::Outcome;
-use crate::command::{AfterKill, Command, GroupChange, KillTasks, TaskSelection, VolumeChange};
+use crate::command::{
+    AfterKill, Command, CopyChange, GroupChange, KillTasks, Restore, TaskSelection, VolumeChange,
+};
 use crate::document::{Collection, DocumentKey};
 use crate::edit::{Edit, Planned};
 use crate::effect::{Refusal, VolumeRefusal};
@@ -113,9 +115,9 @@ impl Scope {
             | Command::ControlDeployment { deployment, .. } => {
                 self.check_deployment(state, deployment)
             }
-            Command::SetStrategy { app, .. } | Command::ResetDelay { app, .. } => {
-                self.check_id(app)
-            }
+            Command::SetStrategy { app, .. }
+            | Command::SetProtection { app, .. }
+            | Command::ResetDelay { app, .. } => self.check_id(app),
             Command::KillTasks(kill) => self.check_kill(state, kill),
             Command::ChangeVolume { volume, change, .. } => {
                 self.check_volume(state, volume, change)
@@ -212,14 +214,15 @@ impl Scope {
         let is_found = matches!(home.standing, Standing::Kept { reason: Reason::Found, .. });
         require(!is_found, || Forbidden::OperatorsOnly)?;
         match change {
-            VolumeChange::Wipe => Ok(()),
-            VolumeChange::Give { app, .. } => {
+            VolumeChange::Give { app, .. }
+            | VolumeChange::Copy(CopyChange::Restore(Restore { app: Some(app), .. })) => {
                 self.check_id(app)?;
                 // The deployer has written the files, and the app may run what it finds there.
                 let access = state.tree.get(app).and_then(|it| host::access_of(&it.spec));
                 let access = access.filter(|_| !self.may_access_agents);
                 access.map_or(Ok(()), |it| Err(Forbidden::HostAccess(app.clone(), it).into()))
             }
+            VolumeChange::Wipe | VolumeChange::Copy(_) => Ok(()),
             VolumeChange::Delete => Err(Forbidden::OperatorsOnly.into()),
         }
     }

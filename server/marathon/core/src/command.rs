@@ -5,11 +5,13 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use model::copying::Report;
 use model::{
     AgentId, AppId, FrameworkId, InstanceId, OfferId, PathId, RequestId, TaskId, TaskState,
     Timestamp,
 };
 use serde::{Deserialize, Serialize};
+use wire::volumes::Protection;
 
 use crate::access::Scope;
 use crate::change::Moment;
@@ -31,6 +33,8 @@ pub enum Command {
     ControlDeployment { request: RequestId, deployment: DeploymentId, control: Control },
     /// A client sets an app's strategy. Answered by `Reply::Done` or `Reply::Refused`.
     SetStrategy { request: RequestId, app: AppId, strategy: Strategy },
+    /// A client sets an app's protection. Answered by `Reply::Done` or `Reply::Refused`.
+    SetProtection { request: RequestId, app: AppId, protection: Protection },
     /// Writes or deletes a document (an opaque value stored for another component). Answered by `Reply::Done` or
     /// `Reply::Refused`.
     PutDocument(PutDocument),
@@ -83,6 +87,8 @@ pub enum Command {
     InverseOfferRescinded(OfferId),
     /// A task status update.
     StatusUpdate(StatusUpdate),
+    /// An agent reports on its jobs and leases.
+    Reported(AgentId, Report),
     /// The time requested by the last `Effect::WakeAt` has come. A tick at any other time is harmless.
     Tick,
     /// The result of an `Effect::Probe`. Ignored if the probe is no longer outstanding.
@@ -171,6 +177,31 @@ pub enum VolumeChange {
     Give { app: AppId, replace: Option<String> },
     /// They are kept no longer.
     Delete,
+    /// Something happens with their data.
+    Copy(CopyChange),
+}
+
+/// What happens with the data of one instance. The answer means that it has begun.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum CopyChange {
+    Snapshot {
+        user: Option<String>,
+    },
+    Restore(Restore),
+    Move {
+        host: Option<String>,
+    },
+    /// The move or restore that is under way is given up.
+    Cancel,
+}
+
+/// The request for a restore; [`wire::volumes::Restore`] explains the fields.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Restore {
+    pub snapshot: Option<i64>,
+    pub app: Option<AppId>,
+    pub host: Option<String>,
+    pub machine_is_off: bool,
 }
 
 /// A request to write or delete a document.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use model::copying::Request;
 use model::{
     AgentId, AppId, Instant, OfferId, RecordWrite, RequestId, Resources, Role, TaskId, Timestamp,
 };
@@ -92,6 +93,8 @@ pub enum Call {
         /// The update.
         uuid: Arc<[u8]>,
     },
+    /// Tell an agent which jobs and leases are wanted of it. The driver adds the keys.
+    Volumes { agent: AgentId, request: Request },
     /// Request the states of the listed tasks, or of all tasks if the list is empty.
     Reconcile(Vec<(TaskId, Option<AgentId>)>),
 }
@@ -148,6 +151,9 @@ pub enum Refusal {
     /// See there for the status.
     #[error(transparent)]
     Volume(#[from] VolumeRefusal),
+    /// The same.
+    #[error(transparent)]
+    Copy(#[from] CopyRefusal),
     /// HTTP 409.
     #[error("An app with id [{0}] already exists.")]
     AppExists(AppId),
@@ -313,6 +319,43 @@ pub enum VolumeRefusal {
     Strategy(AppId, &'static str),
 }
 
+/// Why a snapshot, a restore, a move or a protection was refused: with HTTP 409, unless it says otherwise.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum CopyRefusal {
+    /// HTTP 422.
+    #[error("app '{0}' has no persistent volume, so there is nothing to protect")]
+    NoVolumes(AppId),
+    /// HTTP 422.
+    #[error("the volume is on {0} already; name another agent, or none")]
+    SameHost(String),
+    /// HTTP 422.
+    #[error("the volume has no snapshot {0}; `ekiden volume list VOLUME` shows those that it has")]
+    SnapshotUnknown(i64),
+    /// HTTP 422.
+    #[error("the volume belongs to no instance any more; name the `app` that gets the snapshot")]
+    NeedsApp,
+    #[error("the volume has no snapshot")]
+    NoSnapshots,
+    #[error("the volume belongs to no instance any more; give it to an app first")]
+    NotHeld,
+    #[error("the volume's instance has not started yet; try again when it has")]
+    NotMade,
+    #[error("the agent {0} does not answer; wait for it, or restore a snapshot elsewhere")]
+    Lost(String),
+    #[error(
+        "the agent {0} does not answer, and the instance may still be running there; make sure that the machine is off, then confirm that with `machine_is_off`"
+    )]
+    MayBeRunning(String),
+    #[error("a snapshot of the volume is being taken already")]
+    Taking,
+    #[error("the volume is being moved or restored; wait for that, or cancel it")]
+    Busy,
+    #[error("the volume is not being moved or restored")]
+    NoTransfer,
+    #[error("that would begin again by itself; switch off `{0}` in the app's protection first")]
+    Automatic(&'static str),
+}
+
 impl Refusal {
     pub(crate) fn check_size(what: impl ToString, bytes: usize, limit: usize) -> Result<(), Self> {
         if bytes > limit {
@@ -342,6 +385,7 @@ impl Refusal {
             Self::Volume(VolumeRefusal::Changed(id)) => return Message::changed_volumes(id),
             Self::AppExists(_)
             | Self::Volume(_)
+            | Self::Copy(_)
             | Self::Forbidden(_)
             | Self::GroupCreated(_)
             | Self::GroupUnknown(_)

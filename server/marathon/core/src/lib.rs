@@ -8,6 +8,7 @@ pub mod access;
 mod backoff;
 pub mod change;
 pub mod command;
+pub mod copies;
 pub mod deployment;
 pub mod document;
 pub mod edit;

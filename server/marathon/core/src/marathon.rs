@@ -5,6 +5,7 @@
 //! the caller to perform; durable writes come before the effects that depend on them.
 
 mod changes;
+mod copying;
 mod deployments;
 mod documents;
 mod draining;
@@ -67,6 +68,7 @@ pub struct Marathon {
     moves: rebalancing::Moves,
     vacating: vacating::Vacating,
     register: residences::Register,
+    copying: copying::Copying,
     probes: probing::Probes,
     subscription: subscription::Subscription,
 }
@@ -141,6 +143,9 @@ impl Marathon {
             Command::SetStrategy { request, app, strategy } => {
                 self.confirm(request, |core| core.set_strategy(&app, strategy));
             }
+            Command::SetProtection { request, app, protection } => {
+                self.confirm(request, |core| core.set_protection(&app, protection));
+            }
             Command::PutDocument(put) => self.confirm(put.request, |core| core.put_document(put)),
             Command::Balancer { request, name, report } => {
                 self.confirm(request, |core| core.balancer_reported(&name, report));
@@ -156,12 +161,14 @@ impl Marathon {
             Command::InverseOfferRescinded(offer) => self.inverse_offer_rescinded(&offer),
             Command::Tick => self.wakes_at = None, // This was the wake-up we asked for.
             Command::StatusUpdate(update) => self.status_update(&update),
+            Command::Reported(agent, report) => self.reported(&agent, report),
             Command::Probed { probe, outcome } => self.probed(probe, outcome),
             Command::WallClockRead(wall) => self.read_wall_clock(wall),
         }
         self.fire_timers();
         self.settle();
         self.ask_for_offers();
+        self.talk();
         self.update_queue();
         self.update_arriving();
         self.set_alarm();
@@ -189,6 +196,9 @@ impl Marathon {
                 self.reconcile(&app);
                 self.prefer_suspended(&app);
                 self.update_vacating(&app);
+                self.review_copies(&app);
+            } else if let Some(label) = self.copying.next_due() {
+                self.tend(&label);
             } else if let Some(deployment) = self.rollouts.next_due() {
                 self.advance(&deployment);
             } else {
@@ -203,6 +213,8 @@ impl Marathon {
                 Timer::Revive(_) | Timer::Survey => {} // Handled after every command by `ask_for_offers`.
                 Timer::Reservation(label) => self.check_reservation(&label),
                 Timer::Standing(label) => self.end_standing(&label),
+                Timer::Copies(label) => self.copying.wake(label),
+                Timer::Talk(agent) => self.talk_is_due(&agent),
                 Timer::Backoff(app) => self.refresh_launchable(&app),
                 Timer::Kills => self.send_kills(),
                 Timer::Launch(instance) => self.check_launch(&instance),

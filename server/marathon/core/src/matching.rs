@@ -52,6 +52,18 @@ pub(crate) fn place_at_home(
     fit(definition, offer, left, &alone, Some(home), entropy)
 }
 
+/// Finds the disk for a second set of volumes of an instance, and nothing else.
+pub(crate) fn place_volumes(
+    spec: &RunSpec,
+    left: &Resources,
+) -> Result<Placement, Vec<RejectReason>> {
+    let chosen = disks::choose(spec, None, &left.unreserved()).and_then(|(disks, _)| {
+        let left = disks.iter().try_fold(left.clone(), |left, it| left.checked_sub(it))?;
+        Some(Placement { ports: Vec::new(), used: Resources::new(), disks, left })
+    });
+    chosen.ok_or_else(|| vec![RejectReason::InsufficientDisk])
+}
+
 fn fit(
     definition: &VersionedRunSpec,
     offer: &Offer,

@@ -18,6 +18,7 @@ use model::{
 use serde::{Deserialize, Serialize};
 use wire::volumes::{Reason, State};
 
+use crate::copies::Copies;
 use crate::health::Checks;
 use crate::instance::{Condition, Goal, Instance, Task};
 use crate::matching;
@@ -26,7 +27,7 @@ use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
 
 /// The role for which residences are reserved. Mesos reserves nothing for `*`, in which all other apps run.
-pub const ROLE: &str = "marathon";
+pub const ROLE: &str = model::copying::ROLE;
 
 /// The residences of one app, by their instances.
 pub type Residences = OrdMap<InstanceId, Arc<Residence>>;
@@ -59,6 +60,8 @@ pub struct Residence {
     /// Whether the agent is known to have it: not before it has been seen there, nor after a DESTROY.
     pub is_confirmed: bool,
     pub standing: Standing,
+    #[serde(default, skip_serializing_if = "Copies::is_empty")]
+    pub copies: Arc<Copies>,
 }
 
 /// One persistent volume of a residence.
@@ -73,9 +76,11 @@ pub struct LocalVolume {
     pub source: Option<Source>,
 }
 
-/// Whether a residence still belongs to its app.
+/// Whether a residence belongs to its app.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Standing {
+    /// Not yet: a move or a restore is filling it. Snapshots do not show it.
+    Incoming,
     /// It does.
     Held,
     /// It does not. Only its volumes stay reserved.
@@ -110,6 +115,7 @@ impl Residence {
             was_running: false,
             is_confirmed: false,
             standing: Standing::Held,
+            copies: Arc::default(),
         }
     }
 
@@ -123,7 +129,7 @@ impl Residence {
     }
 
     /// Whether `spec` names exactly its volumes.
-    pub(crate) fn suits(&self, spec: &RunSpec) -> bool {
+    pub fn suits(&self, spec: &RunSpec) -> bool {
         spec.persistent_volumes().count() == self.volumes.len()
             && spec.persistent_volumes().all(|(name, _)| self.volume(name).is_some())
     }
@@ -236,6 +242,7 @@ impl Snapshot {
     /// What the volumes of a residence are doing.
     pub fn state_of(&self, residence: &Residence) -> State {
         match (residence.standing, self.tenant(residence)) {
+            (Standing::Incoming, _) => State::Waiting,
             (Standing::Held, None) => State::Suspended,
             (Standing::Held, Some(it))
                 if it.waits_for_launch() || it.condition.is_unreachable() =>

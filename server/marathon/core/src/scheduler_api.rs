@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use model::v1::{attributes_from_v1, resources_from_v1};
-use model::{AgentId, OfferId, Resources, Role, TaskId, TaskState, Timestamp};
+use model::{AgentId, OfferId, Resources, Role, TaskId, TaskState, Timestamp, copying};
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::call::{self, Type};
 
-use crate::command::StatusUpdate;
+use crate::command::{Command, StatusUpdate};
 use crate::effect::{Call, Launch};
 use crate::health::CheckResult;
 use crate::identity::custom_executor_of;
@@ -69,6 +69,15 @@ pub fn call_to_v1(call: &Call, framework: &v1::FrameworkInfo) -> v1::scheduler::
             let (agent_id, task_id, uuid) = (agent_id(agent), task_id(task), uuid.to_vec().into());
             message.acknowledge = Some(call::Acknowledge { agent_id, task_id, uuid });
             Type::Acknowledge
+        }
+        Call::Volumes { agent, request } => {
+            let executor_id = v1::ExecutorId { value: copying::ADDRESSEE.to_owned() };
+            message.message = Some(call::Message {
+                agent_id: agent_id(agent),
+                executor_id,
+                data: copying::encode(request),
+            });
+            Type::Message
         }
         Call::Reconcile(tasks) => {
             message.reconcile = Some(reconcile(tasks));
@@ -161,6 +170,13 @@ fn unavailability_from_v1(window: &v1::Unavailability) -> Unavailability {
     let start = window.start.nanoseconds / 1_000_000;
     let end = window.duration.as_ref().map(|duration| start + duration.nanoseconds / 1_000_000);
     Unavailability { start: Timestamp::from_millis(start), end: end.map(Timestamp::from_millis) }
+}
+
+/// Converts a message that is an agent's report on volumes; `None` for that of an executor.
+pub fn report_from_v1(message: &v1::scheduler::event::Message) -> Option<Command> {
+    let agent = AgentId::named(&message.agent_id.value)
+        .filter(|_| message.executor_id.value == copying::ADDRESSEE)?;
+    Some(Command::Reported(agent, copying::decode(&message.data)?))
 }
 
 /// Converts a status update; `None` if its state is unknown.

@@ -6,8 +6,10 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet, Vector};
 use model::identity::instance_of;
 use model::{AppId, FrameworkId, InstanceId, Instant, TaskId, Timestamp};
+use wire::volumes::Protection;
 
 use crate::change::Change;
+use crate::copies::Observation;
 use crate::deployment::{Deployment, DeploymentPlan, Intent};
 use crate::document::{Document, DocumentKey};
 use crate::effect::Refusal;
@@ -46,6 +48,10 @@ pub struct Snapshot {
     pub instances: OrdMap<AppId, Instances>,
     /// What agents have reserved for instances, by the app that has it or had it last.
     pub residences: OrdMap<AppId, Residences>,
+    /// The protection of each app that does not have the default. It lasts as long as the app's volumes do.
+    pub protections: OrdMap<AppId, Protection>,
+    /// What the leader has seen of residences, by their labels. Kept in memory only.
+    pub observations: OrdMap<InstanceId, Observation>,
     /// Running deployments.
     pub deployments: OrdMap<DeploymentId, Arc<Deployment>>,
     /// For each locked app, the deployment that holds the lock.

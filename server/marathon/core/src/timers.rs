@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::{AppId, InstanceId, Instant, Role, TaskId};
+use model::{AgentId, AppId, InstanceId, Instant, Role, TaskId};
 
 use crate::health::CheckId;
 
@@ -21,6 +21,10 @@ pub(crate) enum Timer {
     Reservation(InstanceId),
     /// The residence with this label has been kept, or has waited for its deletion, long enough.
     Standing(InstanceId),
+    /// Something about the copies of the residence with this label may be due.
+    Copies(InstanceId),
+    /// An agent is due to be asked about its jobs and leases.
+    Talk(AgentId),
     /// An app's back-off may have ended.
     Backoff(AppId),
     /// Kills may have to be repeated.
@@ -67,6 +71,11 @@ impl Timers {
             self.by_deadline.remove(&(before, timer.clone()));
         }
         self.by_deadline.insert((at, timer));
+    }
+
+    /// Arms `timer`, unless it is armed for an earlier time.
+    pub(crate) fn arm_by(&mut self, at: Instant, timer: Timer) {
+        self.arm(self.deadlines.get(&timer).map_or(at, |before| at.min(*before)), timer);
     }
 
     /// Removes and returns the first timer that is due.

@@ -8,6 +8,15 @@ use super::{Executor, InvalidDefinition, RunSpec, Violations, limits, schema};
 use crate::render;
 
 impl RunSpec {
+    /// This definition under another id, without instances, and with service ports of its own.
+    ///
+    /// # Errors
+    /// If it is not valid there, for example because of its secrets.
+    pub fn copy_as(&self, id: &model::AppId) -> Result<Self, InvalidDefinition> {
+        let posted = render::posted(&self.clone().without_service_ports(|_| true));
+        Self::parse(PostedApp { id: Some(id.to_string()), instances: Some(0), ..posted })
+    }
+
     /// Applies a partial update to this definition.
     ///
     /// Each top-level field of the update completely replaces the same field of the definition. `null` counts as

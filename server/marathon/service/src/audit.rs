@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use marathon_core::command::{
-    AppChange, Control, GroupChange, KillTasks, TaskSelection, VolumeChange,
+    AppChange, Control, CopyChange, GroupChange, KillTasks, TaskSelection, VolumeChange,
 };
 use marathon_core::document::Collection;
 use marathon_core::effect::Reply;
@@ -94,6 +94,7 @@ fn command_note(command: &Command, state: &Snapshot) -> Note {
         },
         Command::ChangeVolume { volume, change, .. } => volume_note(change).with_subject(volume),
         Command::SetStrategy { app, .. } => Note::new("SET_STRATEGY").with_subject(app),
+        Command::SetProtection { app, .. } => Note::new("SET_PROTECTION").with_subject(app),
         Command::ResetDelay { app, .. } => Note::new("RESET_DELAY").with_subject(app),
         Command::PutDocument(it) => {
             let verb = if it.value.is_some() { "SET" } else { "REMOVE" };
@@ -118,6 +119,12 @@ fn volume_note(change: &VolumeChange) -> Note {
         VolumeChange::Wipe => Note::new("WIPE_VOLUME"),
         VolumeChange::Give { app, .. } => Note::new("GIVE_VOLUME").with_subject(app),
         VolumeChange::Delete => Note::new("DELETE_VOLUME"),
+        VolumeChange::Copy(CopyChange::Snapshot { .. }) => Note::new("SNAPSHOT_VOLUME"),
+        VolumeChange::Copy(CopyChange::Restore(it)) => {
+            Note::new("RESTORE_VOLUME").with_subjects(&it.app)
+        }
+        VolumeChange::Copy(CopyChange::Move { .. }) => Note::new("MOVE_VOLUME"),
+        VolumeChange::Copy(CopyChange::Cancel) => Note::new("CANCEL_TRANSFER"),
     }
 }
 

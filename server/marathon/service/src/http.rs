@@ -15,6 +15,7 @@ mod body;
 mod certificates;
 mod change;
 mod change_records;
+mod copies;
 mod deployments;
 mod description;
 mod error;
@@ -214,11 +215,17 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
         .route("/ekiden/v1/volumes/{id}", any(volumes::delete))
         .route("/ekiden/v1/volumes/{id}/wipe", any(volumes::wipe))
         .route("/ekiden/v1/volumes/{id}/give", any(volumes::give))
+        .route("/ekiden/v1/volumes/{id}/snapshots", any(copies::snapshots))
+        .route("/ekiden/v1/volumes/{id}/restore", any(copies::restore))
+        .route("/ekiden/v1/volumes/{id}/move", any(copies::relocate))
+        .route("/ekiden/v1/volumes/{id}/cancel", any(copies::cancel))
+        .route("/ekiden/v1/protection/{*rest}", any(copies::protection))
         // Routes that store changes must be added above this line, so that the full-disk check covers them.
         .route_layer(middleware::from_fn_with_state(
             Arc::new(api.clone()),
             full_disk::refuse::<Api>,
         ))
+        .route("/ekiden/v1/volumes/{id}/key", any(copies::key))
         .route("/ekiden/v1/changes", any(change_records::collection))
         .route("/ekiden/v1/changes/{version}", any(change_records::member))
         .route("/ekiden/v1/deployments", any(progress::collection))

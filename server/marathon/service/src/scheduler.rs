@@ -14,10 +14,10 @@ use bytes::Bytes;
 use coordination::Lease;
 use marathon_core::effect::Call;
 use marathon_core::scheduler_api::{
-    call_to_v1, inverse_offers_from_v1, offer_from_v1, status_from_v1,
+    call_to_v1, inverse_offers_from_v1, offer_from_v1, report_from_v1, status_from_v1,
 };
 use marathon_core::{Command, Marathon, residence};
-use model::{FrameworkId, OfferId};
+use model::{FrameworkId, OfferId, copying};
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::event::Type;
 use tokio::sync::watch;
@@ -127,8 +127,12 @@ impl Scheduler {
         let (core, calls) = (self.core.clone(), &mut self.calls);
         let lease = core.lease().clone();
         let (state, seal) = (core.clone(), self.config.seal.as_ref());
-        let fill_in =
-            move |call: &mut v1::scheduler::Call| secrets::fill_in(call, seal, &state.snapshot());
+        let encode = move |call: &mut Call, framework: &v1::FrameworkInfo| {
+            secrets::add_keys(call, seal);
+            let mut message = call_to_v1(call, framework);
+            secrets::fill_in(&mut message, seal, &state.snapshot());
+            message
+        };
         let reading = read(
             subscription,
             connection.address(),
@@ -142,7 +146,7 @@ impl Scheduler {
             let id = accepted_id.wait_for(Option::is_some).await.ok().and_then(|id| id.clone());
             let Some(id) = id else { return std::future::pending().await };
             let framework = framework_info(&self.config, Some(&id));
-            send(&lease, &connection, &stream_id, &framework, calls, fill_in).await
+            send(&lease, &connection, &stream_id, &framework, calls, encode).await
         };
         let ended = tokio::select! {
             ended = reading => ended,
@@ -184,7 +188,9 @@ async fn read(
             idle_timeout = Duration::try_from_secs_f64(MAX_MISSED_HEARTBEATS * seconds)
                 .unwrap_or(idle_timeout);
         }
-        if let Some(message) = &event.message {
+        if let Some(message) =
+            event.message.as_ref().filter(|it| it.executor_id.value != copying::ADDRESSEE)
+        {
             events.publish(framework_message(message));
         }
         let command = match command(event, address) {
@@ -255,11 +261,8 @@ fn command(event: v1::scheduler::Event, address: &str) -> Result<Option<Command>
         Type::Error => {
             return Err(event.error.map(|error| error.message).unwrap_or_default());
         }
-        Type::Heartbeat
-        | Type::Failure
-        | Type::Message
-        | Type::UpdateOperationStatus
-        | Type::Unknown => None,
+        Type::Message => event.message.as_ref().and_then(report_from_v1),
+        Type::Heartbeat | Type::Failure | Type::UpdateOperationStatus | Type::Unknown => None,
     })
 }
 
@@ -270,11 +273,10 @@ async fn send(
     stream_id: &str,
     framework: &v1::FrameworkInfo,
     calls: &mut Outgoing,
-    fill_in_secrets: impl Fn(&mut v1::scheduler::Call),
+    encode: impl Fn(&mut Call, &v1::FrameworkInfo) -> v1::scheduler::Call,
 ) -> Ended {
-    while let Some(call) = calls.next().await {
-        let mut message = call_to_v1(&call, framework);
-        fill_in_secrets(&mut message);
+    while let Some(mut call) = calls.next().await {
+        let message = encode(&mut call, framework);
         debug!(?call, "calling the Mesos master");
         match send_one(lease, connection, stream_id, &message).await {
             Ok(()) => {}

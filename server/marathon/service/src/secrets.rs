@@ -1,12 +1,14 @@
 //! Encrypts secrets for storage, and inserts their values into tasks just before the tasks are sent to the Mesos
-//! master.
+//! master. Jobs on volumes get their keys at the same moment.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use marathon_core::Snapshot;
 use marathon_core::document::DocumentKey;
+use marathon_core::effect::Call;
 use marathon_core::secret::SecretPath;
 use model::Timestamp;
+use model::copying::Order;
 use net::certificate::seal::{Purpose, Seal};
 use proto::mesos::v1;
 use serde::{Deserialize, Serialize};
@@ -29,6 +31,22 @@ impl StoredSecret {
     pub(super) fn open(seal: Option<&Seal>, state: &Snapshot, path: &str) -> Option<Self> {
         let key = DocumentKey::from(&SecretPath::parse(path).ok()?);
         seal?.open(Purpose::Secret(&key.name), &state.documents.get(&key)?.value)
+    }
+}
+
+/// The password of a repository of snapshots.
+pub(super) fn password_of(seal: &Seal, repository: &str) -> String {
+    seal.password(&format!("repository {repository}"))
+}
+
+/// Adds to each job the keys that it needs. Without a cluster secret there are none, and the agent says so.
+pub(super) fn add_keys(call: &mut Call, seal: Option<&Seal>) {
+    let (Call::Volumes { request, .. }, Some(seal)) = (call, seal) else { return };
+    for job in &mut request.jobs {
+        job.keys.token = seal.password(&format!("token {}", job.repository));
+        if !matches!(job.order, Order::Hold | Order::Discard) {
+            job.keys.password = password_of(seal, &job.repository);
+        }
     }
 }
 

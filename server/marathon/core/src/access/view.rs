@@ -41,6 +41,9 @@ impl Scope {
             versions: self.select(&state.versions),
             instances: self.select(&state.instances),
             residences: self.select(&state.residences),
+            protections: self.select(&state.protections),
+            // These are only ever looked up for a residence.
+            observations: state.observations.clone(),
             deployments: deployments.collect(),
             locks: self.select(&state.locks),
             queue: self.select(&state.queue),

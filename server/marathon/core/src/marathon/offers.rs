@@ -56,6 +56,9 @@ impl Queue for Launching<'_> {
         }
         let core = &mut *self.core;
         let Some(instance) = core.next_unbound(app) else { return Some(Err(reasons)) };
+        if core.awaits_copy(app) {
+            return Some(Err(reasons));
+        }
         if core.avoids(offer) {
             // Compat: report maintenance as the reason for refusing the offer. The original Marathon reports an
             // unfulfilled constraint instead, which hides the real cause.
@@ -104,7 +107,12 @@ impl Marathon {
         let (mut for_residents, others): (Vec<_>, Vec<_>) =
             offers.into_iter().partition(|it| it.role.as_str() == residence::ROLE);
         if !for_residents.is_empty() {
-            let operations = self.keep_up(&mut for_residents);
+            let mut operations = self.keep_up(&mut for_residents);
+            self.note_peers(&for_residents);
+            for offer in &mut for_residents {
+                let more = self.place_transfers(offer);
+                operations.entry(offer.id.clone()).or_default().extend(more);
+            }
             self.use_offers(&Role::from(residence::ROLE), for_residents, operations);
         }
         self.start_moves(&others);

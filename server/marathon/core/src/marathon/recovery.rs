@@ -82,6 +82,7 @@ impl Marathon {
             moves: Default::default(),
             vacating: Default::default(),
             register: Default::default(),
+            copying: Default::default(),
             probes: Default::default(),
             subscription: Default::default(),
         }

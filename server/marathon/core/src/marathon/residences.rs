@@ -44,7 +44,17 @@ pub(super) struct Register {
     pub(super) surveys_until: Option<Instant>,
 }
 
+impl Register {
+    pub(super) fn get(&self, label: &InstanceId) -> Option<&Arc<Residence>> {
+        self.by_label.get(label)
+    }
+}
+
 impl Marathon {
+    pub(super) fn residence(&self, label: &InstanceId) -> Option<Arc<Residence>> {
+        self.register.get(label).cloned()
+    }
+
     /// Adds a residence that was read from its record.
     pub(super) fn restore_residence(&mut self, mut residence: Residence) {
         if let Standing::Kept { until, .. } = &mut residence.standing {
@@ -60,7 +70,7 @@ impl Marathon {
             // From here on, a jump of the wall clock deletes nothing early.
             let timer = Timer::Standing(label.clone());
             match residence.standing {
-                Standing::Held => self.timers.disarm(&timer),
+                Standing::Incoming | Standing::Held => self.timers.disarm(&timer),
                 Standing::Kept { until, .. } | Standing::Deleting { until } => {
                     let left =
                         u64::try_from(until.as_millis() - self.wall().as_millis()).unwrap_or(0);
@@ -74,6 +84,13 @@ impl Marathon {
         }
         if !residence.is_confirmed {
             self.await_reservation(&label);
+        }
+        self.copying.note(&label, Some(&residence));
+        if residence.standing == Standing::Incoming {
+            self.register.by_label.insert(label, residence);
+            return;
+        }
+        if !residence.is_confirmed {
             self.register.doubtful.insert(label.clone());
         }
         self.register.turn = self.register.turn.max(residence.turn);
@@ -82,7 +99,7 @@ impl Marathon {
         self.register.by_label.insert(label, residence);
     }
 
-    fn store_residence(&mut self, residence: Residence) {
+    pub(super) fn store_residence(&mut self, residence: Residence) {
         if self.register.by_label.get(&residence.label).is_none_or(|old| **old != residence) {
             self.persist(extensions::put_residence(&residence));
             self.list_residence(residence);
@@ -94,13 +111,17 @@ impl Marathon {
         let Some(residence) = self.unlist_residence(label) else { return };
         self.timers.disarm(&Timer::Standing(label.clone()));
         self.decommission(&residence.instance);
+        self.copying.note(label, None);
+        self.pending.touch(&residence.app);
         self.persist(Path::Residence(label.clone()).delete());
     }
 
     fn unlist_residence(&mut self, label: &InstanceId) -> Option<Arc<Residence>> {
         let residence = self.register.by_label.remove(label)?;
         self.register.doubtful.remove(label);
-        let of_app = self.state.residences.get_mut(&residence.app)?;
+        let Some(of_app) = self.state.residences.get_mut(&residence.app) else {
+            return Some(residence);
+        };
         of_app.remove(&residence.instance);
         if of_app.is_empty() {
             self.state.residences.remove(&residence.app);
@@ -179,7 +200,7 @@ impl Marathon {
     }
 
     /// Takes a residence away from its app.
-    fn keep(&mut self, residence: &Residence, reason: Reason) {
+    pub(super) fn keep(&mut self, residence: &Residence, reason: Reason) {
         // A rollback tells destructions apart by this time, so it must not depend on which leader gets here.
         let changes = self.state.changes.values().rev().take_while(|_| reason == Reason::Destroyed);
         let since = destruction(changes, &residence.app).unwrap_or(self.wall());
@@ -196,23 +217,37 @@ impl Marathon {
         self.survey();
     }
 
-    fn delete_residence(&mut self, residence: &Residence) {
+    pub(super) fn delete_residence(&mut self, residence: &Residence) {
         tracing::info!("deleting the volumes of {} on {}", residence.instance, residence.host);
         let standing = Standing::Deleting { until: self.wall_after(DELETION_TIMEOUT) };
-        self.store_residence(Residence { standing, ..residence.clone() });
+        let mut residence = Residence { standing, ..residence.clone() };
+        self.discard_snapshots(&mut residence);
+        self.store_residence(residence);
         self.survey();
     }
 
     pub(super) fn end_standing(&mut self, label: &InstanceId) {
         let Some(residence) = self.register.by_label.get(label).cloned() else { return };
         match residence.standing {
-            Standing::Held => {}
+            Standing::Incoming | Standing::Held => {}
+            Standing::Kept { .. } if residence.copies.is_away => {
+                self.store_residence(self.kept_anew(&residence))
+            }
             Standing::Kept { .. } => self.delete_residence(&residence),
             Standing::Deleting { .. } => self.forget_residence(label),
         }
     }
 
-    fn wall_after(&self, time: Duration) -> Timestamp {
+    /// A kept residence whose time begins again.
+    fn kept_anew(&self, residence: &Residence) -> Residence {
+        let mut residence = residence.clone();
+        if let Standing::Kept { until, .. } = &mut residence.standing {
+            *until = self.wall_after(self.settings.keep_volumes_for.max(Duration::from_secs(1)));
+        }
+        residence
+    }
+
+    pub(super) fn wall_after(&self, time: Duration) -> Timestamp {
         let millis = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
         Timestamp::from_millis(self.wall().as_millis().saturating_add(millis))
     }

@@ -50,7 +50,11 @@ impl Marathon {
             if update.has_custom_executor && update.state.is_terminal() {
                 self.call(Call::Shutdown { task: task.clone(), agent: agent.clone() });
             }
-            self.call(Call::Acknowledge { agent, task, uuid });
+            let call = Call::Acknowledge { agent, task: task.clone(), uuid };
+            match update.instance().filter(|_| update.state.is_terminal()) {
+                Some((instance, _)) => self.acknowledge_end(&instance, task, call),
+                None => self.call(call),
+            }
         }
     }
 

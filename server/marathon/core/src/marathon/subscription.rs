@@ -70,6 +70,7 @@ impl Marathon {
             self.publish(Event::SchedulerReregistered(connected));
         }
         self.await_inverse_offers();
+        self.resume_talks();
         self.resend_kills();
         self.watch_launches();
         self.reconcile_tasks();
@@ -123,7 +124,7 @@ impl Marathon {
         let is_wanted = !self.launches.is_idle(&own)
             || self.register.surveys_until.is_some_and(|it| it > self.now);
         // The master's `--roles` or ACLs may forbid this role, which must not cost the subscription.
-        if is_wanted && !self.subscription.roles.contains_key(&own) {
+        if (is_wanted || self.has_talks()) && !self.subscription.roles.contains_key(&own) {
             self.subscription.roles.insert(own.clone(), Demand::default());
             let roles =
                 self.subscription.roles.iter().map(|(role, it)| (role.clone(), it.is_suppressed));

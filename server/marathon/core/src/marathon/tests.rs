@@ -5,6 +5,7 @@ mod change_history;
 mod changing;
 mod checking;
 mod conditions;
+mod copying;
 mod creating;
 mod documents;
 mod draining;

@@ -44,6 +44,10 @@ impl Vacating {
         self.agents.values().any(|apps| apps.contains(app))
     }
 
+    pub(super) fn includes(&self, agent: &AgentId) -> bool {
+        self.agents.contains_key(agent)
+    }
+
     /// Whether the instance has to leave its agent. Unreachable instances follow the unreachable strategy instead,
     /// and residents stay with their data.
     pub(super) fn displaces(&self, instance: &Instance) -> bool {
@@ -140,6 +144,9 @@ impl Marathon {
                 apps.insert(instance.app.clone());
             }
         }
+        for (app, agent) in self.moving() {
+            found.get_mut(agent).map(|apps| apps.insert(app.clone()));
+        }
         for app in found.values().flatten() {
             self.cancel_move(app);
             self.pending.touch(app);
@@ -163,8 +170,9 @@ impl Marathon {
         if !self.vacating.concerns(app) {
             return;
         }
-        let occupied: BTreeSet<&AgentId> =
-            self.state.instances_of(app).filter_map(|it| occupied_agent(it)).collect();
+        let moving = self.state.residences_of(app).filter(|it| it.copies.is_moving());
+        let running = self.state.instances_of(app).filter_map(|it| occupied_agent(it));
+        let occupied: BTreeSet<&AgentId> = running.chain(moving.map(|it| &it.agent)).collect();
         for (agent, apps) in &mut self.vacating.agents {
             if !occupied.contains(agent) {
                 apps.remove(app);

@@ -10,6 +10,7 @@ use std::fmt;
 use bytes::Bytes;
 use imbl::OrdMap;
 use model::{AgentId, AppId, InstanceId, PathId, RecordWrite, Timestamp};
+use wire::volumes::Protection;
 
 use super::paths::parse_id;
 use super::{DamagedRecord, Stored, put, read};
@@ -50,6 +51,9 @@ pub(crate) enum Path {
     Vacating(AgentId),
     /// By its label, so that giving it to another app is one write.
     Residence(InstanceId),
+    Protection(AppId),
+    /// A repository that an agent has yet to delete.
+    Discard(AgentId, String),
     Pause(DeploymentId),
     Stage(DeploymentId, AppId),
     Document(u64),
@@ -76,6 +80,8 @@ impl Path {
             ["strategies", app] => Self::Strategy(parse_id(app)?),
             ["vacating", agent] => Self::Vacating(AgentId::named(agent)?),
             ["residences", label] => Self::Residence(InstanceId::named(label)?),
+            ["protections", app] => Self::Protection(parse_id(app)?),
+            ["discards", agent, name] => Self::Discard(AgentId::named(agent)?, name.to_owned()),
             ["pauses", id] => Self::Pause(DeploymentId::new(id)),
             ["stages", id, app] => Self::Stage(DeploymentId::new(id), parse_id(app)?),
             ["documents", number] => Self::Document(number.parse().ok()?),
@@ -102,6 +108,8 @@ impl fmt::Display for Path {
             Self::Strategy(app) => write!(f, "{PREFIX}/strategies/{}", app.safe_path()),
             Self::Vacating(agent) => write!(f, "{PREFIX}/vacating/{agent}"),
             Self::Residence(label) => write!(f, "{PREFIX}/residences/{label}"),
+            Self::Protection(app) => write!(f, "{PREFIX}/protections/{}", app.safe_path()),
+            Self::Discard(agent, name) => write!(f, "{PREFIX}/discards/{agent}/{name}"),
             Self::Pause(id) => write!(f, "{PREFIX}/pauses/{id}"),
             Self::Stage(id, app) => write!(f, "{PREFIX}/stages/{id}/{}", app.safe_path()),
             Self::Document(number) => write!(f, "{PREFIX}/documents/{number}"),
@@ -161,6 +169,15 @@ pub(crate) fn put_residence(residence: &Residence) -> RecordWrite {
     Path::Residence(residence.label.clone()).put(json)
 }
 
+pub(crate) fn put_protection(app: &AppId, protection: &Protection) -> RecordWrite {
+    let json = serde_json::to_string(protection).expect("a protection has only numbers and flags");
+    Path::Protection(app.clone()).put(json)
+}
+
+pub(crate) fn put_discard(agent: &AgentId, repository: &str, until: Timestamp) -> RecordWrite {
+    Path::Discard(agent.clone(), repository.to_owned()).put(until)
+}
+
 pub(crate) fn put_pause(deployment: &DeploymentId) -> RecordWrite {
     Path::Pause(deployment.clone()).put(())
 }
@@ -185,6 +202,14 @@ fn strategy_json(strategy: &Strategy) -> String {
         .expect("a strategy has only string keys and finite numbers")
 }
 
+fn read_json<T: serde::de::DeserializeOwned>(
+    path: &str,
+    value: &Bytes,
+) -> Result<T, DamagedRecord> {
+    serde_json::from_str(&read::<String>(path, value)?)
+        .map_err(|error| DamagedRecord::new(path, error))
+}
+
 fn read_strategy(path: &str, json: &str) -> Result<Strategy, DamagedRecord> {
     let posted = serde_json::from_str(json).map_err(|error| DamagedRecord::new(path, error))?;
     Strategy::parse(posted).map_err(|error| DamagedRecord::new(path, error))
@@ -200,6 +225,8 @@ pub(crate) struct Extensions {
     pub(crate) strategies: OrdMap<AppId, Strategy>,
     pub(crate) vacating: BTreeMap<AgentId, Timestamp>,
     pub(crate) residences: Vec<Residence>,
+    pub(crate) protections: OrdMap<AppId, Protection>,
+    pub(crate) discards: Vec<(AgentId, String, Timestamp)>,
     pub(crate) pauses: BTreeSet<DeploymentId>,
     pub(crate) stages: Vec<(DeploymentId, AppId, StagedUpgrade)>,
     pub(crate) documents: OrdMap<DocumentKey, Document>,
@@ -232,10 +259,11 @@ impl Extensions {
             Path::Vacating(agent) => {
                 self.vacating.insert(agent, read(path, value)?);
             }
-            Path::Residence(_) => {
-                let residence = serde_json::from_str(&read::<String>(path, value)?);
-                self.residences.push(residence.map_err(|error| DamagedRecord::new(path, error))?);
+            Path::Residence(_) => self.residences.push(read_json(path, value)?),
+            Path::Protection(app) => {
+                self.protections.insert(app, read_json(path, value)?);
             }
+            Path::Discard(agent, name) => self.discards.push((agent, name, read(path, value)?)),
             Path::Pause(deployment) => {
                 self.pauses.insert(deployment);
             }

@@ -42,6 +42,11 @@ const DEPLOYABLE: &[&str] = &[
     "/ekiden/v1/strategies/{*rest}",
     "/ekiden/v1/volumes/{id}/wipe",
     "/ekiden/v1/volumes/{id}/give",
+    "/ekiden/v1/volumes/{id}/snapshots",
+    "/ekiden/v1/volumes/{id}/restore",
+    "/ekiden/v1/volumes/{id}/move",
+    "/ekiden/v1/volumes/{id}/cancel",
+    "/ekiden/v1/protection/{*rest}",
 ];
 
 /// Routes that every role may read.

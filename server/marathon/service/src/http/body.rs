@@ -26,6 +26,18 @@ pub(super) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, Api
     Ok(marathon_core::run_spec::read(&bytes)?)
 }
 
+/// Like [`json`], for a body whose fields are all optional. No body stands for `{}`.
+pub(super) async fn json_or_default<T: DeserializeOwned + Default>(
+    request: Request,
+) -> Result<T, ApiError> {
+    use axum::body::HttpBody as _;
+    if request.body().size_hint().exact() == Some(0) {
+        Ok(T::default())
+    } else {
+        json(request).await
+    }
+}
+
 /// For a POST that needs no body: accepts any JSON, or nothing.
 pub(super) async fn none(request: Request) -> Result<(), ApiError> {
     let has_type = request.headers().contains_key(header::CONTENT_TYPE);

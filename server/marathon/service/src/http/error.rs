@@ -127,10 +127,14 @@ impl From<AskError> for ApiError {
 
 impl From<effect::Refusal> for ApiError {
     fn from(refusal: effect::Refusal) -> Self {
-        use effect::{Refusal as R, VolumeRefusal as V};
+        use effect::{CopyRefusal as C, Refusal as R, VolumeRefusal as V};
         let (message, validation_message) = (refusal.to_string(), refusal.message());
         match refusal {
+            R::Copy(C::NoVolumes(_) | C::SameHost(_) | C::SnapshotUnknown(_) | C::NeedsApp) => {
+                Self::unprocessable(message)
+            }
             R::AppExists(_)
+            | R::Copy(_)
             | R::Outdated(_)
             | R::GroupCreated(_)
             | R::NothingToPromote(_)

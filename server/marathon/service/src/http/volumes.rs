@@ -31,11 +31,11 @@ pub(super) async fn give(api: Api, Path(id): Path<String>, request: Request) -> 
     perform(&api, id, VolumeChange::Give { app: change_id(&app)?, replace }).await
 }
 
-fn require(method: &Method, wanted: &Method) -> Result<(), ApiError> {
+pub(super) fn require(method: &Method, wanted: &Method) -> Result<(), ApiError> {
     if method == wanted { Ok(()) } else { Err(ApiError::method_not_allowed()) }
 }
 
-async fn perform(api: &Api, volume: String, change: VolumeChange) -> Answer {
+pub(super) async fn perform(api: &Api, volume: String, change: VolumeChange) -> Answer {
     api.perform(Box::new(move |request| Command::ChangeVolume { request, volume, change })).await?;
     Ok(StatusCode::NO_CONTENT)
 }

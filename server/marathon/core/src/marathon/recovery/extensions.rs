@@ -29,6 +29,11 @@ impl Marathon {
         self.restore_changes(stored.changes);
         self.restore_groups(&stored.groups);
         stored.residences.into_iter().for_each(|it| self.restore_residence(it));
+        stored
+            .discards
+            .into_iter()
+            .for_each(|(agent, name, until)| self.restore_discard(&agent, name, until));
+        self.state.protections = stored.protections;
 
         for id in stored.pauses {
             if !self.update_deployment(&id, |deployment| deployment.is_paused = true) {

@@ -15,7 +15,7 @@ use crate::offer::Offer;
 use crate::queue::RejectReason;
 use crate::residence::operations::{RESIDENCE_LABEL, Reserved, reservation};
 use crate::residence::{LocalVolume, Residence};
-use crate::run_spec::VersionedRunSpec;
+use crate::run_spec::{RunSpec, VersionedRunSpec};
 
 impl Marathon {
     /// The app of each waiting instance that has its volumes in `offered`.
@@ -34,7 +34,8 @@ impl Marathon {
                 self.register.by_label.get(&InstanceId::named(kind.label(RESIDENCE_LABEL)?)?)?;
             let is_first =
                 app.is_none_or(|app| home.app == *app) && home.volumes.first()?.id == volume.id;
-            let tenant = self.state.tenant(home).filter(|it| is_first && it.waits_for_launch());
+            let is_free = is_first && !home.copies.is_halted();
+            let tenant = self.state.tenant(home).filter(|it| is_free && it.waits_for_launch());
             tenant.filter(|_| Reserved::within(left, &home.label).has_all(&home.volumes))
         })
     }
@@ -62,7 +63,6 @@ impl Marathon {
         offer: &Offer,
         placement: &Placement,
     ) -> Option<(Vec<Operation>, Launch)> {
-        let spec = &definition.spec;
         let before = match self.state.residence_of(instance) {
             Some(home) => Residence::clone(home),
             None => Residence {
@@ -70,6 +70,24 @@ impl Marathon {
                 ..Residence::new(instance.app.clone(), instance.id.clone(), offer, self.wall())
             },
         };
+        let (home, operations, resources) =
+            self.furnish(before, &definition.spec, offer, placement)?;
+        let instance = Instance { volumes: home.volumes.clone(), ..instance.clone() };
+        self.store_residence(Residence { incarnation: instance.incarnation + 1, ..home });
+        Some((
+            operations,
+            self.provision(&instance, definition, offer, placement.ports.clone(), resources),
+        ))
+    }
+
+    /// Returns a residence as `placement` makes it, the operations that do that, and the resources of its task.
+    pub(in crate::marathon) fn furnish(
+        &mut self,
+        before: Residence,
+        spec: &RunSpec,
+        offer: &Offer,
+        placement: &Placement,
+    ) -> Option<(Residence, Vec<Operation>, Resources)> {
         let volumes = spec.persistent_volumes().zip(&placement.disks).map(|((name, _), more)| {
             let volume = before.volume(name).cloned().unwrap_or_else(|| LocalVolume {
                 id: VolumeId::generate(format_args!(
@@ -98,13 +116,7 @@ impl Marathon {
             &placement.used,
             volumes.iter().zip(&placement.disks),
         )?;
-        let instance = Instance { volumes: volumes.clone(), ..instance.clone() };
-        let (incarnation, footprint, ports) =
-            (instance.incarnation + 1, spec.footprint(), placement.ports.clone());
-        self.store_residence(Residence { incarnation, volumes, footprint, ports, ..before });
-        Some((
-            operations,
-            self.provision(&instance, definition, offer, placement.ports.clone(), resources),
-        ))
+        let (footprint, ports) = (spec.footprint(), placement.ports.clone());
+        Some((Residence { volumes, footprint, ports, ..before }, operations, resources))
     }
 }

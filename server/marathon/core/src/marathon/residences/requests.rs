@@ -23,6 +23,8 @@ impl Marathon {
         let home = self.state.residence_with(uuid).cloned();
         let home = home.ok_or_else(|| VolumeRefusal::Unknown(uuid.to_owned()))?;
         match (change, home.standing) {
+            (_, Standing::Incoming) => Err(VolumeRefusal::Unknown(uuid.to_owned()))?,
+            (VolumeChange::Copy(change), _) => self.change_copy(&home, change)?,
             (VolumeChange::Wipe, _) => self.wipe(&home.stopped_instance()),
             // A repeated request completes what a failover has interrupted.
             (VolumeChange::Give { app, replace: Some(other) }, Standing::Held)
@@ -110,7 +112,10 @@ impl Marathon {
             {
                 Some(since)
             }
-            Standing::Held | Standing::Kept { .. } | Standing::Deleting { .. } => None,
+            Standing::Incoming
+            | Standing::Held
+            | Standing::Kept { .. }
+            | Standing::Deleting { .. } => None,
         };
         let all: Vec<_> = self.state.residences_of(spec.id()).cloned().collect();
         let own = all.iter().filter(|it| it.created_at <= end);

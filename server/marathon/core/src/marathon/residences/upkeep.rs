@@ -146,9 +146,13 @@ impl Marathon {
             home.volumes.iter_mut().for_each(|it| it.size = reserved.volume(it).disk());
             (home.agent, home.host) = (offer.agent.clone(), Arc::clone(&offer.host));
             (home.attributes, home.is_confirmed) = (Arc::clone(&offer.attributes), true);
+            if home.copies.is_away {
+                home = self.kept_anew(&home);
+                Arc::make_mut(&mut home.copies).is_away = false;
+            }
         }
         let operations = match (home.standing, self.state.tenant(&home)) {
-            (Standing::Held, _) | (_, Some(_)) => Vec::new(),
+            (Standing::Incoming | Standing::Held, _) | (_, Some(_)) => Vec::new(),
             (Standing::Kept { .. }, None) => {
                 (home.footprint, home.ports) = ([Scalar::ZERO; 3], Vec::new());
                 reserved.trim()

@@ -43,7 +43,7 @@ impl World {
         )
     }
 
-    fn why_kept(&self, uuid: &str) -> Option<Reason> {
+    pub(super) fn why_kept(&self, uuid: &str) -> Option<Reason> {
         let state = &self.core.state;
         if let State::Kept { reason, .. } = state.state_of(state.residence_with(uuid)?) {
             Some(reason)

@@ -54,7 +54,7 @@ impl World {
         (on_s0, live.len() - on_s0)
     }
 
-    fn has_accepted(&self) -> bool {
+    pub(super) fn has_accepted(&self) -> bool {
         self.calls.iter().any(|call| matches!(call, Call::AcceptInverseOffer { .. }))
     }
 }

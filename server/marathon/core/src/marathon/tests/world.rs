@@ -3,7 +3,7 @@
 //! [`World::settle`] delivers all of the master's pending messages. Tasks start running on their own unless a test
 //! holds them in staging. The simulation validates the calls it receives; for example, a task must fit its offer.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -70,6 +70,9 @@ pub(super) struct World {
     pub(super) written: Vec<String>,
     /// The master's replies to reconcile requests.
     reconcile_replies: VecDeque<StatusUpdate>,
+    /// The updates that this subscription has had, whether or not it has acknowledged them.
+    delivered: BTreeSet<(TaskId, u64)>,
+    pub(super) errands: super::copying::Errands,
 }
 
 struct SimAgent {
@@ -87,7 +90,7 @@ pub(super) struct SimTask {
     pub(super) state: TaskState,
     pub(super) resources: Resources,
     /// Status updates that have not been acknowledged yet.
-    updates: VecDeque<(TaskState, u64)>,
+    pub(super) updates: VecDeque<(TaskState, u64)>,
     sent: u64,
 }
 
@@ -152,6 +155,8 @@ pub(super) fn world_with(agents: &[&str], settings: Settings) -> World {
         crashes: 0,
         written: Vec::new(),
         reconcile_replies: VecDeque::new(),
+        delivered: BTreeSet::new(),
+        errands: Default::default(),
     };
     for (number, resources) in agents.iter().enumerate() {
         let agent = SimAgent {
@@ -181,6 +186,7 @@ impl World {
     pub(super) fn subscribe(&mut self) {
         self.offers.clear();
         self.reconcile_replies.clear();
+        self.delivered.clear();
         self.agents.values_mut().for_each(|agent| agent.filtered.clear());
         self.roles = [(Role::any(), false)].into();
         let framework = FrameworkId::from("F");
@@ -208,8 +214,11 @@ impl World {
     }
 
     pub(super) fn send(&mut self, command: Command) -> Vec<Effect> {
-        let before = (!matches!(command, Command::KillTasks(_) | Command::ChangeVolume { .. }))
-            .then(|| super::histories::serving(&self.core));
+        let before = (!matches!(
+            command,
+            Command::KillTasks(_) | Command::ChangeVolume { .. } | Command::Reported(..)
+        ))
+        .then(|| super::histories::serving(&self.core));
         let effects = self.core.apply(self.now, command);
         if let Some(before) = before {
             super::histories::assert_minimum_capacity(&before, &self.core);
@@ -257,6 +266,7 @@ impl World {
                 self.agents.values_mut().for_each(|agent| drop(agent.filtered.remove(&role)));
             }
             Call::AcceptInverseOffer { .. } | Call::Shutdown { .. } => {}
+            Call::Volumes { agent, request } => self.errands.requests.push_back((agent, request)),
             Call::Suppress(role) => *self.roles.get_mut(&role).unwrap() = true,
             Call::Decline { offers, .. } => {
                 for offer in offers {
@@ -299,7 +309,7 @@ impl World {
         }
     }
 
-    fn is_reachable(&self, agent: &AgentId) -> bool {
+    pub(super) fn is_reachable(&self, agent: &AgentId) -> bool {
         self.agents.get(agent).is_some_and(|agent| agent.is_reachable)
     }
 
@@ -381,6 +391,7 @@ impl World {
             if !self.deliver_reconcile_replies()
                 && !self.deliver_updates()
                 && !self.deliver_offers()
+                && !self.deliver_reports()
                 && !self.answer_probes()
             {
                 return;
@@ -406,9 +417,11 @@ impl World {
         let pending = self.tasks.iter().find_map(|(id, task)| {
             let (state, number) =
                 task.updates.front().filter(|_| self.is_reachable(&task.agent))?;
-            Some((id.clone(), task.agent.clone(), *state, *number))
+            let is_new = !self.delivered.contains(&(id.clone(), *number));
+            is_new.then(|| (id.clone(), task.agent.clone(), *state, *number))
         });
         let Some((task, agent, state, number)) = pending else { return false };
+        self.delivered.insert((task.clone(), number));
         let mut update = update(&task, &agent, state);
         update.uuid = Some(Arc::from(number.to_be_bytes()));
         self.send(Command::StatusUpdate(update));

@@ -95,3 +95,67 @@ async fn volumes_wait_for_feature_level_7() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_deployer_copies_only_its_own_volumes_and_gets_no_key() {
+    let (cluster, api) = TestMarathon::leading();
+    let (dana, viewer) =
+        (with_role(&api, deployer("/shop")), with_role(&api, web::auth::Role::Viewer));
+    let (foreign, own) =
+        (start(&cluster, &api, "/bank/db").await, start(&cluster, &dana, "/shop/db").await);
+    for action in ["snapshots", "move", "restore", "cancel"] {
+        expect(&dana, &format!("POST {foreign}/{action}"), json!({}), 404).await;
+        expect(&viewer, &format!("POST {own}/{action}"), json!({}), 403).await;
+    }
+    expect(&dana, &format!("GET {foreign}/snapshots"), Value::Null, 404).await;
+    expect(&viewer, &format!("GET {own}/snapshots"), Value::Null, 200).await;
+    expect(&dana, &format!("POST {own}/restore"), json!({"app": "/bank/db"}), 403).await;
+    expect(&dana, "PUT /ekiden/v1/protection/bank/db", json!({"offsite": true}), 403).await;
+    expect(&dana, "PUT /ekiden/v1/protection/shop/db", json!({"offsite": true}), 200).await;
+    expect(&dana, &format!("POST {own}/snapshots"), Value::Null, 202).await;
+    expect(&dana, &format!("POST {own}/key"), Value::Null, 403).await;
+    assert!(expect(&api, &format!("POST {own}/key"), Value::Null, 200).await.contains("password"));
+}
+
+#[tokio::test]
+async fn a_wrong_request_about_copies_is_told_why_and_changes_nothing() {
+    let (cluster, api) = TestMarathon::leading();
+    let volume = start(&cluster, &api, "/db").await;
+    expect(&api, "POST /v2/apps", json!({"id": "/plain", "cmd": "true"}), 201).await;
+    let (protect, restore) = ("PUT /ekiden/v1/protection/db", format!("POST {volume}/restore"));
+    for (request, body, status, reason) in [
+        (protect, json!({"every_seconds": 9}), 422, "from 10 to"),
+        (protect, json!({"copies": 0}), 422, "nowhere"),
+        (protect, json!({"restore_on_loss": true}), 422, "every_seconds"),
+        (protect, json!({"every": 60}), 400, "every"),
+        ("PUT /ekiden/v1/protection/plain", json!({"copies": 2}), 422, "no persistent volume"),
+        (&restore, json!({"app": "/new"}), 409, "no snapshot"),
+        (&restore, json!({"snapshot": 1}), 422, "no snapshot 1"),
+        (&format!("POST {volume}/move"), json!({"host": ""}), 422, "host name"),
+        (&format!("POST {volume}/cancel"), Value::Null, 409, "not being moved"),
+    ] {
+        let answer = expect(&api, request, body, status).await;
+        assert!(answer.contains(reason), "{request}: {answer}");
+    }
+    expect(&api, "GET /v2/apps/new", Value::Null, 404).await;
+    assert_eq!(
+        get(&api, "/ekiden/v1/protection/db").await.json(),
+        json!(wire::volumes::Protection::default())
+    );
+}
+
+#[tokio::test]
+async fn copies_wait_for_feature_level_8() {
+    let (cluster, api) = TestMarathon::leading();
+    let volume = start(&cluster, &api, "/db").await;
+    let mut api = Api::new(cluster, CancellationToken::new());
+    api.require = Arc::new(|format| format.require(7));
+    let api = router(api, Router::new());
+    for request in [format!("POST {volume}/snapshots"), "PUT /ekiden/v1/protection/db".to_owned()] {
+        assert!(
+            expect(&api, &request, json!({"copies": 2}), 422)
+                .await
+                .contains("needs feature level 8")
+        );
+    }
+}

@@ -1,0 +1,231 @@
+//! What is stored about the copies of a residence's data: its snapshots, a move or a restore, and its lease.
+//!
+//! A move or a restore never writes to a volume that has been used. It fills a new residence, which then takes the place
+//! of the old one, and that is kept. So an old machine that returns has nothing that it could overwrite.
+//!
+//! All of this is part of the residence's record, so the names of the fields are a format.
+
+mod protection;
+pub(crate) mod thinning;
+mod view;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use model::copying::Place;
+use model::{AgentId, AppId, InstanceId, Timestamp};
+use serde::{Deserialize, Serialize};
+use wire::volumes::Activity;
+
+pub use self::protection::check_protection;
+
+/// The part of a residence that concerns copies.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Copies {
+    pub series: Option<Series>,
+    /// The transfer of which this residence is the source.
+    pub transfer: Option<Transfer>,
+    pub lease: Lease,
+    /// When and why each kind of work has last failed, unless it has succeeded since.
+    pub problems: BTreeMap<Activity, (Timestamp, String)>,
+    /// Whether it was given up with its machine, and has not been seen since. It is not deleted meanwhile.
+    pub is_away: bool,
+}
+
+/// The snapshots of one instance's data. They go along when that is moved or restored.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Series {
+    /// The name of its repositories.
+    pub id: String,
+    pub since: Timestamp,
+    pub holders: Vec<Holder>,
+    /// Oldest first.
+    pub taken: Vec<Taken>,
+    /// The snapshot from which the present data descends.
+    pub base: Option<i64>,
+    /// The snapshot that is under way.
+    pub wanted: Option<Wish>,
+    /// The id of the last one that was wanted.
+    pub last_id: i64,
+    /// How many have been thinned out of `taken`, but not out of the repositories.
+    pub unpruned: u32,
+    pub is_pruning: bool,
+    /// The run of the instance that had ended before the newest snapshot began.
+    pub complete_up_to: Option<u64>,
+}
+
+/// An agent that keeps a repository of a series.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Holder {
+    pub agent: AgentId,
+    pub host: Arc<str>,
+    /// Known once it has answered.
+    pub place: Option<Place>,
+    pub duty: Duty,
+}
+
+/// What is expected of a holder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Duty {
+    /// It has yet to agree.
+    Asked,
+    /// It gets new snapshots.
+    Active { failing_since: Option<Timestamp> },
+    /// It only keeps the ones it has, until they are thinned out.
+    Retired,
+}
+
+/// A snapshot that has been asked for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wish {
+    /// The time of that, in milliseconds.
+    pub id: i64,
+    pub is_manual: bool,
+    pub user: Option<String>,
+    /// The instance's last run, if it was suspended.
+    pub after_run: Option<u64>,
+}
+
+/// A snapshot that exists.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Taken {
+    pub wish: Wish,
+    pub added_bytes: u64,
+    pub pause_ms: u64,
+    /// Where it is, with one part for each volume, in the order of their names.
+    pub copies: Vec<(Place, Vec<String>)>,
+}
+
+/// Whether the instance is killed when its agent loses Marathon.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Lease {
+    #[default]
+    Off,
+    /// The agent has been told to begin or to end it, or is about to be.
+    Unsure,
+    /// The agent has confirmed it, and has not been told to end it.
+    On,
+}
+
+/// The data of a residence on its way into a new one.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Transfer {
+    /// Also the name of a move's repository.
+    pub id: String,
+    pub since: Timestamp,
+    pub purpose: Purpose,
+    /// The app that gets the new residence.
+    pub app: AppId,
+    /// The agent that has been asked for.
+    pub host: Option<String>,
+    /// The label of the new residence, and its agent's name.
+    pub target: Option<(InstanceId, Arc<str>)>,
+    pub phase: Phase,
+    /// Where the data is taken from, with its parts as far as they exist.
+    pub from: Vec<(Place, Vec<String>)>,
+}
+
+/// Why data is transferred.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Purpose {
+    /// The instance goes to another agent, and loses nothing.
+    Move,
+    /// The instance goes back to a snapshot.
+    Restore { snapshot: i64, machine_is_off: bool },
+    /// The same without anybody asking, for as long as its machine is lost.
+    Rescue { snapshot: i64 },
+    /// An app gets a snapshot, and the source stays as it is.
+    Copy { snapshot: i64 },
+}
+
+/// How far a transfer is. [`Purpose::phase_after`] has the order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Phase {
+    /// The new agent opens a repository for the move.
+    Open,
+    /// The old agent sends the data, while the instance runs.
+    Send,
+    /// The new agent unpacks that.
+    Fetch,
+    /// The instance stops.
+    Stop,
+    /// The old agent sends what has changed.
+    SendRest,
+    /// The new agent fills the new volumes.
+    Fill,
+}
+
+impl Purpose {
+    const fn phases(self) -> &'static [Phase] {
+        use Phase::{Fetch, Fill, Open, Send, SendRest, Stop};
+        match self {
+            Self::Move => &[Open, Send, Fetch, Stop, SendRest, Fill],
+            Self::Restore { .. } | Self::Rescue { .. } => &[Fill, Stop],
+            Self::Copy { .. } => &[Fill],
+        }
+    }
+
+    pub(crate) const fn first_phase(self) -> Phase {
+        self.phases()[0]
+    }
+
+    /// `None` after the last, when the new residence takes over.
+    pub fn phase_after(self, phase: Phase) -> Option<Phase> {
+        self.phases().iter().copied().skip_while(|it| *it != phase).nth(1)
+    }
+
+    pub(crate) const fn snapshot(self) -> Option<i64> {
+        match self {
+            Self::Move => None,
+            Self::Restore { snapshot, .. }
+            | Self::Rescue { snapshot }
+            | Self::Copy { snapshot } => Some(snapshot),
+        }
+    }
+
+    pub(crate) const fn activity(self) -> Activity {
+        if matches!(self, Self::Move) { Activity::Move } else { Activity::Restore }
+    }
+}
+
+impl Copies {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Whether a snapshot or a pruning is under way.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.series.as_ref().is_some_and(|it| it.wanted.is_some() || it.is_pruning)
+    }
+
+    pub(crate) fn is_moving(&self) -> bool {
+        self.transfer.as_ref().is_some_and(|it| it.purpose == Purpose::Move)
+    }
+
+    /// Whether the instance must not be launched.
+    pub(crate) fn is_halted(&self) -> bool {
+        self.transfer.as_ref().is_some_and(|it| match it.purpose {
+            Purpose::Move => matches!(it.phase, Phase::Stop | Phase::SendRest | Phase::Fill),
+            Purpose::Restore { .. } => it.phase == Phase::Stop,
+            Purpose::Rescue { .. } | Purpose::Copy { .. } => false,
+        })
+    }
+
+    /// The snapshot with this id, or else the one from which the present data descends.
+    pub(crate) fn snapshot(&self, id: Option<i64>) -> Option<&Taken> {
+        let series = self.series.as_ref()?;
+        let base = series.taken.iter().find(|it| Some(it.wish.id) == id.or(series.base));
+        base.or(series.taken.last().filter(|_| id.is_none()))
+    }
+}
+
+/// What only the present leader knows of a residence.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Observation {
+    /// How far its job is.
+    pub percent: Option<u8>,
+    /// Whether its agent has not answered for longer than a lease lasts.
+    pub is_silent: bool,
+    /// Whether its instance runs on an agent that is being vacated.
+    pub is_in_the_way: bool,
+}

@@ -1,0 +1,107 @@
+//! The copies of a residence as clients see them.
+
+use model::copying::Place;
+use model::{AppId, Timestamp};
+use wire::volumes::{self, Activity, Problem, Protection, Step};
+
+use super::{Lease, Phase, Purpose, Taken, Transfer};
+use crate::residence::Residence;
+use crate::snapshot::Snapshot;
+
+/// How much later than its time a snapshot may be there.
+const SLACK_MS: i64 = 60_000;
+
+impl Snapshot {
+    /// The protection of `app`, which may be the default.
+    pub fn protection_of(&self, app: &AppId) -> Protection {
+        self.protections.get(app).copied().unwrap_or_default()
+    }
+
+    /// Whether the agent of a residence does not answer.
+    pub fn is_lost(&self, home: &Residence) -> bool {
+        home.copies.is_away
+            || self.tenant(home).is_some_and(|it| it.condition.is_unreachable())
+            || self.observations.get(&home.label).is_some_and(|it| it.is_silent)
+    }
+
+    /// What exists of a residence elsewhere, and what is under way.
+    pub fn copies_of(&self, home: &Residence, wall: Timestamp) -> volumes::Copies {
+        let (copies, seen) =
+            (&home.copies, self.observations.get(&home.label).copied().unwrap_or_default());
+        let problem = |(of, (at, message)): (&Activity, &(Timestamp, String))| Problem {
+            of: *of,
+            at_ms: at.as_millis(),
+            message: message.clone(),
+        };
+        let transfer = |it: &Transfer| volumes::Transfer {
+            snapshot: it.purpose.snapshot(),
+            app: it.app.to_string(),
+            host: it.target.as_ref().map(|(_, host)| host.to_string()).or_else(|| it.host.clone()),
+            step: step_of(it),
+            percent: seen.percent,
+            since_ms: it.since.as_millis(),
+        };
+        volumes::Copies {
+            protection: self.protection_of(&home.app),
+            snapshots: copies.series.as_ref().map_or(0, |it| it.taken.len()),
+            latest: copies.snapshot(None).map(|it| home.show(it)),
+            is_taking: copies.series.as_ref().is_some_and(|it| it.wanted.is_some()),
+            is_overdue: self.is_overdue(home, wall.as_millis()),
+            is_lost: self.is_lost(home),
+            is_leased: copies.lease == Lease::On,
+            holds_agent: seen.is_in_the_way && !copies.is_moving(),
+            transfer: copies.transfer.as_ref().map(transfer),
+            problems: copies.problems.iter().map(problem).collect(),
+        }
+    }
+
+    fn is_overdue(&self, home: &Residence, now: i64) -> bool {
+        let every = self.protection_of(&home.app).every_seconds.filter(|_| home.is_held());
+        let Some((series, every)) = home.copies.series.as_ref().zip(every) else { return false };
+        let newest = series.taken.last().map_or(series.since.as_millis(), |it| it.wish.id);
+        // A schedule that is new, or an instance that is back, gets the time for one attempt.
+        let has_just_begun = series.wanted.as_ref().is_some_and(|it| now - it.id < SLACK_MS)
+            && !home.copies.problems.contains_key(&Activity::Snapshot);
+        self.tenant(home).is_some()
+            && !has_just_begun
+            && now - newest > 2_000 * i64::from(every) + SLACK_MS
+    }
+}
+
+impl Residence {
+    /// Newest first.
+    pub fn snapshots(&self) -> Vec<volumes::Snapshot> {
+        self.copies
+            .series
+            .iter()
+            .flat_map(|it| it.taken.iter().rev())
+            .map(|it| self.show(it))
+            .collect()
+    }
+
+    fn show(&self, taken: &Taken) -> volumes::Snapshot {
+        let is_at = |place: &Place| taken.copies.iter().any(|(at, _)| at == place);
+        let holders = self.copies.series.iter().flat_map(|it| &it.holders);
+        volumes::Snapshot {
+            id: taken.wish.id,
+            is_manual: taken.wish.is_manual,
+            user: taken.wish.user.clone(),
+            added_bytes: taken.added_bytes,
+            pause_ms: taken.pause_ms,
+            hosts: holders
+                .filter(|it| it.place.as_ref().is_some_and(is_at))
+                .map(|it| it.host.to_string())
+                .collect(),
+            is_offsite: is_at(&Place::Offsite),
+        }
+    }
+}
+
+fn step_of(transfer: &Transfer) -> Step {
+    match transfer.phase {
+        _ if transfer.target.is_none() => Step::Placing,
+        Phase::Stop => Step::Stopping,
+        Phase::SendRest | Phase::Fill if transfer.purpose == Purpose::Move => Step::Finishing,
+        Phase::Open | Phase::Send | Phase::Fetch | Phase::SendRest | Phase::Fill => Step::Copying,
+    }
+}

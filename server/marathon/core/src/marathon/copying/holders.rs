@@ -1,0 +1,179 @@
+//! Chooses the agents that hold the repositories of a series. Marathon knows of agents only through their offers.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::copying::{Order, Outcome};
+use model::{AgentId, Instant, Scalar};
+
+use crate::copies::{Duty, Holder, Series};
+use crate::marathon::Marathon;
+use crate::offer::Offer;
+use crate::residence::Residence;
+
+/// How long offers are collected before a holder is chosen, and how long if none of them will do.
+const SEARCH: Duration = Duration::from_secs(1);
+const LONG_SEARCH: Duration = Duration::from_secs(6);
+/// For how long an offer shows that its agent is there.
+const FRESH: Duration = Duration::from_secs(30);
+/// A holder that has taken no snapshot for so long is replaced.
+const MAX_FAILURE_MS: i64 = 120_000;
+/// For how long an agent that has failed is chosen only if no other will do.
+const DISGRACE: Duration = Duration::from_secs(600);
+
+#[derive(Debug, Default)]
+pub(super) struct Peers {
+    offered: BTreeMap<AgentId, Peer>,
+    /// When each has last failed.
+    failed: BTreeMap<AgentId, Instant>,
+}
+
+#[derive(Debug)]
+struct Peer {
+    host: Arc<str>,
+    free_disk: Scalar,
+    at: Instant,
+}
+
+impl Peers {
+    pub(super) fn blame(&mut self, agent: &AgentId, now: Instant) {
+        self.failed.retain(|_, at| now.duration_since(*at) < DISGRACE);
+        self.failed.insert(agent.clone(), now);
+    }
+
+    pub(super) fn has_failed_within(&self, agent: &AgentId, now: Instant, time: Duration) -> bool {
+        self.failed.get(agent).is_some_and(|at| now.duration_since(*at) < time)
+    }
+}
+
+impl Marathon {
+    pub(in crate::marathon) fn note_peers(&mut self, offers: &[Offer]) {
+        for offer in offers {
+            let peer = Peer {
+                host: Arc::clone(&offer.host),
+                free_disk: offer.resources.unreserved().disk(),
+                at: self.now,
+            };
+            if self.avoids(offer) {
+                self.copying.peers.offered.remove(&offer.agent);
+            } else {
+                self.copying.peers.offered.insert(offer.agent.clone(), peer);
+            }
+        }
+    }
+
+    /// Takes a step towards the right holders. Returns whether they are as good as they get.
+    pub(super) fn has_holders(&mut self, home: &Residence, series: &Series) -> bool {
+        let wanted = self.state.protection_of(&home.app).copies as usize;
+        let (mut holders, mut serving, wall) = (series.holders.clone(), 0, self.wall().as_millis());
+        for holder in holders.iter_mut().filter(|it| it.duty != Duty::Retired) {
+            let is_failing = matches!(holder.duty, Duty::Active { failing_since: Some(at) } if wall - at.as_millis() > MAX_FAILURE_MS);
+            if is_failing {
+                self.copying.peers.blame(&holder.agent, self.now);
+            }
+            if is_failing || holder.host == home.host || serving == wanted {
+                holder.duty = Duty::Retired;
+            } else {
+                serving += 1;
+            }
+        }
+        if holders == series.holders {
+            if let Some(at) = holders.iter().position(|it| it.duty == Duty::Asked) {
+                self.ask_holder(home, series, &mut holders, at);
+            } else if serving == wanted {
+                return true;
+            } else if !self.has_searched(&home.label, SEARCH) {
+                return false;
+            } else if let Some((agent, host)) = self.best_peer(home, &holders) {
+                self.forget_discard(&agent, &series.id);
+                let place =
+                    holders.extract_if(.., |it| it.agent == agent).last().and_then(|it| it.place);
+                holders.push(Holder { agent, host, place, duty: Duty::Asked });
+            } else {
+                return self.has_searched(&home.label, LONG_SEARCH);
+            }
+        }
+        self.change_series(home, |it| it.holders = holders);
+        false
+    }
+
+    fn ask_holder(
+        &mut self,
+        home: &Residence,
+        series: &Series,
+        holders: &mut Vec<Holder>,
+        at: usize,
+    ) {
+        let Holder { agent, host, .. } = holders[at].clone();
+        let job = super::job(
+            format!("{}/hold-{}", series.id, series.last_id),
+            &series.id,
+            None,
+            Order::Hold,
+        );
+        match self.pursue(&home.label, (&agent, &host), job) {
+            None => {}
+            Some(Ok(Outcome::Held(place))) => {
+                (holders[at].duty, holders[at].place) =
+                    (Duty::Active { failing_since: None }, Some(place.clone()));
+                // The same machine may have held the repository under an earlier id.
+                holders.retain(|it| it.agent == agent || it.place.as_ref() != Some(&place));
+            }
+            Some(refusal) => {
+                tracing::warn!(
+                    "{host} cannot hold the snapshots of {}: {}",
+                    home.instance,
+                    refusal.err().unwrap_or_default()
+                );
+                self.copying.peers.blame(&agent, self.now);
+                holders[at].duty = Duty::Retired;
+            }
+        }
+    }
+
+    /// The agent with the most free disk, of those that have not failed lately if there are any.
+    fn best_peer(&mut self, home: &Residence, holders: &[Holder]) -> Option<(AgentId, Arc<str>)> {
+        let (peers, now) = (&mut self.copying.peers, self.now);
+        peers.offered.retain(|_, it| now.duration_since(it.at) < FRESH);
+        let is_taken = |host: &Arc<str>| {
+            *host == home.host
+                || holders.iter().any(|it| it.host == *host && it.duty != Duty::Retired)
+        };
+        let free = peers
+            .offered
+            .iter()
+            .filter(|(id, it)| !is_taken(&it.host) && !peers.has_failed_within(id, now, FRESH));
+        let (agent, _) = free
+            .max_by_key(|(id, it)| (!peers.has_failed_within(id, now, DISGRACE), it.free_disk))?;
+        let agent = agent.clone();
+        let peer = peers.offered.get_mut(&agent)?;
+        // Copies are not booked, so the next offer will not show this. Those that are chosen together still spread.
+        peer.free_disk = peer.free_disk.saturating_sub(home.size());
+        Some((agent, Arc::clone(&peer.host)))
+    }
+
+    /// Gives up the retired holders that have no snapshot left.
+    pub(super) fn dismiss_holders(&mut self, series: &mut Series) {
+        let has_copy = |it: &Holder| {
+            series
+                .taken
+                .iter()
+                .flat_map(|it| &it.copies)
+                .any(|(place, _)| Some(place) == it.place.as_ref())
+        };
+        for holder in series.holders.extract_if(.., |it| it.duty == Duty::Retired && !has_copy(it))
+        {
+            if holder.place.is_some() {
+                self.discard(&holder.agent, &series.id);
+            }
+        }
+    }
+
+    /// Has all repositories of a residence deleted, except the one off-site.
+    pub(in crate::marathon) fn discard_snapshots(&mut self, home: &mut Residence) {
+        if let Some(series) = Arc::make_mut(&mut home.copies).series.take() {
+            series.holders.iter().for_each(|it| self.discard(&it.agent, &series.id));
+        }
+    }
+}

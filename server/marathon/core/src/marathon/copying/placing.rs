@@ -1,0 +1,141 @@
+//! Finds and reserves the new residence of a transfer.
+
+use std::time::Duration;
+
+use model::InstanceId;
+use proto::mesos::v1::offer::Operation;
+
+use crate::copies::{Purpose, Transfer};
+use crate::identity::new_instance_id;
+use crate::marathon::Marathon;
+use crate::matching::{self, Placement, Spread};
+use crate::offer::Offer;
+use crate::queue::RejectReason;
+use crate::residence::{Residence, Standing};
+use crate::run_spec::VersionedRunSpec;
+
+/// How long a transfer looks for an agent.
+const SEARCH: Duration = Duration::from_secs(15);
+/// For how long a transfer that may go anywhere passes over an agent at which one has failed.
+const DISGRACE: Duration = Duration::from_secs(15);
+
+impl Marathon {
+    pub(super) fn await_place(&mut self, home: &Residence, transfer: &Transfer) {
+        if !self.has_searched(&home.label, SEARCH) {
+            return;
+        }
+        let reasons: Vec<_> =
+            self.copying.case(&home.label).rejections.iter().map(|it| it.name()).collect();
+        let problem = match (&transfer.host, reasons.join(", ")) {
+            (Some(host), reasons) if reasons.is_empty() => {
+                format!(
+                    "no agent named `{host}` has offered anything; check the name, and that the agent is active"
+                )
+            }
+            (None, reasons) if reasons.is_empty() => {
+                "no other agent has offered anything; add one, or reactivate one".to_owned()
+            }
+            (Some(host), reasons) => format!(
+                "the instance does not fit on {host} ({reasons}); make room, or name another agent"
+            ),
+            (None, reasons) => format!(
+                "the instance fits on no other agent ({reasons}); make room, or loosen its constraints"
+            ),
+        };
+        self.abandon(home, Some(problem));
+    }
+
+    /// Places the transfers that wait for an agent on `offer`, and takes from that what they reserve.
+    pub(in crate::marathon) fn place_transfers(&mut self, offer: &mut Offer) -> Vec<Operation> {
+        let is_searching = |label: &&InstanceId| {
+            self.copying.cases.get(*label).is_some_and(|it| it.searches_since.is_some())
+        };
+        let sources =
+            self.copying.transfers.keys().filter(is_searching).filter_map(|it| self.residence(it));
+        let sources: Vec<_> = sources.collect();
+        sources.iter().filter_map(|home| self.place_transfer(home, offer)).flatten().collect()
+    }
+
+    fn place_transfer(&mut self, home: &Residence, offer: &mut Offer) -> Option<Vec<Operation>> {
+        let transfer = home
+            .copies
+            .transfer
+            .as_ref()
+            .filter(|it| it.target.is_none() && !home.copies.is_busy())?;
+        let definition = self.state.tree.get(&transfer.app).cloned()?;
+        let is_at_home =
+            offer.agent == home.agent && !matches!(transfer.purpose, Purpose::Copy { .. });
+        let is_candidate = match &transfer.host {
+            Some(host) => *host == *offer.host,
+            None => {
+                !is_at_home
+                    && !self.copying.peers.has_failed_within(&offer.agent, self.now, DISGRACE)
+            }
+        };
+        let placement = match is_candidate
+            .then(|| self.fit_transfer(home, transfer, &definition, offer, is_at_home))?
+        {
+            Ok(placement) => placement,
+            Err(reasons) => {
+                self.copying.case(&home.label).rejections.extend(reasons);
+                return None;
+            }
+        };
+        let (app, wall) = (transfer.app.clone(), self.wall());
+        let label = new_instance_id(&app, wall, &mut self.entropy);
+        let empty = Residence {
+            standing: Standing::Incoming,
+            ..Residence::new(app, label.clone(), offer, wall)
+        };
+        let (mut target, operations, _) =
+            self.furnish(empty, &definition.spec, offer, &placement)?;
+        if is_at_home {
+            // It takes over the rest when the old residence gives that back, and so keeps its address.
+            (target.footprint, target.ports) = (Default::default(), home.ports.clone());
+        }
+        // In this order, a failover in between leaves no residence that nothing refers to.
+        let transfer = Transfer { target: Some((label, offer.host.clone())), ..transfer.clone() };
+        self.change_copies(home, |it| it.transfer = Some(transfer));
+        self.store_residence(target);
+        offer.resources = placement.left;
+        Some(operations)
+    }
+
+    fn fit_transfer(
+        &mut self,
+        home: &Residence,
+        transfer: &Transfer,
+        definition: &VersionedRunSpec,
+        offer: &Offer,
+        is_at_home: bool,
+    ) -> Result<Placement, Vec<RejectReason>> {
+        if is_at_home {
+            return matching::place_volumes(&definition.spec, &offer.resources);
+        }
+        if self.avoids(offer) {
+            return Err(vec![RejectReason::AgentMaintenance]);
+        }
+        let is_leaving = |it: &Residence| {
+            let own = it
+                .copies
+                .transfer
+                .as_ref()
+                .filter(|own| own.id == transfer.id || own.target.is_some());
+            own.is_some_and(|it| !matches!(it.purpose, Purpose::Copy { .. }))
+        };
+        let staying =
+            self.state.residences_of(&transfer.app).filter(|it| it.is_held() && !is_leaving(it));
+        let others = self
+            .copying
+            .transfers
+            .iter()
+            .filter(|(label, app)| **app == transfer.app && **label != home.label);
+        let coming = others.filter_map(|(label, _)| {
+            self.register
+                .get(&self.register.get(label)?.copies.transfer.as_ref()?.target.as_ref()?.0)
+        });
+        let mut spread = Spread::of(definition, std::iter::empty());
+        staying.chain(coming).for_each(|it| spread.add(definition, &it.host, &it.attributes));
+        matching::place(definition, offer, &offer.resources, &spread, &mut self.entropy)
+    }
+}

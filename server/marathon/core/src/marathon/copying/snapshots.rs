@@ -1,0 +1,201 @@
+//! Takes the snapshots of a residence, by its app's schedule or by hand, and thins out the old ones.
+
+use std::time::Duration;
+
+use model::copying::{Order, Outcome, Place, Stored};
+use wire::volumes::Activity;
+
+use crate::copies::{Duty, Series, Taken, Wish, thinning};
+use crate::marathon::Marathon;
+use crate::residence::Residence;
+
+/// The longest wait after a scheduled snapshot has failed.
+const RETRY: Duration = Duration::from_secs(300);
+/// Pruning reads the whole index, so frequent schedules do it only for so many snapshots at a time.
+const PRUNED_TOGETHER: u32 = 8;
+const FREQUENT_SECONDS: u32 = 1_800;
+
+impl Marathon {
+    pub(super) fn begin_due_snapshot(&mut self, home: &Residence) {
+        let every = self.state.protection_of(&home.app).every_seconds;
+        let Some(every) =
+            every.filter(|_| home.is_held() && home.is_confirmed && !self.state.is_lost(home))
+        else {
+            return;
+        };
+        if let Some(series) = &home.copies.series {
+            let is_complete = self.state.tenant(home).is_none()
+                && series.complete_up_to == Some(home.incarnation);
+            let has_failed = series.taken.last().is_none_or(|it| it.wish.id != series.last_id);
+            let every = Duration::from_secs(every.into());
+            if is_complete
+                || !self.has_waited(
+                    &home.label,
+                    series.last_id,
+                    if has_failed { every.min(RETRY) } else { every },
+                )
+            {
+                return;
+            }
+        }
+        self.wish(home, false, None);
+    }
+
+    pub(super) fn wish(&mut self, home: &Residence, is_manual: bool, user: Option<String>) {
+        let (wall, known) = (self.wall(), home.copies.series.clone());
+        let mut series = known.unwrap_or_else(|| Series {
+            id: self.entropy.random_uuid(),
+            since: wall,
+            ..Series::default()
+        });
+        series.last_id = wall.as_millis().max(series.last_id + 1);
+        let after_run = self.state.tenant(home).is_none().then_some(home.incarnation);
+        series.wanted = Some(Wish { id: series.last_id, is_manual, user, after_run });
+        self.change_copies(home, |it| it.series = Some(series));
+    }
+
+    pub(super) fn change_series(&mut self, home: &Residence, change: impl FnOnce(&mut Series)) {
+        self.change_copies(home, |it| it.series.iter_mut().next().map_or((), change));
+    }
+
+    /// Goes on with the pruning or the snapshot that is under way.
+    pub(super) fn advance_series(&mut self, home: &Residence) {
+        let Some(series) = &home.copies.series else { return };
+        if self.state.is_lost(home) || !home.is_held() {
+            let problem = series
+                .wanted
+                .as_ref()
+                .filter(|_| home.is_held())
+                .map(|_| format!("the agent {} is lost", home.host));
+            let series = Series { wanted: None, is_pruning: false, ..series.clone() };
+            return self.conclude(home, Activity::Snapshot, problem, |it| it.series = Some(series));
+        }
+        match &series.wanted {
+            Some(wish) if !series.is_pruning => self.take(home, series, wish),
+            Some(_) | None => self.prune(home, series),
+        }
+    }
+
+    /// Where new snapshots go.
+    fn places(&self, home: &Residence, series: &Series) -> Vec<Place> {
+        let active = series.holders.iter().filter(|it| matches!(it.duty, Duty::Active { .. }));
+        let offsite = self.state.protection_of(&home.app).offsite.then_some(Place::Offsite);
+        active.filter_map(|it| it.place.clone()).chain(offsite).collect()
+    }
+
+    fn take(&mut self, home: &Residence, series: &Series, wish: &Wish) {
+        let id = format!("{}/take-{}", series.id, wish.id);
+        let has_begun = self.copying.talks.status(&home.agent, &id).is_some();
+        if !has_begun && !self.has_holders(home, series) {
+            return;
+        }
+        let (protection, to) = (self.state.protection_of(&home.app), self.places(home, series));
+        let (max_pause_seconds, next_in_seconds) =
+            (protection.max_pause_seconds, protection.every_seconds.unwrap_or(0));
+        let result = if to.is_empty() {
+            Err("no other agent can hold the snapshot; add one, or use an off-site repository"
+                .to_owned())
+        } else {
+            let order = Order::Take { to, snapshot: wish.id, max_pause_seconds, next_in_seconds };
+            let job = super::job(id, &series.id, Some(home), order);
+            let Some(result) = self.pursue(&home.label, (&home.agent, &home.host), job) else {
+                return;
+            };
+            result
+        };
+        let mut series = Series { wanted: None, ..series.clone() };
+        let problem = match result {
+            Ok(Outcome::Copied { pause_ms, copies }) => {
+                let taken =
+                    Taken { wish: wish.clone(), added_bytes: 0, pause_ms, copies: Vec::new() };
+                self.record(home, &mut series, taken, copies)
+            }
+            other => other.err(),
+        };
+        self.dismiss_holders(&mut series);
+        self.conclude(home, Activity::Snapshot, problem, |it| it.series = Some(series));
+    }
+
+    /// Adds a snapshot if it has arrived anywhere, and returns what is wrong with its copies.
+    fn record(
+        &self,
+        home: &Residence,
+        series: &mut Series,
+        mut taken: Taken,
+        copies: Vec<(Place, Result<Stored, String>)>,
+    ) -> Option<String> {
+        let (protection, mut problems) = (self.state.protection_of(&home.app), Vec::new());
+        let holders = copies.iter().filter(|(place, _)| *place != Place::Offsite).count();
+        if holders < protection.copies as usize {
+            problems.push(format!("{} copies are wanted, but only {holders} other agents can hold one; add agents, or lower `copies`", protection.copies));
+        }
+        for (place, stored) in copies {
+            for holder in series.holders.iter_mut().filter(|it| it.place.as_ref() == Some(&place)) {
+                if let Duty::Active { failing_since } = &mut holder.duty {
+                    *failing_since = stored.is_err().then(|| failing_since.unwrap_or(self.wall()));
+                }
+            }
+            match stored {
+                Ok(Stored { parts, added_bytes, is_first }) => {
+                    series
+                        .taken
+                        .iter_mut()
+                        .filter(|_| is_first)
+                        .for_each(|it| it.copies.retain(|(at, _)| *at != place));
+                    taken.added_bytes = taken.added_bytes.max(added_bytes);
+                    taken.copies.push((place, parts));
+                }
+                Err(problem) => {
+                    problems.push(format!("no copy could be stored in {place}: {problem}"))
+                }
+            }
+        }
+        if !taken.copies.is_empty() {
+            (series.base, series.complete_up_to) = (Some(taken.wish.id), taken.wish.after_run);
+            series.taken.retain(|it| !it.copies.is_empty());
+            series.taken.push(taken);
+            let kept = thinning::survivors(series.taken.iter().rev().map(|it| &it.wish));
+            // A transfer that waits for this snapshot to end may want an older one.
+            let awaited = home.copies.transfer.as_ref().and_then(|it| it.purpose.snapshot());
+            for _ in series
+                .taken
+                .extract_if(.., |it| !kept.contains(&it.wish.id) && awaited != Some(it.wish.id))
+            {
+                series.unpruned += 1;
+            }
+            let is_frequent = protection.every_seconds.is_some_and(|it| it < FREQUENT_SECONDS);
+            series.is_pruning = home.copies.transfer.is_none()
+                && series.unpruned >= if is_frequent { PRUNED_TOGETHER } else { 1 };
+        }
+        (!problems.is_empty()).then(|| problems.join("; "))
+    }
+
+    fn prune(&mut self, home: &Residence, series: &Series) {
+        let up_to = series.taken.last().map_or(0, |it| it.wish.id);
+        let keep = series
+            .taken
+            .iter()
+            .flat_map(|it| &it.copies)
+            .flat_map(|(_, parts)| parts)
+            .cloned()
+            .collect();
+        let at = series
+            .taken
+            .last()
+            .iter()
+            .flat_map(|it| &it.copies)
+            .map(|(place, _)| place.clone())
+            .collect();
+        let job = super::job(
+            format!("{}/thin-{up_to}", series.id),
+            &series.id,
+            Some(home),
+            Order::Thin { at, up_to, keep },
+        );
+        if let Some(result) = self.pursue(&home.label, (&home.agent, &home.host), job) {
+            // What a failure leaves goes with the next pruning.
+            let series = Series { is_pruning: false, unpruned: 0, ..series.clone() };
+            self.conclude(home, Activity::Thinning, result.err(), |it| it.series = Some(series));
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! Snapshots, restores and moves of persistent volumes, and the protection of their apps.
+//!
+//! These take a while. The answer 202 says that one has begun, and the list of volumes shows how it goes on.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Path, Request};
+use axum::http::{Method, StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use marathon_core::command::{AppChange, Caller, CopyChange, Restore, VolumeChange};
+use marathon_core::copies::check_protection;
+use marathon_core::effect::{CopyRefusal, Refusal, VolumeRefusal};
+use marathon_core::residence::Residence;
+use marathon_core::run_spec::InvalidDefinition;
+use marathon_core::{Command, Snapshot};
+use model::formats;
+use web::audit::{Note, note};
+use wire::volumes::{self, Key, Move, Protection, Snapshots};
+
+use super::change::caller;
+use super::error::ApiError;
+use super::member::{change_id, find};
+use super::volumes::{perform, require};
+use super::{Api, body};
+use crate::secrets::password_of;
+
+type Answer = Result<Response, ApiError>;
+
+/// The longest name that DNS allows.
+const MAX_HOST_BYTES: usize = 255;
+
+/// `GET` and `POST /ekiden/v1/volumes/{id}/snapshots`.
+pub(super) async fn snapshots(api: Api, Path(id): Path<String>, request: Request) -> Answer {
+    if matches!(*request.method(), Method::GET | Method::HEAD) {
+        let snapshots = residence(&*api.snapshot().await?, &id)?.snapshots();
+        return Ok(Json(Snapshots { snapshots }).into_response());
+    }
+    require(request.method(), &Method::POST)?;
+    let user = caller(request.extensions(), request.uri()).user;
+    body::none(request).await?;
+    begin(&api, id, CopyChange::Snapshot { user }).await
+}
+
+/// `POST /ekiden/v1/volumes/{id}/restore`.
+pub(super) async fn restore(api: Api, Path(id): Path<String>, request: Request) -> Answer {
+    require(request.method(), &Method::POST)?;
+    let caller = caller(request.extensions(), request.uri());
+    let volumes::Restore { snapshot, app, host, machine_is_off } =
+        body::json_or_default(request).await?;
+    let app = app.as_deref().map(change_id).transpose()?;
+    let restore = Restore { snapshot, app, host: checked(host)?, machine_is_off };
+    create_app(&api, &id, &restore, caller).await?;
+    begin(&api, id, CopyChange::Restore(restore)).await
+}
+
+/// Creates the app of a restore as a copy of the volume's own, unless it exists or the restore would be refused.
+async fn create_app(
+    api: &Api,
+    volume: &str,
+    restore: &Restore,
+    caller: Caller,
+) -> Result<(), ApiError> {
+    let state = api.snapshot().await?;
+    let Some(app) = restore.app.as_ref().filter(|it| !state.apps.contains_key(*it)) else {
+        return Ok(());
+    };
+    let home = residence(&state, volume)?;
+    api.check_id(app)?;
+    api.check_copying()?;
+    state.plan_restore(&home, restore).map_err(Refusal::from)?;
+    let mut earlier = state.versions.get(&home.app).into_iter().flat_map(|it| it.values().rev());
+    let source = earlier.find(|it| home.suits(&it.spec)).ok_or_else(|| {
+        ApiError::unprocessable(format!(
+            "there is no definition of '{}' left to copy; create '{app}' first, with 0 instances",
+            home.app
+        ))
+    })?;
+    api.deploy(AppChange::Create(source.spec.copy_as(app)?), false, caller).await.map(drop)
+}
+
+/// `POST /ekiden/v1/volumes/{id}/move`.
+pub(super) async fn relocate(api: Api, Path(id): Path<String>, request: Request) -> Answer {
+    require(request.method(), &Method::POST)?;
+    let Move { host } = body::json_or_default(request).await?;
+    begin(&api, id, CopyChange::Move { host: checked(host)? }).await
+}
+
+/// `POST /ekiden/v1/volumes/{id}/cancel`.
+pub(super) async fn cancel(api: Api, Path(id): Path<String>, method: Method) -> Answer {
+    require(&method, &Method::POST)?;
+    Ok(perform(&api, id, VolumeChange::Copy(CopyChange::Cancel)).await?.into_response())
+}
+
+/// `POST /ekiden/v1/volumes/{id}/key`. It changes nothing, but as a POST it is audited.
+pub(super) async fn key(api: Api, Path(id): Path<String>, method: Method) -> Answer {
+    require(&method, &Method::POST)?;
+    let home = residence(&*api.snapshot().await?, &id)?;
+    note(Note::new("EXPORT_SNAPSHOT_KEY").with_subject(&id).with_subject(&home.app));
+    let repository =
+        home.copies.series.as_ref().ok_or(Refusal::Copy(CopyRefusal::NoSnapshots))?.id.clone();
+    let key = Key { password: password_of(api.seal()?, &repository), repository };
+    Ok(([(header::CACHE_CONTROL, "no-store")], Json(key)).into_response())
+}
+
+/// `/ekiden/v1/protection/{app…}`. Every method answers with the protection that holds afterwards.
+pub(super) async fn protection(api: Api, Path(id): Path<String>, request: Request) -> Answer {
+    let protection = match *request.method() {
+        Method::GET | Method::HEAD => {
+            let state = api.snapshot().await?;
+            return Ok(
+                Json(state.protection_of(find(&state, &id)?.definition.spec.id())).into_response()
+            );
+        }
+        Method::PUT => body::json(request).await?,
+        Method::DELETE => Protection::default(),
+        _ => return Err(ApiError::method_not_allowed()),
+    };
+    check_protection(&protection)?;
+    if protection != Protection::default() {
+        api.check_copying()?;
+    }
+    let app = change_id(&id)?;
+    api.perform(Box::new(move |request| Command::SetProtection { request, app, protection }))
+        .await?;
+    Ok(Json(protection).into_response())
+}
+
+async fn begin(api: &Api, volume: String, change: CopyChange) -> Answer {
+    api.check_copying()?;
+    perform(api, volume, VolumeChange::Copy(change)).await?;
+    Ok(StatusCode::ACCEPTED.into_response())
+}
+
+fn residence(state: &Snapshot, volume: &str) -> Result<Arc<Residence>, Refusal> {
+    Ok(state
+        .residence_with(volume)
+        .cloned()
+        .ok_or_else(|| VolumeRefusal::Unknown(volume.to_owned()))?)
+}
+
+fn checked(host: Option<String>) -> Result<Option<String>, InvalidDefinition> {
+    let is_name = |it: &str| {
+        (1..=MAX_HOST_BYTES).contains(&it.len())
+            && !it.contains(|c: char| c.is_whitespace() || c.is_control())
+    };
+    if host.as_deref().is_none_or(is_name) {
+        return Ok(host);
+    }
+    Err(InvalidDefinition::rule(
+        "/host",
+        "must be the host name of an agent; leave it out to let Marathon choose",
+    ))
+}
+
+impl Api {
+    fn check_copying(&self) -> Result<(), ApiError> {
+        (self.require)(formats::COPIES)
+            .map_err(|error| ApiError::unprocessable(error.to_string()))?;
+        let message = "copies of volumes are encrypted with the cluster secret, and this Marathon has none; give all masters the same --cluster_secret_file";
+        self.seal().map(drop).map_err(|_| ApiError::new(StatusCode::FORBIDDEN, message))
+    }
+}
