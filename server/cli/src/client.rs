@@ -153,6 +153,12 @@ fn failure(response: &Response<Bytes>) -> anyhow::Error {
             anyhow!("{message}; set EKIDEN_USER, EKIDEN_TOKEN or EKIDEN_CREDENTIALS_FILE")
         }
         (status, "") => anyhow!("the server returned {status}"),
-        (_, message) => anyhow!("{message}"),
+        (_, message) => {
+            let details = json["details"].as_array().into_iter().flatten();
+            let reasons = details.filter_map(|it| {
+                Some(format!("\n  {}: {}", it["path"].as_str()?, it["errors"][0].as_str()?))
+            });
+            anyhow!("{message}{}", reasons.collect::<String>())
+        }
     }
 }

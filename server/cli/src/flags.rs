@@ -5,6 +5,7 @@ mod cluster;
 mod secret;
 mod switches;
 mod user;
+mod volume;
 mod zk;
 
 use std::fmt;
@@ -19,6 +20,7 @@ pub(crate) use self::switches::{
     AgentsCommand, ConsumersCommand, MaintenanceCommand, RolesCommand, SwitchCommand,
 };
 pub(crate) use self::user::UserCommand;
+pub(crate) use self::volume::{Lasting, Protect, VolumeCommand, VolumeFlags};
 pub use self::zk::ZkFlags;
 pub(crate) use self::zk::{ZkCommand, ZkCreate, ZkEnsemble};
 

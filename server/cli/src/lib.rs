@@ -11,6 +11,7 @@ mod secrets;
 mod switches;
 mod table;
 mod users;
+mod volumes;
 pub mod zk;
 
 pub use self::client::Client;

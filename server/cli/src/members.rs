@@ -18,6 +18,7 @@ pub async fn run(command: ClusterCommand) -> anyhow::Result<String> {
             crate::users::run(&Client::masters(&target.masters()?)?, command).await
         }
         ClusterCommand::Secret(flags) => crate::secrets::run(flags).await,
+        ClusterCommand::Volume(flags) => Box::pin(crate::volumes::run(flags)).await,
         ClusterCommand::Backup { file, work_dir: None, target } => {
             let masters = Client::masters(&target.masters()?)?;
             backups::save(&file, &masters.call(Method::GET, BACKUP_PATH, Vec::new()).await?)

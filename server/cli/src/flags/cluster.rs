@@ -31,6 +31,8 @@ pub enum ClusterCommand {
     },
     /// Sets, lists and removes the secrets of apps.
     Secret(super::SecretFlags),
+    /// Lists, snapshots, restores, moves and removes the persistent volumes of apps.
+    Volume(super::VolumeFlags),
     /// Saves the state of a running cluster, or of a stopped master, in a file.
     Backup {
         /// The file to write. It contains the apps' environment variables, so only its owner may read it.

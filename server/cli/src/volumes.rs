@@ -1,0 +1,216 @@
+//! `ekiden volume`: lists, copies and deletes persistent volumes through Marathon's API.
+
+mod tables;
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, bail, ensure};
+use host::address::authority;
+use host::text::inert;
+use http::Method;
+use marathon_core::copies::check_protection;
+use model::PathId;
+use wire::volumes::{
+    Activity, Key, List, Move, PATH, PROTECTION_PATH, Protection, Restore, Snapshots, Volume,
+};
+
+use crate::Client;
+use crate::flags::{Lasting, Protect, VolumeCommand, VolumeFlags};
+
+const POLL: Duration = Duration::from_millis(500);
+/// How many polls in a row may fail, as they do during a failover.
+const MAX_FAILED_POLLS: u32 = 60;
+
+/// Runs the command and returns what to print.
+pub(crate) async fn run(VolumeFlags { command, target, http_port }: VolumeFlags) -> Result<String> {
+    let servers = target.masters()?;
+    let client = &Client::marathon(
+        servers.servers().iter().map(|it| authority(&it.host, http_port)).collect(),
+    )?;
+    let call = async |method, which: &str, action: &str| {
+        let volume = find(client, which).await?;
+        client.call(method, &format!("{PATH}/{}{action}", volume.id), Vec::new()).await
+    };
+    match command {
+        VolumeCommand::List { which: Some(id) } if !id.starts_with('/') => {
+            let volume = find(client, &id).await?;
+            let Snapshots { snapshots } =
+                client.get(&format!("{PATH}/{}/snapshots", volume.id)).await?;
+            Ok(tables::snapshots(&snapshots) + &tables::problems(&volume))
+        }
+        VolumeCommand::List { which } => {
+            Ok(tables::volumes(&list(client, which.as_deref()).await?))
+        }
+        VolumeCommand::Snapshot(of) => {
+            begin(client, &of, Activity::Snapshot, "snapshots", &Move::default()).await
+        }
+        VolumeCommand::Restore { of, snapshot, app, host, machine_is_off } => {
+            let restore =
+                Restore { snapshot, app: app.map(|it| it.to_string()), host, machine_is_off };
+            begin(client, &of, Activity::Restore, "restore", &restore).await
+        }
+        VolumeCommand::Move { of, host } => {
+            begin(client, &of, Activity::Move, "move", &Move { host }).await
+        }
+        VolumeCommand::Cancel(it) => {
+            call(Method::POST, &it.volume, "/cancel").await.map(|_| "Cancelled.\n".to_owned())
+        }
+        VolumeCommand::Remove(it) => {
+            call(Method::DELETE, &it.volume, "").await?;
+            Ok("The volume is deleted as soon as its agent offers it.\n".to_owned())
+        }
+        VolumeCommand::Protect(change) => protect(client, change).await,
+        VolumeCommand::Key(it) => {
+            let Key { repository, password } =
+                serde_json::from_slice(&call(Method::POST, &it.volume, "/key").await?)?;
+            Ok(format!("repository  {repository}\npassword    {password}\n"))
+        }
+    }
+}
+
+async fn list(client: &Client, within: Option<&str>) -> Result<Vec<Volume>> {
+    let within = within.map(PathId::parse).transpose()?;
+    let path = within.map_or_else(|| PATH.to_owned(), |it| format!("{PATH}?app={it}"));
+    Ok(client.get::<List>(&path).await?.volumes)
+}
+
+async fn find(client: &Client, which: &str) -> Result<Volume> {
+    choose(list(client, None).await?, which)
+}
+
+/// One volume of the instance that `which` names.
+fn choose(mut all: Vec<Volume>, which: &str) -> Result<Volume> {
+    let is_app = which.starts_with('/');
+    all.retain(|it| {
+        if is_app {
+            it.app == which && it.state.is_held()
+        } else {
+            !which.is_empty() && it.id.starts_with(which)
+        }
+    });
+    let shown = inert(which);
+    let first = all.first().with_context(|| match is_app {
+        true => format!("there is no app `{shown}` with a volume; `ekiden volume list` shows the ids of all, the kept ones too"),
+        false => format!("no volume's id begins with `{shown}`; `ekiden volume list` shows them, and an app's id begins with `/`"),
+    })?;
+    let is_one = all.iter().all(|it| it.instance == first.instance);
+    ensure!(
+        is_one,
+        "`{shown}` fits the volumes of several instances; name one by its id\n{}",
+        tables::volumes(&all).trim_end()
+    );
+    Ok(all.swap_remove(0))
+}
+
+/// Begins a snapshot, a move or a restore, and waits for its end.
+async fn begin(
+    client: &Client,
+    of: &Lasting,
+    activity: Activity,
+    action: &str,
+    body: &impl serde::Serialize,
+) -> Result<String> {
+    let all = list(client, None).await?;
+    let before = choose(all.clone(), &of.chosen.volume)?;
+    client.send(Method::POST, &format!("{PATH}/{}/{action}", before.id), body).await?;
+    if of.no_wait {
+        return Ok("It has begun; `ekiden volume list` shows how it goes on.\n".to_owned());
+    }
+    let (after, now) = ended(client, &before.id, activity).await?;
+    let is_new =
+        |it: &&wire::volumes::Problem| it.of == activity && !before.copies.problems.contains(it);
+    if let Some(problem) = after.copies.problems.iter().find(is_new) {
+        bail!("{}", inert(&problem.message));
+    }
+    if activity == Activity::Snapshot {
+        let taken = after.copies.latest.filter(|it| Some(it) != before.copies.latest.as_ref());
+        return Ok(tables::snapshots(&[taken.context("the snapshot has been given up")?]));
+    }
+    let is_result = |it: &Volume| {
+        all.iter().all(|old| old.id != it.id) && it.state != wire::volumes::State::Deleting
+    };
+    let new: Vec<_> = now.into_iter().filter(is_result).collect();
+    ensure!(!new.is_empty(), "it has been cancelled");
+    Ok(tables::volumes(&new))
+}
+
+/// Waits until `activity` is over for a volume. Returns that, and all volumes.
+async fn ended(client: &Client, id: &str, activity: Activity) -> Result<(Volume, Vec<Volume>)> {
+    let mut failures = 0;
+    loop {
+        tokio::time::sleep(POLL).await;
+        let all = match list(client, None).await {
+            Ok(all) => all,
+            Err(_) if failures < MAX_FAILED_POLLS => {
+                failures += 1;
+                continue;
+            }
+            Err(error) => {
+                return Err(error.context("it has begun, but its end could not be awaited"));
+            }
+        };
+        failures = 0;
+        let volume = all.iter().find(|it| it.id == id).context("the volume has been deleted")?;
+        let is_busy = if activity == Activity::Snapshot {
+            volume.copies.is_taking
+        } else {
+            volume.copies.transfer.is_some()
+        };
+        if !is_busy {
+            return Ok((volume.clone(), all));
+        }
+    }
+}
+
+async fn protect(client: &Client, change: Protect) -> Result<String> {
+    let path = format!("{PROTECTION_PATH}{}", change.app);
+    let old: Protection = client.get(&path).await?;
+    let new = Protection {
+        every_seconds: change.every.map_or(old.every_seconds, |it| it.0),
+        copies: change.copies.unwrap_or(old.copies),
+        offsite: change.offsite.unwrap_or(old.offsite),
+        max_pause_seconds: change.max_pause.unwrap_or(old.max_pause_seconds),
+        move_on_drain: change.move_on_drain.unwrap_or(old.move_on_drain),
+        restore_on_loss: change.restore_on_loss.unwrap_or(old.restore_on_loss),
+    };
+    if new != old {
+        check_protection(&new)?;
+        client.send(Method::PUT, &path, &new).await?;
+    }
+    Ok(tables::protection(&new))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_volume_is_named_by_the_beginning_of_its_id_or_by_an_app_with_one_instance() {
+        let volume = |id: &str, app: &str, instance: &str, state: &str| {
+            let json = json!({"id": id, "name": "data", "persistence_id": id, "app": app, "instance": instance,
+                "agent": "S", "host": "h", "size": 1.0, "used": null, "state": state});
+            serde_json::from_value::<Volume>(json).unwrap()
+        };
+        let all = vec![
+            volume("a1", "/db", "x", "deleting"),
+            volume("a2", "/db", "y", "in_use"),
+            volume("b1", "/db", "y", "in_use"),
+            volume("c1", "/two", "v", "in_use"),
+            volume("c2", "/two", "w", "suspended"),
+        ];
+        let chosen =
+            |which| choose(all.clone(), which).map(|it| it.id).map_err(|it| it.to_string());
+        assert_eq!([chosen("/db"), chosen("b")], [Ok("a2".to_owned()), Ok("b1".to_owned())]);
+        for (which, problem) in [
+            ("a", "several"),
+            ("/two", "several"),
+            ("", "no volume"),
+            ("db", "`/`"),
+            ("/d", "no app"),
+        ] {
+            assert!(chosen(which).unwrap_err().contains(problem), "{which}");
+        }
+    }
+}

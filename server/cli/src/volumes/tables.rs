@@ -1,0 +1,101 @@
+//! What `ekiden volume` prints.
+
+use std::time::Duration;
+
+use host::duration::FlagDuration;
+use host::text::inert;
+use model::Timestamp;
+use wire::volumes::{Protection, Snapshot, State, Volume};
+
+use crate::table;
+
+/// Enough of an id to tell volumes apart.
+const ID_CHARS: usize = 8;
+
+pub(super) fn volumes(all: &[Volume]) -> String {
+    let row = |it: &Volume| {
+        let latest = it.copies.latest.as_ref();
+        [
+            it.id.chars().take(ID_CHARS).collect(),
+            it.name.clone(),
+            it.app.clone(),
+            it.host.clone(),
+            it.used.map(|it| format!("{it:.0}")).unwrap_or_default(),
+            it.size.to_string(),
+            latest.map(|it| time(it.id)).unwrap_or_default(),
+            latest.map(places).unwrap_or_default(),
+            state(it),
+        ]
+    };
+    let heading =
+        ["ID", "NAME", "APP", "AGENT", "USED_MIB", "SIZE_MIB", "SNAPSHOT", "COPIES", "STATE"];
+    let firsts = all.chunk_by(|a, b| a.instance == b.instance).filter_map(<[Volume]>::first);
+    table(heading, all.iter().map(row)) + &firsts.map(problems).collect::<String>()
+}
+
+pub(super) fn problems(volume: &Volume) -> String {
+    let overdue = volume.copies.is_overdue.then(|| "its snapshot is overdue".to_owned());
+    let failures = volume
+        .copies
+        .problems
+        .iter()
+        .map(|it| format!("{:?} at {}: {}", it.of, time(it.at_ms), inert(&it.message)));
+    overdue
+        .into_iter()
+        .chain(failures)
+        .map(|it| format!("! {:.ID_CHARS$}: {it}\n", volume.id))
+        .collect()
+}
+
+pub(super) fn snapshots(all: &[Snapshot]) -> String {
+    let row = |it: &Snapshot| {
+        let by = it.user.as_deref().unwrap_or(if it.is_manual { "hand" } else { "schedule" });
+        let added = format!("{:.1}", it.added_bytes as f64 / f64::from(1 << 20));
+        [it.id.to_string(), time(it.id), by.to_owned(), added, it.pause_ms.to_string(), places(it)]
+    };
+    table(["SNAPSHOT", "TIME", "BY", "ADDED_MIB", "PAUSE_MS", "COPIES"], all.iter().map(row))
+}
+
+pub(super) fn protection(it: &Protection) -> String {
+    let duration = |seconds: u32| FlagDuration(Duration::from_secs(seconds.into())).to_string();
+    let row = [
+        it.every_seconds.map_or_else(|| "never".to_owned(), duration),
+        it.copies.to_string(),
+        it.offsite.to_string(),
+        duration(it.max_pause_seconds),
+        it.move_on_drain.to_string(),
+        it.restore_on_loss.to_string(),
+    ];
+    table(
+        ["EVERY", "COPIES", "OFFSITE", "MAX_PAUSE", "MOVE_ON_DRAIN", "RESTORE_ON_LOSS"],
+        [row].into_iter(),
+    )
+}
+
+/// The last column, so it may have spaces.
+fn state(volume: &Volume) -> String {
+    let mut parts = vec![match volume.state {
+        State::Kept { reason, until_ms, .. } => {
+            format!("kept ({reason:?})").to_lowercase() + &format!(" until {}", time(until_ms))
+        }
+        other => other.name().to_owned(),
+    }];
+    parts.extend(volume.copies.is_lost.then(|| "its agent is lost".to_owned()));
+    parts.extend(volume.copies.is_taking.then(|| "taking a snapshot".to_owned()));
+    parts.extend(volume.copies.transfer.as_ref().map(|it| {
+        let verb = if it.snapshot.is_some() { "restoring" } else { "moving" };
+        let host = it.host.as_ref().map(|it| format!(" to {it}")).unwrap_or_default();
+        let percent = it.percent.map(|it| format!(" {it} %")).unwrap_or_default();
+        format!("{verb}{host}: {}{percent}", format!("{:?}", it.step).to_lowercase())
+    }));
+    parts.join(", ")
+}
+
+fn places(snapshot: &Snapshot) -> String {
+    let hosts = snapshot.hosts.iter().map(String::as_str);
+    hosts.chain(snapshot.is_offsite.then_some("off-site")).collect::<Vec<_>>().join(",")
+}
+
+fn time(millis: i64) -> String {
+    Timestamp::from_millis(millis).to_rfc3339_millis()
+}
