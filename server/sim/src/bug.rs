@@ -37,6 +37,8 @@ pub enum Bug {
     LinkReorders,
     /// An executor's subscription reaches the agent's core without the tasks and updates that it lists.
     HeldTasksNotListed,
+    /// An agent confirms the lease on a volume, but nothing kills its users when that ends.
+    LeaseNotGuarded,
     /// A voter extends the raft leader's lease, restarts, and then votes for another candidate before that lease has
     /// expired.
     VoterForgetsLease,
@@ -58,7 +60,7 @@ pub enum Bug {
 
 impl Bug {
     /// All bugs.
-    pub const ALL: [Self; 22] = [
+    pub const ALL: [Self; 23] = [
         Self::ReleaseBeforeDurable,
         Self::JournalAfterEngine,
         Self::AcknowledgementDropped,
@@ -73,6 +75,7 @@ impl Bug {
         Self::KillDropped,
         Self::LinkReorders,
         Self::HeldTasksNotListed,
+        Self::LeaseNotGuarded,
         Self::VoterForgetsLease,
         Self::WriteRepeated,
         Self::SyncSkipped,

@@ -113,6 +113,8 @@ pub(crate) enum Event {
     EngineUp(usize),
     /// A hanging engine responds again.
     EngineRecovers(usize),
+    /// The guard of a machine's leases looks at the clock.
+    GuardLooks(usize),
     /// All faults end.
     Heal,
 }
@@ -146,6 +148,8 @@ pub(crate) enum AgentEvent {
     Engine(JobId, EngineReply),
     /// A job retries its call to the container engine.
     Retry(JobId),
+    /// An errand comes to its end.
+    Errand(Arc<agent_core::errand::Errand>),
 }
 
 #[derive(Debug)]

@@ -28,12 +28,14 @@ use self::epochs::Epochs;
 use self::started::Started;
 use self::terminal::Terminal;
 use self::updates::Updates;
+use crate::copies::Copies;
 use crate::residents::Residents;
 use crate::world::World;
 
 /// State that the invariants keep between steps.
 #[derive(Debug, Default)]
 pub(crate) struct Checks {
+    pub(crate) copies: Copies,
     pub(crate) epochs: Epochs,
     pub(crate) residents: Option<Residents>,
     pub(crate) started: Started,

@@ -13,6 +13,7 @@ mod bug;
 mod candidacy;
 mod client;
 pub mod consensus;
+mod copies;
 mod drains;
 mod driver;
 mod event;
@@ -31,6 +32,7 @@ use std::time::Duration;
 
 pub use crate::batch::volumes::run_with_volumes;
 pub use crate::bug::Bug;
+pub use crate::copies::{Transfers, run_with_copies};
 pub use crate::drains::run_with_drains;
 pub use crate::residents::run_with_residents;
 pub use crate::world::{Options, Violation};

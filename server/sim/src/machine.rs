@@ -4,6 +4,7 @@
 //! loses power, everything on it stops, and the disk loses unsynced data.
 
 pub(crate) mod engine;
+mod errands;
 mod executors;
 mod hanging;
 mod health;
@@ -51,6 +52,7 @@ pub(crate) struct Machine {
     pub(crate) crash_countdown: Option<u64>,
     pub(crate) journal: Journal,
     pub(crate) engine: Engine,
+    leases: errands::Leases,
 }
 
 /// Resources of every machine.
@@ -124,6 +126,9 @@ impl World {
             }
         };
         state.journal.rewrite(&core.checkpoint());
+        let leased: Vec<_> =
+            core.leased_folders().iter().map(|it| errands::path_of(machine, it)).collect();
+        state.leases.retain(|folder, _| leased.contains(folder));
         let effects = core.start();
         state.agent = Some(AgentProcess {
             driver: Driver::new(core, effects),
@@ -172,6 +177,7 @@ impl World {
             AgentEvent::Connect => self.connect_agent(machine),
             AgentEvent::Engine(job, answer) => self.engine_answered(machine, job, answer),
             AgentEvent::Retry(job) => self.send_engine_call(machine, job),
+            AgentEvent::Errand(errand) => self.end_errand(machine, &errand),
         }
     }
 
@@ -278,6 +284,12 @@ impl World {
             Effect::Notify(stream, event) => self.executor_receives(machine, stream, *event),
             // An executor repeats what is not acknowledged, and the agent ends a stream only with its executor.
             Effect::Answer(..) | Effect::CloseStream(_) => {}
+            Effect::RunErrand(errand) => self.begin_errand(machine, errand),
+            Effect::CancelErrand(_) => {}
+            Effect::Guard { folder, until, .. } => self.guard(machine, folder, until),
+            Effect::Unguard(folder) => {
+                drop(self.machines[machine].leases.remove(&errands::path_of(machine, &folder)))
+            }
             Effect::Probe(probe) => {
                 let outcome = self.answer_agent(machine, &probe);
                 let (task, kind, number) = (probe.task, probe.kind, probe.number);

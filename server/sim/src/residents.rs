@@ -98,7 +98,7 @@ impl World {
             reserved.extend(labelled);
         }
         for residence in state.residences.values().flat_map(|it| it.values()) {
-            if !residence.is_held() {
+            if !residence.is_held() || residence.copies.transfer.is_some() {
                 return Err(format!("{} is {:?}", residence.label, residence.standing));
             }
             recorded

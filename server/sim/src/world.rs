@@ -236,6 +236,7 @@ impl World {
             | Event::Reachable(_)
             | Event::EngineUp(_)
             | Event::EngineRecovers(_)
+            | Event::GuardLooks(_)
             | Event::Heal => None,
         }
     }
@@ -301,6 +302,7 @@ impl World {
             Event::Reachable(machine) => self.machines[machine].is_reachable = true,
             Event::EngineUp(machine) => self.machines[machine].engine.is_down = false,
             Event::EngineRecovers(machine) => self.end_hang(machine),
+            Event::GuardLooks(machine) => self.guard_looks(machine),
             Event::Heal => self.heal(),
         }
     }

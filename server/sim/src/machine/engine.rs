@@ -237,6 +237,8 @@ impl World {
             self.fail_if(started_after_end);
         }
         self.check_resources(machine);
+        self.guard_looks(machine);
+        self.check_copies(machine, name);
         if !self.faults.is_over && self.random.percent(self.faults.short_lived_percent) {
             let lifetime = self.random.millis(200, 30_000);
             let status = if self.random.percent(50) { 0 } else { 1 };

@@ -10,7 +10,7 @@ use coordination::Election;
 use marathon_core::Command;
 use marathon_core::effect::Call;
 use marathon_core::scheduler_api::{
-    call_to_v1, inverse_offers_from_v1, offer_from_v1, status_from_v1,
+    call_to_v1, inverse_offers_from_v1, offer_from_v1, report_from_v1, status_from_v1,
 };
 use master_core::StreamId;
 use model::{FrameworkId, OfferId};
@@ -267,14 +267,11 @@ fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
             .as_ref()
             .and_then(|update| status_from_v1(&update.status))
             .map(Command::StatusUpdate),
+        Type::Message => event.message.as_ref().and_then(report_from_v1),
         Type::Error => {
             return Err(event.error.as_ref().map(|e| e.message.clone()).unwrap_or_default());
         }
-        Type::Heartbeat
-        | Type::Failure
-        | Type::Message
-        | Type::UpdateOperationStatus
-        | Type::Unknown => None,
+        Type::Heartbeat | Type::Failure | Type::UpdateOperationStatus | Type::Unknown => None,
     })
 }
 

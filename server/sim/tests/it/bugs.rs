@@ -3,7 +3,7 @@
 //!
 //! The same seeds pass without the injected bug (`seeds.rs`), so the bug is the cause of every violation.
 
-use sim::{Bug, Options, run};
+use sim::{Bug, Options, run, run_with_copies};
 
 /// Number of seeds within which a bug must be found.
 const SEEDS: u64 = 200;
@@ -87,4 +87,13 @@ fn reordered_frames_are_detected() {
 #[test]
 fn a_task_that_is_sent_to_its_executor_twice_is_detected() {
     assert_detected(Bug::HeldTasksNotListed, "started", 2);
+}
+
+#[test]
+fn a_lease_that_nothing_enforces_is_detected() {
+    let options = Options { bug: Some(Bug::LeaseNotGuarded), ..Options::default() };
+    let violates = |seed| {
+        run_with_copies(seed, options).is_err_and(|it| it.violation.found.contains("two writers"))
+    };
+    assert!((0..SEEDS).any(violates));
 }

@@ -2,7 +2,9 @@
 
 use std::ops::Range;
 
-use sim::{Options, Report, run, run_with_drains, run_with_residents, run_with_volumes};
+use sim::{
+    Options, Report, run, run_with_copies, run_with_drains, run_with_residents, run_with_volumes,
+};
 
 fn assert_seeds_pass(seeds: Range<u64>) -> Vec<Report> {
     let mut failures = Vec::new();
@@ -70,4 +72,18 @@ fn seeds_pass_while_an_app_stays_with_its_volumes() {
         run_with_residents(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}"))
     });
     assert!(returned.sum::<usize>() > 30, "too few instances have come back to their data");
+}
+
+#[test]
+fn seeds_pass_while_data_is_moved_restored_and_rescued() {
+    let run = |seed| {
+        run_with_copies(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}"))
+    };
+    let all: Vec<_> = (0..20).map(run).collect();
+    let counts =
+        all.iter().fold([0; 3], |[a, b, c], it| [a + it.moved, b + it.replaced, c + it.lost]);
+    assert!(
+        counts.iter().all(|it| *it >= 5),
+        "too few have been moved, replaced or lost: {counts:?}"
+    );
 }

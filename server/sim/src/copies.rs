@@ -1,0 +1,188 @@
+//! A run in which the resident app's data is copied, moved and restored, and what must hold in it.
+//!
+//! Of all the folders that descend from one, at most one is in use at a time. The folder that a move has filled has all that
+//! was ever written to its source.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use coordination::Election;
+use marathon_core::command::{CopyChange, Restore, VolumeChange};
+use marathon_core::{Command, Snapshot};
+use model::{AppId, RequestId};
+use wire::volumes::{Protection, Reason, State};
+
+use crate::event::{Event, ProcessId};
+use crate::faults::Fault;
+use crate::random::Random;
+use crate::residents::{APP, Residents};
+use crate::world::World;
+use crate::{Failure, Options};
+
+/// How long the operator goes on after the clients have stopped changing the app, so that losses can be waited out.
+const OVERTIME: Duration = Duration::from_secs(100);
+/// Longer than it takes to declare a machine lost, and for its leases to end.
+const OUTAGE: Duration = Duration::from_secs(45);
+
+/// What has been written and copied.
+#[derive(Debug, Default)]
+pub(crate) struct Copies {
+    /// How many runs each folder has had.
+    runs: BTreeMap<String, usize>,
+    parts: Vec<Part>,
+    /// The part with which each folder has been filled.
+    origins: BTreeMap<String, Part>,
+}
+
+#[derive(Debug, Clone)]
+struct Part {
+    folder: String,
+    runs: usize,
+    /// Whether it is the last copy of a move.
+    is_final: bool,
+}
+
+/// How many residences have been left behind in a run, by why.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Transfers {
+    /// By a move.
+    pub moved: usize,
+    /// By a restore.
+    pub replaced: usize,
+    /// With their machine.
+    pub lost: usize,
+}
+
+impl Copies {
+    /// Returns the id of a new part.
+    pub(crate) fn stored(&mut self, folder: &str, is_final: bool) -> String {
+        let runs = self.runs.get(folder).copied().unwrap_or(0);
+        self.parts.push(Part { folder: folder.to_owned(), runs, is_final });
+        (self.parts.len() - 1).to_string()
+    }
+
+    pub(crate) fn filled(&mut self, folder: String, part: &str) {
+        self.origins.extend(part.parse().ok().map(|at: usize| (folder, self.parts[at].clone())));
+    }
+
+    fn ancestor<'a>(&'a self, folder: &'a str) -> &'a str {
+        self.origins.get(folder).map_or(folder, |it| self.ancestor(&it.folder))
+    }
+}
+
+impl World {
+    /// Runs when a container has started, and has survived the guard.
+    pub(crate) fn check_copies(&mut self, machine: usize, name: &str) {
+        let container =
+            self.machines[machine].engine.containers.get(name).filter(|it| it.is_running());
+        let Some(folder) =
+            container.and_then(|it| it.spec.volumes.first()).map(|it| it.source.clone())
+        else {
+            return;
+        };
+        let copies = &mut self.check.copies;
+        *copies.runs.entry(folder.clone()).or_default() += 1;
+        let copies = &self.check.copies;
+        let running = self
+            .machines
+            .iter()
+            .flat_map(|it| it.engine.containers.values())
+            .filter(|it| it.is_running());
+        let in_use = running.filter_map(|it| it.spec.volumes.first());
+        let writers =
+            in_use.filter(|it| copies.ancestor(&it.source) == copies.ancestor(&folder)).count();
+        let mut moves =
+            copies.origins.iter().filter(|(to, it)| it.is_final && copies.runs.contains_key(*to));
+        if let Some((to, from)) =
+            moves.find(|(_, it)| copies.runs.get(&it.folder).copied().unwrap_or(0) != it.runs)
+        {
+            self.fail("copies", format!("{to} lacks a run of {}", from.folder));
+        } else if writers > 1
+            && copies.origins.keys().any(|it| copies.ancestor(it) == copies.ancestor(&folder))
+        {
+            self.fail("copies", format!("the data of {folder} has two writers"));
+        }
+    }
+
+    fn marathon_leader(&self) -> Option<(usize, Snapshot)> {
+        let leads = |node: &usize| {
+            self.leadership_of(*node, Election::Marathon).is_some()
+                && self.is_responsive(ProcessId::Node(*node))
+        };
+        let node = (0..self.nodes.len()).find(leads).filter(|it| !self.nodes[*it].disk.is_full)?;
+        Some((node, self.nodes[node].marathon.as_ref()?.published.clone()))
+    }
+
+    /// Strikes where the data is: cuts a machine off for long, or crashes its agent or a master at one of the next steps.
+    fn strike(&mut self, random: &mut Random) {
+        let (machine, node) = (random.index(self.machines.len()), random.index(self.nodes.len()));
+        match random.below(100) {
+            0..4 if self.machines.iter().all(|it| it.is_reachable) => {
+                self.machines[machine].is_reachable = false;
+                self.fault(Fault::CutLink(machine));
+                self.schedule(self.now + OUTAGE, Event::Reachable(machine));
+            }
+            4..14 => self.fault(Fault::Kill(ProcessId::Agent(machine))),
+            14..17 => self.fault(Fault::Kill(ProcessId::Node(node))),
+            _ => {}
+        }
+    }
+}
+
+/// Like [`run_with_residents`](crate::run_with_residents), with an operator who protects, moves and restores the data.
+///
+/// # Errors
+/// When an invariant is violated.
+pub fn run_with_copies(seed: u64, options: Options) -> Result<Transfers, Box<Failure>> {
+    let (mut world, mut random, mut left) =
+        (World::new(seed, options), Random::new(!seed), BTreeMap::new());
+    world.check.residents = Some(Residents::default());
+    while world.violation.is_none() && world.now < world.faults.ends_at + OVERTIME {
+        world.run_until(world.now + Duration::from_secs(1));
+        if world.faults.is_over {
+            world.strike(&mut random);
+        }
+        let Some((node, state)) = world.marathon_leader() else { continue };
+        for home in state.residences.values().flat_map(|it| it.values()) {
+            if let State::Kept { reason, .. } = state.state_of(home) {
+                left.insert(home.label.clone(), reason);
+            }
+        }
+        if let Some(command) = request(&state, &mut random) {
+            world.trace.note(world.now, || format!("operator: {command:?}"));
+            world.enqueue_for_marathon(node, command);
+        }
+    }
+    world.heal();
+    let count = |reason| left.values().filter(|it| **it == reason).count();
+    let transfers = Transfers {
+        moved: count(Reason::Moved),
+        replaced: count(Reason::Replaced),
+        lost: count(Reason::Lost),
+    };
+    crate::settle(seed, world).map(|_| transfers)
+}
+
+fn request(state: &Snapshot, random: &mut Random) -> Option<Command> {
+    // No client waits for this id, so the reply is dropped.
+    let (request, app) = (RequestId(u64::MAX), AppId::parse(APP).ok()?);
+    let draw = random.below(100);
+    if !state.protections.contains_key(&app) || draw < 3 {
+        let protection = Protection {
+            every_seconds: Some(10),
+            restore_on_loss: random.percent(80),
+            ..Protection::default()
+        };
+        return Some(Command::SetProtection { request, app, protection });
+    }
+    let change = match draw {
+        3..13 => CopyChange::Move { host: None },
+        13..18 => CopyChange::Restore(Restore::default()),
+        18..22 => CopyChange::Snapshot { user: None },
+        22..26 => CopyChange::Cancel,
+        _ => return None,
+    };
+    let held = state.residences_of(&app).filter(|it| it.is_held()).flat_map(|it| &it.volumes);
+    let volume = random.pick(&Vec::from_iter(held.map(|it| it.uuid().to_owned())))?;
+    Some(Command::ChangeVolume { request, volume, change: VolumeChange::Copy(change) })
+}
