@@ -32,6 +32,7 @@ mod state;
 mod swarm;
 mod terminal;
 mod upgrade;
+mod volumes;
 mod zookeeper;
 
 use anyhow::{Context as _, Result};
@@ -68,6 +69,7 @@ enum Journey {
     Terminal,
     Placement,
     Find,
+    Volumes,
     /// This benchmark runs only when it is named on the command line, because it needs an older build to upgrade from.
     Upgrade,
     /// The comparison with Apache ZooKeeper, which prints separate tables instead of adding rows to the main table.
@@ -75,7 +77,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 22] = [
+    const ALL: [Self; 23] = [
         Self::NoOp,
         Self::Docker,
         Self::Agent,
@@ -97,6 +99,7 @@ impl Journey {
         Self::Terminal,
         Self::Placement,
         Self::Find,
+        Self::Volumes,
         Self::ZooKeeper,
     ];
 
@@ -123,6 +126,7 @@ impl Journey {
             Self::Terminal => "terminal",
             Self::Placement => "placement",
             Self::Find => "find",
+            Self::Volumes => "volumes",
             Self::Upgrade => "upgrade",
             Self::ZooKeeper => "zookeeper",
         }
@@ -151,6 +155,7 @@ impl Journey {
             Self::Terminal => Box::pin(terminal::rows()).await,
             Self::Placement => Box::pin(placement::rows()).await,
             Self::Find => Box::pin(find::rows()).await,
+            Self::Volumes => Box::pin(volumes::rows()).await,
             Self::Upgrade => upgrade::rows().await,
             Self::ZooKeeper => zookeeper::print_tables().await.map(|()| Vec::new()),
         }

@@ -224,6 +224,34 @@ impl Cluster {
         self.ekiden(&["local", "kill", node, "--process_only", "--data"]).await
     }
 
+    /// Runs a command of `ekiden` that manages a cluster, such as `volume list`, and returns its output.
+    pub async fn manage(&self, args: &[&str]) -> Result<String> {
+        let mut command = Command::new(&self.program);
+        command.args(args).arg(format!("--master={}:5050", self.network.address(1)));
+        let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await?;
+        ensure!(
+            output.status.success(),
+            "`ekiden {}`: {}",
+            args.join(" "),
+            String::from_utf8_lossy(&output.stderr)
+        );
+        Ok(String::from_utf8(output.stdout)?)
+    }
+
+    /// The process id of a node that is running.
+    pub fn pid_of(&self, node: &str) -> Result<u32> {
+        let flag = format!("--work_dir={}\0", self.data().join(node).display());
+        let is_node = |pid: &u32| {
+            fs::read_to_string(format!("/proc/{pid}/cmdline")).is_ok_and(|it| it.contains(&flag))
+        };
+        self.nodes()?.into_iter().find(is_node).with_context(|| format!("{node} is not running"))
+    }
+
+    /// Sends a signal to a node's own process.
+    pub fn signal(&self, node: &str, signal: Signal) -> Result<()> {
+        Ok(pidfd_send_signal(open_process(self.pid_of(node)?).context("it has ended")?, signal)?)
+    }
+
     /// The cluster's network.
     pub fn network(&self) -> &Network {
         &self.network

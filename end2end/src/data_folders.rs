@@ -106,6 +106,8 @@ pub async fn unpack(name: &str) -> Result<Cluster> {
     settings::use_fixed_key(&cluster)?;
     cluster.set("MESOS_HISTORY_MAX_DAYS", "36500");
     cluster.set("MESOS_GC_DELAY", "5000weeks");
+    let offsite = TempDir::with_prefix("ekiden-")?;
+    cluster.set("MESOS_SNAPSHOT_REPOSITORY", &offsite.path().display().to_string());
     cluster.set("MESOS_GC_DISK_HEADROOM", "0");
     Ok(cluster)
 }
@@ -139,6 +141,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "settings": settings::describe(cluster).await?,
         "reservations": reservations::describe(cluster).await?,
         "residents": residents::describe(cluster).await?,
+        "copies": residents::describe_copies(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
     }))

@@ -27,6 +27,7 @@ pub mod network;
 pub mod nodes;
 pub mod pebble;
 pub mod plain_http;
+pub mod postgres;
 pub mod private_engine;
 pub mod registry;
 pub mod reverse_proxy;

@@ -11,7 +11,7 @@ use crate::{
     waiting::until,
 };
 
-/// Leaves a suspended app with its volume, and the kept volume of a wiped instance.
+/// Leaves a suspended app with its volume and an off-site snapshot of that, and the kept volume of a wiped instance.
 pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
     let id = format!("resident-{name}");
     let url = cluster.marathon(&format!("/v2/apps/{id}"));
@@ -37,13 +37,24 @@ pub(super) async fn create(cluster: &Cluster, name: &str) -> Result<()> {
             Ok(())
         },
     )
-    .await
+    .await?;
+    let app = format!("/{id}");
+    cluster
+        .manage(&["volume", "protect", &app, "--copies=0", "--offsite", "--move_on_drain"])
+        .await?;
+    cluster.manage(&["volume", "snapshot", &app]).await.map(drop)
 }
 
 pub(super) async fn describe(cluster: &Cluster) -> Result<Value> {
     let mut volumes = get(&cluster.marathon("/ekiden/v1/volumes")).await?.json()?["volumes"].take();
     for volume in volumes.as_array_mut().into_iter().flatten() {
         volume["used"].take();
+        volume.as_object_mut().and_then(|it| it.remove("copies"));
     }
     Ok(volumes)
+}
+
+pub(super) async fn describe_copies(cluster: &Cluster) -> Result<Value> {
+    let all = get(&cluster.marathon("/ekiden/v1/volumes")).await?.json()?;
+    Ok(all["volumes"].as_array().into_iter().flatten().map(|it| it["copies"].clone()).collect())
 }

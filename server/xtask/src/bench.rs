@@ -12,6 +12,8 @@ const ZOOKEEPER: &str = "zookeeper";
 const STATE: &str = "state";
 /// The benchmark that needs Java.
 const SPARK: &str = "spark";
+/// The benchmark that needs restic.
+const VOLUMES: &str = "volumes";
 const WITH_A_BROWSER: [&str; 3] = ["consoles", "bundle", "open-tab"];
 const WITHOUT_DOCKER: [&str; 7] =
     [ZOOKEEPER, STATE, SPARK, "reregister", "executors", "placement", "find"];
@@ -36,6 +38,9 @@ pub(crate) fn run(workspace: &Workspace, journeys: &[String]) -> Result<()> {
         }
         if is_selected(journeys.iter().any(|journey| journey == SPARK)) {
             packages::ensure(&["python3-venv", "default-jdk-headless"], "Spark")?;
+        }
+        if is_selected(journeys.iter().any(|journey| journey == VOLUMES)) {
+            packages::ensure(&["restic"], "copying volumes")?;
         }
         if is_selected(journeys.iter().any(|journey| WITH_A_BROWSER.contains(&journey.as_str()))) {
             packages::ensure(

@@ -33,7 +33,7 @@ const HEAVY_PACKAGES: [&str; 5] = [
 ];
 
 /// Debian packages for the other tests.
-pub(crate) const PACKAGES: [&str; 13] = [
+pub(crate) const PACKAGES: [&str; 14] = [
     "python3-venv",
     "golang-go",
     "golang-github-mesos-mesos-go-dev",
@@ -44,6 +44,7 @@ pub(crate) const PACKAGES: [&str; 13] = [
     "zookeeper",
     "python3-kazoo",
     "haproxy",
+    "restic",
     "pebble",
     "bind9-dnsutils",
     "openssl",

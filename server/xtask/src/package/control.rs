@@ -14,7 +14,7 @@ Maintainer: Ekiden maintainers <maintainers@ekiden.invalid>
 Installed-Size: {installed_kibibytes}
 Depends: {packages}
 Recommends: docker.io | docker-ce, ca-certificates
-Suggests: haproxy (>= 2.6)
+Suggests: haproxy (>= 2.6), restic (>= 0.14)
 Conflicts: mesos, marathon
 Replaces: mesos, marathon
 Section: admin
