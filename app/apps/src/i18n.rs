@@ -1,5 +1,6 @@
 //! Strings for the application console.
 
+pub mod copies;
 pub mod definition;
 pub mod deployer;
 pub mod deployments;

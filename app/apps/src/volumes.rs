@@ -1,15 +1,16 @@
 //! The list of persistent volumes, `/ui/volumes`, and the first of them on an app's overview.
 
+mod copies;
+mod copy_fields;
 mod dialog;
 
-use console_data::{AppDetail, Topic, VolumeList, VolumesQuery, escape};
-use kit::boot::{Boot, ConsoleKind, Now};
+use console_data::{AppDetail, Topic, VolumeList, VolumesQuery, escape, has_panel};
+use kit::boot::{Boot, Now};
 use kit::components::{
     Find, Icon, ListLinks, Modal, PageTitle, Pager, SortHead, StateChips, Status, Tone,
 };
 use kit::format::{self, mebibytes};
 use kit::i18n::ShellWords;
-use kit::link::Link;
 use kit::live::{Live, Rows, live_page};
 use kit::viewer::{self, ForDeployers};
 use leptos::prelude::*;
@@ -19,8 +20,9 @@ use wire::volumes::{State, Volume};
 
 pub(crate) use self::dialog::DataOfDestroyed;
 use self::dialog::VolumeDialogs;
-use crate::api::volumes::{self, DELETE, GIVE, WIPE, tag};
+use crate::api::volumes::{self, CANCEL, DELETE, GIVE, WIPE, tag};
 use crate::i18n::AppWords;
+use crate::i18n::copies::CopyWords;
 use crate::i18n::volumes::{self as say, VolumeWords};
 use crate::urls;
 
@@ -44,6 +46,9 @@ fn content(live: Live<VolumeList>) -> AnyView {
     let (rows, numbers) = (live.pick(|it| it.page.rows.clone()), live.pick(|it| it.page.numbers()));
     let (total, states) = (live.pick(|it| it.page.total), live.pick(|it| it.page.states.clone()));
     let (subject, keep_ms) = (live.pick(|it| it.subject.clone()), live.pick(|it| it.keep_ms));
+    let (chosen, lost) = (live.pick(|it| it.chosen.clone()), live.pick(|it| it.lost.clone()));
+    let chosen_id = live.pick(|it| it.chosen.as_ref().map(|it| it.id.clone()));
+    let copy = CopyWords::here();
     let word = |name: &str| say::state(Boot::here().lang, name).to_owned();
     let head =
         move |column, label| view! { <SortHead links=links column=column label=label default=""/> };
@@ -56,6 +61,7 @@ fn content(live: Live<VolumeList>) -> AnyView {
         <div class="shell solo">
             <main class="main" id="main">
                 <div class="page-head"><h1>{title}</h1><span class="grow"></span><Find links=links/></div>
+                {move || lost.with(|all| all.iter().map(copies::lost).collect_view())}
                 <section class="panel">
                     <div class="panel-head"><StateChips links=links total=total states=states word=word/></div>
                     <div class="scroll">
@@ -64,16 +70,17 @@ fn content(live: Live<VolumeList>) -> AnyView {
                             <thead>
                                 <tr>
                                     {head("name", words.volume)}{head("app", words.app)}{head("host", common.agent)}{head("used", words.used)}
-                                    <th scope="col">{common.state}</th>
+                                    <th scope="col">{copy.last_snapshot}</th><th scope="col">{copy.copies_on}</th><th scope="col">{common.state}</th>
                                     <th scope="col"><span class="sr">{common.more_actions}</span></th>
                                 </tr>
                             </thead>
-                            <tbody><Rows rows=rows key=|row: &Volume| row.id.clone() cells=cells/></tbody>
+                            <tbody><Rows rows=rows key=|row: &Volume| row.id.clone() steady=steady cells=move |row| cells(row, chosen_id)/></tbody>
                         </table>
                     </div>
                     {none}
                     <div class="panel-foot"><span></span><Pager links=links numbers=numbers/></div>
                 </section>
+                {copies::panel(chosen)}
             </main>
         </div>
         <ForDeployers><VolumeDialogs subject=subject keep_ms=keep_ms/></ForDeployers>
@@ -81,37 +88,70 @@ fn content(live: Live<VolumeList>) -> AnyView {
     .into_any()
 }
 
-fn cells(row: Memo<Volume>) -> AnyView {
+fn steady(row: &mut Volume) {
+    row.used = None;
+    if let Some(transfer) = &mut row.copies.transfer {
+        transfer.percent = None;
+    }
+}
+
+/// The buttons of a row.
+fn actions(volume: &Volume) -> Vec<copies::Action> {
+    let (words, mut all) = (VolumeWords::here(), copies::actions(volume));
+    match volume.state {
+        _ if !viewer::may_deploy(&volume.app) => all.clear(),
+        _ if volume.copies.transfer.is_some() => {}
+        State::Kept { .. } => {
+            all.push((GIVE, words.give));
+            all.extend(viewer::may_operate().then_some((DELETE, words.delete)));
+        }
+        State::Deleting => {}
+        State::InUse | State::Waiting | State::Suspended => all.push((WIPE, words.wipe)),
+    }
+    all
+}
+
+/// A volume's name, which leads to its panel if there can be something to see.
+fn name(row: Memo<Volume>, chosen: Memo<Option<String>>) -> AnyView {
+    let (search, id) = (use_location().search, row.with_untracked(|it| it.id.clone()));
+    let href = move || {
+        let search = search.get();
+        let others = search.trim_start_matches('?').split('&');
+        let others = others.filter(|it| !it.is_empty() && !it.starts_with("volume="));
+        let others: String = others.flat_map(|it| [it, "&"]).collect();
+        row.with(|it| has_panel(it).then(|| format!("/ui/volumes?{others}volume={}#volume", it.id)))
+    };
+    let current = move || (chosen.get().as_ref() == Some(&id)).then_some("true");
+    view! { <a class="name" href=href data-chosen=current data-testid="choose">{move || row.get().name}</a> }.into_any()
+}
+
+fn cells(row: Memo<Volume>, chosen: Memo<Option<String>>) -> AnyView {
+    let copy = CopyWords::here();
     let (words, common, modal) = (VolumeWords::here(), AppWords::here(), Modal::here());
     let owner = Memo::new(move |_| row.with(|it| (it.app.clone(), it.state.is_held())));
     let app = move || match owner.get() {
         (app, true) => view! { <a href=urls::app(&app)>{app.clone()}</a> }.into_any(),
         (app, false) => view! { <span class="muted">{app}</span> }.into_any(),
     };
-    let boot = Boot::here();
-    let agent = move || {
-        Link::to(&boot, ConsoleKind::Cluster, &format!("/agents/{}", escape(&row.get().agent))).href
-    };
-    let actions = Memo::new(move |_| match row.with(|it| it.state) {
-        _ if !viewer::may_deploy(&owner.get().0) => Vec::new(),
-        State::Kept { .. } if viewer::may_operate() => {
-            vec![(GIVE, words.give), (DELETE, words.delete)]
+    let actions = Memo::new(move |_| row.with(actions));
+    // Its link must not be rebuilt whenever the use is measured.
+    let calm = Memo::new(move |_| Volume { used: None, ..row.get() });
+    let button = move |(kind, text): copies::Action| {
+        if kind == CANCEL {
+            return copies::at_once((kind, text), row.get_untracked().id);
         }
-        State::Kept { .. } => vec![(GIVE, words.give)],
-        State::Deleting => Vec::new(),
-        State::InUse | State::Waiting | State::Suspended => vec![(WIPE, words.wipe)],
-    });
-    let button = move |(kind, text): (&'static str, &'static str)| {
         let href = move || modal.href_with(kind, "subject", &row.get().id);
         let label = move || row.with(|it| format!("{text} {} {} {}", it.app, it.name, tag(&it.id)));
-        view! { <a class="btn sm" class:danger=kind == DELETE href=href aria-label=label data-noscroll="" data-testid=kind>{text}</a> }
+        view! { <a class="btn sm" class:danger=kind == DELETE href=href aria-label=label data-noscroll="" data-testid=kind>{text}</a> }.into_any()
     };
     view! {
-        <td class="head">{move || row.get().name}<span class="sub mono" title=move || row.get().id>{move || tag(&row.get().id).to_owned()}</span></td>
+        <td class="head">{name(row, chosen)}<span class="sub mono" title=move || row.get().id>{move || tag(&row.get().id).to_owned()}</span></td>
         <td data-l=words.app><div>{app}<span class="sub mono" title=move || row.get().instance>{move || format::task_tag(&row.get().instance)}</span></div></td>
-        <td data-l=common.agent><a href=agent rel="external">{move || row.get().host}</a></td>
+        <td data-l=common.agent>{move || calm.with(copies::agent)}</td>
         <td data-l=words.used>{move || row.with(gauge)}</td>
-        <td data-l=common.state data-testid="cell-state">{move || state(row.get().state)}</td>
+        <td data-l=copy.last_snapshot data-testid="cell-snapshot">{move || calm.with(copies::last_snapshot)}</td>
+        <td data-l=copy.copies_on data-testid="cell-copies">{move || calm.with(|it| has_panel(it).then(|| copies::places(it.copies.latest.as_ref())))}</td>
+        <td data-l=common.state data-testid="cell-state">{move || calm.with(state)}</td>
         <td><span class="row">{move || actions.get().into_iter().map(button).collect_view()}</span></td>
     }
     .into_any()
@@ -131,8 +171,9 @@ fn gauge(&Volume { used, size, .. }: &Volume) -> AnyView {
     .into_any()
 }
 
-fn state(state: State) -> AnyView {
+fn state(volume: &Volume) -> AnyView {
     let (lang, now) = (Boot::here().lang, Now::here());
+    let (state, is_lost) = (volume.state, volume.copies.is_lost);
     let tone = match state {
         State::InUse => Tone::OK,
         State::Waiting | State::Deleting => Tone::WARN,
@@ -140,7 +181,7 @@ fn state(state: State) -> AnyView {
         State::Kept { .. } => Tone { icon: "clock", ..Tone::NEUTRAL },
     };
     let word = say::state(lang, state.name()).to_owned();
-    view! { <div><Status tone=tone word=word/><span class="sub">{move || say::outlook(lang, state, now.get())}</span></div> }.into_any()
+    view! { <div><Status tone=tone word=word/><span class="sub">{move || say::outlook(lang, state, is_lost, now.get())}</span>{copies::trouble(&volume.copies)}</div> }.into_any()
 }
 
 /// The panel of an app's overview, if it has volumes.
@@ -149,7 +190,7 @@ pub(crate) fn panel(detail: Memo<AppDetail>) -> AnyView {
     let has_any = Memo::new(move |_| !volumes.with(Vec::is_empty));
     let all = move || detail.with(|it| format!("/ui/volumes?q={}", escape(&it.row.id)));
     let item = |it: &Volume| {
-        view! { <li><div>{it.name.clone()}<span class="sub">{it.host.clone()}</span></div>{state(it.state)}{gauge(it)}</li> }.into_any()
+        view! { <li><div><a href=copies::address(it)>{it.name.clone()}</a><span class="sub">{it.host.clone()}</span></div>{state(it)}{gauge(it)}{has_panel(it).then(|| copies::summary(it))}</li> }.into_any()
     };
     let panel = move || {
         has_any.get().then(|| view! {

@@ -67,8 +67,12 @@ fn app(lang: Lang, fate: &Fate, is_drain: bool) -> AnyView {
         Course::Smooth => ("is-ok", "ok"),
     };
     let subject = Subject::App { id: id.clone(), running: 0, wanted: 0 };
-    let edit =
-        fix_button(&subject, &Fix::Edit, "btn sm").filter(|_| fate.course() == Course::Stranded);
+    let fix = match fate.home.clone() {
+        Some(host) if is_drain => Fix::Move { host },
+        Some(host) => Fix::SeeVolumes { host },
+        None => Fix::Edit,
+    };
+    let button = fix_button(&subject, &fix, "btn sm").filter(|_| fate.course() == Course::Stranded);
     let (href, key) = (links::app(&id), id.clone());
     view! {
         <li class="fate" data-testid="fate" data-key=key>
@@ -76,7 +80,7 @@ fn app(lang: Lang, fate: &Fate, is_drain: bool) -> AnyView {
             <a href=href rel="external">{id}</a>
             <span class="muted">{say::brief(lang, fate)}</span>
             <p>{Some(say::explanation(lang, fate, is_drain)).filter(|text| !text.is_empty())}</p>
-            {edit}
+            {button}
         </li>
     }
     .into_any()

@@ -211,9 +211,12 @@ pub struct Fate {
     pub down_first: u64,
     /// Whether its `unreachableStrategy` is `disabled`, so that nothing is replaced.
     pub waits_for_return: bool,
-    /// Whether that is because its data is there.
+    /// The host name of one of those agents, if its data is there.
     #[serde(default)]
-    pub is_resident: bool,
+    pub home: Option<String>,
+    /// Whether it follows its data to another agent: by a move in a drain, and otherwise by a restore.
+    #[serde(default)]
+    pub follows_data: bool,
 }
 
 /// How well an app gets away, the worst first.
@@ -235,7 +238,7 @@ impl Fate {
 
     /// How many instances serve in the end.
     pub fn left(&self) -> u64 {
-        self.staying + self.outlook.placed
+        self.staying + if self.follows_data { self.leaving } else { self.outlook.placed }
     }
 
     pub fn course(&self) -> Course {

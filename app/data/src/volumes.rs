@@ -1,7 +1,7 @@
 //! The list of persistent volumes, and what its dialogs need.
 
 use serde::{Deserialize, Serialize};
-use wire::volumes::Volume;
+use wire::volumes::{Snapshot, Volume};
 
 use crate::{ListQuery, Page, escape, query_pairs};
 
@@ -14,6 +14,8 @@ pub struct VolumesQuery {
     pub within: Vec<String>,
     /// The id of the volume that a dialog is about.
     pub subject: String,
+    /// The id of the volume whose snapshots are shown.
+    pub volume: String,
 }
 
 impl VolumesQuery {
@@ -21,14 +23,17 @@ impl VolumesQuery {
     pub fn from_query(query: &str) -> Self {
         let values =
             |name| query_pairs(query).filter(move |(key, _)| key == name).map(|(_, value)| value);
-        let subject = values("subject").next().unwrap_or_default();
-        Self { list: ListQuery::from_query(query, ""), within: values("within").collect(), subject }
+        let [subject, volume] =
+            ["subject", "volume"].map(|it| values(it).next().unwrap_or_default());
+        let (list, within) = (ListQuery::from_query(query, ""), values("within").collect());
+        Self { list, within, subject, volume }
     }
 
     /// The reverse of [`Self::from_query`].
     pub fn to_query(&self) -> String {
         let within = self.within.iter().map(|id| format!("within={}", escape(id)));
-        let rest = [format!("subject={}", escape(&self.subject)), self.list.to_query("")];
+        let (subject, volume) = (escape(&self.subject), escape(&self.volume));
+        let rest = [format!("subject={subject}&volume={volume}"), self.list.to_query("")];
         within.chain(rest).collect::<Vec<_>>().join("&")
     }
 }
@@ -44,6 +49,15 @@ pub struct VolumeList {
     pub keep_ms: u64,
     /// What the query's `subject` names.
     pub subject: Option<VolumeChoice>,
+    /// What its `volume` names, or else the likeliest volume of the page.
+    pub chosen: Option<VolumeChoice>,
+    /// A volume of each of the first instances that wait for a lost machine.
+    pub lost: Vec<Volume>,
+}
+
+/// Whether a volume has snapshots, or can get some.
+pub fn has_panel(volume: &Volume) -> bool {
+    volume.state.is_held() || volume.copies.snapshots > 0
 }
 
 /// The volumes of one instance, and where they could go.
@@ -55,4 +69,15 @@ pub struct VolumeChoice {
     pub volumes: Vec<Volume>,
     /// The apps that could have them, each with the volume that would make way. Their last app comes first.
     pub takers: Vec<(String, Option<Volume>)>,
+    /// Their snapshots, newest first.
+    pub snapshots: Vec<Snapshot>,
+    /// Other agents that are known to exist.
+    pub hosts: Vec<String>,
+}
+
+impl VolumeChoice {
+    /// The volume that was asked for.
+    pub fn volume(&self) -> Option<&Volume> {
+        self.volumes.iter().find(|it| it.id == self.id)
+    }
 }

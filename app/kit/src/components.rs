@@ -35,7 +35,7 @@ pub use bars::ResourceBar;
 pub use command::Command;
 pub use console::console;
 pub use copy::CopyButton;
-pub use dialog::{Dialog, focus_on, keep_unsaved, return_focus};
+pub use dialog::{Dialog, dialog_field, focus_on, keep_unsaved, return_focus};
 pub use form_dialog::FormDialog;
 pub use form_fields::FormFields;
 pub use frame::{Crumb, Crumbs, Frame, Mark};

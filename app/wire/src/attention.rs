@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::volumes::Activity;
+
 /// `GET` returns [`Attention`], on both ports. `app=ID` and `agent=ID` narrow it; the id of a group selects its apps.
 pub const PATH: &str = "/ekiden/v1/attention";
 
@@ -255,6 +257,34 @@ pub enum Cause {
         /// How much of that is in use.
         used_percent: u32,
     },
+    /// An instance waits for the machine that has its volumes.
+    VolumeLost {
+        /// Its host name.
+        host: String,
+        /// When the snapshot was taken that a restore would bring back, if there is one.
+        snapshot_ms: Option<u64>,
+        /// Whether a restore is under way.
+        is_restoring: bool,
+    },
+    /// A snapshot, a move or the like has failed, and has not succeeded since.
+    CopyFailed {
+        /// Which.
+        of: Activity,
+        /// The host name of the volume's agent.
+        host: String,
+    },
+    /// The schedule has been missed twice in a row.
+    SnapshotOverdue {
+        /// When the latest snapshot was taken, if there is one.
+        snapshot_ms: Option<u64>,
+    },
+    /// An instance is moving with its data.
+    Moving {
+        /// The host name of the agent that it leaves.
+        host: String,
+        /// That of the agent it goes to, once one with room has been found.
+        to: Option<String>,
+    },
     /// The app writes to a folder of its agent, but may restart on another. Listed only when that app is asked about.
     MayLeaveData {
         /// The `hostPath`.
@@ -381,6 +411,16 @@ pub enum Fix {
     },
     /// Look at the app's volumes on an agent.
     SeeVolumes {
+        /// Its host name.
+        host: String,
+    },
+    /// Restore a snapshot.
+    Restore {
+        /// The id of its volume.
+        volume: String,
+    },
+    /// Move instances away from an agent, with their data.
+    Move {
         /// Its host name.
         host: String,
     },

@@ -75,8 +75,8 @@ impl Fields {
                     Err(refused(format!("type `{name}` to destroy {app}")))
                 }
             }
-            volumes::WIPE | volumes::GIVE | volumes::DELETE => {
-                volumes::change(lang, action, self.get("volume"), self.get("typed"))
+            _ if volumes::FORMS.contains(&action) => {
+                volumes::change(lang, action, &|name| self.get(name).to_owned())
                     .map_err(|it| refused(it.to_owned()))
             }
             "rollback" => Ok(Change::Rollback { deployment: self.deployment()? }),
@@ -179,7 +179,7 @@ fn redirect_target(change: &Change, outcome: &Outcome) -> String {
         },
         Change::Create { .. } => format!("/ui/apps{}", outcome.app.as_deref().unwrap_or_default()),
         Change::SetSecret { .. } | Change::DeleteSecret { .. } => "/ui/secrets".to_owned(),
-        Change::Volume { .. } => "/ui/volumes".to_owned(),
+        Change::Volume { id, .. } => format!("/ui/volumes?volume={id}"),
         Change::Rollback { .. } => "/ui/deployments".to_owned(),
         Change::Control { deployment, .. } => format!("/ui/deployments/{deployment}"),
         Change::Restore { scope, .. } => format!("/ui/changes?scope={scope}"),

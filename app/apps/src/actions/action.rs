@@ -175,7 +175,7 @@ pub(crate) fn done(change: &Change) -> Done {
         Change::Control { control, .. } => Done::Controlled(*control),
         Change::SetSecret { path, .. } => Done::SecretSet(path.clone()),
         Change::DeleteSecret { path } => Done::SecretDeleted(path.clone()),
-        Change::Volume { step, .. } => Done::Volume(step.clone()),
+        Change::Volume { step, .. } => Done::Volume(step.done.clone()),
         Change::Kill { tasks, .. } => Done::Killed(tasks.len()),
     }
 }

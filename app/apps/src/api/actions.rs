@@ -80,7 +80,7 @@ pub enum Change {
     SetSecret { path: String, value: SecretValue, restarts: bool },
     /// Deletes a secret.
     DeleteSecret { path: String },
-    /// Wipes, gives or deletes a persistent volume.
+    /// Does something with a persistent volume.
     Volume { id: String, step: Step },
     /// Pauses, resumes or promotes a deployment.
     Control { deployment: String, control: Control },
@@ -145,7 +145,7 @@ impl Change {
             Self::DeleteSecret { path } => {
                 ("DELETE", format!("{}{path}", wire::secrets::PATH), None)
             }
-            Self::Volume { id, step } => step.request(id),
+            Self::Volume { step, .. } => step.request.clone(),
             Self::Kill { tasks, scales, .. } => {
                 let query = if *scales { "?scale=true" } else { "" };
                 let body = serde_json::json!({ "ids": tasks }).to_string();

@@ -197,8 +197,8 @@ pub enum Done {
     SecretSet(String),
     /// A secret was deleted.
     SecretDeleted(String),
-    /// Something was done with a volume.
-    Volume(crate::api::volumes::Step),
+    /// Something was done with a volume, which this text says.
+    Volume(String),
     /// The definition was changed.
     Applied(String),
     /// A rollback was started.
@@ -224,7 +224,7 @@ pub fn done(lang: Lang, done: &Done) -> String {
         (Lang::ZhCn, Done::SecretSet(path)) => format!("已保存密钥 {path}。"),
         (Lang::En, Done::SecretDeleted(path)) => format!("Deleted the secret {path}."),
         (Lang::ZhCn, Done::SecretDeleted(path)) => format!("已删除密钥 {path}。"),
-        (_, Done::Volume(step)) => super::volumes::done(lang, step),
+        (_, Done::Volume(text)) => text.clone(),
         (_, Done::StrategySet(app)) => super::traffic::saved(lang, app),
         (Lang::En, Done::Applied(app)) => format!("Changing the configuration of {app}."),
         (Lang::En, Done::RolledBack) => "Rolling back.".to_owned(),

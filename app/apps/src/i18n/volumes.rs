@@ -6,7 +6,7 @@ use kit::i18n::attention::roughly;
 use kit::{say, words};
 use wire::volumes::{Reason, State, Volume};
 
-use crate::api::volumes::{Step, tag};
+use crate::api::volumes::tag;
 
 words! {
     /// Strings for the Volumes page.
@@ -32,7 +32,9 @@ words! {
         choose: "Choose an application", "请选择应用";
         delete: "Delete…", "删除…";
         delete_title: "Delete Volume", "删除卷";
-        delete_help: "The files are deleted as soon as their agent answers, and cannot be recovered.", "节点响应后文件即被删除，且无法恢复。";
+        delete_help: "The files are deleted as soon as their agent answers, and so are their snapshots on other agents. They cannot be recovered.", "节点响应后文件即被删除，其他节点上的快照也会一并删除，且无法恢复。";
+        wiped: "Wiped the volume. Its data is kept for now.", "已弃用该卷，其数据暂时保留。";
+        deleted: "Deleting the volume.", "正在删除该卷。";
         not_confirmed: "That is not the text to confirm with. Nothing was deleted.", "确认文字不正确，未删除任何内容。";
         gone: "This volume does not exist any more.", "该卷已不存在。";
         any_are_kept: "Persistent volumes, if there are any, are kept for a while and listed under Volumes.", "如有持久卷，它们会保留一段时间，并列在“卷”页面中。";
@@ -52,12 +54,19 @@ pub fn state(lang: Lang, name: &str) -> &'static str {
 }
 
 /// What comes next for a volume that is not in use.
-pub fn outlook(lang: Lang, state: State, now_ms: u64) -> String {
+pub fn outlook(lang: Lang, state: State, is_lost: bool, now_ms: u64) -> String {
     match state {
         State::InUse => String::new(),
         State::Waiting => say!(lang, "Its instance is not known to run", "其实例未在运行或已失联"),
         State::Suspended => say!(lang, "Returns when scaled up", "扩容后恢复使用"),
         State::Deleting => say!(lang, "Waits for its agent", "等待节点执行"),
+        State::Kept { reason: Reason::Lost, .. } if is_lost => {
+            say!(
+                lang,
+                "Restored elsewhere; kept until its machine is back",
+                "已在别处恢复；保留至机器恢复"
+            )
+        }
         State::Kept { reason, until_ms, .. } => {
             let left = until_ms.unsigned_abs().saturating_sub(now_ms);
             // Just after a destruction, 7 days must not read as 6.
@@ -67,6 +76,9 @@ pub fn outlook(lang: Lang, state: State, now_ms: u64) -> String {
                 Reason::Wiped => say!(lang, "Wiped", "已弃用"),
                 Reason::Replaced => say!(lang, "Replaced", "已被替换"),
                 Reason::Found => say!(lang, "Found on its agent", "在节点上发现"),
+                Reason::Moved => say!(lang, "Moved to another agent", "已迁移到其他节点"),
+                Reason::Lost => say!(lang, "Left on a lost machine", "遗留在失联过的机器上"),
+                Reason::Restored => say!(lang, "Restored from a snapshot", "从快照恢复"),
             };
             say!(lang, "{reason}; deleted in {left}", "{reason}；{left}后删除")
         }
@@ -104,21 +116,11 @@ pub fn after_destroy(lang: Lang, volumes: u64, keep_ms: u64) -> String {
     let plural = if volumes == 1 { "" } else { "s" };
     say!(
         lang,
-        "The data in {count} persistent volume{plural} is kept for {time}, and then deleted. Until then, you can give it to an application under Volumes.",
-        "{count} 个持久卷中的数据会保留 {time}，之后删除。在此之前，可在“卷”页面把它交给应用。"
+        "The data in {count} persistent volume{plural} is kept for {time}, and then deleted with its snapshots on agents. Until then, you can give it to an application under Volumes.",
+        "{count} 个持久卷中的数据会保留 {time}，之后连同节点上的快照一起删除。在此之前，可在“卷”页面把它交给应用。"
     )
 }
 
-pub(super) fn done(lang: Lang, step: &Step) -> String {
-    match step {
-        Step::Wipe => say!(
-            lang,
-            "Wiped the volume. Its data is kept for now.",
-            "已弃用该卷，其数据暂时保留。"
-        ),
-        Step::Give(wire::volumes::Give { app, .. }) => {
-            say!(lang, "Gave the volume to {app}.", "已把卷交给 {app}。")
-        }
-        Step::Delete => say!(lang, "Deleting the volume.", "正在删除该卷。"),
-    }
+pub fn given(lang: Lang, app: &str) -> String {
+    say!(lang, "Gave the volume to {app}.", "已把卷交给 {app}。")
 }

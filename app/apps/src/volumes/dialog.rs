@@ -1,13 +1,14 @@
-//! The dialogs that wipe, give and delete a volume, and what those that destroy apps say about volumes.
+//! The dialogs about a volume, and what those that destroy apps say about volumes.
 
 use console_data::{VolumeChoice, VolumesQuery};
 use kit::boot::Boot;
-use kit::components::Modal;
-use leptos::html;
+use kit::components::{Modal, dialog_field};
 use leptos::prelude::*;
 
-use crate::api::volumes::{self, DELETE, GIVE, WIPE, tag};
+use super::copy_fields;
+use crate::api::volumes::{self, DELETE, GIVE, MOVE, PROTECT, RESTORE, WIPE, tag};
 use crate::change_form::ChangeForm;
+use crate::i18n::copies::CopyWords;
 use crate::i18n::phrases;
 use crate::i18n::volumes::{self as say, VolumeWords};
 
@@ -21,60 +22,63 @@ pub(super) fn VolumeDialogs(
     let (kind, id) = (modal.value("modal"), modal.value("subject"));
     // Live updates must neither rebuild an open dialog nor close it.
     let open = Memo::new(move |last: Option<&Option<(&str, VolumeChoice)>>| {
-        let action = [WIPE, GIVE, DELETE].into_iter().find(|it| *it == kind.get())?;
+        let action = [WIPE, GIVE, DELETE, RESTORE, MOVE, PROTECT]
+            .into_iter()
+            .find(|it| *it == kind.get())?;
         let shown = last.and_then(|it| Some(it.as_ref()?.1.clone()));
         Some((action, shown.into_iter().chain(subject.get()).find(|it| it.id == id.get())?))
     });
-    move || open.get().map(|(action, choice)| dialog(action, &choice, keep_ms.get_untracked()))
+    move || open.get().and_then(|(action, choice)| dialog(action, &choice, keep_ms.get_untracked()))
 }
 
-fn dialog(action: &'static str, choice: &VolumeChoice, keep_ms: u64) -> AnyView {
-    let (words, lang, id) = (VolumeWords::here(), Boot::here().lang, choice.id.clone());
-    let (input, select) = (NodeRef::<html::Input>::new(), NodeRef::<html::Select>::new());
-    let (title, help, field) = match action {
-        GIVE if choice.takers.is_empty() => (words.give_title, words.no_taker.to_owned(), None),
-        GIVE => (
-            words.give_title,
-            words.give_help.to_owned(),
-            Some((words.app.to_owned(), takers(choice, select))),
-        ),
-        DELETE => {
-            let input = view! { <input node_ref=input class="in" id="dialog-input" name="typed" data-testid="dialog-input" autofocus=true autocomplete="off" autocapitalize="off"/> };
-            let label = phrases::type_to_confirm(lang, tag(&id));
-            (words.delete_title, words.delete_help.to_owned(), Some((label, input.into_any())))
-        }
-        _ => (words.wipe_title, say::wipe_help(lang, keep_ms), None),
+fn dialog(action: &'static str, choice: &VolumeChoice, keep_ms: u64) -> Option<AnyView> {
+    let (words, copy, lang) = (VolumeWords::here(), CopyWords::here(), Boot::here().lang);
+    let (volume, id) = (choice.volume()?, choice.id.clone());
+    let help = |text: &str| view! { <p>{text.to_owned()}</p> }.into_any();
+    let asking = |text, label: String, input: AnyView| {
+        view! { {help(text)}<div class="field"><label for="dialog-input">{label}</label>{input}</div> }.into_any()
     };
-    let field = field.map(|(label, it)| view! { <div class="field"><label for="dialog-input">{label}</label>{it}</div> });
-    let app = choice.volumes.first().map(|it| it.app.clone());
-    let named: Vec<_> =
-        choice.volumes.iter().map(|it| view! { <br/>{say::named(lang, it)} }).collect();
-    let volume = id.clone();
+    let (title, fields) = match action {
+        GIVE if choice.takers.is_empty() => (words.give_title, help(words.no_taker)),
+        GIVE => (words.give_title, asking(words.give_help, words.app.to_owned(), takers(choice))),
+        DELETE => {
+            let input = view! { <input class="in" id="dialog-input" name="typed" data-testid="dialog-input" autofocus=true autocomplete="off" autocapitalize="off"/> };
+            let label = phrases::type_to_confirm(lang, tag(&id));
+            (words.delete_title, asking(words.delete_help, label, input.into_any()))
+        }
+        RESTORE if choice.snapshots.is_empty() => (copy.restore_title, help(copy.no_snapshot)),
+        RESTORE => (copy.restore_title, copy_fields::restore(choice, volume)),
+        MOVE => (copy.move_title, copy_fields::move_(choice)),
+        PROTECT => (copy.protect_title, copy_fields::protection(volume)),
+        _ => (words.wipe_title, help(&say::wipe_help(lang, keep_ms))),
+    };
+    let lines = match action {
+        PROTECT => vec![copy.protect_help.to_owned()],
+        _ => choice.volumes.iter().map(|it| say::named(lang, it)).collect(),
+    };
+    let (app, lines) = (volume.app.clone(), lines.into_iter().map(|it| view! { <br/>{it} }));
     let read = Callback::new(move |()| {
-        let typed = input.get_untracked().map(|it| it.value());
-        let typed = typed.or_else(|| select.get_untracked().map(|it| it.value()));
-        volumes::change(lang, action, &id, &typed.unwrap_or_default()).map(|change| vec![change])
+        volumes::change(lang, action, &dialog_field).map(|change| vec![change])
     });
-    view! {
-        <ChangeForm action=action title=title read=read is_dangerous=action != GIVE>
-            <input type="hidden" name="volume" value=volume/>
-            <p class="named-volumes"><b>{app}</b>{named}</p>
-            <p>{help}</p>
-            {field}
+    let form = view! {
+        <ChangeForm action=action title=title read=read is_dangerous=matches!(action, WIPE | DELETE | RESTORE)>
+            <input type="hidden" name="volume" value=id/>
+            <p class="named-volumes"><b>{app}</b>{lines.collect_view()}</p>
+            {fields}
         </ChangeForm>
-    }
-    .into_any()
+    };
+    Some(form.into_any())
 }
 
 /// Nothing is chosen at first, since a choice may stop a running instance.
-fn takers(choice: &VolumeChoice, select: NodeRef<html::Select>) -> AnyView {
+fn takers(choice: &VolumeChoice) -> AnyView {
     let lang = Boot::here().lang;
     let options = choice.takers.iter().map(|(app, replaced)| {
         let value = replaced.as_ref().map_or_else(|| app.clone(), |it| format!("{app} {}", it.id));
         view! { <option value=value>{say::taker(lang, app, replaced.as_ref())}</option> }
     });
     view! {
-        <select node_ref=select class="in" id="dialog-input" name="typed" data-testid="dialog-input" autofocus=true>
+        <select class="in" id="dialog-input" name="typed" data-testid="dialog-input" autofocus=true>
             <option value="">{VolumeWords::of(lang).choose}</option>
             {options.collect_view()}
         </select>

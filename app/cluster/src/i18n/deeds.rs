@@ -53,6 +53,12 @@ const PHRASES: &[(&str, Noun, &str, &str, &str)] = &[
     ("WIPE_VOLUME", App, "wiped", "wipe a volume of {}", "弃用{}的卷"),
     ("GIVE_VOLUME", App, "handed", "hand over a volume of {}", "移交{}的卷"),
     ("DELETE_VOLUME", App, "deleted", "delete a volume of {}", "删除{}的卷"),
+    ("SNAPSHOT_VOLUME", App, "took", "take a snapshot of {}", "为{}创建快照"),
+    ("RESTORE_VOLUME", App, "restored", "restore a snapshot of {}", "恢复{}的快照"),
+    ("MOVE_VOLUME", App, "moved", "move a volume of {}", "迁移{}的卷"),
+    ("CANCEL_TRANSFER", App, "cancelled", "cancel a move or restore of {}", "取消{}的迁移或恢复"),
+    ("EXPORT_SNAPSHOT_KEY", App, "exported", "export the snapshot key of {}", "导出{}的快照密钥"),
+    ("SET_PROTECTION", App, "changed", "change the snapshot schedule of {}", "更改{}的快照计划"),
     ("RESET_DELAY", App, "reset", "reset the delay of {}", "重置{}的延迟"),
     ("LAUNCH_NESTED_CONTAINER_SESSION", App, "opened", "open a terminal or command in {}", "在{}中打开终端或运行命令"),
     ("KILL_NESTED_CONTAINER", App, "signalled", "signal a command in {}", "向{}中的命令发送信号"),
@@ -275,6 +281,7 @@ mod tests {
             ("DELETE /v2/apps/web/tasks/web.1", "tried to kill instances of /web"),
             ("POST /v2/apps/a%2Fb/restart", "tried to restart /a/b"),
             ("PUT /ekiden/v1/users/ann/role", "tried to give a new role to user ann"),
+            ("PUT /ekiden/v1/protection/db", "tried to change the snapshot schedule of /db"),
             ("POST /api/v1", "sent POST /api/v1"),
         ] {
             assert_eq!(predicate(Lang::En, &refused(request)), sentence);

@@ -147,6 +147,9 @@ pub fn brief(lang: Lang, fate: &Fate) -> String {
         let [left, all] = [fate.left(), fate.wanted.max(fate.left())].map(format::count);
         return say!(lang, "{left} of {all} left", "剩余 {left} / {all}");
     }
+    if fate.follows_data {
+        return say!(lang, "with its data", "连同数据");
+    }
     if fate.outlook.placed == 0 {
         return say!(lang, "replaced already", "已有替代实例");
     }
@@ -156,12 +159,8 @@ pub fn brief(lang: Lang, fate: &Fate) -> String {
 
 /// Why an app finds no place, or has a gap. Empty if all is well.
 pub fn explanation(lang: Lang, fate: &Fate, is_drain: bool) -> String {
-    if fate.is_resident {
-        return say!(
-            lang,
-            "Its data is on that agent, so it waits for the agent to return.",
-            "其数据在该节点上，因此会一直等待节点恢复。"
-        );
+    if fate.home.is_some() {
+        return about_data(lang, fate.follows_data, is_drain);
     }
     if fate.waits_for_return {
         return say!(
@@ -192,6 +191,31 @@ pub fn explanation(lang: Lang, fate: &Fate, is_drain: bool) -> String {
         }),
     ];
     sentences.into_iter().flatten().collect::<Vec<_>>().join(gap(lang))
+}
+
+fn about_data(lang: Lang, follows_data: bool, is_drain: bool) -> String {
+    match (follows_data, is_drain) {
+        (true, true) => say!(
+            lang,
+            "It is set to move on drain, so it stops briefly and loses nothing. Whether another agent has room is not forecast.",
+            "已设置排空时迁移，因此只会短暂停止，不会丢失数据。此处不预测其他节点是否有空间。"
+        ),
+        (true, false) => say!(
+            lang,
+            "Its latest snapshot is restored elsewhere, and later writes are lost. Whether another agent has room is not forecast.",
+            "其最近的快照将在别处恢复，此后写入的数据会丢失。此处不预测其他节点是否有空间。"
+        ),
+        (false, true) => say!(
+            lang,
+            "Its data is on that agent. Move it, or choose “Move on drain” in its snapshot schedule. Otherwise it holds the agent until the deadline, is killed, and waits for the agent to return.",
+            "其数据在该节点上。请迁移它，或在其快照计划中选择“排空时迁移”。否则它会占住节点直到期限，随后被终止并等待节点恢复。"
+        ),
+        (false, false) => say!(
+            lang,
+            "Its data is on that agent, so it waits until the agent returns or somebody restores a snapshot.",
+            "其数据在该节点上，因此会一直等待，直到节点恢复或有人恢复快照。"
+        ),
+    }
 }
 
 /// What happens to tasks without a forecast.

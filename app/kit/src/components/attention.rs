@@ -88,9 +88,12 @@ fn key(concern: &Concern) -> String {
         Subject::Role { name } => format!("role-{name}"),
         Subject::Certificate { name } => format!("certificate-{name}"),
     };
-    let aspect = match concern.cause {
+    let aspect = match &concern.cause {
+        Cause::CopyFailed { of, .. } => return format!("{name} copy-{}", *of as u8),
+        Cause::Moving { host, .. } => return format!("{name} leaves {host}"),
+        Cause::SnapshotOverdue { .. } => " overdue",
         Cause::NoPlace { .. } => " place",
-        Cause::Unreachable { .. } => " unreachable",
+        Cause::Unreachable { .. } | Cause::VolumeLost { .. } => " unreachable",
         Cause::RolledBack { .. } => " rollback",
         Cause::VolumeNearlyFull { .. } | Cause::MayLeaveData { .. } => " data",
         Cause::DrainStuck { .. } => " drain",
@@ -115,6 +118,7 @@ fn icon(concern: &Concern) -> &'static str {
         (
             Cause::AgentLost { .. }
             | Cause::Unreachable { .. }
+            | Cause::VolumeLost { .. }
             | Cause::MasterDown { .. }
             | Cause::BalancerSilent,
             _,
@@ -194,6 +198,7 @@ pub fn fix_button(subject: &Subject, fix: &Fix, class: &'static str) -> Option<A
         (Fix::SeeChange { .. } | Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. }, _) => true,
         (Fix::AddAgent, _) => viewer::may_operate(),
         (_, Subject::App { id, .. }) => viewer::may_deploy(id),
+        (Fix::Move { .. }, _) => viewer::may_deploy_any(),
         _ => viewer::may_operate(),
     };
     let link = Link::of_fix(&boot, subject, fix).filter(|_| is_allowed)?;

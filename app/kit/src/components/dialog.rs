@@ -6,7 +6,6 @@ mod unsaved;
 use leptos::ev::KeyboardEvent;
 use leptos::html;
 use leptos::prelude::*;
-#[cfg(feature = "hydrate")]
 use leptos::wasm_bindgen::JsCast as _;
 use leptos_router::hooks::use_location;
 
@@ -97,6 +96,15 @@ pub fn Dialog(
             {children()}
         </dialog>
     }
+}
+
+/// What the open dialog's form would submit for the field `name`; empty if nothing. Only the browser may call this.
+pub fn dialog_field(name: &str) -> String {
+    let value = || {
+        let form = document().query_selector("dialog .dialog-form").ok()??;
+        web_sys::FormData::new_with_form(form.dyn_ref()?).ok()?.get(name).as_string()
+    };
+    value().unwrap_or_default()
 }
 
 #[cfg(feature = "hydrate")]

@@ -162,6 +162,16 @@ pub fn predicate(lang: Lang, cause: &Cause, now_ms: u64) -> String {
                 "的卷 {volume} 已使用 {used_percent}%"
             )
         }
+        Cause::VolumeLost { host, .. } => {
+            say!(
+                lang,
+                "has its data on {host}, which does not answer",
+                "的数据位于 {host}，该节点没有响应"
+            )
+        }
+        Cause::CopyFailed { of, host } => volumes::failed(lang, *of, host),
+        Cause::SnapshotOverdue { .. } => say!(lang, "is overdue for a snapshot", "的快照已逾期"),
+        Cause::Moving { host, .. } => say!(lang, "is moving away from {host}", "正在迁出 {host}"),
         Cause::MayLeaveData { .. } => {
             say!(lang, "could restart away from its data", "重启后可能找不到自己的数据")
         }
@@ -258,6 +268,15 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
         }
         Cause::KeptFree { resource, amount, apps, .. } => kept_free(lang, *resource, *amount, apps),
         Cause::VolumeNearlyFull { host, size, .. } => volumes::nearly_full(lang, host, *size),
+        Cause::VolumeLost { is_restoring: true, .. } => {
+            say!(lang, "A snapshot is being restored.", "正在恢复快照。")
+        }
+        Cause::VolumeLost { snapshot_ms, .. } => volumes::after_loss(lang, *snapshot_ms, now_ms),
+        Cause::SnapshotOverdue { snapshot_ms } => volumes::latest(lang, *snapshot_ms, now_ms),
+        Cause::Moving { to: Some(to), .. } => say!(lang, "It goes to {to}.", "目标节点为 {to}。"),
+        Cause::Moving { .. } => {
+            say!(lang, "It waits for an agent with room.", "正在等待有空间的节点。")
+        }
         Cause::MayLeaveData { path } => volumes::may_leave(lang, path),
         Cause::DrainStuck { deadline_ms, apps, why: Some(Shortage::WithData { .. }) } => {
             volumes::holds_agent(lang, &some(lang, apps), &left(deadline_ms))
@@ -344,12 +363,12 @@ pub fn evidence(lang: Lang, concern: &Concern, now_ms: u64) -> String {
             )
         }
         // These sentences name no reason, so the beginning of the message has to.
-        Cause::LaunchFailed | Cause::Failed => {
+        Cause::LaunchFailed | Cause::Failed | Cause::CopyFailed { .. } => {
             let message =
                 concern.raw.as_deref().and_then(|raw| raw.lines().next()).unwrap_or_default();
             let message = message.trim_start_matches("Failed to launch container: ");
             let attempts = attempts(lang, concern, now_ms);
-            format!("{attempts} {}", format::clipped(message, 160)).trim_end().to_owned()
+            format!("{attempts} {}", format::clipped(message, 160)).trim().to_owned()
         }
         _ => attempts(lang, concern, now_ms),
     }

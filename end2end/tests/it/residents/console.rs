@@ -1,4 +1,4 @@
-//! A command's volume from the form to its deletion, and an external volume.
+//! A command's volume from the form through a restore and a move to its deletion, and an external volume.
 
 use std::fs;
 use std::path::PathBuf;
@@ -27,8 +27,17 @@ async fn has_text(file: PathBuf, expected: &str) -> Result<()> {
     .await
 }
 
-/// Returns the id of the volume, and its folder.
-async fn create_and_grow(cluster: &Cluster, browser: &Browser) -> Result<(String, PathBuf)> {
+/// The id of the volume that the app runs with, and its folder.
+async fn volume_in_use(cluster: &Cluster) -> Result<(String, PathBuf)> {
+    let task = cluster.settled("notes", 1).await?["tasks"][0].take();
+    let text = |name| task["localVolumes"][0][name].as_str().context("the task has no volume");
+    let agent =
+        if task["host"] == cluster.agent_host(1) { "agent-1" } else { "agent-2" };
+    let volumes = cluster.data().join(agent).join("volumes/roles/marathon");
+    Ok((text("uuid")?.to_owned(), volumes.join(text("persistenceId")?).canonicalize()?))
+}
+
+async fn create_and_grow(cluster: &Cluster, browser: &Browser) -> Result<()> {
     browser.go(&cluster.marathon("/ui/apps")).await?;
     browser.click(&hook("btn-create-app")).await?;
     for (field, text) in [("#appId", "/notes"), ("#cpus", "0.1"), ("#cmd", COMMAND)] {
@@ -39,9 +48,7 @@ async fn create_and_grow(cluster: &Cluster, browser: &Browser) -> Result<(String
     browser.type_into(&hook("field-localVolumes.0.size"), "20").await?;
     browser.keep_screenshot("volume-in-form").await?;
     browser.click(&hook("btn-submit-app")).await?;
-    let volume = cluster.settled("notes", 1).await?["tasks"][0]["localVolumes"][0].take();
-    let text = |name| volume[name].as_str().context("the task has no volume");
-    let folder = cluster.data().join("agent-1/volumes/roles/marathon").join(text("persistenceId")?);
+    let (_, folder) = volume_in_use(cluster).await?;
     until("the volume needs attention", TIMEOUT, async || {
         let attention =
             get(&cluster.master("/ekiden/v1/attention?app=/notes")).await?.expect(200)?;
@@ -56,8 +63,60 @@ async fn create_and_grow(cluster: &Cluster, browser: &Browser) -> Result<(String
     browser.click(&hook("btn-submit-app")).await?;
     browser.text(&hook("volumes"), |text| text.contains("/ 40")).await?;
     has_text(folder.join("runs"), "/notes\n/notes\n").await?;
-    cluster.idle().await?;
-    Ok((text("uuid")?.to_owned(), folder.canonicalize()?))
+    cluster.idle().await.map(drop)
+}
+
+/// Confirms the open dialog, and returns the volume that takes the place of `old` once the command has run `runs` times.
+async fn transfer(
+    cluster: &Cluster,
+    browser: &Browser,
+    old: &str,
+    runs: usize,
+) -> Result<(String, PathBuf)> {
+    browser.click(&hook("dialog-confirm")).await?;
+    browser.gone(&hook("dialog"), TIMEOUT).await?;
+    let (id, folder) = until("the app has another volume", TIMEOUT, async || {
+        Some(volume_in_use(cluster).await?).filter(|it| it.0 != old).context("it has the same")
+    })
+    .await?;
+    has_text(folder.join("runs"), &"/notes\n".repeat(runs)).await?;
+    browser.text(&row(&id), |text| text.contains("In use")).await?;
+    Ok((id, folder))
+}
+
+async fn protect_restore_and_move(
+    cluster: &Cluster,
+    browser: &Browser,
+) -> Result<(String, PathBuf)> {
+    let (id, folder) = volume_in_use(cluster).await?;
+    browser.click(&hook("protect-volume")).await?;
+    browser.choose("#field-every", "3600").await?;
+    axe::check(browser).await?;
+    browser.keep_screenshot("volume-schedule").await?;
+    browser.click(&hook("dialog-confirm")).await?;
+    browser.text(&row(&id), |text| text.contains("Every hour")).await?;
+    browser.click(&hook("snapshot-volume")).await?;
+    browser.text(&hook("table-snapshots"), |text| text.contains("By hand")).await?;
+    fs::write(folder.join("later"), "")?;
+
+    browser.click(&format!("{} {}", hook("table-snapshots"), hook("restore-volume"))).await?;
+    browser.find("#field-snapshot").await?;
+    axe::check(browser).await?;
+    browser.keep_screenshot("volume-restore").await?;
+    let (id, folder) = transfer(cluster, browser, &id, 3).await?;
+    ensure!(!folder.join("later").exists(), "the restored volume has a later file");
+
+    browser.click(&format!("{} {}", row(&id), hook("move-volume"))).await?;
+    let moved = transfer(cluster, browser, &id, 4).await?;
+    browser.text(&row(&id), |text| text.contains("Moved to another agent")).await?;
+    // The panel follows the snapshots to the new volume.
+    browser
+        .text(&hook("volume-panel"), |text| {
+            text.contains(&moved.0[..8]) && text.contains("By hand")
+        })
+        .await?;
+    browser.keep_screenshot("volume-moved").await?;
+    Ok(moved)
 }
 
 async fn destroy_give_and_delete(
@@ -90,7 +149,7 @@ async fn destroy_give_and_delete(
     browser.click(&hook("dialog-confirm")).await?;
     browser.text(&row(id), |text| text.contains("Suspended")).await?;
     send("PUT", &cluster.marathon("/v2/apps/heir"), &json!({"instances": 1})).await?.expect(200)?;
-    has_text(folder.join("runs"), "/notes\n/notes\n/heir\n").await?;
+    has_text(folder.join("runs"), &("/notes\n".repeat(4) + "/heir\n")).await?;
 
     open("wipe-volume").await?;
     browser.click(&hook("dialog-confirm")).await?;
@@ -122,11 +181,13 @@ async fn use_external(cluster: &Cluster) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_volume_is_created_grown_kept_given_and_deleted_in_the_browser() -> Result<()> {
-    let cluster = Cluster::start(1).await?;
+async fn a_volume_is_created_grown_restored_moved_kept_given_and_deleted_in_the_browser()
+-> Result<()> {
+    let cluster = Cluster::start(2).await?;
     Browser::run("volumes", BrowserProfile::ENGLISH, async |browser| {
         axe::install(browser).await?;
-        let (id, folder) = create_and_grow(&cluster, browser).await?;
+        create_and_grow(&cluster, browser).await?;
+        let (id, folder) = protect_restore_and_move(&cluster, browser).await?;
         destroy_give_and_delete(&cluster, browser, &id, folder).await?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");

@@ -44,8 +44,11 @@ impl AppsConsole {
     ) -> Vec<Concern> {
         let diagnosis = Diagnosis::new(snapshot, now);
         let measured = self.volume_use(snapshot, reader).await;
-        let of_app =
-            |app| diagnosis.of_app(app).into_iter().chain(diagnosis.full_volume(app, &measured));
+        let of_app = |app| {
+            let data =
+                diagnosis.full_volume(app, &measured).into_iter().chain(diagnosis.copies(app));
+            diagnosis.of_app(app).into_iter().chain(data)
+        };
         let mut all: Vec<Concern> = match about {
             About::Apps(id) => match snapshot.apps.get(id) {
                 Some(app) => of_app(app).chain(diagnosis.movable(app)).collect(),

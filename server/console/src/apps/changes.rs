@@ -49,6 +49,8 @@ pub(super) fn differences(last: &Snapshot, next: &Snapshot) -> Vec<Topic> {
         && last.versions.ptr_eq(&next.versions)
         && last.strategies.ptr_eq(&next.strategies)
         && last.residences.ptr_eq(&next.residences)
+        && last.protections.ptr_eq(&next.protections)
+        && last.observations.ptr_eq(&next.observations)
         && last.root_version == next.root_version
         && last.documents.ptr_eq(&next.documents);
     let same_deployments = last.deployments.ptr_eq(&next.deployments)

@@ -93,7 +93,8 @@ impl AppsConsole {
         let agents = query.agents.iter().filter_map(|id| AgentId::named(id)).collect();
         let leaving = if query.is_drain { Leaving::Drained } else { Leaving::Lost };
         let forecast = self.forecast(move |state, room| {
-            let fates = forecast::loss(state, room, &agents, leaving)?.into_iter().map(fate);
+            let fates = forecast::loss(state, room, &agents, leaving)?.into_iter();
+            let fates = fates.map(|it| fate(state, &it, &agents, leaving));
             let framework = state.framework.as_ref().map(ToString::to_string);
             Ok(Loss { framework, fates: fates.collect(), unforeseen: None })
         });
@@ -211,15 +212,31 @@ fn summary(fits: Vec<forecast::Fit>, agents: usize) -> Fit {
     Fit { agents: agents as u64, needed, placed, short, apps, ..Fit::default() }
 }
 
-fn fate(fate: forecast::Fate) -> Fate {
+fn fate(
+    state: &Snapshot,
+    fate: &forecast::Fate,
+    agents: &BTreeSet<AgentId>,
+    leaving: Leaving,
+) -> Fate {
+    let app = fate.outlook.definition.spec.id();
+    let homes = || state.residences_of(app).filter(|it| it.is_held() && agents.contains(&it.agent));
+    let (home, protection) = (homes().next(), state.protection_of(app));
+    let follows_data = home.is_some()
+        && match leaving {
+            Leaving::Drained => protection.move_on_drain,
+            Leaving::Lost => {
+                protection.restore_on_loss && homes().all(|it| !it.snapshots().is_empty())
+            }
+        };
     Fate {
         outlook: outlook(&fate.outlook, usize::MAX),
         leaving: fate.leaving as u64,
         wanted: fate.wanted as u64,
         staying: fate.staying as u64,
         down_first: fate.down_first as u64,
-        is_resident: fate.outlook.definition.spec.is_resident(),
-        waits_for_return: fate.waits_for_return,
+        home: home.map(|it| it.host.to_string()),
+        follows_data,
+        waits_for_return: fate.waits_for_return && !follows_data,
     }
 }
 

@@ -1,17 +1,20 @@
 //! The persistent volumes of apps, for `/ekiden/v1/volumes` and for the console.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::extract::RawQuery;
 use axum::response::IntoResponse as _;
 use axum::routing::get;
 use axum::{Extension, Json, Router};
-use console_data::{Direction, ListQuery, VolumeChoice, VolumeList, VolumesQuery, query_pairs};
+use console_data::{
+    Direction, ListQuery, VolumeChoice, VolumeList, VolumesQuery, has_panel, query_pairs,
+};
 use kit::backend::ConsoleError;
 use marathon_core::Snapshot;
 use marathon_core::residence::Residence;
-use model::{AppId, PathId};
+use model::{AppId, PathId, Timestamp};
 use web::auth::Caller;
 use wire::volumes::{List, PATH, State, Volume};
 
@@ -26,6 +29,10 @@ use crate::volume_use::VolumeUse;
 const IN_OVERVIEW: usize = 5;
 /// How many places a dialog offers for a volume.
 const MAX_TAKERS: usize = 1_000;
+/// How many agents a dialog suggests.
+const MAX_HOSTS: usize = 200;
+/// How many banners the page has for lost machines.
+const MAX_LOST: usize = 3;
 
 pub(crate) fn routes(console: Arc<AppsConsole>) -> Router {
     let list = |Extension(caller): Extension<Caller>, RawQuery(query): RawQuery| async move {
@@ -46,7 +53,8 @@ impl AppsConsole {
     }
 
     async fn listing<'a>(&self, snapshot: &'a Snapshot, reader: Reader) -> Listing<'a> {
-        Listing { snapshot, measured: self.volume_use(snapshot, reader).await }
+        let measured = self.volume_use(snapshot, reader).await;
+        Listing { snapshot, measured, wall: snapshot.wall(self.marathon.now()) }
     }
 
     async fn all_volumes(&self, query: &str) -> Result<List, ConsoleError> {
@@ -68,19 +76,22 @@ impl AppsConsole {
         let listing = self.listing(&snapshot, Reader::Page).await;
         let all = listing.within(&query.within)?;
         let subject = snapshot.residence_with(&query.subject).map(|it| VolumeChoice {
-            id: query.subject.clone(),
-            volumes: listing.rows(it).collect(),
             takers: listing.takers(it),
+            hosts: listing.other_hosts(it),
+            ..listing.choice(&query.subject, it)
         });
+        let mut instances = BTreeSet::new();
+        let lost = all.iter().filter(|it| it.copies.is_lost && it.state == State::Waiting);
+        let lost =
+            lost.filter(|it| instances.insert(&it.instance)).take(MAX_LOST).cloned().collect();
         let held = all.iter().filter(|it| it.state.is_held()).count() as u64;
         let keep_ms = self.marathon.settings().keep_volumes_for.as_secs().saturating_mul(1_000);
         let dir = if query.list.sort.is_empty() { Direction::Asc } else { query.list.dir };
-        Ok(VolumeList {
-            page: page_of(all, &ListQuery { dir, ..query.list }),
-            held,
-            keep_ms,
-            subject,
-        })
+        let asked = all.iter().find(|it| it.id == query.volume).cloned();
+        let page = page_of(all, &ListQuery { dir, ..query.list });
+        let chosen = chosen(asked.as_ref(), &page.rows)
+            .and_then(|it| Some(listing.choice(&it.id, snapshot.residence_with(&it.id)?)));
+        Ok(VolumeList { page, held, keep_ms, subject, chosen, lost })
     }
 
     pub(super) async fn first_volumes(&self, snapshot: &Snapshot, app: &AppId) -> Vec<Volume> {
@@ -91,9 +102,18 @@ impl AppsConsole {
     }
 }
 
+/// The volume whose snapshots are shown. A move or a restore hands them on, so the choice then falls on the same app.
+fn chosen<'a>(asked: Option<&'a Volume>, rows: &'a [Volume]) -> Option<&'a Volume> {
+    let is_related = |it: &Volume| asked.is_some_and(|asked| asked.app == it.app);
+    let is_heir = |it: &Volume| asked.is_some_and(|asked| asked.instance == it.instance);
+    let all = asked.into_iter().chain(rows).filter(|it| has_panel(it));
+    all.min_by_key(|it| (!is_heir(it), !is_related(it)))
+}
+
 struct Listing<'a> {
     snapshot: &'a Snapshot,
     measured: VolumeUse,
+    wall: Timestamp,
 }
 
 impl Listing<'_> {
@@ -110,7 +130,8 @@ impl Listing<'_> {
     }
 
     fn rows(&self, residence: &Residence) -> impl Iterator<Item = Volume> {
-        residence.volumes.iter().map(|volume| Volume {
+        let copies = self.snapshot.copies_of(residence, self.wall);
+        residence.volumes.iter().map(move |volume| Volume {
             id: volume.uuid().to_owned(),
             name: volume.name.clone(),
             persistence_id: volume.id.to_string(),
@@ -121,7 +142,26 @@ impl Listing<'_> {
             size: volume.size.to_f64(),
             used: self.measured.of(volume),
             state: self.snapshot.state_of(residence),
+            copies: copies.clone(),
         })
+    }
+
+    fn choice(&self, id: &str, residence: &Residence) -> VolumeChoice {
+        VolumeChoice {
+            id: id.to_owned(),
+            volumes: self.rows(residence).collect(),
+            snapshots: residence.snapshots(),
+            takers: Vec::new(),
+            hosts: Vec::new(),
+        }
+    }
+
+    fn other_hosts(&self, residence: &Residence) -> Vec<String> {
+        let instances = self.snapshot.instances.values().flat_map(|it| it.values());
+        let hosts = instances.filter_map(|it| it.host()).take(10 * MAX_HOSTS).map(str::to_owned);
+        let mut hosts: BTreeSet<_> = hosts.collect();
+        hosts.extend(residence.snapshots().into_iter().flat_map(|it| it.hosts));
+        hosts.into_iter().filter(|it| *it != *residence.host).take(MAX_HOSTS).collect()
     }
 
     fn takers(&self, kept: &Residence) -> Vec<(String, Option<Volume>)> {

@@ -94,8 +94,9 @@ fn drains(snapshot: &Snapshot) -> impl Iterator<Item = Concern> {
                 vec![Fix::CancelDrain, Fix::AddAgent],
             )
         } else {
-            let why = Shortage::WithData { host: agent.hostname().to_owned(), why: None };
-            (residents, Some(why), vec![Fix::CancelDrain])
+            let host = agent.hostname().to_owned();
+            let why = Shortage::WithData { host: host.clone(), why: None };
+            (residents, Some(why), vec![Fix::Move { host }, Fix::CancelDrain])
         };
         let cause = Cause::DrainStuck { deadline_ms: since.saturating_add(timeout), apps, why };
         Some(Concern {

@@ -1,6 +1,7 @@
 //! The concerns of apps, from one snapshot of Marathon. A healthy app costs a few lookups.
 
 mod checks;
+mod copies;
 mod data;
 
 use std::collections::BTreeMap;
@@ -72,7 +73,17 @@ impl<'a> Diagnosis<'a> {
             .check_failing(app, instances())
             .or_else(|| self.failed(app))
             .or_else(|| self.check_in_grace(app, instances()));
-        let all = [running, unreachable(app, instances()), self.no_place(app), self.rollback(app)];
+        let lost = self.lost_volume(app);
+        // An instance that waits for its lost machine has no place either.
+        let no_place = self.no_place(app).filter(|it| {
+            lost.is_none()
+                || !matches!(
+                    it.cause,
+                    Cause::NoPlace { why: Shortage::WithData { why: None, .. }, .. }
+                )
+        });
+        let lost = lost.or_else(|| unreachable(app, instances()));
+        let all = [running, lost, no_place, self.rollback(app)];
         let mut all: Vec<_> = all.into_iter().flatten().collect();
         all.sort_by_key(|concern| concern.severity);
         all

@@ -18,7 +18,10 @@ pub(super) fn joined(mut all: Vec<Concern>, now_ms: u64) -> Vec<Concern> {
             }
             true
         }
-        Cause::DrainStuck { why: Some(Shortage::WithData { .. }), .. } => true,
+        Cause::DrainStuck { why: Some(Shortage::WithData { host, .. }), apps: there, .. } => {
+            there.retain(|app| !apps.moving.contains(&(app.clone(), host.clone())));
+            !there.is_empty()
+        }
         Cause::DrainStuck { deadline_ms, apps: there, why } => {
             there.retain(|app| apps.troubled.contains(app));
             there.sort_by_key(|app| !apps.unplaced.contains_key(app));
@@ -65,6 +68,8 @@ struct Apps {
     /// Those with fewer instances than they should have.
     short: BTreeSet<String>,
     unplaced: BTreeMap<String, Shortage>,
+    /// Those that are getting away from a host with their data, and that host.
+    moving: BTreeSet<(String, String)>,
 }
 
 impl Apps {
@@ -77,6 +82,11 @@ impl Apps {
             }
             if let Cause::NoPlace { why, .. } = &concern.cause {
                 apps.unplaced.insert(id.clone(), why.clone());
+            }
+            if let (Cause::Moving { host, .. }, Severity::Notice) =
+                (&concern.cause, concern.severity)
+            {
+                apps.moving.insert((id.clone(), host.clone()));
             }
             if concern.severity == Severity::Critical || apps.unplaced.contains_key(id) {
                 apps.troubled.insert(id.clone());

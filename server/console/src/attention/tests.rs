@@ -263,3 +263,17 @@ fn a_guarantee_is_named_only_while_it_leaves_an_app_too_little() {
         );
     }
 }
+
+#[test]
+fn an_instance_that_moves_with_its_data_does_not_hold_a_draining_agent() {
+    let is_held = |host: &str, severity| {
+        let why = json!({"kind": "with_data", "host": "node", "why": null});
+        let drain = json!({"kind": "drain_stuck", "deadline_ms": 600, "apps": ["/db"], "why": why});
+        let moving = app("/db", 2, Cause::Moving { host: host.to_owned(), to: None });
+        let all = join::joined(vec![agent(drain), Concern { severity, ..moving }], 0);
+        all.iter().any(|it| matches!(it.cause, Cause::DrainStuck { .. }))
+    };
+    assert!(!is_held("node", Severity::Notice));
+    assert!(is_held("node", Severity::Warning), "the move finds no room");
+    assert!(is_held("other", Severity::Notice));
+}

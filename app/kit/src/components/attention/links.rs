@@ -53,8 +53,13 @@ impl Link {
                     &format!("/changes/{version}?scope={}", escape(id)),
                 ))
             }
-            Fix::SeeVolumes { host } => {
-                let Subject::App { id, .. } = subject else { return None };
+            Fix::Restore { volume } => {
+                let path =
+                    format!("/volumes?volume={volume}&modal=restore-volume&subject={volume}");
+                Some(Self::to(boot, ConsoleKind::Apps, &path))
+            }
+            Fix::SeeVolumes { host } | Fix::Move { host } => {
+                let id = if let Subject::App { id, .. } = subject { id } else { "/" };
                 let path = format!("/volumes?q={}&within={}", escape(host), escape(id));
                 Some(Self::to(boot, ConsoleKind::Apps, &path))
             }

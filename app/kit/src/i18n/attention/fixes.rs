@@ -23,6 +23,8 @@ pub fn label(lang: Lang, fix: &Fix) -> String {
         }
         Fix::Pin { host } => say!(lang, "Pin to {host}…", "固定到 {host}…"),
         Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } => say!(lang, "See volumes", "查看卷"),
+        Fix::Restore { .. } => say!(lang, "Restore…", "恢复…"),
+        Fix::Move { .. } => say!(lang, "Move…", "迁移…"),
         Fix::AnyPort => say!(lang, "Use any port…", "使用任意端口…"),
         Fix::Scale { to } => say!(lang, "Scale to {to}…", "缩容到 {to} 个…"),
         Fix::RollBack { .. } => say!(lang, "Roll back…", "回滚…"),

@@ -49,6 +49,14 @@ fn each_cause_is_one_sentence_with_its_evidence() {
             "does not answer | It had 6 tasks. Still short of instances: /a, /b, /c and 2 more.",
         ),
         (
+            json!({"kind": "volume_lost", "host": "n4", "snapshot_ms": NOW - 600_000, "is_restoring": false}),
+            "has its data on n4, which does not answer | The latest snapshot is 10 min old. Bring the agent back, or restore that snapshot elsewhere and lose what was written since.",
+        ),
+        (
+            json!({"kind": "snapshot_overdue", "snapshot_ms": null}),
+            "is overdue for a snapshot | There is no snapshot.",
+        ),
+        (
             json!({"kind": "rolled_back", "because": {"kind": "exit_status", "status": 1}}),
             "had its last change rolled back | The version before it runs. The new one: Exit status 1.",
         ),

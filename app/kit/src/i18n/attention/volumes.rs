@@ -1,8 +1,9 @@
 //! What needs attention about an app's data.
 
 use wire::attention::Shortage;
+use wire::volumes::Activity;
 
-use super::{amount, lacking, shortage};
+use super::{amount, lacking, roughly, shortage};
 use crate::boot::Lang;
 use crate::format::mebibytes;
 
@@ -27,9 +28,44 @@ pub fn may_leave(lang: Lang, path: &str) -> String {
 pub(super) fn holds_agent(lang: Lang, apps: &str, left: &str) -> String {
     say!(
         lang,
-        "It has the data of {apps}, which cannot move. What is left is killed in {left}, and waits until the agent is active again.",
-        "{apps} 的数据在该节点上，无法迁移。剩余任务将在 {left}后被终止，并等待节点重新启用。"
+        "It has the data of {apps}, which holds it until moved. What is left is killed in {left}, and waits until the agent is active again.",
+        "{apps} 的数据在该节点上，迁移之前会占住该节点。剩余任务将在 {left}后被终止，并等待节点重新启用。"
     )
+}
+
+pub(super) fn failed(lang: Lang, of: Activity, host: &str) -> String {
+    let what = match of {
+        Activity::Snapshot => say!(lang, "take a snapshot", "创建快照"),
+        Activity::Thinning => say!(lang, "delete old snapshots", "删除旧快照"),
+        Activity::Move => say!(lang, "move", "迁移"),
+        Activity::Restore => say!(lang, "restore a snapshot", "恢复快照"),
+        Activity::Lease => say!(lang, "get its lease", "获得租约"),
+    };
+    say!(lang, "could not {what} (volume on {host})", "未能{what}（卷位于 {host}）")
+}
+
+pub(super) fn latest(lang: Lang, snapshot_ms: Option<u64>, now_ms: u64) -> String {
+    match snapshot_ms.map(|at| roughly(lang, now_ms.saturating_sub(at))) {
+        Some(age) => say!(lang, "The latest snapshot is {age} old.", "最近的快照创建于 {age}前。"),
+        None => say!(lang, "There is no snapshot.", "没有快照。"),
+    }
+}
+
+/// What can be done about a volume whose machine is lost.
+pub fn after_loss(lang: Lang, snapshot_ms: Option<u64>, now_ms: u64) -> String {
+    let latest = latest(lang, snapshot_ms, now_ms);
+    match snapshot_ms {
+        Some(_) => say!(
+            lang,
+            "{latest} Bring the agent back, or restore that snapshot elsewhere and lose what was written since.",
+            "{latest}请恢复该节点，或在别处恢复快照，但此后写入的数据会丢失。"
+        ),
+        None => say!(
+            lang,
+            "{latest} Bring the agent back, or wipe the volume to go on without this data.",
+            "{latest}请恢复该节点，或弃用此卷，放弃这些数据继续运行。"
+        ),
+    }
 }
 
 pub(super) fn kept(lang: Lang, host: &str, size: f64) -> String {
@@ -62,8 +98,8 @@ pub(super) fn with_data(lang: Lang, host: &str, why: Option<&Shortage>) -> Strin
         Some(why) => shortage(lang, why),
         None => say!(
             lang,
-            "That agent does not offer it now. Bring the agent back or end its drain. To go on without this data, wipe the volume.",
-            "该节点目前无法提供这些数据。请恢复该节点或结束排空。若要放弃这些数据继续运行，请弃用此卷。"
+            "That agent does not offer it now. Bring the agent back or end its drain. Or restore a snapshot, or wipe the volume to go on without this data.",
+            "该节点目前无法提供这些数据。请恢复该节点或结束排空。也可以恢复快照，或弃用此卷，放弃这些数据继续运行。"
         ),
     };
     say!(lang, "Its data is on {host}. {why}", "其数据在 {host} 上。{why}")
