@@ -31,8 +31,7 @@ async fn has_text(file: PathBuf, expected: &str) -> Result<()> {
 async fn volume_in_use(cluster: &Cluster) -> Result<(String, PathBuf)> {
     let task = cluster.settled("notes", 1).await?["tasks"][0].take();
     let text = |name| task["localVolumes"][0][name].as_str().context("the task has no volume");
-    let agent =
-        if task["host"] == cluster.agent_host(1) { "agent-1" } else { "agent-2" };
+    let agent = if task["host"] == cluster.agent_host(1) { "agent-1" } else { "agent-2" };
     let volumes = cluster.data().join(agent).join("volumes/roles/marathon");
     Ok((text("uuid")?.to_owned(), volumes.join(text("persistenceId")?).canonicalize()?))
 }

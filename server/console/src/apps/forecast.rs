@@ -212,7 +212,7 @@ fn summary(fits: Vec<forecast::Fit>, agents: usize) -> Fit {
     Fit { agents: agents as u64, needed, placed, short, apps, ..Fit::default() }
 }
 
-fn fate(
+pub(super) fn fate(
     state: &Snapshot,
     fate: &forecast::Fate,
     agents: &BTreeSet<AgentId>,

@@ -1,6 +1,7 @@
 //! Tests that send complete HTTP requests to the application console, backed by a real Marathon core.
 
 mod attention;
+mod copies;
 mod definitions;
 mod ended;
 mod failing;

@@ -17,7 +17,7 @@ fn mounting(volume: &Value) -> Value {
 }
 
 /// Starts an app with a volume of 100 MiB on `S0`.
-fn start(core: &Core, id: &str) -> (TaskId, LocalVolume) {
+pub(super) fn start(core: &Core, id: &str) -> (TaskId, LocalVolume) {
     create(core, id, 1, mounting(&json!({"containerPath": "data", "persistent": {"size": 100}})));
     let task = core.run_with("S0", Role::from(ROLE), 150).remove(0);
     let snapshot = core.snapshot().unwrap();
