@@ -258,8 +258,11 @@ impl Scan {
                     return Ok(());
                 };
                 let (first, last) = (first.index(), last.index());
+                // The oldest segment may begin with a purge, and the entries after that were in a segment which a later
+                // purge has deleted. `drop_purged` checks that there was such a one.
+                let may_skip = index.first_located().is_none();
                 if let Some(before) = index.state().last_log_id
-                    && before.index() + 1 != first
+                    && (first <= before.index() || (first > before.index() + 1 && !may_skip))
                 {
                     let what = format!("entry {first} follows entry {}", before.index());
                     return Err(damaged(&self.segment, self.position, what));

@@ -51,6 +51,23 @@ async fn only_fully_purged_segments_are_deleted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_log_opens_although_its_oldest_segment_begins_with_an_earlier_purge() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut log = filled(folder.path(), 12).await;
+    // These overflow the first segment.
+    for _ in 0..2_000 {
+        log.purge(id(1, 6)).await.unwrap();
+    }
+    append(&mut log, vec![entry(13, 10)]).await;
+    log.purge(id(1, 12)).await.unwrap();
+    log.close().await;
+    assert!(segments(folder.path())[0] > 1);
+    let log = open(folder.path()).unwrap();
+    assert_eq!(indexes(&log).await, [13]);
+    log.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_already_deleted_segment_does_not_block_deleting_later_ones() {
     let folder = tempfile::tempdir().unwrap();
     let mut log = filled(folder.path(), 60).await;
