@@ -8,14 +8,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
-use std::fs::{self, File, Metadata};
+use std::fs::{self, File, Metadata, Permissions};
 use std::io::{self, Read as _, Seek as _};
 use std::os::fd::AsRawFd as _;
-use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, lchown, symlink};
+use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _, lchown, symlink};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
+use rustix::buffer::spare_capacity;
 use rustix::fs::{
     self as sys, AtFlags, CWD, FileType, Mode, OFlags, SeekFrom, Timespec, Timestamps, XattrFlags,
 };
@@ -147,7 +147,7 @@ impl Pass<'_> {
 
     fn leaf(&self, source: &File, facts: &Metadata, clone: &Path) -> Result<()> {
         if facts.is_symlink() {
-            symlink(OsStr::from_bytes(sys::readlinkat(source, "", Vec::new())?.as_bytes()), clone)?;
+            symlink(target_of(source)?, clone)?;
         } else if facts.is_file() {
             let (from, to) = (File::open(path_of(source))?, File::create_new(clone)?);
             if self.is_live {
@@ -187,7 +187,7 @@ impl Pass<'_> {
     }
 }
 
-/// Calls `visit` with every regular file below `folder`.
+/// Calls `visit` with every regular file below `folder`. Fails at anything that could not be copied.
 pub(super) fn each_file(
     folder: &File,
     depth: usize,
@@ -201,6 +201,8 @@ pub(super) fn each_file(
             each_file(&child, depth + 1, visit)?;
         } else if facts.is_file() {
             visit(&path_of(&child), &facts)?;
+        } else if facts.is_symlink() {
+            target_of(&child).with_context(|| format!("could not copy `{}`", name.display()))?;
         }
     }
     Ok(())
@@ -209,7 +211,8 @@ pub(super) fn each_file(
 /// The present time as the file system of `folder` would note it. Creates the folder.
 pub(super) fn time_in(folder: &Path) -> Result<FileTime> {
     fs::create_dir_all(folder)?;
-    host::private::set_mode(folder, host::private::CLOSED)?;
+    // This touches the folder even if it has that mode already.
+    fs::set_permissions(folder, Permissions::from_mode(host::private::CLOSED))?;
     Ok(changed_at(&folder.metadata()?))
 }
 
@@ -229,6 +232,14 @@ fn open(folder: &File, name: &OsStr) -> io::Result<Option<File>> {
         Err(Errno::NOENT) => Ok(None),
         Err(error) => Err(error.into()),
     }
+}
+
+/// Debian's restic would silently change a target that is not UTF-8.
+fn target_of(link: &File) -> Result<String> {
+    let target = sys::readlinkat(link, "", Vec::new())?.into_string().ok();
+    target.context(
+        "it is a link whose target is not UTF-8, which restic cannot store; change or remove it",
+    )
 }
 
 fn path_of(entry: &File) -> PathBuf {
@@ -276,16 +287,12 @@ fn describe(source: &File, facts: &Metadata, clone: &Path) -> Result<()> {
 const MAX_ATTRIBUTES: usize = 64 << 10;
 
 fn attributes(path: &Path) -> io::Result<Vec<Vec<u8>>> {
-    if sys::listxattr(path, &mut [0_u8; 0][..]).unwrap_or(0) == 0 {
-        return Ok(Vec::new());
+    let mut list = Vec::with_capacity(MAX_ATTRIBUTES);
+    match sys::listxattr(path, spare_capacity(&mut list)) {
+        Ok(_) | Err(Errno::NOTSUP) => {}
+        Err(error) => return Err(error.into()),
     }
-    let mut list = vec![0_u8; MAX_ATTRIBUTES];
-    let length = sys::listxattr(path, &mut list[..])?;
-    Ok(list[..length]
-        .split(|it| *it == 0)
-        .filter(|it| !it.is_empty())
-        .map(<[u8]>::to_vec)
-        .collect())
+    Ok(list.split(|it| *it == 0).filter(|it| !it.is_empty()).map(<[u8]>::to_vec).collect())
 }
 
 fn set_times(facts: &Metadata, clone: &Path) -> Result<()> {

@@ -159,16 +159,14 @@ fn prepare(
 ) -> Result<FileTime> {
     crate::volumes::create(volume)?;
     let began = mirror::time_in(workshop)?;
-    if is_live || since.is_some() {
-        mirror::each_file(&File::open(volume)?, 0, &|file, facts| {
-            if is_live {
-                File::open(file)?.sync_data()?;
-            } else if since.is_some_and(|it| mirror::changed_at(facts) >= it) {
-                fs::set_permissions(file, facts.permissions())?;
-            }
-            Ok(())
-        })?;
-    }
+    mirror::each_file(&File::open(volume)?, 0, &|file, facts| {
+        if is_live {
+            File::open(file)?.sync_data()?;
+        } else if since.is_some_and(|it| mirror::changed_at(facts) >= it) {
+            fs::set_permissions(file, facts.permissions())?;
+        }
+        Ok(())
+    })?;
     Ok(began)
 }
 

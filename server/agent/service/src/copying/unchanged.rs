@@ -47,8 +47,9 @@ pub(super) fn keep_only(root: &Path, changes: &Changes) -> Result<Vec<String>> {
             if !path.to_str().is_some_and(is_literal) || changes.replaced.contains(&path) {
                 continue;
             }
-            if !changes.touched.contains(&path) {
-                candidates.extend(weight(&entry.path()).map(|it| (it, path)));
+            let is_untouched = !changes.touched.contains(&path);
+            if let Some(weight) = is_untouched.then(|| weight(&entry.path())).flatten() {
+                candidates.push((weight, path));
             } else if entry.file_type()?.is_dir() {
                 folders.push(path);
             }
@@ -92,16 +93,19 @@ mod tests {
     fn only_what_has_surely_not_changed_stays() {
         let root = tempfile::tempdir().unwrap();
         let script = "mkdir -p v/calm v/busy v/now-a-file v/linked; cd v; touch calm/a busy/same busy/new now-a-file/a 'st*r' \
-                      linked/a; ln linked/a twin";
+                      linked/a linked/b; ln linked/a twin";
         let made =
             std::process::Command::new("sh").args(["-ec", script]).current_dir(&root).status();
         assert!(made.unwrap().success());
         let mut changes = Changes::default();
         changes.note("/v/busy/new", "M");
         changes.note("/v/now-a-file", "T");
-        assert_eq!(keep_only(root.path(), &changes).unwrap(), ["/v/busy/same", "/v/calm"]);
+        assert_eq!(
+            keep_only(root.path(), &changes).unwrap(),
+            ["/v/busy/same", "/v/calm", "/v/linked/b"]
+        );
         let left = WalkDir::new(root.path().join("v")).sort_by_file_name().into_iter();
         let left: Vec<_> = left.map(|it| it.unwrap().file_name().display().to_string()).collect();
-        assert_eq!(left, ["v", "busy", "same", "calm", "a"]);
+        assert_eq!(left, ["v", "busy", "same", "calm", "a", "linked", "b"]);
     }
 }

@@ -65,6 +65,33 @@ fn a_clone_follows_every_kind_of_change() {
 }
 
 #[test]
+fn extended_attributes_are_cloned_and_removed_again() {
+    let mut disk = Disk::with("touch f");
+    let (folder, file) = (disk.volume(), disk.volume().join("f"));
+    for path in [&folder, &file] {
+        sys::setxattr(path, "user.k", b"v", XattrFlags::empty()).unwrap();
+    }
+    let values = |disk: &Disk| {
+        [disk.copy(), disk.copy().join("f")].map(|it| sys::getxattr(it, "user.k", &mut [0; 9]).ok())
+    };
+    disk.update(true);
+    assert_eq!(values(&disk), [Some(1); 2]);
+    sys::removexattr(&folder, "user.k").unwrap();
+    disk.update(false);
+    assert_eq!(values(&disk), [None, Some(1)]);
+}
+
+#[test]
+fn a_link_that_restic_would_change_is_refused_by_its_name() {
+    let mut disk = Disk::with("ln -s \"$(printf '\\377')\" odd");
+    let cloned = disk.mirror.update(&disk.volume(), &disk.copy(), true, &|| Ok(()));
+    let sent = each_file(&File::open(disk.volume()).unwrap(), 0, &|_, _| Ok(()));
+    for problem in [cloned, sent].map(|it| format!("{:#}", it.unwrap_err())) {
+        assert!(problem.contains("odd`") && problem.contains("not UTF-8"), "{problem}");
+    }
+}
+
+#[test]
 fn swapped_folders_are_copied_again_although_their_files_look_alike() {
     let mut disk =
         Disk::with("mkdir -p a/x b/x; echo 1 > a/x/f; echo 2 > b/x/f; touch -r a/x/f b/x/f");
