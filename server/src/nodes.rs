@@ -23,7 +23,7 @@ use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
 use self::address::{Address, AddressFlags, System as _, ThisMachine};
-pub(crate) use self::agent::agent;
+pub(crate) use self::agent::{agent, check_offsite};
 pub(crate) use self::dns::dns;
 pub(crate) use self::marathon::marathon;
 pub(crate) use self::master::master;

@@ -46,6 +46,7 @@ impl Service {
             }
             Self::Agent(Read { flags, tls, .. }) => {
                 check(flags.cluster_secret_file.as_deref(), None)?;
+                nodes::check_offsite(flags)?;
                 tls.install(Role::Agent, flags.master.is_https())
             }
             Self::Dns(Read { flags, tls, .. }) => {

@@ -142,7 +142,7 @@ sandbox_group: Option<String>;
         restic: PathBuf = "restic";
         /// Where off-site snapshots of volumes go, in restic's notation, such as `s3:HOST/BUCKET`. Give every agent the
         /// same. Each instance gets a repository below it.
-        snapshot_repository: Option<String> => secret();
+        snapshot_repository: Option<String> => guard(), secret();
         /// File with the variables that restic needs for `--snapshot_repository`, one `NAME=VALUE` a line.
         snapshot_environment: Option<PathBuf> => guard();
         /// How long an exited container is kept in the Docker Engine.

@@ -63,19 +63,12 @@ fn snapshots(flags: &AgentFlags) -> agent_service::SnapshotConfig {
     agent_service::SnapshotConfig { restic: flags.restic.clone(), offsite }
 }
 
-fn check_offsite(flags: &AgentFlags) -> anyhow::Result<()> {
-    let Some(offsite) = snapshots(flags).offsite else {
-        anyhow::ensure!(
-            flags.snapshot_environment.is_none(),
-            "--snapshot_environment needs --snapshot_repository"
-        );
-        return Ok(());
-    };
+pub(crate) fn check_offsite(flags: &AgentFlags) -> anyhow::Result<()> {
     anyhow::ensure!(
-        offsite.location.starts_with('/') || offsite.location.contains(':'),
-        "--snapshot_repository must be an absolute path, or begin with a kind such as `s3:`, `sftp:` or `rest:`"
+        flags.snapshot_environment.is_none() || flags.snapshot_repository.is_some(),
+        "--snapshot_environment needs --snapshot_repository"
     );
-    offsite.variables().map(drop).map_err(|error| error.context("--snapshot_environment"))
+    snapshots(flags).offsite.map_or(Ok(()), |it| it.check())
 }
 
 /// Files in which the agent finds registry credentials.
@@ -209,7 +202,6 @@ fn agent_config(
 
 /// Runs an agent until it is told to stop.
 pub(crate) async fn agent(flags: AgentFlags, library: Option<JavaLibrary>) -> anyhow::Result<()> {
-    check_offsite(&flags)?;
     let address = agent_address(&flags).await?;
     let (secret, group) = (agent_secret(&flags).await?, sandbox_group(&flags).await?);
     let config = agent_config(&flags, &address, secret, group, library);

@@ -29,7 +29,7 @@ const USELESS: [(&str, Option<&[u8]>); 9] = [
 /// Guards whose value is the path of a file or folder.
 const PATHS: &str =
     "acme_ca_file cluster_secret_file credentials_file mesos_authentication_secret_file ssl_ca_dir
-    ssl_ca_file ssl_cert_file ssl_certs ssl_dir ssl_key_file ssl_keystore_path";
+    ssl_ca_file ssl_cert_file ssl_certs ssl_dir ssl_key_file ssl_keystore_path snapshot_environment";
 
 /// Does what `program` does before it opens a socket.
 async fn open(program: &Program, start: &Start) -> Result<(), String> {
@@ -53,6 +53,7 @@ fn companions(program: &Program, flag: &Flag, tls: &Path) -> Vec<String> {
     let file = |flag: &str, name: &str| format!("--{flag}={}", tls.join(name).display());
     let mut args = match flag.name {
         "ssl_certs" | "ssl_dir" | "ssl_keystore_path" => Vec::new(),
+        "snapshot_environment" => vec!["--snapshot_repository=/nowhere".to_owned()],
         "acme_ca_file" => vec!["--acme_directory=https://127.0.0.1/".to_owned()],
         name if name.starts_with("ssl_") => {
             vec![

@@ -49,6 +49,8 @@ const SAMPLES: &[(&str, &str)] = &[
     ("resources", "cpus:4"),
     ("roles", "web,batch"),
     ("sandbox_group", "adm"),
+    ("snapshot_environment", "/nowhere"),
+    ("snapshot_repository", "/nowhere"),
     ("ssl_ca_dir", "/nowhere"),
     ("ssl_ca_file", "/nowhere"),
     ("ssl_cert_file", "/nowhere"),

@@ -25,6 +25,7 @@ const LONGEST: Duration = Duration::from_secs(86_400);
 const INCOMPLETE: i32 = 3;
 const MAX_COMPLAINT_CHARS: usize = 400;
 const MAX_FORGOTTEN: usize = 5_000;
+const KINDS: [&str; 8] = ["sftp", "rest", "s3", "swift", "b2", "azure", "gs", "rclone"];
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// How snapshots are copied.
@@ -65,13 +66,23 @@ impl SnapshotConfig {
 }
 
 impl Offsite {
-    /// Reads the variables. That happens for every use, so credentials can be replaced without a restart.
-    ///
     /// # Errors
-    /// If the file cannot be read, or a line is no assignment. The message quotes no line.
-    pub fn variables(&self) -> Result<Vec<(String, String)>> {
+    /// If restic could not use these settings. The message quotes nothing of them.
+    pub fn check(&self) -> Result<()> {
+        let has_kind = self.location.split_once(':').is_some_and(|(kind, _)| KINDS.contains(&kind));
+        ensure!(
+            self.location.starts_with('/') || has_kind,
+            "--snapshot_repository must be an absolute path, or begin with one of {}:",
+            KINDS.join(":, ")
+        );
+        self.variables().map(drop).context("--snapshot_environment")
+    }
+
+    /// Reads the variables. That happens for every use, so credentials can be replaced without a restart.
+    fn variables(&self) -> Result<Vec<(String, String)>> {
         let Some(path) = &self.environment else { return Ok(Vec::new()) };
-        let text = settings_file::secret(path).map_err(anyhow::Error::msg)?;
+        let text = settings_file::read(path)
+            .with_context(|| format!("could not read {}", path.display()))?;
         let lines = text
             .lines()
             .map(str::trim)
@@ -79,15 +90,22 @@ impl Offsite {
             .filter(|(it, _)| !it.is_empty() && !it.starts_with('#'));
         let assignment = |(line, number): (&str, u32)| {
             let pair = line.strip_prefix("export ").unwrap_or(line).split_once('=');
+            let pair = pair.filter(|_| !line.contains(char::REPLACEMENT_CHARACTER));
             let (name, value) = pair.with_context(|| {
-                format!("line {number} of {} must be NAME=VALUE", path.display())
+                format!("line {number} of {} must be NAME=VALUE, in UTF-8", path.display())
             })?;
             let value = value.trim();
             let quoted =
                 ['"', '\''].into_iter().find_map(|it| value.strip_prefix(it)?.strip_suffix(it));
             Ok((name.trim().to_owned(), quoted.unwrap_or(value).to_owned()))
         };
-        lines.map(assignment).collect()
+        let variables: Vec<_> = lines.map(assignment).collect::<Result<_>>()?;
+        ensure!(
+            !variables.is_empty(),
+            "{} is empty; write lines like NAME=VALUE into it",
+            path.display()
+        );
+        Ok(variables)
     }
 }
 
