@@ -218,6 +218,7 @@ impl Bench {
             | Call::Shutdown { .. }
             | Call::Acknowledge { .. }
             | Call::SetRoles(_)
+            | Call::Volumes { .. }
             | Call::Reconcile(_) => {}
         }
     }

@@ -258,6 +258,7 @@ impl Bench {
             | Call::Shutdown { .. }
             | Call::Acknowledge { .. }
             | Call::SetRoles(_)
+            | Call::Volumes { .. }
             | Call::Reconcile(_) => {}
         }
     }

@@ -44,7 +44,7 @@ impl Snapshot {
         volumes::Copies {
             protection: self.protection_of(&home.app),
             snapshots: copies.series.as_ref().map_or(0, |it| it.taken.len()),
-            latest: copies.snapshot(None).map(|it| home.show(it)),
+            latest: self.restorable(home, None).map(|it| home.show(it)),
             is_taking: copies.series.as_ref().is_some_and(|it| it.wanted.is_some()),
             is_overdue: self.is_overdue(home, wall.as_millis()),
             is_lost: self.is_lost(home),
@@ -53,6 +53,11 @@ impl Snapshot {
             transfer: copies.transfer.as_ref().map(transfer),
             problems: copies.problems.iter().map(problem).collect(),
         }
+    }
+
+    /// The snapshot with this id or else the latest, unless it has been lost with the machine.
+    pub(crate) fn restorable<'a>(&self, home: &'a Residence, id: Option<i64>) -> Option<&'a Taken> {
+        home.copies.snapshot(id).filter(|it| !self.is_lost(home) || home.is_elsewhere(it))
     }
 
     fn is_overdue(&self, home: &Residence, now: i64) -> bool {
@@ -79,6 +84,12 @@ impl Residence {
             .collect()
     }
 
+    /// Whether another machine has a snapshot. After a move, its only holder may be the residence's own agent.
+    pub(crate) fn is_elsewhere(&self, taken: &Taken) -> bool {
+        let shown = self.show(taken);
+        shown.is_offsite || !shown.hosts.is_empty()
+    }
+
     fn show(&self, taken: &Taken) -> volumes::Snapshot {
         let is_at = |place: &Place| taken.copies.iter().any(|(at, _)| at == place);
         let holders = self.copies.series.iter().flat_map(|it| &it.holders);
@@ -89,7 +100,7 @@ impl Residence {
             added_bytes: taken.added_bytes,
             pause_ms: taken.pause_ms,
             hosts: holders
-                .filter(|it| it.place.as_ref().is_some_and(is_at))
+                .filter(|it| it.host != self.host && it.place.as_ref().is_some_and(is_at))
                 .map(|it| it.host.to_string())
                 .collect(),
             is_offsite: is_at(&Place::Offsite),

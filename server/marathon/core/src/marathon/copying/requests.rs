@@ -102,7 +102,7 @@ impl Snapshot {
     ) -> Result<Purpose, CopyRefusal> {
         let unknown =
             || restore.snapshot.map_or(CopyRefusal::NoSnapshots, CopyRefusal::SnapshotUnknown);
-        let snapshot = home.copies.snapshot(restore.snapshot).ok_or_else(unknown)?.wish.id;
+        let snapshot = self.restorable(home, restore.snapshot).ok_or_else(unknown)?.wish.id;
         if home
             .copies
             .transfer

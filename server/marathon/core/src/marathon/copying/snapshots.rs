@@ -17,28 +17,30 @@ const FREQUENT_SECONDS: u32 = 1_800;
 
 impl Marathon {
     pub(super) fn begin_due_snapshot(&mut self, home: &Residence) {
-        let every = self.state.protection_of(&home.app).every_seconds;
-        let Some(every) =
-            every.filter(|_| home.is_held() && home.is_confirmed && !self.state.is_lost(home))
-        else {
-            return;
-        };
-        if let Some(series) = &home.copies.series {
-            let is_complete = self.state.tenant(home).is_none()
-                && series.complete_up_to == Some(home.incarnation);
-            let has_failed = series.taken.last().is_none_or(|it| it.wish.id != series.last_id);
-            let every = Duration::from_secs(every.into());
-            if is_complete
-                || !self.has_waited(
-                    &home.label,
-                    series.last_id,
-                    if has_failed { every.min(RETRY) } else { every },
-                )
-            {
-                return;
-            }
+        let is_usable = home.is_held() && home.is_confirmed && !self.state.is_lost(home);
+        let Some(wait) = self.next_snapshot_after(home).filter(|_| is_usable) else { return };
+        let last = home.copies.series.as_ref().map(|it| it.last_id);
+        if last.is_none_or(|it| self.has_waited(&home.label, it, wait)) {
+            self.wish(home, false, None);
         }
-        self.wish(home, false, None);
+    }
+
+    /// How long after the last attempt another is due, if ever.
+    fn next_snapshot_after(&self, home: &Residence) -> Option<Duration> {
+        let every = self.state.protection_of(&home.app).every_seconds;
+        let every = every.map(|it| Duration::from_secs(it.into()));
+        let Some(series) = &home.copies.series else { return every };
+        let is_exposed = home.copies.snapshot(None).is_some_and(|it| !home.is_elsewhere(it));
+        let is_complete =
+            self.state.tenant(home).is_none() && series.complete_up_to == Some(home.incarnation);
+        let has_failed = series.taken.last().is_none_or(|it| it.wish.id != series.last_id);
+        match (is_exposed, has_failed) {
+            (true, false) => Some(Duration::ZERO),
+            (true, true) => Some(every.map_or(RETRY, |it| it.min(RETRY))),
+            (false, _) if is_complete => None,
+            (false, true) => every.map(|it| it.min(RETRY)),
+            (false, false) => every,
+        }
     }
 
     pub(super) fn wish(&mut self, home: &Residence, is_manual: bool, user: Option<String>) {

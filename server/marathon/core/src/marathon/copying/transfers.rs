@@ -22,8 +22,11 @@ pub(super) const RETRY: Duration = Duration::from_secs(10);
 impl Marathon {
     /// Begins the move or the restore that the app's protection calls for. Returns whether it has.
     pub(super) fn begin_due_transfer(&mut self, home: &Residence) -> bool {
-        let snapshot =
-            home.copies.snapshot(None).map(|it| it.wish.id).filter(|_| self.needs_rescue(home));
+        let snapshot = self
+            .state
+            .restorable(home, None)
+            .map(|it| it.wish.id)
+            .filter(|_| self.needs_rescue(home));
         let purpose = match snapshot {
             Some(snapshot) => Purpose::Rescue { snapshot },
             // One at a time, so that a replicated database keeps its quorum.

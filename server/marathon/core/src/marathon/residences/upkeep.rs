@@ -145,7 +145,9 @@ impl Marathon {
         if reserved.has_all(&home.volumes) {
             home.volumes.iter_mut().for_each(|it| it.size = reserved.volume(it).disk());
             (home.agent, home.host) = (offer.agent.clone(), Arc::clone(&offer.host));
-            (home.attributes, home.is_confirmed) = (Arc::clone(&offer.attributes), true);
+            home.attributes = Arc::clone(&offer.attributes);
+            // The master offers new volumes before their agent has them, which it may never do.
+            home.is_confirmed |= home.standing != Standing::Incoming;
             if home.copies.is_away {
                 home = self.kept_anew(&home);
                 Arc::make_mut(&mut home.copies).is_away = false;

@@ -25,12 +25,14 @@ const RESCUED: Protection = Protection {
     restore_on_loss: true,
 };
 
+type Selector = fn(&Order) -> bool;
+
 /// The agents' side of the talks.
 #[derive(Default)]
 pub(super) struct Errands {
     pub(super) requests: VecDeque<(AgentId, Request)>,
     /// The jobs that get this status instead of succeeding.
-    upset: Option<(fn(&Order) -> bool, Status)>,
+    upset: Option<(Selector, Status)>,
     lease: Option<LeaseStatus>,
 }
 
@@ -66,6 +68,11 @@ impl World {
                 (place.clone(), Ok(Stored { parts: vec![job.id.clone()], ..Stored::default() }))
             }
         };
+        let stored = self.stored_volumes();
+        if !job.volumes.iter().all(|id| stored.iter().any(|it| id.as_str().ends_with(it.as_str())))
+        {
+            return Status::Ended(Err("the agent has no such volume".to_owned()));
+        }
         let outcome = match (&job.order, &self.errands.upset) {
             (order, Some((is_upset, status))) if is_upset(order) => return status.clone(),
             (Order::Hold, _) => Outcome::Held(Place::Agent(agent.to_string())),
@@ -298,14 +305,30 @@ fn a_failover_after_any_effect_of_a_move_ends_with_one_instance_on_the_moved_dat
         let has_moved = world.problem(Activity::Move).is_empty();
         assert_eq!(world.why_kept(&old), has_moved.then_some(Reason::Moved), "after {effects}");
         assert_eq!(
-            (world.mounted(), world.copies().snapshots),
-            ([world.held()].into(), 1),
+            (world.mounted(), world.copies().latest.is_some()),
+            ([world.held()].into(), true),
             "after {effects}"
         );
         assert_eq!(world.stored_volumes().len(), 1 + usize::from(has_moved), "after {effects}");
         if is_last {
             return assert!(has_moved);
         }
+    }
+}
+
+#[test]
+fn a_move_to_the_only_holder_is_followed_by_a_snapshot_and_without_that_nothing_is_offered() {
+    for is_taken in [true, false] {
+        let mut world = World::protected(Protection::default());
+        world.does(SNAPSHOT);
+        let holder = world.copies().latest.unwrap().hosts.remove(0);
+        let is_take: Selector = |it| matches!(it, Order::Take { .. });
+        world.errands.upset = (!is_taken).then_some((is_take, Status::Running(None)));
+        world.does(CopyChange::Move { host: Some(holder.clone()) });
+        let hosts = world.copies().latest.unwrap().hosts;
+        assert!(hosts.len() == usize::from(is_taken) && !hosts.contains(&holder), "{hosts:?}");
+        world.lose_agent(&holder.replace("host", "S"));
+        assert_eq!(world.copies().latest.is_some(), is_taken);
     }
 }
 

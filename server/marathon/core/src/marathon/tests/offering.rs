@@ -17,6 +17,7 @@ fn accepts(world: &World) -> Vec<(usize, Duration)> {
         Call::Decline { .. }
         | Call::AcceptInverseOffer { .. }
         | Call::SetRoles(_)
+        | Call::Volumes { .. }
         | Call::Revive(_)
         | Call::Suppress(_)
         | Call::Kill { .. }
@@ -82,6 +83,7 @@ fn offers_not_tried_with_every_app_are_declined_only_briefly() {
             Call::Accept { .. }
             | Call::AcceptInverseOffer { .. }
             | Call::SetRoles(_)
+            | Call::Volumes { .. }
             | Call::Revive(_)
             | Call::Suppress(_)
             | Call::Kill { .. }
