@@ -26,7 +26,13 @@ pub(super) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, Api
     Ok(marathon_core::run_spec::read(&bytes)?)
 }
 
-/// Like [`json`], for a body whose fields are all optional. No body stands for `{}`.
+/// Like [`json`], for a body whose fields are all optional. serde would take `[]` for one without any.
+pub(super) async fn object<T: DeserializeOwned>(request: Request) -> Result<T, ApiError> {
+    let fields: serde_json::Map<_, _> = json(request).await?;
+    Ok(marathon_core::run_spec::read(Value::Object(fields).to_string().as_bytes())?)
+}
+
+/// Like [`object`]. No body stands for `{}`.
 pub(super) async fn json_or_default<T: DeserializeOwned + Default>(
     request: Request,
 ) -> Result<T, ApiError> {
@@ -34,7 +40,7 @@ pub(super) async fn json_or_default<T: DeserializeOwned + Default>(
     if request.body().size_hint().exact() == Some(0) {
         Ok(T::default())
     } else {
-        json(request).await
+        object(request).await
     }
 }
 

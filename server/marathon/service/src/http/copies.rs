@@ -112,7 +112,7 @@ pub(super) async fn protection(api: Api, Path(id): Path<String>, request: Reques
                 Json(state.protection_of(find(&state, &id)?.definition.spec.id())).into_response()
             );
         }
-        Method::PUT => body::json(request).await?,
+        Method::PUT => body::object(request).await?,
         Method::DELETE => Protection::default(),
         _ => return Err(ApiError::method_not_allowed()),
     };
