@@ -50,6 +50,11 @@ impl Client {
         Ok(Self { addresses, probe: "/v2/leader", login: user_login()? })
     }
 
+    /// A client of the masters with the same login, which is not asked for again.
+    pub(crate) fn for_masters(&self, masters: &MasterAddress) -> Self {
+        Self::masters_with(masters, self.login.clone())
+    }
+
     /// Reads JSON.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
         let body = self.call(Method::GET, path, Vec::new()).await?;

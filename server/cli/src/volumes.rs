@@ -5,7 +5,7 @@ mod tables;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use host::address::authority;
+use host::address::{MasterAddress, authority};
 use host::text::inert;
 use http::Method;
 use marathon_core::copies::check_protection;
@@ -42,15 +42,17 @@ pub(crate) async fn run(VolumeFlags { command, target, http_port }: VolumeFlags)
             Ok(tables::volumes(&list(client, which.as_deref()).await?))
         }
         VolumeCommand::Snapshot(of) => {
-            begin(client, &of, Activity::Snapshot, "snapshots", &Move::default()).await
+            begin(client, &of, Activity::Snapshot, &Restore::default()).await
         }
         VolumeCommand::Restore { of, snapshot, app, host, machine_is_off } => {
+            check_host(client, &servers, host.as_deref()).await?;
             let restore =
                 Restore { snapshot, app: app.map(|it| it.to_string()), host, machine_is_off };
-            begin(client, &of, Activity::Restore, "restore", &restore).await
+            begin(client, &of, Activity::Restore, &restore).await
         }
         VolumeCommand::Move { of, host } => {
-            begin(client, &of, Activity::Move, "move", &Move { host }).await
+            check_host(client, &servers, host.as_deref()).await?;
+            begin(client, &of, Activity::Move, &Restore { host, ..Restore::default() }).await
         }
         VolumeCommand::Cancel(it) => {
             call(Method::POST, &it.volume, "/cancel").await.map(|_| "Cancelled.\n".to_owned())
@@ -66,6 +68,19 @@ pub(crate) async fn run(VolumeFlags { command, target, http_port }: VolumeFlags)
             Ok(format!("repository  {repository}\npassword    {password}\n"))
         }
     }
+}
+
+/// Marathon knows agents only by their offers, and would search for a misspelt one. Not every caller may list them.
+async fn check_host(client: &Client, masters: &MasterAddress, host: Option<&str>) -> Result<()> {
+    let Some(host) = host else { return Ok(()) };
+    let listed = client.for_masters(masters).get::<serde_json::Value>("/slaves").await;
+    let agents = listed.as_ref().ok().and_then(|it| it["slaves"].as_array());
+    ensure!(
+        agents.is_none_or(|all| all.iter().any(|it| it["hostname"] == host)),
+        "no agent is named `{}`; `ekiden agents list` shows their host names",
+        inert(host)
+    );
+    Ok(())
 }
 
 async fn list(client: &Client, within: Option<&str>) -> Result<Vec<Volume>> {
@@ -107,12 +122,18 @@ async fn begin(
     client: &Client,
     of: &Lasting,
     activity: Activity,
-    action: &str,
-    body: &impl serde::Serialize,
+    wish: &Restore,
 ) -> Result<String> {
     let all = list(client, None).await?;
     let before = choose(all.clone(), &of.chosen.volume)?;
-    client.send(Method::POST, &format!("{PATH}/{}/{action}", before.id), body).await?;
+    let path = |action| format!("{PATH}/{}/{action}", before.id);
+    match activity {
+        Activity::Restore => client.send(Method::POST, &path("restore"), wish).await?,
+        Activity::Move => {
+            client.send(Method::POST, &path("move"), &Move { host: wish.host.clone() }).await?
+        }
+        _ => client.call(Method::POST, &path("snapshots"), Vec::new()).await?,
+    };
     if of.no_wait {
         return Ok("It has begun; `ekiden volume list` shows how it goes on.\n".to_owned());
     }
@@ -127,7 +148,9 @@ async fn begin(
         return Ok(tables::snapshots(&[taken.context("the snapshot has been given up")?]));
     }
     let is_result = |it: &Volume| {
-        all.iter().all(|old| old.id != it.id) && it.state != wire::volumes::State::Deleting
+        it.app == *wish.app.as_ref().unwrap_or(&before.app)
+            && all.iter().all(|old| old.id != it.id)
+            && it.state != wire::volumes::State::Deleting
     };
     let new: Vec<_> = now.into_iter().filter(is_result).collect();
     ensure!(!new.is_empty(), "it has been cancelled");

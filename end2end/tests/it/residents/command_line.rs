@@ -119,6 +119,8 @@ async fn volumes_are_copied_moved_and_restored_although_agents_die_at_every_step
         "the volumes are of different moments"
     );
 
+    let misspelt = site.cluster.manage(&["volume", "move", "/db", "--host=nope"]).await;
+    ensure!(misspelt.is_err_and(|it| format!("{it:#}").contains("no agent is named `nope`")));
     site.volume(&["move", "/db"]).await?;
     let moved = site.writing().await?;
     ensure!(

@@ -126,7 +126,10 @@ fn interval(text: &str) -> Result<Interval, String> {
 fn seconds(text: &str, range: RangeInclusive<u32>) -> Result<u32, String> {
     let FlagDuration(time) = text.parse()?;
     let seconds = u32::try_from(time.as_secs()).ok().filter(|it| range.contains(it));
-    let shown = |seconds: u32| FlagDuration(std::time::Duration::from_secs(seconds.into()));
+    let shown = |it: u32| match it % 86_400 {
+        0 => format!("{}days", it / 86_400),
+        _ => FlagDuration(std::time::Duration::from_secs(it.into())).to_string(),
+    };
     seconds.ok_or_else(|| {
         format!("expected a duration from {} to {}", shown(*range.start()), shown(*range.end()))
     })
