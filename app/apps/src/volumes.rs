@@ -111,6 +111,11 @@ fn actions(volume: &Volume) -> Vec<copies::Action> {
     all
 }
 
+/// An action replaces the buttons of its row, so the keyboard goes on from the row's name.
+fn focus_row(id: &str) {
+    kit::components::focus_on(format!("#volume-{id}"));
+}
+
 /// A volume's name, which leads to its panel if there can be something to see.
 fn name(row: Memo<Volume>, chosen: Memo<Option<String>>) -> AnyView {
     let (search, id) = (use_location().search, row.with_untracked(|it| it.id.clone()));
@@ -121,8 +126,9 @@ fn name(row: Memo<Volume>, chosen: Memo<Option<String>>) -> AnyView {
         let others: String = others.flat_map(|it| [it, "&"]).collect();
         row.with(|it| has_panel(it).then(|| format!("/ui/volumes?{others}volume={}#volume", it.id)))
     };
+    let anchor = format!("volume-{id}");
     let current = move || (chosen.get().as_ref() == Some(&id)).then_some("true");
-    view! { <a class="name" href=href data-chosen=current data-testid="choose">{move || row.get().name}</a> }.into_any()
+    view! { <a class="name" id=anchor href=href data-chosen=current data-testid="choose">{move || row.get().name}</a> }.into_any()
 }
 
 fn cells(row: Memo<Volume>, chosen: Memo<Option<String>>) -> AnyView {
@@ -181,7 +187,9 @@ fn state(volume: &Volume) -> AnyView {
         State::Kept { .. } => Tone { icon: "clock", ..Tone::NEUTRAL },
     };
     let word = say::state(lang, state.name()).to_owned();
-    view! { <div><Status tone=tone word=word/><span class="sub">{move || say::outlook(lang, state, is_lost, now.get())}</span>{copies::trouble(&volume.copies)}</div> }.into_any()
+    // The agent's cell says why it waits.
+    let is_explained = state == State::Waiting && volume.copies.transfer.is_some();
+    view! { <div><Status tone=tone word=word/><span class="sub">{move || (!is_explained).then(|| say::outlook(lang, state, is_lost, now.get()))}</span>{copies::trouble(&volume.copies)}</div> }.into_any()
 }
 
 /// The panel of an app's overview, if it has volumes.

@@ -50,6 +50,9 @@ pub(super) fn at_once((action, text): Action, id: String) -> AnyView {
         event.prevent_default();
         let field = |name: &str| if name == "volume" { id.clone() } else { String::new() };
         let Ok(change) = volumes::change(lang, action, &field) else { return };
+        if action == CANCEL {
+            super::focus_row(&id);
+        }
         leptos::task::spawn_local(async move {
             let Change::Volume { step, .. } = change.clone() else { return };
             toasts
@@ -192,14 +195,10 @@ pub(super) fn panel(chosen: Memo<Option<VolumeChoice>>) -> AnyView {
     let title = move || {
         volume.get().map(|it| view! { <h2>{it.name.clone()}" "<span class="n mono">{tag(&it.id).to_owned()}</span></h2><span class="muted">{say::whose(lang, &it)}</span> })
     };
-    let buttons = move || {
-        own.get().map(|id| {
-            (
-                at_once((SNAPSHOT, words.take), id.clone()),
-                opener((PROTECT, words.edit_schedule), "btn sm", id),
-            )
-        })
-    };
+    let readable =
+        id_if(|it| it.state.is_held() && viewer::may_deploy(&it.app) && !it.copies.is_lost);
+    let take = move || readable.get().map(|id| at_once((SNAPSHOT, words.take), id));
+    let edit = move || own.get().map(|id| opener((PROTECT, words.edit_schedule), "btn sm", id));
     let taking = move || volume.get().filter(|it| it.copies.is_taking).map(|_| words.taking);
     let problems =
         Memo::new(move |_| volume.get().map(|it| it.copies.problems).unwrap_or_default());
@@ -210,7 +209,7 @@ pub(super) fn panel(chosen: Memo<Option<VolumeChoice>>) -> AnyView {
     };
     view! {
         <section class="panel snapshots" id="volume" data-testid="volume-panel" hidden=move || any.get().is_none()>
-            <div class="panel-head">{title}<span class="grow"></span><span class="muted" role="status">{taking}</span><div class="row">{buttons}</div></div>
+            <div class="panel-head">{title}<span class="grow"></span><span class="muted" role="status">{taking}</span><div class="row">{take}{edit}</div></div>
             {move || problems.get().into_iter().map(problem).collect_view()}
             <div class="scroll">
                 <table class="tbl to-cards" data-testid="table-snapshots">

@@ -57,7 +57,17 @@ fn dialog(action: &'static str, choice: &VolumeChoice, keep_ms: u64) -> Option<A
         _ => choice.volumes.iter().map(|it| say::named(lang, it)).collect(),
     };
     let (app, lines) = (volume.app.clone(), lines.into_iter().map(|it| view! { <br/>{it} }));
+    let is_submitted = ArcStoredValue::new(false);
+    on_cleanup({
+        let (is_submitted, id) = (is_submitted.clone(), id.clone());
+        move || {
+            if is_submitted.get_value() {
+                super::focus_row(&id);
+            }
+        }
+    });
     let read = Callback::new(move |()| {
+        is_submitted.set_value(true);
         volumes::change(lang, action, &dialog_field).map(|change| vec![change])
     });
     let form = view! {

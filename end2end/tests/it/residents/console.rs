@@ -94,6 +94,7 @@ async fn protect_restore_and_move(
     browser.keep_screenshot("volume-schedule").await?;
     browser.click(&hook("dialog-confirm")).await?;
     browser.text(&row(&id), |text| text.contains("Every hour")).await?;
+    browser.find(&format!("#volume-{id}:focus")).await?;
     // A schedule begins with a snapshot, and only one is taken at a time.
     browser.text(&hook("table-snapshots"), |text| text.contains("Schedule")).await?;
     browser.click(&hook("snapshot-volume")).await?;

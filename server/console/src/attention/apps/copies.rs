@@ -11,6 +11,8 @@ use super::{Diagnosis, raw, subject};
 
 /// How long a move may look for room before it counts as stuck.
 const PLACING_MS: u64 = 10_000;
+/// How long a failed move or restore is listed. It has changed nothing, and nobody may want to try it again.
+const TRANSFER_FAILURE_MS: u64 = 15 * 60_000;
 
 impl Diagnosis<'_> {
     fn homes(&self, app: &App) -> Vec<(&Residence, Copies)> {
@@ -44,7 +46,12 @@ impl Diagnosis<'_> {
             homes.iter().flat_map(|(home, it)| it.problems.iter().map(move |it| (home, it)));
         let (mut problems, mut kinds) = (problems.collect::<Vec<_>>(), BTreeSet::new());
         problems.sort_by_key(|(_, it)| std::cmp::Reverse(it.at_ms));
-        problems.retain(|(_, it)| kinds.insert(it.of));
+        problems.retain(|(_, it)| {
+            let is_transfer = matches!(it.of, Activity::Move | Activity::Restore);
+            let is_stale =
+                is_transfer && self.now_ms > it.at_ms.unsigned_abs() + TRANSFER_FAILURE_MS;
+            !is_stale && kinds.insert(it.of)
+        });
         let failed = problems.into_iter().map(|(home, it)| Concern {
             since_ms: Some(it.at_ms.unsigned_abs()),
             raw: raw(&it.message),
