@@ -17,7 +17,7 @@ use crate::faults::Fault;
 use crate::random::Random;
 use crate::residents::{APP, Residents};
 use crate::world::World;
-use crate::{Failure, Options};
+use crate::{Failure, Options, Report};
 
 /// How long the operator goes on after the clients have stopped changing the app, so that losses can be waited out.
 const OVERTIME: Duration = Duration::from_secs(100);
@@ -133,7 +133,7 @@ impl World {
 ///
 /// # Errors
 /// When an invariant is violated.
-pub fn run_with_copies(seed: u64, options: Options) -> Result<Transfers, Box<Failure>> {
+pub fn run_with_copies(seed: u64, options: Options) -> Result<(Report, Transfers), Box<Failure>> {
     let (mut world, mut random, mut left) =
         (World::new(seed, options), Random::new(!seed), BTreeMap::new());
     world.check.residents = Some(Residents::default());
@@ -160,7 +160,7 @@ pub fn run_with_copies(seed: u64, options: Options) -> Result<Transfers, Box<Fai
         replaced: count(Reason::Replaced),
         lost: count(Reason::Lost),
     };
-    crate::settle(seed, world).map(|_| transfers)
+    crate::settle(seed, world).map(|report| (report, transfers))
 }
 
 fn request(state: &Snapshot, random: &mut Random) -> Option<Command> {

@@ -52,7 +52,7 @@ pub(crate) struct Machine {
     pub(crate) crash_countdown: Option<u64>,
     pub(crate) journal: Journal,
     pub(crate) engine: Engine,
-    leases: errands::Leases,
+    pub(crate) leases: errands::Leases,
 }
 
 /// Resources of every machine.
@@ -288,7 +288,7 @@ impl World {
             Effect::CancelErrand(_) => {}
             Effect::Guard { folder, until, .. } => self.guard(machine, folder, until),
             Effect::Unguard(folder) => {
-                drop(self.machines[machine].leases.remove(&errands::path_of(machine, &folder)))
+                self.machines[machine].leases.remove(&errands::path_of(machine, &folder));
             }
             Effect::Probe(probe) => {
                 let outcome = self.answer_agent(machine, &probe);

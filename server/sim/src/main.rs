@@ -1,6 +1,7 @@
 //! `sim --seeds A..B` runs many seeds and prints those that fail. `sim --seed N` replays one seed and prints its trace
 //! if it fails. To switch a bug on, put `--bug NAME` before either option. If the first argument is `consensus`, only
-//! the masters are simulated. If it is `zookeeper`, the masters and ZooKeeper clients are simulated.
+//! the masters are simulated. If it is `zookeeper`, the masters and ZooKeeper clients are simulated. With `copies`, an app's
+//! volumes are copied, moved and restored.
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
 use std::process::ExitCode;
@@ -18,6 +19,7 @@ fn main() -> ExitCode {
     let (run, args): (Simulation, _) = match args.as_slice() {
         ["consensus", rest @ ..] => (sim::consensus::run, rest),
         ["zookeeper", rest @ ..] => (sim::consensus::run_with_clients, rest),
+        ["copies", rest @ ..] => (|seed, options| Ok(sim::run_with_copies(seed, options)?.0), rest),
         args => (sim::run, args),
     };
     let (bug, args) = match args {
@@ -46,7 +48,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | copies] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

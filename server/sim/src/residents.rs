@@ -9,7 +9,7 @@ use std::time::Duration;
 use agent_core::holdings::Folder;
 use marathon_core::Snapshot;
 use model::identity::instance_of;
-use model::{InstanceId, Instant};
+use model::{InstanceId, Instant, Scalar};
 
 use crate::world::World;
 use crate::{Failure, Options};
@@ -101,8 +101,11 @@ impl World {
             if !residence.is_held() || residence.copies.transfer.is_some() {
                 return Err(format!("{} is {:?}", residence.label, residence.standing));
             }
-            recorded
-                .extend([false, true].map(|is_volume| (residence.label.to_string(), is_volume)));
+            recorded.insert((residence.label.to_string(), true));
+            // One that was restored in place reserves the rest when its instance starts.
+            if residence.footprint != [Scalar::ZERO; 3] {
+                recorded.insert((residence.label.to_string(), false));
+            }
         }
         if reserved == recorded {
             Ok(())

@@ -62,7 +62,7 @@ usage: cargo xtask <command>
   bundle                                   build the files that browsers load and print their folder; `cargo install --path` runs this
   libmesos                                 build libmesos.so alone and print its path; `cargo install --path` runs this too
   parts                                    both, and all of the server but its last link; `cargo install --git` runs this
-  sim [consensus|zookeeper]
+  sim [consensus|zookeeper|copies]
       [--seeds A..B|--seed N]              simulate a cluster under faults for many seeds, or replay one with its last events
   images                                   build stand-ins for docker.io/nginx, docker.io/tomcat and busybox, for machines that cannot reach a registry
   proto                                    regenerate the Rust messages from the `.proto` files in app/proto/proto

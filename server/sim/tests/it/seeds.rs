@@ -77,7 +77,7 @@ fn seeds_pass_while_an_app_stays_with_its_volumes() {
 #[test]
 fn seeds_pass_while_data_is_moved_restored_and_rescued() {
     let run = |seed| {
-        run_with_copies(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}"))
+        run_with_copies(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
     };
     let all: Vec<_> = (0..20).map(run).collect();
     let counts =
