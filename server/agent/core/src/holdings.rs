@@ -61,7 +61,7 @@ impl Folder {
     /// Where its copies are prepared. That is on its own disk, so that files can be cloned and renamed.
     #[must_use]
     pub fn workshop(&self, work_dir: &str) -> String {
-        format!("{}/{VOLUMES}/work/{}", self.root.as_deref().unwrap_or(work_dir), self.name)
+        format!("{}/{VOLUMES}/workshops/{}", self.root.as_deref().unwrap_or(work_dir), self.name)
     }
 
     /// Compat: the path that the volume has in Mesos. A link there leads to the folder.

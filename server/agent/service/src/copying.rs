@@ -1,6 +1,6 @@
 //! Runs the core's errands: snapshots of volumes, moves and restores. restic does the copying between machines.
 //!
-//! Each volume has a workshop, `volumes/work/NAME` on its own disk, with what these need on the way.
+//! Each volume has a workshop, `volumes/workshops/NAME` on its own disk, with what these need on the way.
 
 mod filling;
 mod gateway;
