@@ -39,7 +39,7 @@ const NETWORK: u8 = 252;
 const MAX_BYTES: u64 = 300 * 1024;
 
 /// Files excluded from the archive: runtime files, unneeded files, and the executor binary, which the agent recreates.
-const EXCLUDED: [&str; 9] = [
+const EXCLUDED: [&str; 10] = [
     "./libmesos.so",
     "./agent-1/libmesos.so",
     "./cluster_secret",
@@ -49,6 +49,7 @@ const EXCLUDED: [&str; 9] = [
     "./logs",
     "./agent-1/fetched",
     "./agent-1/meta/commands/programs",
+    "./agent-1/meta/warden/ekiden-executor-*",
 ];
 
 /// How long to wait for the replicated log to grow large enough to trigger a snapshot.
@@ -106,8 +107,6 @@ pub async fn unpack(name: &str) -> Result<Cluster> {
     settings::use_fixed_key(&cluster)?;
     cluster.set("MESOS_HISTORY_MAX_DAYS", "36500");
     cluster.set("MESOS_GC_DELAY", "5000weeks");
-    let offsite = TempDir::with_prefix("ekiden-")?;
-    cluster.set("MESOS_SNAPSHOT_REPOSITORY", &offsite.path().display().to_string());
     cluster.set("MESOS_GC_DISK_HEADROOM", "0");
     Ok(cluster)
 }
@@ -179,6 +178,8 @@ pub async fn make(name: &str) -> Result<()> {
     let mut cluster = Cluster::with_data(TempDir::with_prefix("ekiden-")?, network, 1)?;
     settings::use_fixed_key(&cluster)?;
     cluster.set("MARATHON_KEEP_VOLUMES_FOR", "5000weeks");
+    let offsite = TempDir::with_prefix("ekiden-")?;
+    cluster.set("MESOS_SNAPSHOT_REPOSITORY", &offsite.path().display().to_string());
     cluster.run().await?;
     let asleep = json!({"id": format!("/{SUSPENDED_APP}"), "cmd": "true", "instances": 0, "labels": {"of": "old"}});
     send("POST", &cluster.marathon("/v2/apps"), &asleep).await?.expect(201)?;
