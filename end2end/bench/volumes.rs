@@ -16,6 +16,7 @@ use crate::Row;
 
 /// With its log, the database then has a little over 200 MB.
 const SCALE: u32 = 7;
+const BYTES: &str = "select (select sum(pg_database_size(oid)) from pg_database) + (select sum(size) from pg_ls_waldir())";
 const POLL: Duration = Duration::from_millis(50);
 const TIMEOUT: Duration = Duration::from_secs(180);
 /// The first message of a client: its length, protocol 3.0, and the user.
@@ -28,8 +29,7 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
     let restart =
         async || send("POST", &cluster.marathon("/v2/apps/db/restart"), &json!({})).await.map(drop);
     let floor = database.survives(async || outage(&database, restart()).await).await?;
-    let used =
-        database.volume().await?["used"].as_f64().context("the volume has not been measured")?;
+    let used = database.number(BYTES).await? / 1_000_000;
     cluster.manage(&["volume", "protect", "/db", "--move_on_drain"]).await?;
     let (host, _) = database.address().await;
     let drain = async || cluster.manage(&["agents", "drain", &host, "--wait"]).await.map(drop);
@@ -41,7 +41,7 @@ pub(crate) async fn rows() -> Result<Vec<Row>> {
         .number("select extract(epoch from max(mtime))::bigint from pgbench_history")
         .await?;
     let row = |what: &str, ours, floor: String| Row {
-        what: format!("PostgreSQL with {used:.0} MiB under `pgbench`: {what}"),
+        what: format!("PostgreSQL with {used} MB under `pgbench`: {what}"),
         ours,
         floor,
     };
