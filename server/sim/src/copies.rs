@@ -116,14 +116,15 @@ impl World {
     /// Strikes where the data is: cuts a machine off for long, or crashes its agent or a master at one of the next steps.
     fn strike(&mut self, random: &mut Random) {
         let (machine, node) = (random.index(self.machines.len()), random.index(self.nodes.len()));
+        let is_leased = !self.machines[machine].leases.is_empty();
         match random.below(100) {
-            0..4 if self.machines.iter().all(|it| it.is_reachable) => {
+            0..30 if is_leased && self.machines.iter().all(|it| it.is_reachable) => {
                 self.machines[machine].is_reachable = false;
                 self.fault(Fault::CutLink(machine));
                 self.schedule(self.now + OUTAGE, Event::Reachable(machine));
             }
-            4..14 => self.fault(Fault::Kill(ProcessId::Agent(machine))),
-            14..17 => self.fault(Fault::Kill(ProcessId::Node(node))),
+            30..40 => self.fault(Fault::Kill(ProcessId::Agent(machine))),
+            40..42 => self.fault(Fault::Kill(ProcessId::Node(node))),
             _ => {}
         }
     }

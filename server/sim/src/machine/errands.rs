@@ -95,15 +95,16 @@ impl World {
     }
 
     pub(super) fn guard(&mut self, machine: usize, folder: Folder, until: Instant) {
-        if self.options.bug != Some(Bug::LeaseNotGuarded) {
-            self.machines[machine].leases.insert(path_of(machine, &folder), until);
-            self.schedule(until + GUARD_TICK, Event::GuardLooks(machine));
-        }
+        self.machines[machine].leases.insert(path_of(machine, &folder), until);
+        self.schedule(until + GUARD_TICK, Event::GuardLooks(machine));
         self.enqueue_for_agent(machine, Command::Guarded(folder, Ok(())));
     }
 
     /// The guard needs neither the agent nor the engine.
     pub(crate) fn guard_looks(&mut self, machine: usize) {
+        if self.options.bug == Some(Bug::LeaseNotGuarded) {
+            return;
+        }
         let ended = self.machines[machine].leases.iter().filter(|(_, until)| **until <= self.now);
         let users: Vec<_> =
             ended.flat_map(|(folder, _)| self.users_of(machine, folder)).cloned().collect();

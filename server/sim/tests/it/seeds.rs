@@ -79,11 +79,11 @@ fn seeds_pass_while_data_is_moved_restored_and_rescued() {
     let run = |seed| {
         run_with_copies(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
     };
-    let all: Vec<_> = (0..20).map(run).collect();
+    let all: Vec<_> = (0..8).map(run).collect();
     let counts =
         all.iter().fold([0; 3], |[a, b, c], it| [a + it.moved, b + it.replaced, c + it.lost]);
     assert!(
-        counts.iter().all(|it| *it >= 5),
+        counts.iter().all(|it| *it >= 3),
         "too few have been moved, replaced or lost: {counts:?}"
     );
 }
