@@ -75,6 +75,7 @@ impl Offsite {
             "--snapshot_repository must be an absolute path, or begin with one of {}:",
             KINDS.join(":, ")
         );
+        ensure!(!self.location.contains('\n'), "--snapshot_repository must be a single line");
         self.variables().map(drop).context("--snapshot_environment")
     }
 
