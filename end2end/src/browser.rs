@@ -3,6 +3,8 @@
 //! Pages update live, so every step keeps looking up its element until it succeeds or times out. Elements are found by
 //! their test hooks, which are the consoles' stable `data-testid` attributes.
 
+mod errors;
+
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -20,11 +22,9 @@ use tokio::{
 };
 use xtask::Workspace;
 
+use self::errors::{NETWORK_CHANGED, is_fault};
 use crate::{hosts_file::HostsFile, waiting::until};
 
-/// The error that Chromium reports when it aborts a request because a network interface was added or removed. Every
-/// container on a bridge network causes such interface changes.
-const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
 /// How long to wait for a page to show the expected content.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for hydration before loading the page again. A network change can abort the download of the
@@ -448,11 +448,11 @@ impl Browser {
         sizes.sum::<Option<f64>>().with_context(|| format!("a size is missing in {usage}"))
     }
 
-    /// Errors in the browser's console, excluding those about requests that a network change aborted.
+    /// The errors in the browser's console that show a fault.
     pub async fn console_errors(&self) -> Result<Vec<String>> {
         let entries = self.driver.browser_log().await?;
         let errors = entries.into_iter().filter(|entry| entry.level == "SEVERE");
-        Ok(errors.map(|entry| entry.message).filter(|it| !it.contains(NETWORK_CHANGED)).collect())
+        Ok(errors.map(|entry| entry.message).filter(|it| is_fault(it)).collect())
     }
 
     /// Saves a screenshot in the target folder, outside the checkout, and returns its path.

@@ -43,21 +43,15 @@ async fn the_whole_guide_works_in_a_browser() -> Result<()> {
         let walkthrough = Walkthrough { cluster: &cluster, browser: Some(browser) };
         walkthrough.follow().await?;
         let errors = browser.console_errors().await?;
-        // Ignore four kinds of message:
+        // Ignore three kinds of message:
         // * favicon errors from the containers' own pages,
         // * the expected 409 from scaling an app during a deployment,
-        // * the 404 for a chart that is refreshed just as its app is destroyed,
         // * Chromium's advice to serve downloads over HTTPS.
         let is_expected_conflict =
             |error: &str| error.contains("/v2/apps/tomcat") && error.contains("409");
-        let is_late_chart =
-            |error: &str| error.contains("/v1/use?") && error.contains("status of 404");
         let is_advice = |error: &str| error.contains("should be served over HTTPS");
         let is_ours = |error: &&String| {
-            error.contains(MASTER)
-                && !is_expected_conflict(error)
-                && !is_late_chart(error)
-                && !is_advice(error)
+            error.contains(MASTER) && !is_expected_conflict(error) && !is_advice(error)
         };
         let errors: Vec<_> = errors.iter().filter(is_ours).collect();
         ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");

@@ -1,0 +1,39 @@
+//! Tells the faults of a page from the errors that a browser also logs for a sound one.
+
+/// The error that Chromium reports when it aborts a request because a network interface was added or removed. Every
+/// container on a bridge network causes such interface changes.
+pub(super) const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
+
+/// Whether this error in the browser's console shows a fault.
+pub(super) fn is_fault(error: &str) -> bool {
+    !error.contains(NETWORK_CHANGED) && !is_late_refresh(error)
+}
+
+/// A page refreshes its data by itself, so a request can cross the removal of the page's app, task or volume. The
+/// answer is then rightly 404. Data that never arrives fails the step that waits for it.
+fn is_late_refresh(error: &str) -> bool {
+    error.split_once(" - ").is_some_and(|(address, reason)| {
+        address.contains("/ui/api/v1/") && reason.contains("status of 404")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_404_of_a_pages_own_data_is_no_fault() {
+        for (path, status, expected) in [
+            ("/ui/api/v1/use?period=hour&app=%2Fnotes", 404, false),
+            ("/ui/api/v1/app?id=%2Fnotes", 404, false),
+            ("/ui/api/v1/use?period=hour", 500, true),
+            ("/ui/assets/app.wasm", 404, true),
+            ("/v2/apps/notes", 404, true),
+        ] {
+            let error = format!(
+                "http://127.0.22.1:8080{path} - Failed to load resource: the server responded with a status of {status}"
+            );
+            assert_eq!(is_fault(&error), expected, "{error}");
+        }
+    }
+}
