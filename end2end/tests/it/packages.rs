@@ -17,7 +17,7 @@ use end2end::{
 use serde_json::json;
 use xtask::{
     Workspace,
-    package::{self, Compression},
+    package::{Compression, Staged},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -35,11 +35,9 @@ async fn pack(program: PathBuf, version: &'static str, folder: &Path) -> Result<
     let folder = folder.to_owned();
     let pack = move || {
         let workspace = Workspace::locate()?;
-        package::pack(&workspace, &program, version, &folder, Compression::Fast)
+        Staged::new(&workspace, &program, version, &folder)?.into_package(Compression::Fast)
     };
-    let packed = tokio::task::spawn_blocking(pack).await??;
-    let package = packed.package.context("`dpkg-deb` is missing")?;
-    Ok(package.display().to_string())
+    Ok(tokio::task::spawn_blocking(pack).await??.display().to_string())
 }
 
 /// Writes the settings as an administrator would, in files and variables, using the test's own addresses.

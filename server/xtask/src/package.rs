@@ -76,15 +76,6 @@ impl Options {
     }
 }
 
-/// The files that [`pack`] has made.
-#[derive(Debug)]
-pub struct Packed {
-    /// The Debian package; `None` if `dpkg-deb` is missing.
-    pub package: Option<PathBuf>,
-    /// The archive, to be unpacked in `/`.
-    pub archive: PathBuf,
-}
-
 /// Builds the program unless one is given. Then packs the program and prints where the packages are.
 pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
     let program = match &options.program {
@@ -95,15 +86,14 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
         }
     };
     let out = options.out.clone().unwrap_or_else(|| workspace.target().join("package"));
-    let version = version::current(workspace);
-    let packed = pack(workspace, &program, &version, &out, Compression::Best)?;
-    match &packed.package {
-        Some(package) => println!("{}", package.display()),
-        None => {
-            println!("there is no Debian package, because `dpkg-deb` is missing on this machine")
-        }
+    let staged = Staged::new(workspace, &program, &version::current(workspace), &out)?;
+    let archive = staged.archive()?;
+    if exists("dpkg-deb") {
+        println!("{}", staged.into_package(Compression::Best)?.display());
+    } else {
+        println!("there is no Debian package, because `dpkg-deb` is missing on this machine");
     }
-    println!("{}", packed.archive.display());
+    println!("{}", archive.display());
     Ok(())
 }
 
@@ -116,38 +106,52 @@ pub enum Compression {
     Fast,
 }
 
-/// Packs `program` under the given version number, and writes the packages to the folder `out`.
-pub fn pack(
-    workspace: &Workspace,
-    program: &Path,
-    version: &str,
-    out: &Path,
-    compression: Compression,
-) -> Result<Packed> {
-    let program =
-        fs::canonicalize(program).map_err(|error| Failure::file("find", program, &error))?;
-    let requirements = Requirements::of(&program)?;
-    fs::create_dir_all(out).map_err(|error| Failure::file("create", out, &error))?;
-    let tree = Tree::new(&out.join(format!("tree.{}", std::process::id())))?;
-    fill(&tree, workspace, &program)?;
-    let architecture = requirements.architecture;
-    let archive = out.join(format!("ekiden-{version}-linux-{architecture}.tar.gz"));
-    tree.archive(&archive, compression)?;
-    if !exists("dpkg-deb") {
-        return Ok(Packed { package: None, archive });
+/// The files of a program's packages, ready to be packed.
+#[derive(Debug)]
+pub struct Staged {
+    tree: Tree,
+    requirements: Requirements,
+    version: String,
+    templates: PathBuf,
+    out: PathBuf,
+}
+
+impl Staged {
+    /// Gathers the files for `program` under the given version number. The packages will go to the folder `out`.
+    pub fn new(workspace: &Workspace, program: &Path, version: &str, out: &Path) -> Result<Self> {
+        let program =
+            fs::canonicalize(program).map_err(|error| Failure::file("find", program, &error))?;
+        let requirements = Requirements::of(&program)?;
+        fs::create_dir_all(out).map_err(|error| Failure::file("create", out, &error))?;
+        let tree = Tree::new(&out.join(format!("tree.{}", std::process::id())))?;
+        fill(&tree, workspace, &program)?;
+        let templates = workspace.root().join("server/packaging/debian");
+        Ok(Self { tree, requirements, version: version.to_owned(), templates, out: out.to_owned() })
     }
-    let package = out.join(format!("ekiden_{version}_{architecture}.deb"));
-    let files = tree.files()?;
-    tree.add_folder(&workspace.root().join("server/packaging/debian"), "DEBIAN")?;
-    tree.write("DEBIAN/control", &control::text(version, &requirements, tree::kibibytes(&files)))?;
-    tree.write("DEBIAN/conffiles", &control::conffiles(&files))?;
-    let mut build = Command::new("dpkg-deb");
-    if compression == Compression::Fast {
-        build.arg("-Znone");
+
+    /// Writes the archive, which is to be unpacked in `/`, and returns its path.
+    fn archive(&self) -> Result<PathBuf> {
+        let (version, architecture) = (&self.version, self.requirements.architecture);
+        let archive = self.out.join(format!("ekiden-{version}-linux-{architecture}.tar.gz"));
+        self.tree.archive(&archive).map(|()| archive)
     }
-    build.args(["--root-owner-group", "--build"]).arg(tree.root()).arg(&package);
-    capture(&mut build)?;
-    Ok(Packed { package: Some(package), archive })
+
+    /// Writes the Debian package, and returns its path. It comes last, since it adds files that no archive may have.
+    pub fn into_package(self, compression: Compression) -> Result<PathBuf> {
+        let Self { tree, requirements, version, templates, out } = self;
+        let package = out.join(format!("ekiden_{version}_{}.deb", requirements.architecture));
+        let files = tree.files()?;
+        tree.add_folder(&templates, "DEBIAN")?;
+        let control = control::text(&version, &requirements, tree::kibibytes(&files));
+        tree.write("DEBIAN/control", &control)?;
+        tree.write("DEBIAN/conffiles", &control::conffiles(&files))?;
+        let mut build = Command::new("dpkg-deb");
+        if compression == Compression::Fast {
+            build.arg("-Znone");
+        }
+        build.args(["--root-owner-group", "--build"]).arg(tree.root()).arg(&package);
+        capture(&mut build).map(|_| package)
+    }
 }
 
 /// Adds all files that the package installs to the staging folder.

@@ -7,10 +7,10 @@ use std::{
     process::Command,
 };
 
-use super::Compression;
 use crate::{Failure, Result, command::capture};
 
 /// The staging folder, removed on drop.
+#[derive(Debug)]
 pub(super) struct Tree(PathBuf);
 
 impl Tree {
@@ -102,15 +102,11 @@ impl Tree {
     ///
     /// Only empty folders get an archive entry of their own. Other folders get none, because unpacking a folder's entry
     /// changes the mode and mtime of that folder if it already exists.
-    pub(super) fn archive(&self, archive: &Path, compression: Compression) -> Result<()> {
+    pub(super) fn archive(&self, archive: &Path) -> Result<()> {
         let mut found = Vec::new();
         self.walk(&self.0, &mut found)?;
         let mut tar = Command::new("tar");
-        let gzip = match compression {
-            Compression::Best => "gzip --best",
-            Compression::Fast => "gzip --fast",
-        };
-        tar.args(["--create", "--use-compress-program", gzip]);
+        tar.args(["--create", "--use-compress-program", "gzip --best"]);
         tar.args(["--owner=0", "--group=0", "--numeric-owner"]);
         tar.arg("--no-recursion").arg("--file").arg(archive).arg("--directory").arg(&self.0);
         capture(tar.args(found.into_iter().map(|(path, _)| path))).map(drop)
@@ -142,4 +138,28 @@ fn entries(folder: &Path) -> Result<Vec<PathBuf>> {
 fn set_mode(path: &Path, mode: u32) -> Result<()> {
     fs::set_permissions(path, fs::Permissions::from_mode(mode))
         .map_err(|error| Failure::file("change the permissions of", path, &error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_archive_has_the_files_and_only_the_empty_folders() {
+        let root = std::env::temp_dir().join(format!("ekiden-tree-{}", std::process::id()));
+        let (tree, archive) = (Tree::new(&root).unwrap(), root.with_extension("tar.gz"));
+        tree.write("etc/mesos/zk", "zk://localhost:2181/mesos").unwrap();
+        tree.make_folder("etc/mesos-slave").unwrap();
+        tree.archive(&archive).unwrap();
+        let listed = capture(Command::new("tar").arg("-tzvf").arg(&archive)).unwrap();
+        fs::remove_file(archive).unwrap();
+        let entries = listed.lines().map(|line| {
+            let columns: Vec<_> = line.split_whitespace().collect();
+            format!("{} {} {}", columns[0], columns[1], columns[columns.len() - 1])
+        });
+        assert_eq!(
+            entries.collect::<Vec<_>>(),
+            ["-rw-r--r-- 0/0 etc/mesos/zk", "drwxr-xr-x 0/0 etc/mesos-slave/"]
+        );
+    }
 }
