@@ -1,5 +1,7 @@
 //! Sends requests with `curl`, as the guide does.
 
+mod direct;
+
 use std::{collections::BTreeMap, process::Stdio};
 
 use anyhow::{Context, Result, ensure};
@@ -53,9 +55,10 @@ pub async fn curl(args: &[&str]) -> Result<Reply> {
     parse(&String::from_utf8_lossy(&output.stdout))
 }
 
-/// `GET url`.
+/// `GET url`, without starting `curl` where that is possible.
 pub async fn get(url: &str) -> Result<Reply> {
-    curl(&[url]).await
+    let Some((server, path)) = direct::target(url) else { return curl(&[url]).await };
+    Box::pin(direct::get(server, path)).await.with_context(|| format!("GET {url}"))
 }
 
 /// Like [`get`], but follows a master's redirect to the leader.

@@ -27,7 +27,7 @@ pub async fn until<T>(
                 return Err(error)
                     .with_context(|| format!("{what}: not true within {} s", timeout.as_secs()));
             }
-            // Back off: most attempts spawn a process, so polling too often would slow down the system under test.
+            // Back off: polling too often would slow down the system under test.
             Err(_) => tick.reset_after((start.elapsed() / 10).clamp(MIN_PAUSE, MAX_PAUSE)),
         }
     }
