@@ -17,7 +17,7 @@ use wire::marathon::ErrorBody;
 
 /// The reason why a page's data could not be loaded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
+#[serde(remote = "Self", rename_all = "snake_case")]
 pub enum ConsoleError {
     /// The requested object does not exist.
     #[error("{what} does not exist")]
@@ -53,6 +53,7 @@ pub enum ConsoleError {
         reason: String,
     },
 }
+wire::tagged!(ConsoleError, "kind");
 
 impl ConsoleError {
     /// Whether a retry may succeed.

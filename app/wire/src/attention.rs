@@ -73,7 +73,7 @@ pub enum Severity {
 
 /// What a concern is about.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(tag = "type", rename_all = "snake_case")]
+#[serde(remote = "Self", rename_all = "snake_case")]
 pub enum Subject {
     /// A master.
     Master {
@@ -114,6 +114,7 @@ pub enum Subject {
         name: String,
     },
 }
+crate::tagged!(Subject, "type");
 
 /// A task that shows a concern.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -132,7 +133,7 @@ pub struct Witness {
 
 /// Why something needs attention.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
+#[serde(remote = "Self", rename_all = "snake_case")]
 pub enum Cause {
     /// A task needed more memory than it may have.
     OutOfMemory {
@@ -298,10 +299,11 @@ pub enum Cause {
         needed: usize,
     },
 }
+crate::tagged!(Cause, "kind");
 
 /// Why no agent takes an instance.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
+#[serde(remote = "Self", rename_all = "snake_case")]
 pub enum Shortage {
     /// No agent that is otherwise suitable has enough of a resource.
     TooLittle {
@@ -361,6 +363,7 @@ pub enum Shortage {
     /// No agent offers anything that the app may use.
     NoOffer,
 }
+crate::tagged!(Shortage, "kind");
 
 /// An amount in an app's definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -376,7 +379,7 @@ pub enum Resource {
 
 /// A step that would mend a concern. It applies to the concern's subject.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(tag = "action", rename_all = "snake_case")]
+#[serde(remote = "Self", rename_all = "snake_case")]
 pub enum Fix {
     /// Raise an amount, or its entry in `resourceLimits` if it has one.
     Raise {
@@ -455,3 +458,4 @@ pub enum Fix {
         command: String,
     },
 }
+crate::tagged!(Fix, "action");

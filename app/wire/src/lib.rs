@@ -34,5 +34,6 @@ pub mod progress;
 pub mod routes;
 pub mod secrets;
 pub mod strategy;
+pub mod tagged;
 pub mod terminal;
 pub mod volumes;

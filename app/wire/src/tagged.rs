@@ -1,0 +1,169 @@
+//! Enums whose JSON names the variant in one of its fields: `{"kind": "signal", "signal": "Killed"}`.
+//!
+//! `#[serde(tag = "kind")]` reads and writes the same objects, but generates code with which each variant can also be
+//! read from a list, and each field from a number or from bytes. The enums of the consoles' start pages have so many
+//! variants that this shows in the time to load them.
+
+use serde::de::value::{MapDeserializer, StringDeserializer};
+use serde::de::{self, DeserializeSeed, EnumAccess, Unexpected, VariantAccess, Visitor};
+use serde::ser::{self, SerializeMap as _};
+use serde::{Deserialize as _, Deserializer, Serializer, forward_to_deserialize_any};
+use serde_json::{Error, Map, Value};
+
+/// Implements `Serialize` and `Deserialize` for an enum that derives both with `#[serde(remote = "Self")]`. Its variants
+/// have named fields or none.
+#[macro_export]
+macro_rules! tagged {
+    ($type:ident, $tag:literal) => {
+        impl serde::Serialize for $type {
+            fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+                $crate::tagged::write(to, $tag, |to| Self::serialize(self, to))
+            }
+        }
+
+        impl<'de> serde::Deserialize<'de> for $type {
+            fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+                let variant = $crate::tagged::read(from, $tag)?;
+                Self::deserialize(variant).map_err(serde::de::Error::custom)
+            }
+        }
+    };
+}
+
+/// Writes as one object what `derived` writes as `"name"` or as `{"name": {…}}`.
+#[doc(hidden)]
+pub fn write<S: Serializer>(
+    to: S,
+    tag: &'static str,
+    derived: impl FnOnce(serde_json::value::Serializer) -> Result<Value, Error>,
+) -> Result<S::Ok, S::Error> {
+    let variant = match derived(serde_json::value::Serializer).map_err(ser::Error::custom)? {
+        Value::String(name) => Some((name, Value::Object(Map::new()))),
+        Value::Object(outer) => outer.into_iter().next(),
+        _ => None,
+    };
+    let Some((name, Value::Object(fields))) = variant else {
+        return Err(ser::Error::custom(format!("a variant with a `{tag}` needs named fields")));
+    };
+    let mut object = to.serialize_map(Some(1 + fields.len()))?;
+    object.serialize_entry(tag, &name)?;
+    fields.iter().try_for_each(|(key, value)| object.serialize_entry(key, value))?;
+    object.end()
+}
+
+/// Reads an object, and takes the variant's name out of it.
+#[doc(hidden)]
+pub fn read<'de, D: Deserializer<'de>>(from: D, tag: &'static str) -> Result<Variant, D::Error> {
+    let mut fields = Map::deserialize(from)?;
+    match fields.remove(tag) {
+        Some(Value::String(name)) => Ok(Variant { name, fields: Fields(fields) }),
+        Some(_) => Err(de::Error::custom(format!("`{tag}` must be the name of a variant"))),
+        None => Err(de::Error::missing_field(tag)),
+    }
+}
+
+/// What the derived code reads an enum from.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Variant {
+    name: String,
+    fields: Fields,
+}
+
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Fields(Map<String, Value>);
+
+impl<'de> Deserializer<'de> for Variant {
+    type Error = Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_enum(self)
+    }
+
+    forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit unit_struct
+        newtype_struct seq tuple tuple_struct map struct enum identifier ignored_any
+    }
+}
+
+impl<'de> EnumAccess<'de> for Variant {
+    type Error = Error;
+    type Variant = Fields;
+
+    fn variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<(S::Value, Fields), Error> {
+        Ok((seed.deserialize(StringDeserializer::<Error>::new(self.name))?, self.fields))
+    }
+}
+
+impl<'de> VariantAccess<'de> for Fields {
+    type Error = Error;
+
+    fn unit_variant(self) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn struct_variant<V: Visitor<'de>>(self, _: &[&str], visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_map(MapDeserializer::new(self.0.into_iter()))
+    }
+
+    fn newtype_variant_seed<S: DeserializeSeed<'de>>(self, _: S) -> Result<S::Value, Error> {
+        Err(de::Error::invalid_type(Unexpected::NewtypeVariant, &"named fields"))
+    }
+
+    fn tuple_variant<V: Visitor<'de>>(self, _: usize, _: V) -> Result<V::Value, Error> {
+        Err(de::Error::invalid_type(Unexpected::TupleVariant, &"named fields"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde::{Deserialize, Serialize};
+
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    #[serde(remote = "Self", rename_all = "snake_case")]
+    enum Ours {
+        NoFields,
+        Nested { also: Option<Box<Self>>, size: f64 },
+    }
+    tagged!(Ours, "kind");
+
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    #[serde(tag = "kind", rename_all = "snake_case")]
+    enum Serdes {
+        NoFields,
+        Nested { also: Option<Box<Self>>, size: f64 },
+    }
+
+    #[test]
+    fn objects_are_read_and_written_as_serde_does_with_a_tag() {
+        for text in [
+            r#"{"kind": "no_fields"}"#,
+            r#"{"kind": "no_fields", "of_a_later_version": 1}"#,
+            r#"{"size": 2, "kind": "nested"}"#,
+            r#"{"kind": "nested", "size": 0.1, "also": {"kind": "no_fields"}, "later": [{}]}"#,
+        ] {
+            let ours: Ours = serde_json::from_str(text).unwrap();
+            let serdes: Serdes = serde_json::from_str(text).unwrap();
+            assert_eq!(format!("{ours:?}"), format!("{serdes:?}"));
+            let written = [serde_json::to_string(&ours), serde_json::to_string(&serdes)];
+            let [ours, serdes] = written.map(Result::unwrap);
+            assert_eq!(ours, serdes);
+        }
+    }
+
+    #[test]
+    fn a_wrong_object_is_refused_with_the_reason() {
+        for (text, reason) in [
+            (r#"{"size": 1}"#, "missing field `kind`"),
+            (r#"{"kind": 1}"#, "`kind` must be the name of a variant"),
+            (r#"{"kind": "other"}"#, "unknown variant `other`, expected `no_fields` or `nested`"),
+            (r#"{"kind": "nested"}"#, "missing field `size`"),
+            (r#"{"kind": "nested", "size": "1"}"#, "invalid type: string \"1\", expected f64"),
+            (r#"["no_fields"]"#, "invalid type: sequence, expected a map"),
+        ] {
+            let error = serde_json::from_str::<Ours>(text).unwrap_err().to_string();
+            assert!(error.starts_with(reason), "{text}: {error}");
+        }
+    }
+}
