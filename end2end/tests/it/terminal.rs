@@ -224,7 +224,10 @@ async fn use_colours_vi_and_top(browser: &Browser) -> Result<()> {
 
     browser.keys("vi /note; cat /note\n").await?;
     shows(browser, "~\n~\n").await?;
-    browser.keys(&format!("ione\ntwo{}!{}", Key::Up.value(), Key::Escape.value())).await?;
+    browser.keys("ione\ntwo").await?;
+    // BusyBox's `vi` goes up from the column that it last drew, and does not draw while a key is waiting.
+    shows(browser, "one\ntwo\n").await?;
+    browser.keys(&format!("{}!{}", Key::Up.value(), Key::Escape.value())).await?;
     shows(browser, "- /note [Modified] 1/2").await?;
     run(browser, ":wq", "cat /note\none!\ntwo\n").await?;
 
