@@ -26,6 +26,9 @@ use crate::apps::AppsConsole;
 
 /// How often a stream that has caught up looks for new tasks and lines.
 const POLL: Duration = Duration::from_millis(500);
+/// How long a stream waits for the leader's lease. A leader that is short of processor time lacks that for a moment.
+const LEASE_WAIT: Duration = Duration::from_secs(5);
+const LEASE_POLL: Duration = Duration::from_millis(20);
 /// Keeps proxies from closing a quiet event stream.
 const HEARTBEAT: Duration = Duration::from_secs(15);
 /// The fewest lines that an agent is asked for, however many agents there are.
@@ -124,7 +127,7 @@ impl Feed {
                     reason: "the master is stopping".to_owned(),
                 });
             }
-            chunk += &self.list().await?;
+            chunk += &self.list_when_leading().await?;
             chunk += &self.round().await;
             self.is_over = !self.request.follows && !self.follower.is_behind();
             if self.request.format == Format::Json && start.elapsed() >= HEARTBEAT {
@@ -135,14 +138,27 @@ impl Feed {
         Ok((!chunk.is_empty()).then(|| self.reader.charged(chunk.into())))
     }
 
+    async fn list_when_leading(&mut self) -> Result<String, ConsoleError> {
+        let start = Instant::now();
+        loop {
+            match self.list().await {
+                Err(ConsoleError::Unavailable { .. }) if start.elapsed() < LEASE_WAIT => {
+                    tokio::time::sleep(LEASE_POLL).await;
+                }
+                listed => return listed,
+            }
+        }
+    }
+
     /// Looks for the tasks that have run since the last look.
     async fn list(&mut self) -> Result<String, ConsoleError> {
         let Request { app, tasks, after, lines, follows, format, .. } = &self.request;
-        if self.listed.is_some_and(|(at, _)| !follows || at.elapsed() < POLL) {
+        // This comes before every round, since no agent can be asked without the lease.
+        let now = self.console.state().map(|(snapshot, now)| id_at(snapshot.wall(now)))?;
+        let earlier = self.listed;
+        if earlier.is_some_and(|(at, _)| !follows || at.elapsed() < POLL) {
             return Ok(String::new());
         }
-        let now = self.console.state().map(|(snapshot, now)| id_at(snapshot.wall(now)))?;
-        let earlier = self.listed.replace((Instant::now(), now));
         let period = earlier.map_or(*after, |(_, since)| since)..lines.before;
         let found = match self.console.sources(app, tasks, period).await {
             // The app has been destroyed. What is left is read, and then the stream ends.
@@ -152,6 +168,7 @@ impl Feed {
             }
             found => found?,
         };
+        self.listed = Some((Instant::now(), now));
         self.follower.list(found.sources().cloned());
         Ok(if found.is_incomplete && earlier.is_none() { format.omitted() } else { "" }.to_owned())
     }

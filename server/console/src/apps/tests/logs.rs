@@ -1,5 +1,6 @@
 //! `/ekiden/v1/logs` and its tab, with a master whose agents answer as the test says.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use axum::extract::Path;
@@ -13,14 +14,14 @@ use web::query::Query;
 use wire::logs::{LineId, Page, Stream};
 
 use super::{
-    AppsConsole, Arc, ChangeFeed, Core, MasterFiles, Router, apps_router, assert_has, command,
-    config, get, json,
+    AppsConsole, Arc, ChangeFeed, Core, Instant, Marathon, MasterFiles, Router, Snapshot,
+    apps_router, assert_has, command, config, get, json,
 };
 
 const LOGS: &str = "/ekiden/v1/logs?app=/shop/web";
 
 /// Every sandbox has three lines. The agent `hung` never answers; `waits` counts the requests for its lines.
-async fn console(core: &Arc<Core>, waits: Arc<AtomicUsize>) -> Router {
+async fn console(leader: Arc<impl Marathon>, waits: Arc<AtomicUsize>) -> Router {
     let answer = async move |Path(agent): Path<String>, uri: Uri| {
         let request = LinesRequest::parse(&Query::of(&uri)).unwrap();
         if agent == "hung" {
@@ -49,7 +50,7 @@ async fn console(core: &Arc<Core>, waits: Arc<AtomicUsize>) -> Router {
     let address = listener.local_addr().unwrap().to_string();
     tokio::spawn(axum::serve(listener, master).into_future());
     let files = MasterFiles::new(Arc::new(move || Some(address.clone())));
-    apps_router(Arc::new(AppsConsole { files, ..core.console() }), ChangeFeed::new().1, config())
+    apps_router(Arc::new(AppsConsole::new(leader, files)), ChangeFeed::new().1, config())
 }
 
 #[tokio::test]
@@ -60,7 +61,7 @@ async fn pages_and_downloads_cover_more_tasks_than_one_request_to_an_agent_and_t
     while tasks.len() < 120 {
         tasks.extend(core.run_on("S1"));
     }
-    let router = console(&core, Arc::default()).await;
+    let router = console(core, Arc::default()).await;
     let read = async |query: &str| get(router.clone(), &format!("{LOGS}{query}"), &[]).await.body;
     let newest: Page = json(&read("").await);
     let older: Page = json(&read(&format!("&before={}", newest.older.unwrap())).await);
@@ -94,7 +95,7 @@ async fn an_agent_that_hangs_is_named_everywhere_and_waited_for_once() {
     core.run_on("hung");
     core.scale("/shop/web", 2);
     core.run_on("S1");
-    let router = console(&core, Arc::clone(&waits)).await;
+    let router = console(core, Arc::clone(&waits)).await;
     for (path, named) in [
         (LOGS, r#""host":"host-hung","reason":"it has not answered within 2 s""#),
         (&format!("{LOGS}&format=text"), "# No lines from host-hung"),
@@ -105,6 +106,37 @@ async fn an_agent_that_hangs_is_named_everywhere_and_waited_for_once() {
     assert_eq!(waits.load(Relaxed), 1);
 }
 
+/// A leader that is without its lease for some of the calls.
+struct Stalling {
+    core: Arc<Core>,
+    calls: AtomicUsize,
+    lapse: Range<usize>,
+}
+
+impl Marathon for Stalling {
+    fn snapshot(&self) -> Option<Arc<Snapshot>> {
+        self.core.snapshot().filter(|_| !self.lapse.contains(&self.calls.fetch_add(1, Relaxed)))
+    }
+
+    fn now(&self) -> Instant {
+        self.core.now()
+    }
+}
+
+#[tokio::test]
+async fn a_stream_outlasts_a_moment_in_which_the_leader_has_no_lease() {
+    let core = Core::new();
+    core.create(&command("/shop/web"), 1);
+    core.run_on("S1");
+    // The first call admits the request.
+    for lapse in [1..4, 2..5] {
+        let leader = Arc::new(Stalling { core: Arc::clone(&core), calls: 0.into(), lapse });
+        let router = console(Arc::clone(&leader), Arc::default()).await;
+        assert_eq!(get(router, &format!("{LOGS}&format=text"), &[]).await.body.lines().count(), 3);
+        assert!(leader.calls.load(Relaxed) > leader.lapse.end, "the stream has missed the lapse");
+    }
+}
+
 #[tokio::test]
 async fn logs_are_for_those_who_may_read_the_apps_sandboxes() {
     let core = Core::new();
@@ -112,7 +144,7 @@ async fn logs_are_for_those_who_may_read_the_apps_sandboxes() {
         core.create(&command(id), 1);
         core.run_on("S1").remove(0)
     });
-    let router = console(&core, Arc::default()).await;
+    let router = console(core, Arc::default()).await;
     let direct = format!("/ui/api/v1/agents/S1/files/lines?framework=F-0000&executor={own}");
     for (caller, path, status) in [
         (deployer(), LOGS, 200),
