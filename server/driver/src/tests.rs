@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::*;
 
+mod forward;
 mod full;
 mod thread;
 use host::clock::Clock;

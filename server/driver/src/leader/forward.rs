@@ -29,6 +29,8 @@ use web::relay::{self, Relayed};
 
 /// How long a request waits for a reachable leader.
 const LEADER_WAIT: Duration = Duration::from_secs(5);
+/// How long a request to a single master waits for that to be ready.
+const LEASE_WAIT: Duration = Duration::from_secs(1);
 /// Shortest pause between two attempts.
 const RETRY: Duration = Duration::from_millis(5);
 /// After a leader change, how long to keep waiting for the former leader's response to a request that cannot be
@@ -79,6 +81,15 @@ impl Forwarder {
     /// Whether this master is in contact with other masters. Always false in a single-master cluster.
     fn has_peers(&self) -> bool {
         self.cluster.members().borrow().len() > 1
+    }
+
+    /// A single master forwards nothing, but when it is short of processor time, it too can lack its lease for a moment.
+    async fn await_own_lease(&self) {
+        let deadline = Instant::now() + LEASE_WAIT;
+        let is_single = || self.cluster.members().borrow().len() == 1;
+        while is_single() && !(self.is_ready)() && Instant::now() < deadline {
+            sleep(RETRY).await;
+        }
     }
 
     fn handles_locally(&self) -> bool {
@@ -207,6 +218,7 @@ impl Forwarder {
 }
 
 async fn handle(State(forwarder): State<Arc<Forwarder>>, request: Request, next: Next) -> Response {
+    forwarder.await_own_lease().await;
     if forwarder.handles_locally() {
         return forwarder.handle_locally(request, next).await;
     }
