@@ -30,6 +30,9 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for hydration before loading the page again. A network change can abort the download of the
 /// script that loads the program, and browsers do not retry that.
 const HYDRATION_TIMEOUT: Duration = Duration::from_secs(20);
+/// What a busy server sends in place of a page's data. Without JavaScript, only a reload brings the data. The notice of
+/// a lasting error differs by its link.
+const NO_DATA_YET: &str = "[data-testid=error-row]:not(:has([data-testid=way-back]))";
 /// Chromium without its own tabs and toolbars. It needs half the processor time to start and to load a page.
 const HEADLESS_SHELL: &str = "/usr/lib/chromium/chromium-headless-shell";
 
@@ -176,9 +179,7 @@ impl Browser {
         until(&format!("`{css}` is shown"), TIMEOUT, async || self.find_now(css).await).await
     }
 
-    /// Like [`Self::find`], but for a browser without JavaScript: reloads the page until the element appears. If the
-    /// page's data takes too long to load, the server sends the page without the data. Without JavaScript, a reload is
-    /// the only way to get that data.
+    /// Like [`Self::find`], but for a browser without JavaScript: reloads the page until the element appears.
     pub async fn find_by_reloading(&self, css: &str) -> Result<WebElement> {
         until(&format!("`{css}` is shown"), TIMEOUT, async || match self.find_now(css).await {
             Ok(found) => Ok(found),
@@ -488,6 +489,15 @@ impl Browser {
         if let Some(address) = tree["frameTree"]["frame"]["unreachableUrl"].as_str() {
             self.driver.refresh().await?;
             anyhow::bail!("the browser could not load {address}");
+        }
+        // If it strikes after the headers, the page stays empty instead, and only its age tells it from one that loads.
+        let empty = "return performance.now() > 2000 && !document.body?.hasChildNodes()";
+        let is_empty = self.script(empty).await? == true;
+        let is_late =
+            !self.has_scripts && !self.driver.find_all(By::Css(NO_DATA_YET)).await?.is_empty();
+        if is_empty || is_late {
+            self.driver.refresh().await?;
+            anyhow::bail!("the page came without its content");
         }
         anyhow::bail!("the page shows no such element")
     }

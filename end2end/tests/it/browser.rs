@@ -12,36 +12,63 @@ const HEAD: &str = "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nConnection: cl
 
 #[tokio::test]
 async fn a_form_that_ends_on_the_browsers_error_page_is_sent_again() -> Result<()> {
+    let broken = "Content-Length: 1\r\nContent-Length: 2\r\n\r\n";
+    outlasts(Fault { request: "POST", answer: broken }, BrowserProfile::ENGLISH).await
+}
+
+#[tokio::test]
+async fn without_scripts_a_page_that_lacks_its_data_is_loaded_again() -> Result<()> {
+    let late = "\r\n<section data-testid=error-row>No data right now</section>";
+    let profile = BrowserProfile { has_scripts: false, ..BrowserProfile::ENGLISH };
+    outlasts(Fault { request: "GET / ", answer: late }, profile).await
+}
+
+#[tokio::test]
+async fn a_page_whose_download_breaks_off_is_loaded_again() -> Result<()> {
+    let half = "Content-Length: 100\r\n\r\n<html>";
+    outlasts(Fault { request: "GET / ", answer: half }, BrowserProfile::ENGLISH).await
+}
+
+/// What the first request that begins with `request` gets after [`HEAD`].
+#[derive(Clone, Copy)]
+struct Fault {
+    request: &'static str,
+    answer: &'static str,
+}
+
+/// Opens a form and sends it.
+async fn outlasts(fault: Fault, profile: BrowserProfile) -> Result<()> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let address = format!("http://{}/", listener.local_addr()?);
-    let browsing = Browser::run("error-page", BrowserProfile::ENGLISH, async |browser| {
+    let browsing = Browser::run("spoiled-page", profile, async |browser| {
         browser.go(&address).await?;
         browser.click("button").await?;
         browser.find("#sent").await.map(drop)
     });
     tokio::select! {
         outcome = browsing => outcome,
-        outcome = spoil_the_first_post(listener) => outcome,
+        outcome = serve(listener, fault) => outcome,
     }
 }
 
-async fn spoil_the_first_post(listener: TcpListener) -> Result<()> {
-    let has_posted = Arc::new(AtomicBool::new(false));
+async fn serve(listener: TcpListener, fault: Fault) -> Result<()> {
+    let has_struck = Arc::new(AtomicBool::new(false));
     loop {
         // The browser opens connections in advance, and may never use them.
-        tokio::spawn(answer(listener.accept().await?.0, Arc::clone(&has_posted)));
+        tokio::spawn(answer(listener.accept().await?.0, fault, Arc::clone(&has_struck)));
     }
 }
 
-async fn answer(mut stream: TcpStream, has_posted: Arc<AtomicBool>) -> Result<()> {
+async fn answer(mut stream: TcpStream, fault: Fault, has_struck: Arc<AtomicBool>) -> Result<()> {
     let mut request = vec![0; 4_096];
     let length = stream.read(&mut request).await?;
-    let rest = if !request[..length].starts_with(b"POST") {
-        "\r\n<form method=post><button>Send</button></form>"
-    } else if has_posted.swap(true, Ordering::Relaxed) {
+    let begins_with = |text: &str| request[..length].starts_with(text.as_bytes());
+    let rest = if begins_with(fault.request) && !has_struck.swap(true, Ordering::Relaxed) {
+        fault.answer
+    } else if begins_with("POST") {
         "\r\n<p id=sent>Sent</p>"
     } else {
-        "Content-Length: 1\r\nContent-Length: 2\r\n\r\n"
+        "\r\n<form method=post><button>Send</button></form>"
     };
     Ok(stream.write_all(format!("{HEAD}{rest}").as_bytes()).await?)
 }

@@ -364,8 +364,8 @@ impl Walkthrough<'_> {
         .await?;
         let Some(browser) = self.browser else { return Ok(()) };
         browser.go(url).await?;
-        browser.text("body", |text| text.contains(wanted)).await?;
-        Ok(())
+        // A network change can break off the download after the headers, which leaves the page empty.
+        browser.text_by_reloading("body", |text| text.contains(wanted)).await
     }
 
     /// Reads the `stdout` and `stderr` of every instance directly from its agent, and those of the last instance through
