@@ -124,9 +124,11 @@ async fn outlast_an_agent(browser: &Browser, cluster: &Cluster, followed: &Path)
                 page["unanswered"][0]["host"] == host && page["lines"][0]["host"] == other,
                 "{page}"
             );
+            let stream = std::fs::read_to_string(followed)?;
+            let last: Vec<_> = stream.lines().rev().take(6).collect();
             ensure!(
-                std::fs::read_to_string(followed)?.contains("event: unanswered"),
-                "the stream names no agent"
+                stream.contains("event: unanswered"),
+                "the stream names no agent, and ends in {last:?}"
             );
             Ok(())
         })
