@@ -35,6 +35,8 @@ use crate::{
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a node may take to exit when its cluster is dropped.
 const EXIT_TIMEOUT: Timespec = Timespec { tv_sec: 5, tv_nsec: 0 };
+/// Other tests can keep a leader from the processor or the disk for longer than the default of `--election_timeout`.
+pub(crate) const STEADY_ELECTION_TIMEOUT: &str = "2secs";
 
 /// A running cluster; dropping it stops its processes and removes its containers.
 #[derive(Debug)]
@@ -95,6 +97,12 @@ impl Cluster {
     /// Sets the number of masters for the next start.
     pub fn set_masters(&mut self, masters: u8) {
         self.options.masters = Some(masters);
+    }
+
+    /// Has the next start use three masters, whose leader changes only when the test takes it away.
+    pub fn set_steady_masters(&mut self) {
+        self.set_masters(3);
+        self.set("MESOS_ELECTION_TIMEOUT", STEADY_ELECTION_TIMEOUT);
     }
 
     /// Sets an environment variable that takes effect the next time the cluster starts. This can be used to pass a flag

@@ -18,6 +18,7 @@ use tokio::process::Child;
 use tokio::time::timeout;
 use wire::members::{Member, Members, Role};
 
+use crate::cluster::STEADY_ELECTION_TIMEOUT;
 use crate::isolated_machine::IsolatedMachine;
 use crate::waiting::until;
 use crate::{commands, plain_http};
@@ -130,6 +131,19 @@ impl Ensemble {
         }
         let hub = File::open(format!("/proc/{}/ns/net", ensemble.machines[0].pid()))?;
         move_into_link_name_space(hub.as_fd(), Some(LinkNameSpaceType::Network))?;
+        Ok(ensemble)
+    }
+
+    /// Like [`Self::prepare`], for a test that needs the leaders to change only when it takes them away.
+    pub async fn prepare_steady() -> Result<Self> {
+        let ensemble = Self::prepare().await?;
+        for master in MASTERS {
+            ensemble.configure(
+                master,
+                "etc/mesos-master/election_timeout",
+                STEADY_ELECTION_TIMEOUT,
+            )?;
+        }
         Ok(ensemble)
     }
 

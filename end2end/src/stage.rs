@@ -34,7 +34,7 @@ impl Stage {
         let mut cluster = Cluster::prepare(1, &[arguments, &["--containerizers=mesos"]].concat())?;
         cluster.set("MESOS_RESOURCES", "cpus:1;mem:2048");
         variables.iter().for_each(|(name, value)| cluster.set(name, value));
-        cluster.set_masters(3);
+        cluster.set_steady_masters();
         cluster.run().await?;
         let token = until("every master knows the operator's token", TIMEOUT, async || {
             let read = |master| {

@@ -108,7 +108,7 @@ async fn check_audit_trail(master: &str, cookie: &str) -> Result<()> {
 #[tokio::test]
 async fn the_first_account_enables_authentication_on_a_running_cluster() -> Result<()> {
     let mut cluster = Cluster::prepare(1, &["--containerizers=mesos"])?;
-    cluster.set_masters(3);
+    cluster.set_steady_masters();
     cluster.run().await?;
     let at = |host: u8, rest: &str| format!("http://{}:{rest}", cluster.network().address(host));
     user(&cluster, "add ann --role operator").await?;

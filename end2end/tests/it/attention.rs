@@ -39,7 +39,7 @@ const SENTENCES: [&str; 17] = [
 #[tokio::test]
 async fn every_cause_is_read_on_the_start_pages_and_fixed_in_three_clicks() -> Result<()> {
     let mut cluster = Cluster::prepare(3, &[])?;
-    cluster.set_masters(3);
+    cluster.set_steady_masters();
     let disk = SmallDisk::mount(&cluster.data().join("agent-2"), 1_024)?;
     cluster.run().await?;
     let registry = Registry::start().await?;

@@ -46,7 +46,7 @@ async fn finds(cluster: &Cluster, args: &str, predicate: impl Fn(&str) -> bool) 
 async fn start() -> Result<Cluster> {
     let flags = ["--lb", "--dns", "--high_ports", "--containerizers=mesos"];
     let mut cluster = Cluster::prepare(1, &flags)?;
-    cluster.set_masters(3);
+    cluster.set_steady_masters();
     cluster.run().await?;
     let app = json!({
         "id": "/shop/web", "cpus": 0.1, "mem": 16,

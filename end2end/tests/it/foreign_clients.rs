@@ -65,7 +65,7 @@ async fn marathons_python_library_gets_full_plans_by_webhook() -> Result<()> {
 async fn an_unmodified_pymesos_framework_finds_the_leader_through_zookeeper() -> Result<()> {
     let client = Client::install("pymesos", "pymesos_framework.py").await?;
     let mut cluster = Cluster::prepare(1, &[])?;
-    cluster.set_masters(3);
+    cluster.set_steady_masters();
     cluster.run().await?;
     let first_leads = get(&cluster.master("/slaves")).await?.status == 200;
     let standby = cluster.network().address(if first_leads { 2 } else { 1 });

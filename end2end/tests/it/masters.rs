@@ -80,16 +80,13 @@ async fn deployments_complete_under_every_fault_and_nothing_is_launched_twice() 
 
 #[tokio::test]
 async fn followers_forward_requests_and_the_history_survives_a_leader_change() -> Result<()> {
-    let mut cluster = Ensemble::prepare().await?;
+    let mut cluster = Ensemble::prepare_steady().await?;
     for master in MASTERS {
         cluster.configure(
             master,
             "etc/mesos-master/allowed_hosts",
             &format!("m{master}.example.com"),
         )?;
-        // Use a long election timeout, so that other tests loading the machine cannot trigger an election. The leaders
-        // must change only when this test causes a failover.
-        cluster.configure(master, "etc/mesos-master/election_timeout", "2secs")?;
     }
     let leaders = cluster.start_all("noop").await?;
     let redirect =
@@ -145,7 +142,7 @@ async fn followers_forward_requests_and_the_history_survives_a_leader_change() -
 
 #[tokio::test]
 async fn a_leader_with_a_full_disk_steps_down_and_catches_up_later() -> Result<()> {
-    let mut cluster = Ensemble::prepare().await?;
+    let mut cluster = Ensemble::prepare_steady().await?;
     let disks = MASTERS
         .map(|master| SmallDisk::mount(&cluster.work_dir(master), 500))
         .into_iter()

@@ -33,7 +33,7 @@ async fn kill_leaders(cluster: &Cluster, database: &Database<'_>) -> Result<()> 
 #[tokio::test]
 async fn postgresql_loses_no_transaction_to_an_upgrade_a_reboot_or_a_failover() -> Result<()> {
     let mut cluster = Cluster::prepare(2, &[])?;
-    cluster.set_masters(3);
+    cluster.set_steady_masters();
     cluster.run().await?;
     let database = Database::create(&cluster, 200, 1).await?;
     let (first, address) = (cluster.app("db").await?["tasks"][0].take(), database.address().await);

@@ -50,7 +50,7 @@ impl Journey {
     async fn begin() -> Result<Self> {
         let python = python_with("mesos_cli").await?;
         let mut cluster = Cluster::prepare(1, &[])?;
-        cluster.set_masters(3);
+        cluster.set_steady_masters();
         cluster.run().await?;
         let docker = json!({"type": "DOCKER", "docker": {"image": "busybox"}});
         for (id, container) in [("/shop/container", docker), ("/shop/command", Value::Null)] {

@@ -49,7 +49,7 @@ mod heavy {
 async fn shuffle_through_faults(mode: &[&str]) -> Result<Value> {
     let spark = Spark::install().await?;
     let mut cluster = Cluster::prepare(2, &["--containerizers=mesos"])?;
-    cluster.set_masters(3);
+    cluster.set_steady_masters();
     // Room for one task at a time. In fine mode, Spark forgets an executor on which a task has failed, and uses that
     // agent again only if there is room for a second one.
     cluster.set("MESOS_RESOURCES", "cpus:1.5;mem:2048");

@@ -54,7 +54,7 @@ struct Journey {
 impl Journey {
     async fn begin() -> Result<Self> {
         let mut cluster = Cluster::prepare(1, &[])?;
-        cluster.set_masters(3);
+        cluster.set_steady_masters();
         cluster.run().await?;
         let start = async |id, container| {
             let app = json!({"id": id, "cmd": "sleep 100000", "cpus": 0.5, "mem": 64, "container": container});

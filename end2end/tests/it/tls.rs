@@ -18,7 +18,7 @@ const PASSWORD: &str = "long enough";
 async fn a_cluster_with_tls_runs_apps_fails_over_and_reloads_certificates() -> Result<()> {
     let flags = ["--tls", "--lb", "--dns", "--high_ports", "--containerizers=mesos"];
     let mut cluster = Cluster::prepare(1, &flags)?;
-    cluster.set_masters(3);
+    cluster.set_steady_masters();
     cluster.run().await?;
     fs::write(cluster.data().join("password"), PASSWORD)?;
     user(&cluster, "add ann --role operator").await?;

@@ -20,7 +20,7 @@ const LOAD: &str = "dd if=/dev/zero bs=40M count=1 | sleep 9999 & \
 #[tokio::test]
 async fn charts_agree_with_known_loads_and_survive_a_failover() -> Result<()> {
     let mut cluster = Cluster::prepare(1, &[])?;
-    cluster.set_masters(3);
+    cluster.set_steady_masters();
     cluster.run().await?;
     let docker =
         json!({"type": "DOCKER", "docker": {"image": "docker.io/busybox", "network": "BRIDGE"}});

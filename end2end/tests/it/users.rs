@@ -19,7 +19,7 @@ const PASSWORD: &str = "long enough";
 #[tokio::test]
 async fn accounts_are_managed_and_commands_run_by_keyboard_and_the_trail_tells_it() -> Result<()> {
     let mut cluster = Cluster::prepare(1, &["--containerizers=mesos"])?;
-    cluster.set_masters(3);
+    cluster.set_steady_masters();
     cluster.run().await?;
     for (id, instances) in [("/shop/nginx", 1), ("/staging/a", 0), ("/staging/b", 0)] {
         let app = json!({"id": id, "cmd": "exec sleep 600", "cpus": 0.1, "mem": 16, "instances": instances});

@@ -17,7 +17,8 @@ async fn lists(cluster: &Ensemble, wanted: impl Fn(&str) -> bool) -> Result<()> 
 
 #[tokio::test]
 async fn a_master_is_replaced_removed_and_added_again() -> Result<()> {
-    let mut cluster = Ensemble::start("noop").await?;
+    let mut cluster = Ensemble::prepare_steady().await?;
+    cluster.start_all("noop").await?;
     put(1, "web", &sleeper(1)).await?;
     let tasks = running(1, "web", 1).await?;
     let refused = cluster.ekiden(&["member", "replace", "1"]).await.unwrap_err().to_string();
@@ -46,7 +47,10 @@ async fn a_master_is_replaced_removed_and_added_again() -> Result<()> {
     cluster.start_master(leader)?;
     let command = format!("member add {leader} 192.0.2.{leader}:2888");
     cluster.machine(leader).wait_for_log("node", &command).await?;
-    cluster.ekiden(&command.split(' ').collect::<Vec<_>>()).await?;
+    until("the others have elected a leader, which adds the master", TIMEOUT, async || {
+        cluster.ekiden(&command.split(' ').collect::<Vec<_>>()).await
+    })
+    .await?;
     cluster.leaders().await?;
     cluster.inject(Fault::Kill, next(leader)).await?;
     ensure!(running(leader, "web", 1).await? == tasks);
@@ -55,7 +59,8 @@ async fn a_master_is_replaced_removed_and_added_again() -> Result<()> {
 
 #[tokio::test]
 async fn a_backup_starts_a_new_cluster_that_takes_over_the_running_tasks() -> Result<()> {
-    let mut cluster = Ensemble::start("noop").await?;
+    let mut cluster = Ensemble::prepare_steady().await?;
+    cluster.start_all("noop").await?;
     put(1, "web", &sleeper(2)).await?;
     let tasks = running(1, "web", 2).await?;
     let file = cluster.machine(0).path("backup").display().to_string();

@@ -18,7 +18,7 @@ async fn has_the_agent(master: usize) -> Result<()> {
 #[tokio::test]
 async fn the_last_master_goes_on_alone_while_tasks_run_and_the_former_ones_are_refused()
 -> Result<()> {
-    let mut cluster = Ensemble::prepare().await?;
+    let mut cluster = Ensemble::prepare_steady().await?;
     cluster.configure(SURVIVOR, "etc/mesos-master/backup_interval", "1secs")?;
     cluster.configure(LOST[0], "etc/mesos-master/backup_interval", "1secs")?;
     cluster.configure(LOST[0], "etc/mesos-master/backup_dir", "/dev/null/backups")?;
