@@ -35,11 +35,13 @@ impl Site {
     async fn volume(&self, arguments: &[&str]) -> Result<String> {
         let revive = async {
             loop {
-                let dead = until("an agent dies", TIMEOUT * 2, async || {
+                // `ekiden local` refuses the start until it has noticed the death.
+                until("an agent dies and is started", TIMEOUT * 2, async || {
                     let mut agents = ["agent-1", "agent-2"].into_iter();
-                    agents.find(|it| self.cluster.pid_of(it).is_err()).context("both run")
-                });
-                self.cluster.control("start", dead.await?).await?;
+                    let dead = agents.find(|it| self.cluster.pid_of(it).is_err());
+                    self.cluster.control("start", dead.context("both run")?).await
+                })
+                .await?;
             }
         };
         let arguments = [&["volume"], arguments].concat();
