@@ -117,6 +117,8 @@ async fn protect_restore_and_move(
             text.contains(&moved.0[..8]) && text.contains("By hand")
         })
         .await?;
+    // Its agent may have measured the new volume while that was empty, and does so again after 15 s.
+    browser.text(&row(&moved.0), |text| text.contains("19 MiB / 40 MiB")).await?;
     browser.keep_screenshot("volume-moved").await?;
     Ok(moved)
 }
