@@ -35,7 +35,8 @@ async fn a_followers_console_stays_live_and_keeps_form_input_during_a_failover()
         browser.type_into(&hook("field-appId"), "typed").await?;
 
         cluster.inject(Fault::Pause, leader).await?;
-        browser.text(&hook("toast"), |text| text.contains("Another master has taken over")).await?;
+        // After a slow failover, the first notification says that the page has reconnected.
+        browser.text(".toasts", |text| text.contains("Another master has taken over")).await?;
         fs::write(&gate, "")?;
         browser.type_into(&hook("field-cmd"), "sleep 1000").await?;
         browser.press(Key::Control + Key::Enter).await?;
