@@ -6,7 +6,7 @@ pub(super) const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
 
 /// Whether this error in the browser's console shows a fault.
 pub(super) fn is_fault(error: &str) -> bool {
-    !error.contains(NETWORK_CHANGED) && !is_late_refresh(error)
+    !error.contains(NETWORK_CHANGED) && !is_late_refresh(error) && !is_stalled_refresh(error)
 }
 
 /// A page refreshes its data by itself, so a request can cross the removal of the page's app, task or volume. The
@@ -17,16 +17,28 @@ fn is_late_refresh(error: &str) -> bool {
     })
 }
 
+/// A leader that is stalled in the middle of a request finds its lease lapsed. It rightly answers 503, and the page asks
+/// again.
+fn is_stalled_refresh(error: &str) -> bool {
+    error.split_once(" - ").is_some_and(|(address, reason)| {
+        ["/ui/api/v1/", wire::logs::PATH].iter().any(|path| address.contains(path))
+            && reason.contains("status of 503")
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn only_the_404_of_a_pages_own_data_is_no_fault() {
+    fn only_a_404_or_503_of_a_pages_own_data_is_no_fault() {
         for (path, status, expected) in [
             ("/ui/api/v1/use?period=hour&app=%2Fnotes", 404, false),
             ("/ui/api/v1/app?id=%2Fnotes", 404, false),
             ("/ui/api/v1/use?period=hour", 500, true),
+            ("/ui/api/v1/app?id=%2Fnotes", 503, false),
+            ("/ekiden/v1/logs?app=%2Fnotes", 503, false),
+            ("/v2/apps/notes", 503, true),
             ("/ui/assets/app.wasm", 404, true),
             ("/v2/apps/notes", 404, true),
         ] {
