@@ -6,23 +6,16 @@ pub(super) const NETWORK_CHANGED: &str = "ERR_NETWORK_CHANGED";
 
 /// Whether this error in the browser's console shows a fault.
 pub(super) fn is_fault(error: &str) -> bool {
-    !error.contains(NETWORK_CHANGED) && !is_late_refresh(error) && !is_stalled_refresh(error)
+    !error.contains(NETWORK_CHANGED) && !is_unlucky_refresh(error)
 }
 
-/// A page refreshes its data by itself, so a request can cross the removal of the page's app, task or volume. The
-/// answer is then rightly 404. Data that never arrives fails the step that waits for it.
-fn is_late_refresh(error: &str) -> bool {
-    error.split_once(" - ").is_some_and(|(address, reason)| {
-        address.contains("/ui/api/v1/") && reason.contains("status of 404")
-    })
-}
-
-/// A leader that is stalled in the middle of a request finds its lease lapsed. It rightly answers 503, and the page asks
-/// again.
-fn is_stalled_refresh(error: &str) -> bool {
-    error.split_once(" - ").is_some_and(|(address, reason)| {
-        ["/ui/api/v1/", wire::logs::PATH].iter().any(|path| address.contains(path))
-            && reason.contains("status of 503")
+/// A page refreshes its data by itself, so a request can cross the removal of the page's app, task or volume, or a
+/// stall of the leader. The answer is then rightly 404 or 503. Data that never arrives fails the step that waits for it.
+fn is_unlucky_refresh(error: &str) -> bool {
+    const DATA: &str = "/ui/api/v1/";
+    let Some((address, reason)) = error.split_once(" - ") else { return false };
+    [(DATA, 404), (DATA, 503), (wire::logs::PATH, 503)].iter().any(|(path, status)| {
+        address.contains(path) && reason.contains(&format!("status of {status}"))
     })
 }
 
