@@ -73,9 +73,14 @@ pub const COPIES: Format = Format {
     data_folder: "0.15.0",
 };
 
+/// Pods, task groups, and apps with a role, GPUs or what only the MESOS containerizer has. Masters of earlier versions
+/// cannot load such definitions, and would kill the tasks of a pod as strangers.
+pub const PODS: Format =
+    Format { level: 9, since: "0.16.0", feature: "a pod", data_folder: "0.16.0" };
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 8] =
-    [RECORDS, CHUNKS, ZNODES, OPERATION, EXECUTORS, RESERVATIONS, RESIDENTS, COPIES];
+pub const ALL: [Format; 9] =
+    [RECORDS, CHUNKS, ZNODES, OPERATION, EXECUTORS, RESERVATIONS, RESIDENTS, COPIES, PODS];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];
 

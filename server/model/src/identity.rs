@@ -1,16 +1,26 @@
 //! The ids of Marathon's instances and tasks.
 //!
-//! An instance id is `<safe path>.instance-<uuid>`, and a task id is `<instance id>._app.<incarnation>`. Path segments
-//! never contain an underscore, so the app id can be recovered from either kind of id.
+//! An instance id is `<safe path>.instance-<uuid>`, and a task id is `<instance id>.<container>.<incarnation>`. Path
+//! segments never contain an underscore, so the id of the app or pod can be recovered from either kind of id.
 
 use crate::{AppId, ExecutorId, InstanceId, TaskId};
 
 /// The placeholder container name in task ids, since an app has only one container.
 const ANONYMOUS_CONTAINER: &str = "_app";
 
-/// The id of the task that is the `incarnation`-th run of `instance`.
+/// The id of the task that is the `incarnation`-th run of an app's `instance`.
 pub fn task_of(instance: &InstanceId, incarnation: u64) -> TaskId {
-    TaskId::generate(format_args!("{instance}.{ANONYMOUS_CONTAINER}.{incarnation}"))
+    task_of_container(instance, ANONYMOUS_CONTAINER, incarnation)
+}
+
+/// The id of one container's task in the `incarnation`-th run of a pod's `instance`.
+pub fn task_of_container(instance: &InstanceId, container: &str, incarnation: u64) -> TaskId {
+    TaskId::generate(format_args!("{instance}.{container}.{incarnation}"))
+}
+
+/// The name of the pod's container that a task runs; `None` for the task of an app, and for any other id.
+pub fn container_of(task: &TaskId) -> Option<&str> {
+    parts(task).map(|(_, container, _)| container).filter(|name| *name != ANONYMOUS_CONTAINER)
 }
 
 /// The id of the task that a custom executor is named after. Marathon calls its executors `marathon-<task id>`.
@@ -31,15 +41,22 @@ pub fn app_of(instance: &InstanceId) -> Option<AppId> {
 ///
 /// Understands the formats of Marathon 1.5 and later; older ids do not name an instance.
 pub fn instance_of(task: &TaskId) -> Option<(InstanceId, u64)> {
+    parts(task).map(|(instance, _, incarnation)| (instance, incarnation))
+}
+
+fn parts(task: &TaskId) -> Option<(InstanceId, &str, u64)> {
     let text = task.as_str();
     let (rest, incarnation) = match text.rsplit_once('.') {
         Some((rest, number)) if number.bytes().all(|b| b.is_ascii_digit()) => {
-            (rest, number.parse().ok()?)
+            (rest, Some(number.parse().ok()?))
         }
-        Some(_) | None => (text, 1),
+        Some(_) | None => (text, None),
     };
-    let instance =
-        InstanceId::named(rest.strip_suffix(ANONYMOUS_CONTAINER)?.strip_suffix(['.', '_'])?)?;
+    let (instance, container) = match rest.strip_suffix(ANONYMOUS_CONTAINER) {
+        Some(instance) => (instance.strip_suffix(['.', '_'])?, ANONYMOUS_CONTAINER),
+        None => rest.rsplit_once('.').filter(|(_, name)| !name.is_empty() && incarnation.is_some())?,
+    };
+    let instance = InstanceId::named(instance)?;
     app_of(&instance)?;
-    Some((instance, incarnation))
+    Some((instance, container, incarnation.unwrap_or(1)))
 }

@@ -14,6 +14,7 @@ pub mod formats;
 mod id;
 pub mod identity;
 mod index;
+pub mod lacks;
 mod path_id;
 mod ranges;
 mod record;
@@ -42,3 +43,6 @@ pub use role::InvalidRole;
 pub use scalar::{InvalidScalar, Scalar};
 pub use task_state::TaskState;
 pub use time::{Instant, InvalidTimestamp, Timestamp};
+
+/// The name by which the MESOS containerizer knows the bridge network, which is the engine's own here.
+pub const MESOS_BRIDGE: &str = "mesos-bridge";
