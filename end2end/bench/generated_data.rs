@@ -207,8 +207,8 @@ impl Bench {
             Call::Revive(_) => self.wants_offers = true,
             Call::Suppress(_) => self.wants_offers = false,
             Call::Accept { launches, .. } => {
-                for task in launches.iter().filter_map(|launch| launch.instance.task.as_ref()) {
-                    let report = |state| update(&task.id, &task.agent, state);
+                for run in launches.iter().filter_map(|launch| launch.instance.run.as_ref()) {
+                    let report = |state| update(run.lead(), &run.agent, state);
                     self.updates.extend([report(TaskState::Starting), report(TaskState::Running)]);
                 }
             }

@@ -242,15 +242,15 @@ impl Bench {
             Call::Revive(_) => self.is_suppressed = false,
             Call::Suppress(_) => self.is_suppressed = true,
             Call::Accept { launches, .. } => {
-                for task in launches.iter().filter_map(|launch| launch.instance.task.as_ref()) {
-                    self.tasks.insert(task.id.clone(), task.agent.clone());
-                    let status = |state| update(&task.id, &task.agent, state);
+                for run in launches.iter().filter_map(|launch| launch.instance.run.as_ref()) {
+                    self.tasks.insert(run.lead().clone(), run.agent.clone());
+                    let status = |state| update(run.lead(), &run.agent, state);
                     self.updates.extend([status(TaskState::Starting), status(TaskState::Running)]);
                 }
             }
-            Call::Kill { task, .. } => {
-                if let Some(agent) = self.tasks.remove(&task) {
-                    self.updates.push(update(&task, &agent, TaskState::Killed));
+            Call::Kill { run, .. } => {
+                if let Some(agent) = self.tasks.remove(&run) {
+                    self.updates.push(update(&run, &agent, TaskState::Killed));
                 }
             }
             Call::Decline { .. }

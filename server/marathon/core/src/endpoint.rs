@@ -1,29 +1,29 @@
 //! The address at which a check reaches a task. This is the agent's hostname and the host port; if there is no host
 //! port, it is the container's own address and port.
 
-use crate::instance::Task;
+use crate::instance::Run;
 use crate::matching::ports;
 use crate::run_spec::{CheckPort, HealthCheck, Networking, Probe, RunSpec};
 
 /// The address that Marathon probes; `None` when the task has no such port.
-pub(crate) fn of_check(spec: &RunSpec, task: &Task, check: &HealthCheck) -> Option<(String, u16)> {
+pub(crate) fn of_check(spec: &RunSpec, run: &Run, check: &HealthCheck) -> Option<(String, u16)> {
     match port_of(check)? {
-        CheckPort::Number(number) if has_own_address(spec) => Some((own_address(task)?, number)),
-        CheckPort::Number(number) => Some((host(task), number)),
-        CheckPort::Index(index) => of_port(spec, task, index as usize),
+        CheckPort::Number(number) if has_own_address(spec) => Some((own_address(run)?, number)),
+        CheckPort::Number(number) => Some((host(run), number)),
+        CheckPort::Index(index) => of_port(spec, run, index as usize),
     }
 }
 
 /// The address at which Marathon reaches the declared port with this name.
-pub(crate) fn of_port_name(spec: &RunSpec, task: &Task, name: &str) -> Option<(String, u16)> {
+pub(crate) fn of_port_name(spec: &RunSpec, run: &Run, name: &str) -> Option<(String, u16)> {
     let declared = spec.networking().declared_ports();
     let index = declared.iter().position(|(_, port_name)| *port_name == Some(name))?;
-    of_port(spec, task, index)
+    of_port(spec, run, index)
 }
 
 /// The port to which the agent sends a check's probes. If the container has its own network, this is the container
 /// port, not the host port.
-pub(crate) fn local_port(spec: &RunSpec, task: &Task, port: CheckPort) -> Option<u16> {
+pub(crate) fn local_port(spec: &RunSpec, run: &Run, port: CheckPort) -> Option<u16> {
     match port {
         CheckPort::Number(number) => Some(number),
         CheckPort::Index(index) => {
@@ -31,7 +31,7 @@ pub(crate) fn local_port(spec: &RunSpec, task: &Task, port: CheckPort) -> Option
             let (declared, _) = *spec.networking().declared_ports().get(index)?;
             let is_host = matches!(spec.networking(), Networking::Host { .. });
             let own = Some(declared).filter(|port| *port != 0 && !is_host);
-            own.or_else(|| ports::effective(spec.networking(), task).get(index).copied())
+            own.or_else(|| ports::effective(spec.networking(), run).get(index).copied())
         }
     }
 }
@@ -45,12 +45,12 @@ pub(crate) fn port_of(check: &HealthCheck) -> Option<CheckPort> {
 
 /// The address of a declared port. This uses the host port if there is one, and otherwise the container's own address
 /// and port.
-pub(crate) fn of_port(spec: &RunSpec, task: &Task, index: usize) -> Option<(String, u16)> {
-    if let Some(port) = host_port(task, index) {
-        return Some((host(task), port));
+pub(crate) fn of_port(spec: &RunSpec, run: &Run, index: usize) -> Option<(String, u16)> {
+    if let Some(port) = host_port(run, index) {
+        return Some((host(run), port));
     }
-    let port = *ports::effective(spec.networking(), task).get(index)?;
-    has_own_address(spec).then(|| own_address(task)).flatten().map(|address| (address, port))
+    let port = *ports::effective(spec.networking(), run).get(index)?;
+    has_own_address(spec).then(|| own_address(run)).flatten().map(|address| (address, port))
 }
 
 fn has_own_address(spec: &RunSpec) -> bool {
@@ -58,14 +58,14 @@ fn has_own_address(spec: &RunSpec) -> bool {
 }
 
 /// The container's own address, which is unknown until the container is running.
-fn own_address(task: &Task) -> Option<String> {
-    task.addresses.first().map(ToString::to_string)
+fn own_address(run: &Run) -> Option<String> {
+    run.addresses.first().map(ToString::to_string)
 }
 
-fn host(task: &Task) -> String {
-    task.host.to_string()
+fn host(run: &Run) -> String {
+    run.host.to_string()
 }
 
-fn host_port(task: &Task, index: usize) -> Option<u16> {
-    task.ports.get(index).copied().filter(|port| *port != 0)
+fn host_port(run: &Run, index: usize) -> Option<u16> {
+    run.ports.get(index).copied().filter(|port| *port != 0)
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::effect::Launch;
-use crate::instance::Task;
+use crate::instance::Run;
 use crate::matching::ports;
 use crate::run_spec::RunSpec;
 
@@ -18,11 +18,11 @@ const MAX_LABEL_VALUE: usize = 512;
 const MAX_LABEL_NAME: usize = 493;
 
 /// A task's environment variables, keyed by name. Variables that come from secrets are excluded.
-pub(crate) fn variables(launch: &Launch, task: &Task) -> BTreeMap<String, String> {
+pub(crate) fn variables(launch: &Launch, run: &Run) -> BTreeMap<String, String> {
     let spec = &launch.definition.spec;
-    let mut variables = context(launch, task);
-    let mut host_and_ports = BTreeMap::from([("HOST".to_owned(), task.host.to_string())]);
-    add_ports(&mut host_and_ports, spec, &ports::effective(spec.networking(), task));
+    let mut variables = context(launch, run);
+    let mut host_and_ports = BTreeMap::from([("HOST".to_owned(), run.host.to_string())]);
+    add_ports(&mut host_and_ports, spec, &ports::effective(spec.networking(), run));
     let prefix = &launch.env_vars_prefix;
     variables
         .extend(host_and_ports.into_iter().map(|(name, value)| (format!("{prefix}{name}"), value)));
@@ -33,12 +33,12 @@ pub(crate) fn variables(launch: &Launch, task: &Task) -> BTreeMap<String, String
     variables
 }
 
-fn context(launch: &Launch, task: &Task) -> BTreeMap<String, String> {
+fn context(launch: &Launch, run: &Run) -> BTreeMap<String, String> {
     let spec = &launch.definition.spec;
     // Whole numbers keep their `.0`, as in `32.0`.
     let double = |amount: model::Scalar| format!("{:?}", amount.to_f64());
     let mut variables: BTreeMap<String, String> = [
-        ("MESOS_TASK_ID", task.id.to_string()),
+        ("MESOS_TASK_ID", run.lead().to_string()),
         ("MARATHON_APP_ID", spec.id().to_string()),
         ("MARATHON_APP_VERSION", launch.definition.version.to_string()),
         ("MARATHON_APP_RESOURCE_CPUS", double(spec.cpus())),

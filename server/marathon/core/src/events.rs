@@ -10,7 +10,7 @@ use wire::marathon::{
 
 use crate::command::{self, Caller};
 use crate::deployment::{DeploymentPlan, DeploymentStep};
-use crate::instance::{Condition, Instance, Task};
+use crate::instance::{Condition, Instance, Run};
 use crate::matching::ports;
 use crate::render;
 use crate::run_spec::{HealthCheck, VersionedRunSpec};
@@ -97,19 +97,19 @@ pub(crate) fn unknown_instance_terminated(
 
 pub(crate) fn status_update(
     instance: &Instance,
-    task: &Task,
+    run: &Run,
     update: &command::StatusUpdate,
     at: Timestamp,
 ) -> Event {
     Event::StatusUpdate(StatusUpdate {
-        slave_id: update.agent.as_ref().unwrap_or(&task.agent).to_string(),
+        slave_id: update.agent.as_ref().unwrap_or(&run.agent).to_string(),
         task_id: update.task.to_string(),
         task_status: update.state.name().to_owned(),
         message: update.message.clone().unwrap_or_default(),
         app_id: instance.app.to_string(),
-        host: task.host.to_string(),
-        ip_addresses: render::addresses(task),
-        ports: ports::host_ports(&task.ports),
+        host: run.host.to_string(),
+        ip_addresses: render::addresses(run),
+        ports: ports::host_ports(&run.ports),
         version: instance.version.to_string(),
         timestamp: at.to_string(),
     })
@@ -161,11 +161,11 @@ pub(crate) fn failed_health_check(
 }
 
 pub(crate) fn health_status_changed(instance: &Instance, alive: bool, at: Timestamp) -> Event {
-    let task = instance.task.as_ref().map(|task| task.id.to_string());
+    let run = instance.run.as_ref().map(|run| run.lead().to_string());
     Event::HealthStatusChanged(HealthStatusChanged {
         app_id: instance.app.to_string(),
         instance_id: instance.id.to_string(),
-        task_id: task.unwrap_or_default(),
+        task_id: run.unwrap_or_default(),
         version: instance.version.to_string(),
         alive,
         timestamp: at.to_string(),
@@ -184,18 +184,18 @@ pub(crate) fn instance_health_changed(instance: &Instance, at: Timestamp) -> Eve
 
 pub(crate) fn unhealthy_instance_kill(
     instance: &Instance,
-    task: &Task,
+    run: &Run,
     reason: &str,
     at: Timestamp,
 ) -> Event {
     Event::UnhealthyInstanceKill(UnhealthyInstanceKill {
         app_id: instance.app.to_string(),
-        task_id: task.id.to_string(),
+        task_id: run.lead().to_string(),
         instance_id: instance.id.to_string(),
         version: instance.version.to_string(),
         reason: reason.to_owned(),
-        host: task.host.to_string(),
-        slave_id: Some(task.agent.to_string()),
+        host: run.host.to_string(),
+        slave_id: Some(run.agent.to_string()),
         timestamp: at.to_string(),
     })
 }

@@ -229,9 +229,6 @@ pub struct Checks {
     /// The results of each health check, in the order in which the checks are defined. An entry is `None` until its
     /// check has produced a result.
     pub results: Vec<Option<Health>>,
-    /// The last result of the app's `check`, which does not affect health; `None` if the app has no `check` or there is
-    /// no result yet.
-    pub check_result: Option<CheckResult>,
     /// The result of the readiness check; `None` if there is no such check or no result yet.
     pub readiness: Option<Readiness>,
     needs_readiness: bool,
@@ -247,7 +244,6 @@ impl Checks {
     pub(crate) fn of(spec: &RunSpec) -> Self {
         Self {
             results: vec![None; spec.health_checks().len()],
-            check_result: None,
             readiness: None,
             needs_readiness: spec.readiness_check().is_some(),
             is_gated: false,
@@ -258,7 +254,6 @@ impl Checks {
     /// Clears the check results when the instance's task ends.
     pub(crate) fn clear(&mut self) {
         self.results.fill(None);
-        self.check_result = None;
         self.readiness = None;
         self.was_ever_ready = false;
     }

@@ -108,11 +108,17 @@ mod tests {
         assert!(task.as_str().ends_with("._app.12"));
         assert_eq!(instance_of(&task), Some((instance.clone(), 12)));
         assert_eq!(app_of(&instance), Some(app));
+        assert_eq!(model::identity::container_of(&task), None);
+        for name in ["web", "1"] {
+            let task = model::identity::task_of_container(&instance, name, 3);
+            assert_eq!(instance_of(&task), Some((instance.clone(), 3)));
+            assert_eq!(model::identity::container_of(&task), Some(name));
+        }
     }
 
     #[test]
     fn task_ids_in_other_formats_have_no_instance() {
-        for text in ["", "task", "nginx.f1a121be-2e79-11e8", "nginx.instance-1.web.1", "a.b._app.1"]
+        for text in ["", "task", "nginx.f1a121be-2e79-11e8", "nginx.instance-1.web", "a.b._app.1"]
         {
             assert_eq!(TaskId::named(text).and_then(|task| instance_of(&task)), None, "{text}");
         }

@@ -1,10 +1,10 @@
-//! One running copy of an app: its goal, its condition, and its current or last task.
+//! One running copy of an app or a pod: its goal, its condition, and its current or last run.
 
-use std::net::IpAddr;
-use std::sync::Arc;
+mod run;
 
-use model::{AgentId, AppId, Attributes, InstanceId, Role, TaskId, TaskState, Timestamp};
+use model::{AgentId, AppId, InstanceId, TaskState, Timestamp};
 
+pub use self::run::{Run, Task};
 use crate::health::Checks;
 use crate::residence::LocalVolume;
 
@@ -92,6 +92,27 @@ impl Condition {
         )
     }
 
+    /// The position of a live task in its life cycle; `None` if the task has ended or is unreachable.
+    pub(crate) const fn life_stage(self) -> Option<u8> {
+        match self {
+            Self::Scheduled => Some(0),
+            Self::Provisioned => Some(1),
+            Self::Staging => Some(2),
+            Self::Starting => Some(3),
+            Self::Running => Some(4),
+            Self::Killing => Some(5),
+            Self::Unreachable
+            | Self::UnreachableInactive
+            | Self::Finished
+            | Self::Killed
+            | Self::Failed
+            | Self::Error
+            | Self::Gone
+            | Self::Dropped
+            | Self::Unknown => None,
+        }
+    }
+
     /// Whether the agent is unreachable.
     pub const fn is_unreachable(self) -> bool {
         matches!(self, Self::Unreachable | Self::UnreachableInactive)
@@ -112,34 +133,7 @@ pub enum Goal {
     Decommissioned,
 }
 
-/// One run of an instance.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Task {
-    /// Its id, which contains the incarnation.
-    pub id: TaskId,
-    /// The agent it was launched on.
-    pub agent: AgentId,
-    /// That agent's hostname.
-    pub host: Arc<str>,
-    /// The attributes of the task's agent, used to evaluate placement constraints.
-    pub attributes: Arc<Attributes>,
-    /// The role whose resources it uses.
-    pub role: Role,
-    /// The last state reported by Mesos; `None` until the first status update.
-    pub state: Option<TaskState>,
-    /// When the offer was accepted.
-    pub staged_at: Timestamp,
-    /// When it first reported that it was running.
-    pub started_at: Option<Timestamp>,
-    /// The host port of each declared port, in order; 0 if the port has no host port.
-    pub ports: Vec<u16>,
-    /// The container's addresses, as last reported by Mesos.
-    pub addresses: Vec<IpAddr>,
-    /// Progress message from the executor while the task is staging, such as how far an image pull has got; not stored.
-    pub staging_progress: Option<Arc<str>>,
-}
-
-/// One running copy of an app.
+/// One running copy of an app or a pod.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Instance {
     /// Its id, which stays the same across relaunches.
@@ -158,7 +152,7 @@ pub struct Instance {
     /// Number of the current run; 0 before the first launch.
     pub incarnation: u64,
     /// The current or last run; `None` before the first launch.
-    pub task: Option<Task>,
+    pub run: Option<Run>,
     /// The overall result of its health checks; `None` if there is no result.
     pub healthy: Option<bool>,
     /// The instance's check results, kept in memory only.
@@ -211,15 +205,15 @@ impl Instance {
 
     /// Whether any of the instance's timestamps is later than `wall`, which means that the clock has been set back.
     pub fn has_timestamp_after(&self, wall: Timestamp) -> bool {
-        self.since > wall || self.task.as_ref().is_some_and(|task| task.staged_at > wall)
+        self.since > wall || self.run.as_ref().is_some_and(|run| run.staged_at > wall)
     }
 
     /// Moves `since` and `staged_at` back to `wall` if they are later than `wall`. Time-outs are measured from these
     /// timestamps, so a timestamp in the future would delay them.
     pub fn clamp_timestamps_to(&mut self, wall: Timestamp) {
         self.since = self.since.min(wall);
-        if let Some(task) = &mut self.task {
-            task.staged_at = task.staged_at.min(wall);
+        if let Some(run) = &mut self.run {
+            run.staged_at = run.staged_at.min(wall);
         }
     }
 
@@ -236,17 +230,17 @@ impl Instance {
 
     /// The agent of its task.
     pub fn agent(&self) -> Option<&AgentId> {
-        self.task.as_ref().map(|task| &task.agent)
+        self.run.as_ref().map(|run| &run.agent)
     }
 
     /// The hostname of its task's agent.
     pub fn host(&self) -> Option<&str> {
-        self.task.as_ref().map(|task| &*task.host)
+        self.run.as_ref().map(|run| &*run.host)
     }
 
     /// The Mesos task state shown to clients; `None` if the instance has never had a task.
     pub fn task_state(&self) -> Option<TaskState> {
-        self.task.as_ref().map(|task| task.state.unwrap_or(TaskState::Staging))
+        self.run.as_ref().map(Run::state)
     }
 }
 
@@ -268,7 +262,7 @@ pub struct Counts {
 impl Counts {
     /// One instance's contribution to the counts. An instance that is waiting for launch contributes nothing.
     pub fn of(instance: &Instance) -> Self {
-        if instance.waits_for_launch() || instance.task.is_none() {
+        if instance.waits_for_launch() || instance.run.is_none() {
             return Self::default();
         }
         let state = instance.task_state();

@@ -27,7 +27,7 @@ pub(crate) use deployment::{
 };
 pub use paths::PREFIX;
 pub(crate) use paths::Path;
-pub(crate) use stored::Stored;
+pub(crate) use stored::{Extended, Stored};
 
 /// A record that cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -75,7 +75,8 @@ pub(crate) fn put_failure(app: &AppId, failure: &TaskFailure) -> RecordWrite {
 }
 
 pub(crate) fn put_instance(instance: &Instance) -> RecordWrite {
-    put(&Path::Instance(instance.id.clone()), &Stored::V1(stored::StoredInstance::from(instance)))
+    let (path, tasks) = (Path::Instance(instance.id.clone()), stored::StoredTask::all_of(instance));
+    put_extended(&path, stored::StoredInstance::from(instance), tasks)
 }
 
 pub(crate) fn delete(path: &Path) -> RecordWrite {
@@ -101,14 +102,36 @@ pub(crate) fn read_instance(
     id: InstanceId,
     value: &Bytes,
 ) -> Result<Instance, DamagedRecord> {
-    let instance: stored::StoredInstance = read(path, value)?;
-    instance.restore(id).map_err(|reason| DamagedRecord::new(path, reason))
+    let (instance, tasks): (stored::StoredInstance, _) = read_extended(path, value)?;
+    instance.restore(id, tasks).map_err(|reason| DamagedRecord::new(path, reason))
 }
 
 pub(crate) fn read<T: DeserializeOwned>(path: &str, value: &Bytes) -> Result<T, DamagedRecord> {
     let Stored::V1(value) =
         postcard::from_bytes(value).map_err(|error| DamagedRecord::new(path, error))?;
     Ok(value)
+}
+
+/// Reads a value, and the addition to it or else the default.
+fn read_extended<T: DeserializeOwned, More: DeserializeOwned + Default>(
+    path: &str,
+    value: &Bytes,
+) -> Result<(T, More), DamagedRecord> {
+    Ok(match postcard::from_bytes(value).map_err(|error| DamagedRecord::new(path, error))? {
+        Extended::V1(value) => (value, More::default()),
+        Extended::V2(value, more) => (value, more),
+    })
+}
+
+fn put_extended(
+    path: &impl ToString,
+    value: impl serde::Serialize,
+    more: Option<impl serde::Serialize>,
+) -> RecordWrite {
+    match more {
+        Some(more) => put(path, &Extended::V2(value, more)),
+        None => put(path, &Stored::V1(value)),
+    }
 }
 
 fn put<T: serde::Serialize>(path: &impl ToString, value: &T) -> RecordWrite {

@@ -20,7 +20,7 @@ use wire::volumes::{Reason, State};
 
 use crate::copies::Copies;
 use crate::health::Checks;
-use crate::instance::{Condition, Goal, Instance, Task};
+use crate::instance::{Condition, Goal, Instance, Run, Task};
 use crate::matching;
 use crate::offer::Offer;
 use crate::run_spec::RunSpec;
@@ -50,7 +50,7 @@ pub struct Residence {
     pub volumes: Vec<LocalVolume>,
     /// The CPUs, memory and disk that are reserved beside the volumes.
     pub footprint: [Scalar; 3],
-    /// As in [`Task::ports`].
+    /// As in [`Run::ports`].
     pub ports: Vec<u16>,
     pub created_at: Timestamp,
     /// Grows with the time at which its instance was stopped. The last to stop is the first to come back.
@@ -162,18 +162,17 @@ impl Residence {
 
     /// Its instance after it has been stopped.
     pub(crate) fn stopped_instance(&self) -> Instance {
-        let task = Task {
-            id: task_of(&self.instance, self.incarnation),
+        let id = task_of(&self.instance, self.incarnation);
+        let run = Run {
             agent: self.agent.clone(),
             host: Arc::clone(&self.host),
             attributes: Arc::clone(&self.attributes),
             role: Role::from(ROLE),
-            state: Some(TaskState::Killed),
             staged_at: self.created_at,
             started_at: None,
             ports: Vec::new(),
             addresses: Vec::new(),
-            staging_progress: None,
+            tasks: vec![Task::new(id, Condition::Killed, Some(TaskState::Killed), self.created_at)],
         };
         Instance {
             id: self.instance.clone(),
@@ -183,7 +182,7 @@ impl Residence {
             condition: Condition::Killed,
             since: self.created_at,
             incarnation: self.incarnation,
-            task: Some(task),
+            run: Some(run),
             healthy: None,
             checks: Checks::default(),
             volumes: self.volumes.clone(),

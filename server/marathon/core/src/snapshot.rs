@@ -130,7 +130,8 @@ impl Snapshot {
 
     /// Finds an instance by its current or last task.
     pub fn instance_of_task(&self, task: &TaskId) -> Option<&Arc<Instance>> {
-        self.instance_named_by(task).filter(|it| it.task.as_ref().is_some_and(|it| it.id == *task))
+        let has_it = |it: &&Arc<Instance>| it.run.as_ref().is_some_and(|run| run.task(task).is_some());
+        self.instance_named_by(task).filter(has_it)
     }
 
     /// The instance that a task id belongs to. Also accepts the ids of the instance's earlier tasks, because the client

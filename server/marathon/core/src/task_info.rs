@@ -11,7 +11,7 @@ use proto::mesos::v1;
 
 use crate::effect::Launch;
 use crate::environment;
-use crate::instance::Task;
+use crate::instance::Run;
 use crate::matching::ports;
 use crate::run_spec::{
     Command, ContainerNetwork, External, Limit, Networking, Parameter, Protocol, RunSpec,
@@ -21,7 +21,7 @@ use crate::run_spec::{
 /// Builds the `TaskInfo` for a launch; `None` if the instance has no task. Secrets appear as references, which are
 /// replaced with their values when the call is sent.
 pub fn task_info(launch: &Launch) -> Option<v1::TaskInfo> {
-    let task = launch.instance.task.as_ref()?;
+    let run = launch.instance.run.as_ref()?;
     let spec = &launch.definition.spec;
     let grace = spec.task_kill_grace_period().map(|grace| v1::KillPolicy {
         grace_period: Some(v1::DurationInfo {
@@ -30,26 +30,26 @@ pub fn task_info(launch: &Launch) -> Option<v1::TaskInfo> {
     });
     let info = v1::TaskInfo {
         name: spec.id().hostname(),
-        task_id: v1::TaskId { value: task.id.to_string() },
-        agent_id: v1::AgentId { value: task.agent.to_string() },
-        resources: resources_to_v1(&launch.resources, Some(&task.role)),
-        command: Some(command(launch, task)),
-        container: spec.container().map(|it| container(spec, task, it)),
+        task_id: v1::TaskId { value: run.lead().to_string() },
+        agent_id: v1::AgentId { value: run.agent.to_string() },
+        resources: resources_to_v1(&launch.resources, Some(&run.role)),
+        command: Some(command(launch, run)),
+        container: spec.container().map(|it| container(spec, run, it)),
         kill_policy: grace,
-        health_check: health_check::of_task(spec, task).map(Box::new),
-        check: check::of_task(spec, task).map(Box::new),
+        health_check: health_check::of_task(spec, run).map(Box::new),
+        check: check::of_task(spec, run).map(Box::new),
         labels: Some(labels(spec.labels())),
         limits: limits(spec),
         discovery: Some(v1::DiscoveryInfo {
             visibility: v1::discovery_info::Visibility::Framework.into(),
             name: Some(spec.id().hostname()),
-            ports: Some(v1::Ports { ports: discovery_ports(spec, task) }),
+            ports: Some(v1::Ports { ports: discovery_ports(spec, run) }),
             ..v1::DiscoveryInfo::default()
         }),
         ..v1::TaskInfo::default()
     };
     match spec.executor() {
-        Some(executor) => executor::hand_over(info, executor, launch, task),
+        Some(executor) => executor::hand_over(info, executor, launch, run),
         None => Some(info),
     }
 }
@@ -60,8 +60,8 @@ fn limits(spec: &RunSpec) -> BTreeMap<String, v1::value::Scalar> {
     limits.named().map(|(name, limit)| (name.to_owned(), scalar(limit))).collect()
 }
 
-fn command(launch: &Launch, task: &Task) -> v1::CommandInfo {
-    let variables = environment::variables(launch, task).into_iter().map(|(name, value)| {
+fn command(launch: &Launch, run: &Run) -> v1::CommandInfo {
+    let variables = environment::variables(launch, run).into_iter().map(|(name, value)| {
         v1::environment::Variable { name, value: Some(value), ..Default::default() }
     });
     let spec = &launch.definition.spec;
@@ -96,7 +96,7 @@ fn uri(fetch: &run_spec::Fetch) -> v1::command_info::Uri {
     }
 }
 
-fn container(spec: &RunSpec, task: &Task, container: &run_spec::Container) -> v1::ContainerInfo {
+fn container(spec: &RunSpec, run: &Run, container: &run_spec::Container) -> v1::ContainerInfo {
     use v1::container_info::DockerInfo;
     use v1::container_info::docker_info::Network;
     let secrets = spec.secrets().files.iter().map(secret_volume);
@@ -118,7 +118,7 @@ fn container(spec: &RunSpec, task: &Task, container: &run_spec::Container) -> v1
         value: parameter.value.clone(),
     };
     let label =
-        v1::Parameter { key: "label".to_owned(), value: format!("MESOS_TASK_ID={}", task.id) };
+        v1::Parameter { key: "label".to_owned(), value: format!("MESOS_TASK_ID={}", run.lead()) };
     v1::ContainerInfo {
         r#type: v1::container_info::Type::Docker.into(),
         volumes,
@@ -126,7 +126,7 @@ fn container(spec: &RunSpec, task: &Task, container: &run_spec::Container) -> v1
         docker: Some(DockerInfo {
             image: docker.image.clone(),
             network: Some(network.into()),
-            port_mappings: port_mappings(spec, task),
+            port_mappings: port_mappings(spec, run),
             privileged: Some(docker.privileged),
             parameters: docker.parameters.iter().map(parameter).chain([label]).collect(),
             force_pull_image: Some(docker.force_pull_image),
@@ -201,10 +201,10 @@ fn secret_volume(used: &SecretUse) -> v1::Volume {
 }
 
 /// The port mappings that Docker Engine publishes: those with a host port.
-fn port_mappings(spec: &RunSpec, task: &Task) -> Vec<v1::container_info::docker_info::PortMapping> {
+fn port_mappings(spec: &RunSpec, run: &Run) -> Vec<v1::container_info::docker_info::PortMapping> {
     let Some(port_mappings) = spec.networking().port_mappings() else { return Vec::new() };
     let mut all = Vec::new();
-    for (mapping, host_port) in port_mappings.iter().zip(&task.ports) {
+    for (mapping, host_port) in port_mappings.iter().zip(&run.ports) {
         if *host_port == 0 {
             continue;
         }
@@ -225,7 +225,7 @@ fn port_mappings(spec: &RunSpec, task: &Task) -> Vec<v1::container_info::docker_
 type Declared<'a> = (Option<&'a String>, Protocol, &'a BTreeMap<String, String>);
 
 /// The ports for service discovery. Each is the host port if there is one, and the container port otherwise.
-fn discovery_ports(spec: &RunSpec, task: &Task) -> Vec<v1::Port> {
+fn discovery_ports(spec: &RunSpec, run: &Run) -> Vec<v1::Port> {
     let declared: Vec<Declared<'_>> = match spec.networking() {
         Networking::Host { port_definitions, .. } => port_definitions
             .iter()
@@ -238,8 +238,8 @@ fn discovery_ports(spec: &RunSpec, task: &Task) -> Vec<v1::Port> {
                 .collect()
         }
     };
-    let effective = ports::effective(spec.networking(), task);
-    let numbers = effective.into_iter().zip(&task.ports);
+    let effective = ports::effective(spec.networking(), run);
+    let numbers = effective.into_iter().zip(&run.ports);
     let mut all = Vec::new();
     for ((name, protocol, port_labels), (number, host_port)) in declared.into_iter().zip(numbers) {
         let mut port_labels = port_labels.clone();

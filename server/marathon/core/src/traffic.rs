@@ -29,9 +29,9 @@ impl Snapshot {
         };
         let staying = || {
             self.instances_of(app).filter(|instance| {
-                let task = instance.task.as_ref();
+                let run = instance.run.as_ref();
                 instance.goal == Goal::Running
-                    && task.is_some_and(|task| !self.draining.contains(&task.id))
+                    && run.is_some_and(|run| !self.draining.contains(run.lead()))
             })
         };
         let is_deploying = self.locks.contains_key(app);

@@ -102,11 +102,11 @@ impl World {
                 count += 1;
                 let spec = published.apps.get(app).map(|app| &app.definition.spec);
                 let is_checked = spec.is_some_and(|spec| !spec.health_checks().is_empty());
-                if let Some(task) = instance.task.as_ref().filter(|_| is_checked) {
-                    self.check_healthy(&task.id)?;
+                if let Some(run) = instance.run.as_ref().filter(|_| is_checked) {
+                    self.check_healthy(run.lead())?;
                 }
-                if let Some(task) = &instance.task {
-                    owned.insert(task.id.clone(), task.agent.to_string());
+                if let Some(run) = &instance.run {
+                    owned.insert(run.lead().clone(), run.agent.to_string());
                 }
             }
             if count != desired {

@@ -164,11 +164,11 @@ impl Trial {
 
     /// Gives what a stopped instance held back to its agent.
     pub(super) fn release(&mut self, state: &Snapshot, instance: &Instance) {
-        let task = instance.task.as_ref().filter(|_| instance.condition.is_active());
-        let Some((task, definition)) = task.zip(state.definition_of(instance)) else { return };
-        let Some(&at) = self.positions.get(&task.agent) else { return };
+        let run = instance.run.as_ref().filter(|_| instance.condition.is_active());
+        let Some((run, definition)) = run.zip(state.definition_of(instance)) else { return };
+        let Some(&at) = self.positions.get(&run.agent) else { return };
         let matching = self.pass.reopen(at);
-        let held = matching::wanted(definition, &task.ports);
+        let held = matching::wanted(definition, &run.ports);
         // The sum fails if the offer has the task's ports already, because the master saw it end first.
         if let Some(sum) = matching.left.checked_add(&held) {
             self.waiting.pool.add(&held);

@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use imbl::OrdSet;
-use model::{AgentId, TaskId, TaskState};
+use model::{TaskId, TaskState};
 
 use super::Marathon;
 use crate::command::BalancerReport;
 use crate::document::{Collection, DocumentKey};
 use crate::effect::Refusal;
-use crate::instance::Task;
+use crate::instance::Run;
 use crate::timers::Timer;
 
 /// How long a load balancer may go without reporting before kills stop waiting for it.
@@ -30,7 +30,6 @@ pub(super) struct Drains {
 
 #[derive(Debug)]
 struct Drain {
-    agent: AgentId,
     awaited: OrdSet<Arc<str>>,
 }
 
@@ -41,31 +40,33 @@ impl Drains {
 }
 
 impl Marathon {
-    /// Starts draining `task` if it may be receiving traffic. Returns whether the kill has to wait.
-    pub(super) fn drain(&mut self, task: &Task) -> bool {
-        if self.state.draining.contains(&task.id) {
-            return self.drains.tasks.contains_key(&task.id);
+    /// Starts draining `run` if it may be receiving traffic. Returns whether the kill has to wait.
+    pub(super) fn drain(&mut self, run: &Run) -> bool {
+        if self.state.draining.contains(run.lead()) {
+            return self.drains.tasks.contains_key(run.lead());
         }
-        if self.drains.balancers.is_empty() || task.ports.is_empty() {
+        if self.drains.balancers.is_empty() || run.ports.is_empty() {
             return false;
         }
-        let Some(instance) = self.state.instance_of_task(&task.id) else { return false };
-        let may_serve = task.state == Some(TaskState::Running) && instance.healthy != Some(false);
+        let Some(instance) = self.state.instance_of_task(run.lead()) else { return false };
+        let may_serve = run.state() == TaskState::Running && instance.healthy != Some(false);
         let timeout = self.state.strategy_of(&instance.app).drain_timeout();
-        self.state.draining.insert(task.id.clone());
+        self.state.draining.insert(run.lead().clone());
         self.reroute();
         if may_serve {
-            let drain = Drain { agent: task.agent.clone(), awaited: self.drains.balancers.clone() };
-            self.drains.tasks.insert(task.id.clone(), drain);
-            self.timers.arm(self.now + timeout, Timer::Drain(task.id.clone()));
+            let drain = Drain { awaited: self.drains.balancers.clone() };
+            self.drains.tasks.insert(run.lead().clone(), drain);
+            self.timers.arm(self.now + timeout, Timer::Drain(run.lead().clone()));
         }
         may_serve
     }
 
     /// Sends the delayed kill. The task stays out of rotation until it has ended.
     pub(super) fn end_drain(&mut self, task: &TaskId) {
-        if let Some(drain) = self.drains.tasks.remove(task) {
-            self.kill_task(task.clone(), Some(drain.agent));
+        if self.drains.tasks.remove(task).is_some()
+            && let Some(run) = self.state.instance_of_task(task).and_then(|it| it.run.clone())
+        {
+            self.kill_at_once(&run);
         }
     }
 

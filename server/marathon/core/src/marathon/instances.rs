@@ -94,11 +94,11 @@ impl ReconcilerInput {
 
 /// The instance state that matters to load balancers; `None` if the instance cannot be serving requests.
 fn routing(instance: &Instance) -> Option<(ReconcilerInput, Condition, &[IpAddr])> {
-    let task = instance.task.as_ref().filter(|task| task.started_at.is_some())?;
+    let run = instance.run.as_ref().filter(|run| run.started_at.is_some())?;
     instance
         .condition
         .is_active()
-        .then(|| (ReconcilerInput::of(instance), instance.condition, task.addresses.as_slice()))
+        .then(|| (ReconcilerInput::of(instance), instance.condition, run.addresses.as_slice()))
 }
 
 /// When to write a changed instance to storage.
@@ -170,9 +170,11 @@ impl Marathon {
         self.timers.disarm(&Timer::Launch(id.clone()));
         self.timers.disarm(&Timer::Unreachable(id.clone()));
         self.forget_probes(&instance);
-        if let Some(task) = &instance.task {
-            self.forget_kill(&task.id);
-            self.subscription.unconfirmed.remove(&task.id);
+        if let Some(run) = &instance.run {
+            for task in &run.tasks {
+                self.forget_kill(&task.id);
+                self.subscription.unconfirmed.remove(&task.id);
+            }
         }
         if instance.incarnation > 0 {
             self.persist(records::delete(&Path::Instance(id.clone())));
@@ -282,7 +284,7 @@ impl Marathon {
             condition: Condition::Scheduled,
             since: wall,
             incarnation: 0,
-            task: None,
+            run: None,
             healthy: None,
             checks,
             volumes: Vec::new(),
@@ -302,12 +304,12 @@ impl Marathon {
         }
         instance.goal = Goal::Decommissioned;
         self.leave_residence(&instance);
-        let task = instance.task.clone();
+        let run = instance.run.clone();
         let is_reachable =
             instance.condition.is_active() && instance.condition != Condition::Unreachable;
-        if let (true, Some(task)) = (is_reachable, task) {
+        if let (true, Some(run)) = (is_reachable, run) {
             self.put(instance, Write::Now);
-            self.kill(&task);
+            self.kill(&run);
         } else {
             // There is no reachable task to kill, so just remove the instance. If the task's agent comes back and
             // reports the task, Marathon treats the task as unknown and kills it.

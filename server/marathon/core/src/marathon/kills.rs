@@ -13,17 +13,24 @@ use super::instances::Write;
 use crate::command::{AfterKill, AppChange, KillTasks, TaskSelection};
 use crate::edit::Edit;
 use crate::effect::{Call, Refusal, Reply};
-use crate::instance::{Condition, Goal, Instance, Task};
+use crate::instance::{Condition, Goal, Instance, Run};
 use crate::timers::Timer;
 
 pub(super) use pending::PendingKills;
 
 impl Marathon {
-    /// Kills `task` once the load balancers have drained it.
-    pub(super) fn kill(&mut self, task: &Task) {
-        if !self.drain(task) {
-            self.kill_task(task.id.clone(), Some(task.agent.clone()));
+    /// Kills the tasks of `run` once the load balancers have drained it.
+    pub(super) fn kill(&mut self, run: &Run) {
+        if !self.drain(run) {
+            self.kill_at_once(run);
         }
+    }
+
+    pub(super) fn kill_at_once(&mut self, run: &Run) {
+        for task in run.live_tasks() {
+            self.kills.add(task.id.clone(), Some(run.agent.clone()));
+        }
+        self.send_kills();
     }
 
     /// Kills a task, even if no instance owns it.
@@ -35,6 +42,11 @@ impl Marathon {
     /// Stops tracking the kill of a task that has ended or is no longer managed.
     pub(super) fn forget_kill(&mut self, task: &TaskId) {
         self.forget_drain(task);
+        self.stop_killing(task);
+    }
+
+    /// Like [`Self::forget_kill`], but the run that `task` may stand for goes on draining.
+    pub(super) fn stop_killing(&mut self, task: &TaskId) {
         if self.kills.remove(task) {
             self.send_kills();
         }
@@ -65,8 +77,9 @@ impl Marathon {
     /// After a failover, no other record would show that such a kill is pending, so this fact is stored in the
     /// instance's record.
     pub(super) fn is_being_killed(&self, instance: &Instance) -> bool {
-        let is_requested = instance.task.as_ref().is_some_and(|task| {
-            self.kills.contains(&task.id) || self.state.draining.contains(&task.id)
+        let is_requested = instance.run.as_ref().is_some_and(|run| {
+            run.tasks.iter().any(|task| self.kills.contains(&task.id))
+                || self.state.draining.contains(run.lead())
         });
         is_requested && instance.goal == Goal::Running && instance.condition.is_active()
     }
@@ -125,7 +138,7 @@ impl Marathon {
     /// The instance that has or had this task, which may be a suspended one.
     fn listed_instance(&self, task: &TaskId) -> Option<Arc<Instance>> {
         if let Some(instance) = self.state.instance_named_by(task) {
-            return instance.task.is_some().then(|| Arc::clone(instance));
+            return instance.run.is_some().then(|| Arc::clone(instance));
         }
         let (id, _) = instance_of(task)?;
         let home = self.state.residences.get(&app_of(&id)?)?.get(&id)?;
@@ -139,12 +152,12 @@ impl Marathon {
     /// Kills the instance's task, so that the instance is relaunched. An unreachable task cannot be killed, so its
     /// instance is decommissioned and replaced instead.
     fn kill_or_forget(&mut self, instance: &Instance) {
-        match (&instance.task, instance.condition) {
+        match (&instance.run, instance.condition) {
             (_, Condition::Unreachable | Condition::UnreachableInactive) => {
                 self.decommission(&instance.id);
             }
-            (Some(task), condition) if condition.is_active() => {
-                self.kill(task);
+            (Some(run), condition) if condition.is_active() => {
+                self.kill(run);
                 // Store the pending kill now. Once the client has been told that its request was accepted, the task
                 // must be killed even if the leader changes.
                 self.put(instance.clone(), Write::Now);

@@ -13,7 +13,7 @@ use super::Marathon;
 use super::instances::Write;
 use crate::effect::{Call, Launch};
 use crate::health::Checks;
-use crate::instance::{Condition, Instance, Task};
+use crate::instance::{Condition, Instance, Run, Task};
 use crate::matching::pass::{OfferInMatching, Pass, Placed, Queue, Turns};
 use crate::matching::{self, Placement, Spread};
 use crate::offer::Offer;
@@ -187,18 +187,17 @@ impl Marathon {
         if is_gated {
             instance.checks.gate();
         }
-        instance.task = Some(Task {
-            id: identity::task_of(&instance.id, instance.incarnation),
+        let id = identity::task_of(&instance.id, instance.incarnation);
+        instance.run = Some(Run {
             agent: offer.agent.clone(),
             host: Arc::clone(&offer.host),
             attributes: Arc::clone(&offer.attributes),
             role: offer.role.clone(),
-            state: None,
             staged_at: wall,
             started_at: None,
             ports,
             addresses: Vec::new(),
-            staging_progress: None,
+            tasks: vec![Task::new(id, Condition::Provisioned, None, wall)],
         });
         let launch = Launch {
             instance: Arc::new(instance.clone()),

@@ -79,9 +79,9 @@ impl Marathon {
             return;
         };
         let is_unconfirmed = instance
-            .task
+            .run
             .as_ref()
-            .is_some_and(|task| self.subscription.unconfirmed.contains_key(&task.id));
+            .is_some_and(|run| run.tasks.iter().any(|it| self.subscription.unconfirmed.contains_key(&it.id)));
         if is_unconfirmed || !self.subscription.is_connected {
             // The master has not confirmed that the instance is still unreachable, and the instance's agent may have
             // come back. So wait for the master's reconciliation reply. That reply is handled as soon as it arrives;
@@ -106,11 +106,13 @@ impl Marathon {
     /// beginning of the launch, so a slow image pull is cancelled and restarted forever. In Ekiden, a launch cannot
     /// time out as long as the agent keeps reporting progress. If a pull stalls, the agent itself gives up on it.
     fn launch_deadline(&self, instance: &Instance) -> Option<Instant> {
-        let task = instance.task.as_ref()?;
+        let run = instance.run.as_ref()?;
         let (since, limit) = match instance.condition {
-            Condition::Provisioned => (task.staged_at, self.settings.launch_confirm_timeout),
-            Condition::Staging if task.staging_progress.is_some() => return None,
-            Condition::Staging => (task.staged_at, self.settings.launch_timeout),
+            Condition::Provisioned => (run.staged_at, self.settings.launch_confirm_timeout),
+            Condition::Staging if run.tasks.iter().any(|it| it.staging_progress().is_some()) => {
+                return None;
+            }
+            Condition::Staging => (run.staged_at, self.settings.launch_timeout),
             Condition::Starting => (instance.since, self.settings.launch_timeout),
             Condition::Scheduled
             | Condition::Running
@@ -136,8 +138,8 @@ impl Marathon {
         let due = deadline.max(launch_timeouts_from);
         if due > self.now {
             self.timers.arm(due, Timer::Launch(id.clone()));
-        } else if let Some(task) = &instance.task {
-            self.kill(task);
+        } else if let Some(run) = &instance.run {
+            self.kill(run);
         }
     }
 

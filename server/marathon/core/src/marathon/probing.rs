@@ -124,11 +124,11 @@ impl Marathon {
     pub(super) fn probe(&mut self, id: &InstanceId, check: CheckId) {
         let Some(instance) = self.instance(id).cloned() else { return };
         let is_running = instance.condition == Condition::Running && instance.goal == Goal::Running;
-        let (Some(task), true) = (&instance.task, is_running && !self.is_being_killed(&instance))
+        let (Some(run), true) = (&instance.run, is_running && !self.is_being_killed(&instance))
         else {
             return;
         };
-        if self.probes.is_outstanding(id, check, &task.id) {
+        if self.probes.is_outstanding(id, check, run.lead()) {
             return; // Its result will schedule the next one.
         }
         let Some(definition) = self.state.definition_of(&instance).cloned() else { return };
@@ -136,8 +136,8 @@ impl Marathon {
         if check == CheckId::Readiness && !self.is_readiness_wanted(&instance) {
             return;
         }
-        let probe_id = self.probes.register(id, check, &task.id, self.now);
-        match local_check.endpoint(&definition.spec, task) {
+        let probe_id = self.probes.register(id, check, run.lead(), self.now);
+        match local_check.endpoint(&definition.spec, run) {
             Some((host, port)) => {
                 let (action, timeout) = (local_check.action(), local_check.timeout());
                 let request = ProbeRequest { id: probe_id, action, host, port, timeout };
@@ -160,7 +160,7 @@ impl Marathon {
             return;
         };
         // Ignore the result if the probed task has ended in the meantime.
-        if instance.task.as_ref().is_none_or(|task| task.id != sent.task) {
+        if instance.run.as_ref().is_none_or(|run| run.lead() != sent.task) {
             return;
         }
         let Some(definition) = self.state.definition_of(&instance).cloned() else { return };
@@ -289,22 +289,22 @@ impl Marathon {
 
     /// Kills a task whose health check has failed too often; its instance is relaunched.
     fn kill_unhealthy(&mut self, instance: &Instance, health: &Health) {
-        let Some(task) = instance.task.clone() else { return };
+        let Some(run) = instance.run.clone() else { return };
         let reason = health.last_failure_cause.clone().unwrap_or_else(|| "unknown".to_owned());
         let wall = self.wall();
-        tracing::info!(task.id = %task.id, "killing task `{}` because its health check failed: {reason}", task.id);
-        self.publish(events::unhealthy_instance_kill(instance, &task, &reason, wall));
+        tracing::info!(task.id = %run.lead(), "killing task `{}` because its health check failed: {reason}", run.lead());
+        self.publish(events::unhealthy_instance_kill(instance, &run, &reason, wall));
         let failure = TaskFailure {
-            task: task.id.clone(),
+            task: run.lead().clone(),
             state: model::TaskState::Killed,
             message: crate::health::kill_message(&reason),
-            host: task.host.to_string(),
-            agent: Some(task.agent.clone()),
+            host: run.host.to_string(),
+            agent: Some(run.agent.clone()),
             version: instance.version,
             timestamp: wall,
         };
         self.store_failure(&instance.app, failure);
-        self.kill(&task);
+        self.kill(&run);
         // Store the pending kill, so that the next leader completes it.
         self.put(instance.clone(), Write::Now);
     }
@@ -371,10 +371,10 @@ impl<'a> LocalCheck<'a> {
         }
     }
 
-    fn endpoint(&self, spec: &RunSpec, task: &crate::instance::Task) -> Option<(String, u16)> {
+    fn endpoint(&self, spec: &RunSpec, run: &crate::instance::Run) -> Option<(String, u16)> {
         match self {
-            Self::Health(check) => endpoint::of_check(spec, task, check),
-            Self::Readiness(check) => endpoint::of_port_name(spec, task, &check.port_name),
+            Self::Health(check) => endpoint::of_check(spec, run, check),
+            Self::Readiness(check) => endpoint::of_port_name(spec, run, &check.port_name),
         }
     }
 

@@ -105,8 +105,8 @@ impl Marathon {
         let location = |host: &str, attributes: &Attributes| field_value(field, host, attributes);
         let mut locations: BTreeMap<_, Vec<&InstanceId>> = BTreeMap::new();
         for instance in all() {
-            let task = instance.task.as_ref()?;
-            locations.entry(location(&task.host, &task.attributes)).or_default().push(&instance.id);
+            let run = instance.run.as_ref()?;
+            locations.entry(location(&run.host, &run.attributes)).or_default().push(&instance.id);
         }
         let fullest = locations.values().max_by_key(|ids| ids.len())?;
         let leaving = *fullest.first()?;

@@ -259,7 +259,7 @@ impl Marathon {
         }
         let is_leaving = instance.goal == Goal::Decommissioned && instance.condition.is_active();
         let is_being_killed = instance.condition == Condition::Killing;
-        let kill = instance.task.clone().filter(|_| is_leaving || is_being_killed);
+        let kill = instance.run.clone().filter(|_| is_leaving || is_being_killed);
         if instance.condition.is_unreachable() {
             self.timers.arm(self.now, Timer::Unreachable(instance.id.clone()));
         }
@@ -270,8 +270,8 @@ impl Marathon {
             self.put(instance.clone(), Write::Behind);
         }
         self.watch_checks(&instance);
-        if let Some(task) = kill {
-            self.kill(&task);
+        if let Some(run) = kill {
+            self.kill(&run);
         }
     }
 }

@@ -193,7 +193,7 @@ impl Marathon {
             return;
         }
         let suspended = self.state.suspended_instances(app).count();
-        let new = self.state.instances_of(app).filter(|it| it.task.is_none()).take(suspended);
+        let new = self.state.instances_of(app).filter(|it| it.run.is_none()).take(suspended);
         for id in new.map(|it| it.id.clone()).collect::<Vec<_>>() {
             self.decommission(&id);
         }

@@ -9,7 +9,6 @@ use super::instances::Write;
 use crate::command::StatusUpdate;
 use crate::effect::Call;
 use crate::events;
-use crate::health::Checks;
 use crate::instance::{Condition, Goal, Instance, Task};
 use crate::records;
 use crate::snapshot::TaskFailure;
@@ -17,8 +16,8 @@ use crate::timers::Timer;
 
 /// How many setbacks are kept for each app.
 const MAX_SETBACKS: usize = 30;
-/// Maximum length, in characters, of the progress message that is kept for a staging task.
-const MAX_PROGRESS_CHARS: usize = 500;
+/// Maximum length, in characters, of the message that is kept for a task.
+const MAX_MESSAGE_CHARS: usize = 500;
 
 impl Marathon {
     /// Handles a task status update. The update is acknowledged only after the resulting changes have been stored.
@@ -32,7 +31,7 @@ impl Marathon {
         let owner = update.instance().and_then(|(id, _)| self.instance(&id)).cloned();
         // A resident that has been scheduled again still shows its last task, but has given that up.
         match owner.filter(|it| it.condition != Condition::Scheduled) {
-            Some(owner) if owner.task.as_ref().is_some_and(|task| task.id == update.task) => {
+            Some(owner) if owner.run.as_ref().is_some_and(|it| it.task(&update.task).is_some()) => {
                 self.confirm_residence(&owner, update);
                 self.own_update((*owner).clone(), update);
             }
@@ -78,50 +77,53 @@ impl Marathon {
     }
 
     fn own_update(&mut self, mut instance: Instance, update: &StatusUpdate) {
-        let progress = TaskProgress::of(instance.condition, condition_of(update));
-        let Some(task) = instance.task.as_mut().filter(|_| progress != TaskProgress::Stale) else {
+        let (wall, is_being_killed) = (self.wall(), self.is_being_killed(&instance));
+        let Some(run) = &mut instance.run else { return };
+        let Some(task) = run.tasks.iter_mut().find(|task| task.id == update.task) else { return };
+        let (previous, reported) = (task.condition, condition_of(update));
+        if is_stale(previous, reported) {
             return;
-        };
-        let before = (task.state, task.addresses.clone());
-        task.state = Some(update.state);
-        if !update.addresses.is_empty() {
-            task.addresses.clone_from(&update.addresses);
         }
-        if progress == TaskProgress::Alive(Condition::Running) && task.started_at.is_none() {
-            task.started_at = Some(self.state.clock.read(self.now));
+        let is_new_state = task.state.replace(update.state) != Some(update.state);
+        if previous != reported {
+            (task.condition, task.since) = (reported, wall);
         }
-        let has_new_details =
-            record_progress(task, update) | record_check(&mut instance.checks, update);
-        let task = task.clone();
-        let event = events::status_update(&instance, &task, update, self.wall());
-        let is_event = before != (task.state, task.addresses) || is_check_report(update);
-        if is_event {
-            self.publish(event);
+        let has_new_details = record_details(task, update);
+        let has_moved = !update.addresses.is_empty() && run.addresses != update.addresses;
+        if has_moved {
+            run.addresses.clone_from(&update.addresses);
         }
-        let is_alive = matches!(progress, TaskProgress::Alive(_));
+        let condition = run.condition();
+        if condition == Condition::Running {
+            run.started_at.get_or_insert(wall);
+        }
+        let is_event = is_new_state || has_moved || is_check_report(update);
+        if let Some(run) = instance.run.as_ref().filter(|_| is_event) {
+            self.publish(events::status_update(&instance, run, update, wall));
+        }
         // Record the health even if nothing else in the update is new.
-        let is_new_health = is_alive && self.apply_reported_health(&mut instance, update);
-        let is_repeat = !is_event && !is_new_health;
-        match progress {
-            TaskProgress::Ended(condition) => self.task_ended(instance, update, condition),
+        let is_new_health = condition.life_stage().is_some() && self.apply_reported_health(&mut instance, update);
+        if reported.is_terminal() {
+            self.task_ended(&instance, update, is_being_killed);
+        }
+        if condition.is_terminal() {
+            self.run_ended(instance, condition, !never_started(previous, update));
+        } else if condition.is_unreachable() {
             // Handle repeated reports too, because the unreachable time-out may have expired since the previous report.
-            TaskProgress::Unreachable => {
-                if instance.goal == Goal::Running && !instance.condition.is_unreachable() {
-                    self.note_setback(&instance.app, self.failure_from(&instance, update));
-                }
-                self.became_unreachable(instance, update);
+            if instance.goal == Goal::Running && !instance.condition.is_unreachable() {
+                self.note_setback(&instance.app, self.failure_from(&instance, update));
             }
-            TaskProgress::Alive(condition) if is_repeat && instance.condition == condition => {
-                if has_new_details {
-                    self.put(instance, Write::Never);
-                }
-            }
-            TaskProgress::Alive(condition) => self.task_alive(instance, condition),
-            TaskProgress::Stale => {}
+            self.became_unreachable(instance, update);
+        } else if is_event || is_new_health || instance.condition != condition {
+            // The master forgets a task whose end is acknowledged, so nobody could tell the next leader of it.
+            let write = if reported.is_terminal() { Write::Now } else { Write::Behind };
+            self.run_alive(instance, condition, write);
+        } else if has_new_details {
+            self.put(instance, Write::Never);
         }
     }
 
-    fn task_alive(&mut self, mut instance: Instance, condition: Condition) {
+    fn run_alive(&mut self, mut instance: Instance, condition: Condition, write: Write) {
         if instance.condition != condition {
             instance.condition = condition;
             instance.since = self.wall();
@@ -129,36 +131,42 @@ impl Marathon {
         }
         self.backoffs.alive(&instance.app, self.now);
         self.watch_launch(&instance);
-        let (goal, task) = (instance.goal, instance.task.clone());
-        self.put(instance, Write::Behind);
-        if let (Goal::Decommissioned, Some(task)) = (goal, task) {
-            self.kill(&task);
+        let (goal, run) = (instance.goal, instance.run.clone());
+        self.put(instance, write);
+        match run {
+            // Its agent does the same, unless the task was lost before it got there.
+            Some(run) if run.is_broken() => self.kill_at_once(&run),
+            Some(run) if goal == Goal::Decommissioned => self.kill(&run),
+            Some(_) | None => {}
         }
     }
 
-    fn task_ended(&mut self, mut instance: Instance, update: &StatusUpdate, condition: Condition) {
+    fn task_ended(&mut self, instance: &Instance, update: &StatusUpdate, was_being_killed: bool) {
         // If the task should be running and Marathon did not ask for it to be killed, assume that the agent killed it
         // because a health check failed.
-        let is_killed_by_agent = condition == Condition::Killed
+        let is_killed_by_agent = condition_of(update) == Condition::Killed
             && instance.goal == Goal::Running
-            && !self.is_being_killed(&instance);
+            && !was_being_killed;
         let health_failure = is_killed_by_agent.then(|| instance.checks.failure()).flatten();
-        if let Some(task) = &instance.task {
-            let id = task.id.clone();
-            self.forget_kill(&id);
+        self.stop_killing(&update.task);
+        self.note_failure(instance, update, health_failure);
+    }
+
+    fn run_ended(&mut self, mut instance: Instance, condition: Condition, has_started: bool) {
+        if let Some(run) = &instance.run {
+            self.forget_drain(run.lead());
         }
-        let previous = std::mem::replace(&mut instance.condition, condition);
+        instance.condition = condition;
         instance.since = self.wall();
         instance.healthy = None;
         self.forget_probes(&instance);
         instance.checks.clear();
-        self.note_failure(&instance, update, health_failure);
         if instance.goal == Goal::Decommissioned {
             let id = instance.id.clone();
             self.put(instance, Write::Never);
             return self.remove(&id);
         }
-        if condition.delays_launch() && !never_started(previous, update) {
+        if condition.delays_launch() && has_started {
             self.delay_launch(&instance);
         }
         self.put(instance, Write::Now);
@@ -207,7 +215,10 @@ impl Marathon {
         }
         if is_failure && self.state.apps.contains_key(&instance.app) {
             self.store_failure(&instance.app, failure);
-        } else if update.state == TaskState::Finished && instance.goal == Goal::Running {
+        } else if update.state == TaskState::Finished
+            && instance.goal == Goal::Running
+            && instance.run.as_ref().is_some_and(|run| run.condition() == Condition::Finished)
+        {
             self.note_setback(&instance.app, failure);
         }
     }
@@ -243,26 +254,18 @@ impl Marathon {
     }
 }
 
-/// Records the executor's progress message for a staging task. Returns whether the recorded message changed.
-fn record_progress(task: &mut Task, update: &StatusUpdate) -> bool {
+/// Records the task's message and the result of its `check`. Returns whether either has changed.
+fn record_details(task: &mut Task, update: &StatusUpdate) -> bool {
+    let (is_staging, has_ended) = (update.state == TaskState::Staging, task.condition.is_terminal());
     // A staging update that has a `reason` is a reconciliation reply and carries no progress message.
-    let is_staging = update.state == TaskState::Staging && update.reason.is_none();
-    let reported = update.message.as_deref().filter(|text| is_staging && !text.is_empty());
-    let reported = reported.map(|text| text.chars().take(MAX_PROGRESS_CHARS).collect::<String>());
-    if update.state == TaskState::Staging && reported.is_none()
-        || reported.as_deref() == task.staging_progress.as_deref()
-    {
-        return false;
-    }
-    task.staging_progress = reported.map(Arc::from);
-    true
-}
-
-/// Records the task's latest result for the app's `check` field, which is distinct from a health check. Returns whether
-/// the result differs from the previous one.
-fn record_check(checks: &mut Checks, update: &StatusUpdate) -> bool {
-    let Some(result) = update.check else { return false };
-    checks.check_result.replace(result) != Some(result)
+    let is_kept = has_ended || (is_staging && update.reason.is_none());
+    let reported = update.message.as_deref().filter(|text| is_kept && !text.is_empty());
+    let message = reported.map(|text| text.chars().take(MAX_MESSAGE_CHARS).collect::<String>().into());
+    let message = message.or_else(|| task.message.clone().filter(|_| is_staging));
+    let check = update.check.or(task.check).filter(|_| !has_ended);
+    let is_change = (&message, check) != (&task.message, task.check);
+    (task.message, task.check) = (message, check);
+    is_change
 }
 
 /// Whether the update reports the result of a check that Mesos runs.
@@ -273,60 +276,20 @@ fn is_check_report(update: &StatusUpdate) -> bool {
     )
 }
 
-/// The effect that a task's newly reported condition has on an instance, given the instance's current condition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum TaskProgress {
-    /// The update is older than the instance's known state.
-    Stale,
-    Alive(Condition),
-    Unreachable,
-    Ended(Condition),
-}
-
-impl TaskProgress {
-    /// Compat: the original Marathon ignores all further updates for a task that has ended. Ekiden makes an exception
-    /// for a task that was only presumed dead, meaning that its executor never confirmed that the task had ended. If
-    /// such a task turns out to be alive, it is reinstated. Otherwise the instance would be relaunched while its old
-    /// task was still running.
-    fn of(current: Condition, reported: Condition) -> Self {
-        if current.is_terminal() {
-            let is_presumed =
-                matches!(current, Condition::Gone | Condition::Dropped | Condition::Unknown);
-            return match life_stage(reported) {
-                Some(_) if is_presumed => Self::Alive(reported),
-                Some(_) | None => Self::Stale,
-            };
-        }
-        match (life_stage(current), life_stage(reported)) {
-            // The update is stale, because a newer update has already arrived. It is either a late reply to a
-            // reconciliation request or a resent update.
-            (Some(current), Some(reported)) if reported < current => Self::Stale,
-            (_, Some(_)) => Self::Alive(reported),
-            (_, None) if reported.is_terminal() => Self::Ended(reported),
-            (_, None) => Self::Unreachable,
-        }
+/// Whether a report is older than what is known of its task. It is then a late reply to a reconciliation request, or
+/// a resent update.
+///
+/// Compat: the original Marathon ignores all further updates for a task that has ended. Ekiden makes an exception for a
+/// task that was only presumed dead, meaning that its executor never confirmed that the task had ended. If such a task
+/// turns out to be alive, it is reinstated. Otherwise the instance would be relaunched while its old task was still
+/// running.
+fn is_stale(current: Condition, reported: Condition) -> bool {
+    if current.is_terminal() {
+        let is_presumed =
+            matches!(current, Condition::Gone | Condition::Dropped | Condition::Unknown);
+        return !is_presumed || reported.life_stage().is_none();
     }
-}
-
-/// The position of a live task in its life cycle; `None` if the task has ended or is unreachable.
-fn life_stage(condition: Condition) -> Option<u8> {
-    match condition {
-        Condition::Scheduled => Some(0),
-        Condition::Provisioned => Some(1),
-        Condition::Staging => Some(2),
-        Condition::Starting => Some(3),
-        Condition::Running => Some(4),
-        Condition::Killing => Some(5),
-        Condition::Unreachable
-        | Condition::UnreachableInactive
-        | Condition::Finished
-        | Condition::Killed
-        | Condition::Failed
-        | Condition::Error
-        | Condition::Gone
-        | Condition::Dropped
-        | Condition::Unknown => None,
-    }
+    current.life_stage().zip(reported.life_stage()).is_some_and(|(current, new)| new < current)
 }
 
 /// Whether the task was lost before it started. Such a loss is not the app's fault, so it causes no back-off.

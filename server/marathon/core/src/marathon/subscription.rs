@@ -12,7 +12,7 @@ use super::kills::PendingKills;
 use crate::command::StatusUpdate;
 use crate::effect::{Call, Refusal, Reply};
 use crate::events;
-use crate::instance::{Condition, Task};
+use crate::instance::{Condition, Run};
 use crate::records::{self, Path};
 use crate::residence;
 use crate::timers::Timer;
@@ -99,12 +99,16 @@ impl Marathon {
         let all = self.state.instances.values().flat_map(|instances| instances.values());
         let with_task = all.filter(|i| i.condition.is_active() || i.condition.is_unreachable());
         for instance in with_task.cloned().collect::<Vec<_>>() {
-            match &instance.task {
+            match &instance.run {
                 // The instance has already been replaced.
                 _ if instance.condition == Condition::UnreachableInactive => {
                     self.remove(&instance.id);
                 }
-                Some(task) => self.status_update(&ended_with_framework(task)),
+                Some(run) => {
+                    for task in run.live_tasks() {
+                        self.status_update(&ended_with_framework(&task.id, run));
+                    }
+                }
                 None => {}
             }
         }
@@ -163,8 +167,8 @@ impl Marathon {
         let all = self.state.instances.values().flat_map(|instances| instances.values());
         let known = all
             .filter(|instance| instance.condition.is_active())
-            .filter_map(|instance| instance.task.as_ref())
-            .map(|task| (task.id.clone(), task.agent.clone()));
+            .filter_map(|instance| instance.run.as_ref())
+            .flat_map(|run| run.live_tasks().map(|task| (task.id.clone(), run.agent.clone())));
         self.subscription.unconfirmed = known.collect();
         self.subscription.confirmation_delay = self.settings.confirmation_delay;
         self.confirm_tasks();
@@ -215,10 +219,10 @@ impl Marathon {
 
 /// Builds the status update for a task that ended because its framework was removed. Mesos cannot send this update,
 /// because the framework no longer exists.
-fn ended_with_framework(task: &Task) -> StatusUpdate {
+fn ended_with_framework(task: &TaskId, run: &Run) -> StatusUpdate {
     StatusUpdate {
-        task: task.id.clone(),
-        agent: Some(task.agent.clone()),
+        task: task.clone(),
+        agent: Some(run.agent.clone()),
         state: model::TaskState::Killed,
         reason: Some("REASON_FRAMEWORK_REMOVED".to_owned()),
         message: Some("Framework has been removed".to_owned()),

@@ -206,7 +206,7 @@ impl Marathon {
         for (agent, since) in stored {
             let apps = self.vacating.agents.get(agent).into_iter().flatten();
             for instance in apps.flat_map(|app| self.state.live_instances(app)) {
-                if instance.task.as_ref().is_some_and(|task| task.staged_at >= *since)
+                if instance.run.as_ref().is_some_and(|run| run.staged_at >= *since)
                     && !self.vacating.displaces(instance)
                     && let Some(definition) = self.state.definition_of(instance)
                 {

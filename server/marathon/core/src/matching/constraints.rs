@@ -59,8 +59,8 @@ impl Spread {
         if !constraints.is_empty() {
             let counted =
                 instances.filter(|it| is_counted(it, definition.info.last_config_change_at));
-            for task in counted.filter_map(|it| it.task.as_ref()) {
-                spread.add(definition, &task.host, &task.attributes);
+            for run in counted.filter_map(|it| it.run.as_ref()) {
+                spread.add(definition, &run.host, &run.attributes);
             }
         }
         spread

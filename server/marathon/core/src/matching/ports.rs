@@ -3,7 +3,7 @@
 use model::Ranges;
 
 use crate::entropy::Entropy;
-use crate::instance::Task;
+use crate::instance::Run;
 use crate::run_spec::Networking;
 
 /// The range from which ports are generated for tasks in a container network, given as (first port, number of ports).
@@ -93,14 +93,14 @@ fn wanted(networking: &Networking) -> Vec<Wanted> {
 /// For each declared port, returns the port at which the task is reachable (the values of `$PORT0` and so on).
 ///
 /// This is the host port if there is one, else the container port, else a number derived from the task's id.
-pub(crate) fn effective(networking: &Networking, task: &Task) -> Vec<u16> {
+pub(crate) fn effective(networking: &Networking, run: &Run) -> Vec<u16> {
     let mappings = networking.port_mappings().unwrap_or_default();
     let declared = |index: usize| mappings.get(index).map_or(0, |port| port.container_port);
     let mut taken: Vec<u16> = mappings.iter().map(|port| port.container_port).collect();
-    let mut all = Vec::with_capacity(task.ports.len());
-    for (index, host_port) in task.ports.iter().enumerate() {
+    let mut all = Vec::with_capacity(run.ports.len());
+    for (index, host_port) in run.ports.iter().enumerate() {
         let port = match (*host_port, declared(index)) {
-            (0, 0) => own_port(&task.id, &taken),
+            (0, 0) => own_port(run.lead(), &taken),
             (0, declared) => declared,
             (host_port, _) => host_port,
         };

@@ -4,7 +4,7 @@ use model::{AgentId, Attributes, InstanceId, OfferId, Resources, Role, Timestamp
 use serde_json::{Value, json};
 
 use super::*;
-use crate::instance::{Condition, Goal, Instance, Task};
+use crate::instance::{Condition, Goal, Instance, Run, Task};
 use crate::run_spec::RunSpec;
 
 const CONFIGURATION: Timestamp = Timestamp::from_millis(1_000);
@@ -37,18 +37,16 @@ fn offer(host: &str, attributes: &str) -> Offer {
 /// An instance that runs on the agent of `offer`.
 fn on(offer: &Offer) -> Instance {
     let id = InstanceId::from("a.instance-1");
-    let task = Task {
-        id: identity::task_of(&id, 1),
+    let run = Run {
         agent: offer.agent.clone(),
         host: Arc::clone(&offer.host),
         attributes: Arc::clone(&offer.attributes),
         role: Role::any(),
-        state: None,
         staged_at: CONFIGURATION,
         started_at: None,
         ports: Vec::new(),
         addresses: Vec::new(),
-        staging_progress: None,
+        tasks: vec![Task::new(identity::task_of(&id, 1), condition, None, CONFIGURATION)],
     };
     Instance {
         app: identity::app_of(&id).unwrap(),
@@ -58,7 +56,7 @@ fn on(offer: &Offer) -> Instance {
         condition: Condition::Running,
         since: CONFIGURATION,
         incarnation: 1,
-        task: Some(task),
+        run: Some(run),
         healthy: None,
         checks: Default::default(),
         volumes: Vec::new(),

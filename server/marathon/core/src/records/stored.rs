@@ -6,7 +6,7 @@ use std::sync::Arc;
 use model::{AgentId, AppId, Attributes, InstanceId, Role, TaskId, TaskState, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::instance::{Condition, Goal, Instance, Task};
+use crate::instance::{Condition, Goal, Instance, Run, Task};
 use crate::run_spec::{RunSpec, VersionInfo, VersionedRunSpec};
 use crate::snapshot::TaskFailure;
 
@@ -15,6 +15,15 @@ use crate::snapshot::TaskFailure;
 pub(crate) enum Stored<T> {
     /// The first format.
     V1(T),
+}
+
+/// A value that a later format has added to. It is written in the first format whenever there is no addition.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Extended<T, More> {
+    /// As [`Stored::V1`].
+    V1(T),
+    /// Needs the feature level of pods.
+    V2(T, More),
 }
 
 /// A stored app definition: its canonical JSON and its version timestamps.
@@ -90,12 +99,13 @@ pub(super) struct StoredInstance {
     condition: String,
     since: Timestamp,
     incarnation: u64,
-    task: Option<StoredTask>,
+    run: Option<StoredRun>,
     healthy: Option<bool>,
 }
 
+/// A run with the id and state of its first task, which is all that an app needs.
 #[derive(Debug, Serialize, Deserialize)]
-struct StoredTask {
+struct StoredRun {
     id: TaskId,
     agent: AgentId,
     host: Arc<str>,
@@ -117,16 +127,15 @@ impl From<&Instance> for StoredInstance {
             condition: from.condition.name().to_owned(),
             since: from.since,
             incarnation: from.incarnation,
-            task: from.task.as_ref().map(StoredTask::from),
+            run: from.run.as_ref().map(StoredRun::from),
             healthy: from.healthy,
         }
     }
 }
 
 impl StoredInstance {
-    pub(super) fn restore(self, id: InstanceId) -> Result<Instance, String> {
-        let condition = Condition::from_name(&self.condition)
-            .ok_or_else(|| format!("unknown condition `{}`", self.condition))?;
+    pub(super) fn restore(self, id: InstanceId, tasks: Vec<StoredTask>) -> Result<Instance, String> {
+        let condition = Condition::from_name(&self.condition)?;
         Ok(Instance {
             id,
             app: self.app,
@@ -135,7 +144,7 @@ impl StoredInstance {
             condition,
             since: self.since,
             incarnation: self.incarnation,
-            task: self.task.map(StoredTask::restore).transpose()?,
+            run: self.run.map(|it| it.restore(condition, self.since, tasks)).transpose()?,
             healthy: self.healthy,
             checks: Default::default(),
             volumes: Vec::new(),
@@ -143,15 +152,15 @@ impl StoredInstance {
     }
 }
 
-impl From<&Task> for StoredTask {
-    fn from(from: &Task) -> Self {
+impl From<&Run> for StoredRun {
+    fn from(from: &Run) -> Self {
         Self {
-            id: from.id.clone(),
+            id: from.lead().clone(),
             agent: from.agent.clone(),
             host: Arc::clone(&from.host),
             attributes: (*from.attributes).clone(),
             role: from.role.clone(),
-            state: from.state.map(|state| state.name().to_owned()),
+            state: from.tasks[0].state.map(|state| state.name().to_owned()),
             staged_at: from.staged_at,
             started_at: from.started_at,
             ports: from.ports.clone(),
@@ -160,11 +169,20 @@ impl From<&Task> for StoredTask {
     }
 }
 
-impl StoredTask {
-    fn restore(self) -> Result<Task, String> {
-        Ok(Task {
-            state: self.state.as_deref().map(task_state).transpose()?,
-            id: self.id,
+impl StoredRun {
+    /// Without `tasks`, its only task has the condition of its instance.
+    fn restore(
+        self,
+        condition: Condition,
+        since: Timestamp,
+        tasks: Vec<StoredTask>,
+    ) -> Result<Run, String> {
+        let mut tasks = tasks.into_iter().map(StoredTask::restore).collect::<Result<Vec<_>, _>>()?;
+        if tasks.is_empty() {
+            let state = self.state.as_deref().map(task_state).transpose()?;
+            tasks = vec![Task::new(self.id, condition, state, since)];
+        }
+        Ok(Run {
             agent: self.agent,
             host: self.host,
             attributes: Arc::new(self.attributes),
@@ -173,8 +191,42 @@ impl StoredTask {
             started_at: self.started_at,
             ports: self.ports,
             addresses: self.addresses,
-            staging_progress: None,
+            tasks,
         })
+    }
+}
+
+/// One of several tasks of a run.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct StoredTask {
+    id: TaskId,
+    condition: String,
+    state: Option<String>,
+    since: Timestamp,
+}
+
+impl StoredTask {
+    /// The tasks of an instance that has several.
+    pub(super) fn all_of(instance: &Instance) -> Option<Vec<Self>> {
+        let run = instance.run.as_ref().filter(|run| run.tasks.len() > 1)?;
+        // A kill that has only been decided on must last too.
+        let is_killed = instance.condition == Condition::Killing;
+        let stored = |task: &Task| {
+            let is_killed = is_killed && task.condition.life_stage().is_some();
+            let condition = if is_killed { Condition::Killing } else { task.condition };
+            Self {
+                id: task.id.clone(),
+                condition: condition.name().to_owned(),
+                state: task.state.map(|state| state.name().to_owned()),
+                since: task.since,
+            }
+        };
+        Some(run.tasks.iter().map(stored).collect())
+    }
+
+    fn restore(self) -> Result<Task, String> {
+        let state = self.state.as_deref().map(task_state).transpose()?;
+        Ok(Task::new(self.id, Condition::from_name(&self.condition)?, state, self.since))
     }
 }
 
@@ -183,7 +235,7 @@ fn task_state(name: &str) -> Result<TaskState, String> {
 }
 
 impl Condition {
-    fn from_name(name: &str) -> Option<Self> {
+    fn from_name(name: &str) -> Result<Self, String> {
         [
             Self::Scheduled,
             Self::Provisioned,
@@ -203,5 +255,6 @@ impl Condition {
         ]
         .into_iter()
         .find(|condition| condition.name() == name)
+        .ok_or_else(|| format!("unknown condition `{name}`"))
     }
 }

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::*;
 use crate::deployment::{Action, ActionKind, Deployment, DeploymentPlan, DeploymentStep, Intent};
 use crate::identity::DeploymentId;
-use crate::instance::{Condition, Goal, Task};
+use crate::instance::{Condition, Goal, Run, Task};
 use crate::run_spec::RunSpec;
 
 fn id(app: &str) -> AppId {
@@ -49,18 +49,16 @@ fn an_instance_round_trips() {
         condition: Condition::UnreachableInactive,
         since: at,
         incarnation: 3,
-        task: Some(Task {
-            id: TaskId::from("web_nginx.instance-c0caec0a._app.3"),
+        run: Some(Run {
             agent: AgentId::from("M-S0"),
             host: "10.0.0.11".into(),
             attributes: Arc::new(Attributes::parse("rack:a;level:4").unwrap()),
             role: Role::any(),
-            state: Some(TaskState::Unreachable),
             staged_at: at,
             started_at: Some(at),
             ports: vec![31_000, 31_001],
             addresses: vec!["172.17.0.2".parse().unwrap(), "::1".parse().unwrap()],
-            staging_progress: None,
+            tasks: vec![Task::new(TaskId::from("web_nginx.instance-c0caec0a._app.3"), Condition::UnreachableInactive, Some(TaskState::Unreachable), at)],
         }),
         healthy: Some(true),
         checks: Default::default(),

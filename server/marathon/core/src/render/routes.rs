@@ -44,7 +44,7 @@ fn upgrade(snapshot: &Snapshot, app: &AppId) -> Option<Upgrade> {
     let new = snapshot.instances_of(app).filter(|instance| instance.version >= since);
     Some(Upgrade {
         version: since.to_rfc3339_millis(),
-        new_tasks: new.filter_map(|it| Some(it.task.as_ref()?.id.to_string())).collect(),
+        new_tasks: new.filter_map(|it| Some(it.run.as_ref()?.lead().to_string())).collect(),
     })
 }
 
@@ -75,13 +75,13 @@ fn target(
     to: &traffic::Target,
     index: usize,
 ) -> Option<Target> {
-    let task = to.instance.task.as_ref()?;
+    let run = to.instance.run.as_ref()?;
     // `routed` is the app definition that is used for routing. During an upgrade, the task may have been launched from
     // another definition, with a different network and different ports.
     let launched = snapshot.definition_of(&to.instance).map_or(routed, |it| &it.spec);
     let index = same_port(&routed.service_ports(), index, &launched.service_ports())?;
-    let (host, port) = endpoint::of_port(launched, task, index)?;
-    Some(Target { task: task.id.to_string(), host, port, weight: to.weight })
+    let (host, port) = endpoint::of_port(launched, run, index)?;
+    Some(Target { task: run.lead().to_string(), host, port, weight: to.weight })
 }
 
 /// Returns the position of the service port `routed[index]` in `launched`, which lists the service ports that the task

@@ -11,14 +11,14 @@ pub fn task_stats(snapshot: &Snapshot, app: &App, now: Timestamp) -> TaskStatsBy
     let info = app.definition.info;
     let instances = snapshot.instances_of(app.definition.spec.id()).map(|instance| &**instance);
     let tasks: Vec<&Instance> =
-        instances.filter(|it| it.task.is_some() && !it.waits_for_launch()).collect();
+        instances.filter(|it| it.run.is_some() && !it.waits_for_launch()).collect();
     let stats_for = |include: &dyn Fn(&Instance) -> bool| {
         stats(tasks.iter().copied().filter(|instance| include(instance)), now)
     };
     let is_latest = |instance: &Instance| instance.version >= info.last_config_change_at;
     TaskStatsByVersion {
         started_after_last_scaling: stats_for(&|instance| {
-            let staged_at = instance.task.as_ref().map(|task| task.staged_at);
+            let staged_at = instance.run.as_ref().map(|run| run.staged_at);
             staged_at.is_some_and(|staged_at| staged_at >= info.last_scaling_at)
         }),
         with_latest_config: stats_for(&is_latest),
@@ -35,7 +35,7 @@ fn stats<'a>(instances: impl Iterator<Item = &'a Instance>, now: Timestamp) -> O
     let mut ages = Vec::new();
     for instance in instances {
         counts.add(Counts::of(instance));
-        let started_at = instance.task.as_ref().and_then(|task| task.started_at);
+        let started_at = instance.run.as_ref().and_then(|run| run.started_at);
         ages.extend(started_at.map(|at| now.as_millis().saturating_sub(at.as_millis()).max(0)));
     }
     let counts = TaskCounts {

@@ -16,7 +16,7 @@ use crate::snapshot::{App, Snapshot};
 ///
 /// A task that has ended and is waiting to be relaunched is still shown, but without its times, version and ports.
 pub fn task(instance: &Instance) -> Option<Task> {
-    let task = instance.task.as_ref()?;
+    let run = instance.run.as_ref()?;
     let is_active = instance.condition.is_active();
     let state = instance.task_state().map_or("TASK_STAGING", model::TaskState::name);
     let volume = |it: &LocalVolume| wire::marathon::LocalVolume {
@@ -27,22 +27,22 @@ pub fn task(instance: &Instance) -> Option<Task> {
     };
     Some(Task {
         app_id: instance.app.to_string(),
-        check_result: instance.checks.check_result.map(super::check::check_result),
+        check_result: run.tasks[0].check.map(super::check::check_result),
         health_check_results: health_check_results(instance),
-        host: task.host.to_string(),
-        id: task.id.to_string(),
-        ip_addresses: addresses(task),
-        ports: if is_active { ports::host_ports(&task.ports) } else { Vec::new() },
+        host: run.host.to_string(),
+        id: run.lead().to_string(),
+        ip_addresses: addresses(run),
+        ports: if is_active { ports::host_ports(&run.ports) } else { Vec::new() },
         service_ports: Vec::new(),
-        slave_id: Some(task.agent.to_string()),
+        slave_id: Some(run.agent.to_string()),
         state: state.to_owned(),
-        staged_at: is_active.then(|| task.staged_at.to_rfc3339_millis()),
-        started_at: task.started_at.filter(|_| is_active).map(|time| time.to_rfc3339_millis()),
+        staged_at: is_active.then(|| run.staged_at.to_rfc3339_millis()),
+        started_at: run.started_at.filter(|_| is_active).map(|time| time.to_rfc3339_millis()),
         version: is_active.then(|| instance.version.to_rfc3339_millis()),
         local_volumes: instance.volumes.iter().map(volume).collect(),
         region: None,
         zone: None,
-        role: task.role.to_string(),
+        role: run.role.to_string(),
     })
 }
 
@@ -71,7 +71,7 @@ pub fn readiness_results(snapshot: &Snapshot, app: &model::AppId) -> Vec<Readine
         let response = readiness.last_response.as_ref();
         Some(ReadinessCheckResult {
             name: readiness.name.clone(),
-            task_id: instance.task.as_ref()?.id.to_string(),
+            task_id: instance.run.as_ref()?.lead().to_string(),
             ready: readiness.is_ready,
             last_response: response.map(|response| ReadinessResponse {
                 status: response.status,
@@ -129,17 +129,17 @@ pub fn tasks_text<'a>(
 fn write_lines(text: &mut String, spec: &RunSpec, running: &[&Instance]) {
     let path = spec.id().safe_path();
     let service_ports = spec.service_ports();
-    let tasks = || running.iter().filter_map(|instance| instance.task.as_ref());
+    let tasks = || running.iter().filter_map(|instance| instance.run.as_ref());
     if service_ports.is_empty() {
-        let hosts = tasks().map(|task| task.host.to_string()).collect();
+        let hosts = tasks().map(|run| run.host.to_string()).collect();
         write_line(text, &path, " ", hosts);
     }
     for (index, service_port) in service_ports.iter().enumerate() {
         // Compat: a task without this host port is omitted, as in Marathon 1.9.136 and later. Earlier versions list it
         // with the unusable port 0.
-        let addresses = tasks().filter_map(|task| {
-            let port = task.ports.get(index).filter(|port| **port != 0)?;
-            Some(format!("{}:{port}", task.host))
+        let addresses = tasks().filter_map(|run| {
+            let port = run.ports.get(index).filter(|port| **port != 0)?;
+            Some(format!("{}:{port}", run.host))
         });
         write_line(text, &path, &service_port.to_string(), addresses.collect());
     }
@@ -155,10 +155,10 @@ fn write_line(text: &mut String, path: &str, port: &str, mut addresses: Vec<Stri
 }
 
 /// The addresses in the task's last status update.
-pub(crate) fn addresses(task: &instance::Task) -> Vec<IpAddress> {
+pub(crate) fn addresses(run: &instance::Run) -> Vec<IpAddress> {
     let address = |ip: &IpAddr| IpAddress {
         ip_address: ip.to_string(),
         protocol: if ip.is_ipv4() { "IPv4" } else { "IPv6" }.to_owned(),
     };
-    task.addresses.iter().map(address).collect()
+    run.addresses.iter().map(address).collect()
 }

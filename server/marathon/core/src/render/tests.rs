@@ -11,7 +11,7 @@ use super::*;
 use crate::deployment::{Action, ActionKind, Deployment, DeploymentPlan, DeploymentStep};
 use crate::effect::Deploying;
 use crate::identity::DeploymentId;
-use crate::instance::{Condition, Counts, Goal, Instance, Task};
+use crate::instance::{Condition, Counts, Goal, Instance, Run, Task};
 use crate::queue::{OfferStatistics, QueueEntry, RejectReason};
 use crate::run_spec::{RunSpec, VersionInfo, VersionedRunSpec, read};
 use crate::snapshot::{App, Snapshot, TaskFailure};
@@ -46,18 +46,16 @@ fn instance(id: &str, host: &str, agent: &str, state: Option<TaskState>) -> Arc<
         condition: if is_running { Condition::Running } else { Condition::Provisioned },
         since: time(version),
         incarnation: 1,
-        task: Some(Task {
-            id: TaskId::generate(format_args!("{id}._app.1")),
+        run: Some(Run {
             agent: AgentId::generate(format_args!("5a1c0f5e-1d3b-4c55-9a0e-7a2f6d1e0b01-{agent}")),
             host: host.into(),
             attributes: Arc::default(),
             role: Role::any(),
-            state,
             staged_at: time("2023-11-27T08:15:03.020Z"),
             started_at: is_running.then(|| time("2023-11-27T08:15:06.311Z")),
             ports: vec![31_030],
             addresses: if is_running { vec!["172.17.0.2".parse().unwrap()] } else { Vec::new() },
-            staging_progress: None,
+            tasks: vec![Task::new(TaskId::generate(format_args!("{id}._app.1")), condition, state, time("2023-11-27T08:15:03.020Z"))],
         }),
         healthy: None,
         checks: Default::default(),

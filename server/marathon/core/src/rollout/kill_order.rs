@@ -16,7 +16,7 @@ pub(crate) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
     let youngest_first = definition.spec.kill_selection() == KillSelection::YoungestFirst;
     instances.sort_by_key(|instance| {
         let since =
-            instance.task.as_ref().and_then(|task| task.started_at).unwrap_or(instance.since);
+            instance.run.as_ref().and_then(|run| run.started_at).unwrap_or(instance.since);
         let age =
             if youngest_first { Reverse(since.as_millis()) } else { Reverse(-since.as_millis()) };
         (rank(instance), instance.version >= current, age)
@@ -62,8 +62,8 @@ pub(super) fn choose<'a>(
 /// these counts.
 fn group_size(instance: &Instance, all: &[&Instance], fields: &[&str]) -> u32 {
     let value = |instance: &Instance, field: &str| {
-        let task = instance.task.as_ref()?;
-        field_value(field, &task.host, &task.attributes)
+        let run = instance.run.as_ref()?;
+        field_value(field, &run.host, &run.attributes)
     };
     let sharing = fields.iter().map(|field| {
         let own = value(instance, field);

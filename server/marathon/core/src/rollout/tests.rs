@@ -4,7 +4,7 @@ use model::{AgentId, AppId, Attributes, InstanceId, Role, Timestamp, identity};
 use serde_json::json;
 
 use super::*;
-use crate::instance::Task;
+use crate::instance::Run;
 use crate::run_spec::{RunSpec, VersionInfo};
 
 const OLD: Timestamp = Timestamp::from_millis(1_000);
@@ -34,18 +34,16 @@ fn instances(groups: &[(usize, Timestamp, Condition)]) -> Instances {
 
 fn instance(id: InstanceId, number: usize, version: Timestamp, condition: Condition) -> Instance {
     let at = Timestamp::from_millis(10_000 + i64::try_from(number).unwrap());
-    let task = Task {
-        id: identity::task_of(&id, 1),
+    let run = Run {
         agent: AgentId::from("S0"),
         host: "h".into(),
         attributes: Arc::new(Attributes::default()),
         role: Role::any(),
-        state: None,
         staged_at: at,
         started_at: Some(at),
         ports: Vec::new(),
         addresses: Vec::new(),
-        staging_progress: None,
+        tasks: vec![Task::new(identity::task_of(&id, 1), condition, None, at)],
     };
     Instance {
         id,
@@ -55,7 +53,7 @@ fn instance(id: InstanceId, number: usize, version: Timestamp, condition: Condit
         condition,
         since: at,
         incarnation: 1,
-        task: (condition != Condition::Scheduled).then_some(task),
+        task: (condition != Condition::Scheduled).then_some(run),
         healthy: None,
         checks: Default::default(),
         volumes: Vec::new(),
@@ -190,7 +188,7 @@ fn scaling_down_keeps_groups_even() {
     for (number, host) in ["a", "a", "a", "b", "b", "c"].into_iter().enumerate() {
         let id = InstanceId::generate(format_args!("a.instance-{number:04}"));
         let instance = Arc::make_mut(observed.get_mut(&id).unwrap());
-        instance.task.as_mut().unwrap().host = host.into();
+        instance.run.as_mut().unwrap().host = host.into();
     }
     let next = next_actions(ActionKind::Scale, Some(&target), &observed);
     assert_eq!(numbers(&next.decommission), [2, 4, 1]);

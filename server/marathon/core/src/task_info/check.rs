@@ -4,14 +4,14 @@ use proto::mesos::v1;
 use proto::mesos::v1::check_info::{Command, Http, Tcp, Type};
 
 use crate::endpoint;
-use crate::instance::Task;
+use crate::instance::Run;
 use crate::run_spec::{CheckAction, ExecCommand, RunSpec};
 
 /// Builds the task's `CheckInfo`; `None` if the app has no `check`.
-pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::CheckInfo> {
+pub(super) fn of_task(spec: &RunSpec, run: &Run) -> Option<v1::CheckInfo> {
     let check = spec.check()?;
     let port = check.action.port();
-    let port = port.and_then(|port| endpoint::local_port(spec, task, port)).map(u32::from);
+    let port = port.and_then(|port| endpoint::local_port(spec, run, port)).map(u32::from);
     let mut info = v1::CheckInfo {
         delay_seconds: Some(check.delay.as_secs_f64()),
         interval_seconds: Some(check.interval.as_secs_f64()),

@@ -5,7 +5,7 @@ use proto::mesos::{ENFORCE_KILLS_LABEL, v1};
 
 use crate::effect::Launch;
 use crate::identity::custom_executor_of;
-use crate::instance::Task;
+use crate::instance::Run;
 use crate::run_spec::Executor;
 use crate::{matching, render};
 
@@ -15,7 +15,7 @@ pub(super) fn hand_over(
     mut info: v1::TaskInfo,
     executor: &Executor,
     launch: &Launch,
-    task: &Task,
+    run: &Run,
 ) -> Option<v1::TaskInfo> {
     let spec = &launch.definition.spec;
     let wanted = matching::wanted_by_executor(spec);
@@ -23,7 +23,7 @@ pub(super) fn hand_over(
         Some((volume, _)) => wanted.with_reservation(volume.reservations().last())?,
         None => launch.resources.pick(&wanted)?,
     };
-    info.resources = resources_to_v1(&launch.resources.checked_sub(&own)?, Some(&task.role));
+    info.resources = resources_to_v1(&launch.resources.checked_sub(&own)?, Some(&run.role));
     let command = v1::CommandInfo {
         shell: Some(true),
         value: Some(executor.shell_command(spec.command())),
@@ -34,10 +34,10 @@ pub(super) fn hand_over(
     let enforce = v1::Label { key: ENFORCE_KILLS_LABEL.to_owned(), value: Some("true".to_owned()) };
     let executor = v1::ExecutorInfo {
         labels: Some(v1::Labels { labels: vec![enforce] }),
-        executor_id: v1::ExecutorId { value: custom_executor_of(&task.id) },
+        executor_id: v1::ExecutorId { value: custom_executor_of(run.lead()) },
         command: Some(command),
         container: info.container.take(),
-        resources: resources_to_v1(&own, Some(&task.role)),
+        resources: resources_to_v1(&own, Some(&run.role)),
         ..v1::ExecutorInfo::default()
     };
     info.executor = Some(executor.into());

@@ -4,14 +4,14 @@ use proto::mesos::v1;
 use proto::mesos::v1::health_check::{HttpCheckInfo, TcpCheckInfo, Type};
 
 use crate::endpoint;
-use crate::instance::Task;
+use crate::instance::Run;
 use crate::run_spec::{HealthCheck, IpProtocol, Probe, Prober, RunSpec};
 
 /// The first of the app's Mesos-run health checks; `None` if there is none.
-pub(super) fn of_task(spec: &RunSpec, task: &Task) -> Option<v1::HealthCheck> {
+pub(super) fn of_task(spec: &RunSpec, run: &Run) -> Option<v1::HealthCheck> {
     let check = spec.health_checks().iter().find(|check| check.prober() == Prober::Mesos)?;
     let port = endpoint::port_of(check);
-    let port = port.and_then(|port| endpoint::local_port(spec, task, port)).map(u32::from);
+    let port = port.and_then(|port| endpoint::local_port(spec, run, port)).map(u32::from);
     let mut info = v1::HealthCheck {
         delay_seconds: Some(check.delay.as_secs_f64()),
         interval_seconds: Some(check.interval.as_secs_f64()),

@@ -12,18 +12,16 @@ fn launch(posted: Value, ports: &[u16]) -> Launch {
     let spec = RunSpec::parse(serde_json::from_value(posted).unwrap()).unwrap();
     let id = InstanceId::from("web_nginx.instance-c0caec0a-863a-11e9-915b-c610fee06dff");
     let version = Timestamp::parse("2023-11-27T08:15:02.417Z").unwrap();
-    let task = Task {
-        id: identity::task_of(&id, 1),
+    let run = Run {
         agent: AgentId::from("M-S0"),
         host: Arc::from("10.0.0.11"),
         attributes: Arc::new(Attributes::default()),
         role: Role::any(),
-        state: None,
         staged_at: version,
         started_at: None,
         ports: ports.to_vec(),
         addresses: Vec::new(),
-        staging_progress: None,
+        tasks: vec![Task::new(identity::task_of(&id, 1), Condition::Provisioned, None, version)],
     };
     let instance = Instance {
         id,
@@ -33,7 +31,7 @@ fn launch(posted: Value, ports: &[u16]) -> Launch {
         condition: Condition::Provisioned,
         since: version,
         incarnation: 1,
-        task: Some(task),
+        run: Some(run),
         healthy: None,
         checks: Default::default(),
         volumes: Vec::new(),
@@ -173,7 +171,7 @@ fn a_command_without_a_container_names_its_program() {
     let command = task_info(&launch).unwrap().command.unwrap();
     assert_eq!((command.shell, command.value.as_deref()), (Some(false), Some("sleep")));
     assert_eq!(command.arguments, ["sleep", "1"]);
-    let variables = environment::variables(&launch, launch.instance.task.as_ref().unwrap());
+    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
     assert_eq!(variables.get("MARATHON_APP_DOCKER_IMAGE"), None);
     assert_eq!(variables.get("PORT_DEFAULT").map(String::as_str), Some("31000"));
 }
@@ -193,14 +191,14 @@ fn a_mesos_container_carries_only_its_volumes() {
             {"mode": "RO", "container_path": "data", "host_path": "/srv/data"},
             {"mode": "RW", "container_path": "/opt/own", "host_path": "own"}]})
     );
-    let variables = environment::variables(&launch, launch.instance.task.as_ref().unwrap());
+    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
     assert_eq!(variables.get("MARATHON_APP_DOCKER_IMAGE"), None);
 }
 
 #[test]
 fn the_environment_names_the_app_its_ports_and_its_labels() {
     let launch = launch(nginx(), &[31_030, 31_500]);
-    let variables = environment::variables(&launch, launch.instance.task.as_ref().unwrap());
+    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
     let expected = [
         ("MARATHON_APP_ID", "/web/nginx"),
         ("MARATHON_APP_VERSION", "2023-11-27T08:15:02.417Z"),
@@ -230,7 +228,7 @@ fn the_prefix_applies_only_to_the_host_and_port_variables() {
     let plain = launch(nginx(), &[31_030, 31_500]);
     let prefixed = Launch { env_vars_prefix: Arc::from("EKIDEN_"), ..plain.clone() };
     let variables =
-        |launch: &Launch| environment::variables(launch, launch.instance.task.as_ref().unwrap());
+        |launch: &Launch| environment::variables(launch, launch.instance.run.as_ref().unwrap());
     let mut expected = variables(&plain);
     // The app's own variables keep their names.
     expected.insert("EKIDEN_HOST".to_owned(), "10.0.0.11".to_owned());
@@ -250,7 +248,7 @@ fn host_networking_names_ports_by_their_definition() {
         "networks": [{"mode": "host"}],
         "portDefinitions": [{"port": 10000, "name": "default", "protocol": "tcp"}]});
     let launch = launch(posted, &[31_007]);
-    let variables = environment::variables(&launch, launch.instance.task.as_ref().unwrap());
+    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
     for name in ["PORT", "PORT0", "PORTS", "PORT_10000", "PORT_DEFAULT"] {
         assert_eq!(variables.get(name).map(String::as_str), Some("31007"), "{name}");
     }
@@ -269,7 +267,7 @@ fn a_task_in_a_named_network_uses_both_host_and_container_ports() {
             "portMappings": [{"containerPort": 80, "name": "http"},
                 {"containerPort": 81, "hostPort": 0}, {"containerPort": 0}]}});
     let launch = launch(posted, &[0, 31_500, 0]);
-    let variables = environment::variables(&launch, launch.instance.task.as_ref().unwrap());
+    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
     let own = variables["PORT2"].parse::<u16>().unwrap();
     assert!(own >= 1_025);
     let own = own.to_string();
@@ -405,7 +403,7 @@ fn labels_become_variables_unless_they_are_too_long() {
         "a.b": "1", "a-b": "2", "x".repeat(492): "fits", "y".repeat(493): "too long",
         "long": "v".repeat(512), "fits": "v".repeat(511)}});
     let launch = launch(posted, &[31_000]);
-    let variables = environment::variables(&launch, launch.instance.task.as_ref().unwrap());
+    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
     let names = &variables["MARATHON_APP_LABELS"];
     assert_eq!(*names, format!("A_B FITS {}", "X".repeat(492)));
     assert_eq!(variables["MARATHON_APP_LABEL_A_B"], "1");
@@ -417,7 +415,7 @@ fn a_task_without_ports_gets_no_port_variables() {
     let posted = json!({"id": "/a", "args": ["-x"], "networks": [{"mode": "container/bridge"}],
         "container": {"docker": {"image": "busybox"}, "portMappings": []}});
     let launch = launch(posted, &[]);
-    let variables = environment::variables(&launch, launch.instance.task.as_ref().unwrap());
+    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
     assert!(!variables.keys().any(|name| name.starts_with("PORT")));
     let json = serde_json::to_value(task_info(&launch).unwrap()).unwrap();
     assert_eq!(json["command"]["arguments"], json!(["-x"]));
@@ -437,16 +435,16 @@ fn marathon_probes_the_container_address_if_there_is_no_host_port() {
             "portMappings": [{"containerPort": 80}, {"containerPort": 81, "hostPort": 0}]}});
     let launch = launch(posted, &[0, 31_500]);
     let spec = &launch.definition.spec;
-    let mut task = launch.instance.task.clone().unwrap();
-    let endpoints = |task: &Task| -> Vec<Option<(String, u16)>> {
+    let mut run = launch.instance.task.clone().unwrap();
+    let endpoints = |run: &Run| -> Vec<Option<(String, u16)>> {
         let checks = spec.health_checks().iter();
-        checks.map(|check| crate::endpoint::of_check(spec, task, check)).collect()
+        checks.map(|check| crate::endpoint::of_check(spec, run, check)).collect()
     };
     let on_host = Some(("10.0.0.11".to_owned(), 31_500));
-    assert_eq!(endpoints(&task), [None, on_host.clone(), None], "its address is not known yet");
-    task.addresses = vec!["172.18.0.2".parse().unwrap()];
+    assert_eq!(endpoints(&run), [None, on_host.clone(), None], "its address is not known yet");
+    run.addresses = vec!["172.18.0.2".parse().unwrap()];
     let own = |port| Some(("172.18.0.2".to_owned(), port));
-    assert_eq!(endpoints(&task), [own(80), on_host, own(9)]);
+    assert_eq!(endpoints(&run), [own(80), on_host, own(9)]);
 }
 
 #[test]

@@ -181,10 +181,10 @@ impl Marathon {
             .tenant(home)
             .filter(|it| it.condition.is_active() && !it.condition.is_unreachable());
         let Some(tenant) = live.cloned() else { return false };
-        if let Some(task) =
-            tenant.task.as_ref().filter(|_| tenant.is_wanted() && !self.is_being_killed(&tenant))
+        if let Some(run) =
+            tenant.run.as_ref().filter(|_| tenant.is_wanted() && !self.is_being_killed(&tenant))
         {
-            self.kill(task);
+            self.kill(run);
             self.pending.touch(&home.app);
         }
         true

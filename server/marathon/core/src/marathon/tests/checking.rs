@@ -56,8 +56,8 @@ fn an_instance_is_probed_at_its_host_port_and_is_healthy_once_it_responds() {
     world.advance(seconds(1));
     let request = world.probes.pop().unwrap();
     let instance = &world.instances("/a")[0];
-    let task = instance.task.as_ref().unwrap();
-    assert_eq!((request.host.as_str(), request.port), (&*task.host, task.ports[0]));
+    let run = instance.run.as_ref().unwrap();
+    assert_eq!((request.host.as_str(), request.port), (&*run.host, run.ports[0]));
     let path = "/health".to_owned();
     assert_eq!(request.action, ProbeAction::Http { scheme: Scheme::Http, path, wants_body: false });
     assert_eq!(request.timeout, seconds(20));

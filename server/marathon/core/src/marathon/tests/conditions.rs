@@ -230,13 +230,13 @@ fn a_task_of_an_earlier_run_is_killed() {
 
 #[test]
 fn staging_progress_is_kept_in_memory_until_the_task_starts() {
-    let (mut world, task) = world_in(Condition::Provisioned, Goal::Running);
+    let (mut world, run) = world_in(Condition::Provisioned, Goal::Running);
     let staging_progress = |world: &World| {
-        world.instances("/nginx")[0].task.as_ref().unwrap().staging_progress.clone()
+        world.instances("/nginx")[0].run.as_ref().unwrap().staging_progress.clone()
     };
     let report = |world: &mut World, state, reason, text: &str| {
         let update =
-            StatusUpdate { message: Some(text.to_owned()), ..status(&task, state, reason) };
+            StatusUpdate { message: Some(text.to_owned()), ..status(&run, state, reason) };
         world.send(Command::StatusUpdate(update))
     };
     report(&mut world, TaskState::Staging, None, "1 of 3 layers");

@@ -112,7 +112,7 @@ fn an_offer_without_the_fixed_host_port_is_declined() {
     };
     world.create(app("/first", 1, fixed(31_003))).unwrap();
     world.settle();
-    assert_eq!(world.instances("/first")[0].task.as_ref().unwrap().ports, [31_003]);
+    assert_eq!(world.instances("/first")[0].run.as_ref().unwrap().ports, [31_003]);
     for (name, port) in [("/second", 31_003), ("/never", 8_080)] {
         world.create(app(name, 1, fixed(port))).unwrap();
         world.advance(Duration::from_secs(1));

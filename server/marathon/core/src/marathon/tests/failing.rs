@@ -22,22 +22,22 @@ fn running(agents: usize, more: serde_json::Value) -> (World, TaskId) {
 
 #[test]
 fn a_failed_task_is_relaunched_as_the_next_incarnation_after_its_back_off() {
-    let (mut world, task) = running(1, json!({}));
+    let (mut world, run) = running(1, json!({}));
     world.advance(Duration::from_secs(10));
-    world.set_state(&task, TaskState::Failed);
+    world.set_state(&run, TaskState::Failed);
     world.settle();
     assert_eq!(world.conditions("/nginx"), [Condition::Failed]);
     let snapshot = world.core.snapshot();
     let entry = &snapshot.queue[&id("/nginx")];
     assert_eq!(entry.delayed_until, Some(world.now + Duration::from_secs(1)));
     let failure = snapshot.apps[&id("/nginx")].last_failure.clone().unwrap();
-    assert_eq!((&failure.task, failure.state), (&task, TaskState::Failed));
+    assert_eq!((&failure.task, failure.state), (&run, TaskState::Failed));
     world.advance(Duration::from_millis(999));
     assert_eq!(world.conditions("/nginx"), [Condition::Failed]);
     world.advance(Duration::from_millis(1));
     let instance = world.instances("/nginx")[0].clone();
     assert_eq!((instance.condition, instance.incarnation), (Condition::Running, 2));
-    assert!(instance.task.as_ref().unwrap().id.as_str().ends_with("._app.2"));
+    assert!(instance.run.as_ref().unwrap().id.as_str().ends_with("._app.2"));
 }
 
 #[test]

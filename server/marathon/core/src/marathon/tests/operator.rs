@@ -161,7 +161,7 @@ impl World {
 
     pub(super) fn tasks_of(&self, app: &str, mark: char) -> Vec<TaskId> {
         let marked = self.instances(app).into_iter().filter(|it| self.mark_of(it) == mark);
-        marked.filter_map(|it| Some(it.task.as_ref()?.id.clone())).collect()
+        marked.filter_map(|it| Some(it.run.as_ref()?.lead().clone())).collect()
     }
 
     /// Returns a pair for each instance that receives traffic: the one-letter mark that identifies the instance's

@@ -343,10 +343,10 @@ impl World {
             (left, *total) = (conversion.apply(&left).unwrap(), conversion.apply(total).unwrap());
         }
         for launch in launches {
-            let task = launch.instance.task.as_ref().unwrap();
+            let run = launch.instance.run.as_ref().unwrap();
             let resources = launch.resources.clone();
             let own = resources.filter(|it| it.volume().is_none()).without_reservations();
-            assert_eq!(own, matching::wanted(&launch.definition, &task.ports));
+            assert_eq!(own, matching::wanted(&launch.definition, &run.ports));
             left = left.checked_sub(&resources).expect("a task fits the offer it is launched on");
             let sim = SimTask {
                 agent: offer.agent.clone(),
@@ -356,13 +356,13 @@ impl World {
                 sent: 0,
             };
             assert!(
-                self.tasks.insert(task.id.clone(), sim).is_none(),
+                self.tasks.insert(run.lead().clone(), sim).is_none(),
                 "task {} was launched twice",
-                task.id
+                run.lead()
             );
             if !self.holds_tasks {
-                self.set_state(&task.id.clone(), TaskState::Starting);
-                self.set_state(&task.id.clone(), TaskState::Running);
+                self.set_state(run.lead().clone(), TaskState::Starting);
+                self.set_state(run.lead().clone(), TaskState::Running);
             }
         }
         // Filters never expire here, so the briefest are left out.
@@ -487,8 +487,8 @@ impl World {
         let active = active.values().flat_map(|instances| instances.values());
         let active: Vec<(TaskId, Option<AgentId>)> = active
             .filter(|instance| instance.condition.is_active())
-            .filter_map(|instance| instance.task.as_ref())
-            .map(|task| (task.id.clone(), Some(task.agent.clone())))
+            .filter_map(|instance| instance.run.as_ref())
+            .map(|run| (run.lead().clone(), Some(run.agent.clone())))
             .collect();
         for tasks in [active, Vec::new()] {
             self.handle_call(Call::Reconcile(tasks));
