@@ -112,6 +112,9 @@ pub struct GroupChange {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupSettings {
     pub dependencies: Vec<String>,
+    /// Omitted if false.
+    #[serde(rename = "enforceRole", default, skip_serializing_if = "std::ops::Not::not")]
+    pub enforce_role: bool,
 }
 
 /// Response of `GET /ekiden/v1/changes/{version}/rollback`.

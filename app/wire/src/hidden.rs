@@ -15,16 +15,23 @@ pub fn child_path(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }
 
+/// The name of the variable at `path`, which may be one of an app, of a pod, or of a pod's container.
+pub fn variable_of(path: &str) -> Option<&str> {
+    let in_container = || Some(path.strip_prefix("containers.")?.split_once('.')?.1);
+    path.strip_prefix("env.")
+        .or_else(|| in_container().unwrap_or(path).strip_prefix("environment."))
+}
+
 /// Returns `value` with all secrets redacted, including nested ones. Nested values matter because a diff may contain a
 /// whole object, such as a newly added `env`.
 pub fn without_secrets(path: &str, value: &Value) -> Value {
     // A secret reference is safe to show: it holds the secret's name, not its value.
-    if path.starts_with("env.")
+    if variable_of(path).is_some()
         && let Some(name) = value.get("secret")
     {
         return serde_json::json!({"secret": name});
     }
-    if path.strip_prefix("env.").is_some_and(is_secret) {
+    if variable_of(path).is_some_and(is_secret) {
         return Value::from(HIDDEN);
     }
     match value {

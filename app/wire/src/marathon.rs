@@ -17,6 +17,8 @@ mod group;
 mod health;
 mod info;
 mod number;
+mod pod;
+mod pod_status;
 mod posted;
 mod queue;
 mod stats;
@@ -31,7 +33,9 @@ pub use check::{
     Check, CheckResult, CommandCheckResult, ExecCheck, ExecCommand, HttpCheck, HttpCheckResult,
     PostedCheck, PostedExecCheck, PostedHttpCheck, PostedTcpCheck, TcpCheck, TcpCheckResult,
 };
-pub use container::{Container, Docker, Network, Parameter, PortMapping, Volume};
+pub use container::{
+    Container, Docker, IpcInfo, LinuxInfo, Network, Parameter, PortMapping, Seccomp, Volume,
+};
 pub use deployment::{
     Action, CurrentAction, Deployment, DeploymentPlan, DeploymentResult, DeploymentStep, Rollback,
 };
@@ -39,7 +43,7 @@ pub use error::{ErrorBody, ErrorDetails, Violation};
 pub use event::{
     AddHealthCheck, ApiPost, AppTerminated, DeploymentFailed, DeploymentInfo, DeploymentSuccess,
     Event, EventStreamAttached, FailedHealthCheck, FrameworkMessage, GroupChangeFailed,
-    GroupChangeSuccess, HealthStatusChanged, InstanceChanged, InstanceHealthChanged,
+    GroupChangeSuccess, HealthStatusChanged, InstanceChanged, InstanceHealthChanged, PodChanged,
     RemoveHealthCheck, SchedulerConnected, StatusUpdate, Subscription, UnhealthyInstanceKill,
     UnknownInstanceTerminated,
 };
@@ -50,6 +54,15 @@ pub use health::{
     ReadinessCheck, ReadinessCheckResult, ReadinessResponse,
 };
 pub use info::{Info, LeaderResponse};
+pub use pod::{
+    Pod, PodBackoff, PodCheck, PodConstraint, PodContainer, PodEndpoint, PodExec, PodImage,
+    PodLifecycle, PodPlacement, PodProbe, PodResources, PodScaling, PodScheduling, PodVolume,
+    PodVolumeMount,
+};
+pub use pod_status::{
+    ContainerStatus, ContainerTermination, EndedContainer, EndpointStatus, NetworkStatus,
+    PodInstanceStatus, PodStatus, PodTermination, StatusCondition,
+};
 pub use posted::{
     PostedApp, PostedContainer, PostedDocker, PostedIpAddress, PostedNetwork, PostedParameter,
     PostedPortDefinition, PostedPortMapping, PostedUnreachableStrategy, PostedUpgradeStrategy,

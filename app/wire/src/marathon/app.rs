@@ -96,6 +96,9 @@ pub struct App {
     /// Operating system user that runs the tasks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
+    /// Whether the task has a terminal; omitted if not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub tty: bool,
     /// Time of the change that created this version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,

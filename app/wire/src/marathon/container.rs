@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::number::whole;
 
 /// `container`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -19,6 +22,8 @@ pub struct Container {
     /// Port mappings; omitted for host networking.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port_mappings: Option<Vec<PortMapping>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub linux_info: Option<LinuxInfo>,
 }
 
 /// `container.docker`.
@@ -33,6 +38,9 @@ pub struct Docker {
     pub parameters: Vec<Parameter>,
     /// Whether the container runs privileged.
     pub privileged: bool,
+    /// `{"secret": name}`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pull_config: Option<Value>,
 }
 
 /// An element of `container.docker.parameters`.
@@ -99,4 +107,38 @@ pub struct Network {
     pub mode: String,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
+}
+
+/// `linuxInfo` of a MESOS container or a pod, in requests and responses alike.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct LinuxInfo {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seccomp: Option<Seccomp>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ipc_info: Option<IpcInfo>,
+}
+
+/// Which system calls a container may make.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Seccomp {
+    /// A profile on the agent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub profile_name: Option<String>,
+    /// Whether it may make all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unconfined: Option<bool>,
+}
+
+/// The IPC namespace of a container.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct IpcInfo {
+    /// `PRIVATE` or `SHARE_PARENT`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mode: Option<String>,
+    /// The size of `/dev/shm` in MiB.
+    #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
+    pub shm_size: Option<i64>,
 }

@@ -48,10 +48,21 @@ pub struct DeploymentStep {
 /// An action of a step.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Action {
-    /// `StartApplication`, `ScaleApplication`, `RestartApplication` or `StopApplication`.
+    /// `StartApplication`, `ScaleApplication`, `RestartApplication` or `StopApplication`, or the same with `Pod`.
     pub action: String,
-    /// Id of the app that the action applies to.
+    /// Id of the app that the action applies to; empty for a pod.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub app: String,
+    /// Id of the pod that the action applies to; empty for an app.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub pod: String,
+}
+
+impl Action {
+    /// Id of the app or pod.
+    pub fn id(&self) -> &str {
+        if self.pod.is_empty() { &self.app } else { &self.pod }
+    }
 }
 
 /// An action of the current step.
@@ -60,8 +71,12 @@ pub struct Action {
 pub struct CurrentAction {
     /// The action's name, with the same values as in [`Action`].
     pub action: String,
-    /// Id of the app that the action applies to.
+    /// Id of the app that the action applies to; empty for a pod.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub app: String,
+    /// Id of the pod that the action applies to; empty for an app.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub pod: String,
     /// Results of the readiness checks.
     pub readiness_check_results: Vec<ReadinessCheckResult>,
 }

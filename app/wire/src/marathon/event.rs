@@ -16,6 +16,15 @@ pub enum Event {
     /// An app was created or updated by a request.
     #[serde(rename = "api_post_event")]
     ApiPost(Box<ApiPost>),
+    /// A pod was created by a request.
+    #[serde(rename = "pod_created_event")]
+    PodCreated(PodChanged),
+    /// A pod was updated by a request.
+    #[serde(rename = "pod_updated_event")]
+    PodUpdated(PodChanged),
+    /// A pod was deleted by a request.
+    #[serde(rename = "pod_deleted_event")]
+    PodDeleted(PodChanged),
     /// Mesos reported the state of a task.
     #[serde(rename = "status_update_event")]
     StatusUpdate(StatusUpdate),
@@ -116,6 +125,9 @@ impl Event {
     pub fn event_type(&self) -> &'static str {
         match self {
             Self::ApiPost(_) => "api_post_event",
+            Self::PodCreated(_) => "pod_created_event",
+            Self::PodUpdated(_) => "pod_updated_event",
+            Self::PodDeleted(_) => "pod_deleted_event",
             Self::StatusUpdate(_) => "status_update_event",
             Self::InstanceChanged(_) => "instance_changed_event",
             Self::UnknownInstanceTerminated(_) => "unknown_instance_terminated_event",
@@ -143,6 +155,20 @@ impl Event {
             Self::FrameworkMessage(_) => "framework_message_event",
         }
     }
+}
+
+/// `pod_created_event`, `pod_updated_event` and `pod_deleted_event`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PodChanged {
+    /// Address of the client.
+    pub client_ip: String,
+    /// Path of the request.
+    pub uri: String,
+    /// The pod. The original Marathon does not send this.
+    pub pod_id: String,
+    /// When it happened.
+    pub timestamp: String,
 }
 
 /// `api_post_event`.

@@ -3,12 +3,9 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{DeploymentStep, PostedApp};
+use super::{DeploymentStep, PodStatus, PostedApp};
 
 /// A group with its contents. Members that were not requested are omitted.
-///
-/// `enforceRole` is never sent, because clients written before roles existed reject groups that contain it. Its absence
-/// means `false`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Group<A> {
@@ -18,12 +15,16 @@ pub struct Group<A> {
     pub dependencies: Vec<String>,
     /// Time of the last change.
     pub version: String,
+    /// Whether what is in the group runs in the role of its name. Omitted if false, because clients written before
+    /// roles existed reject groups that contain it.
+    #[serde(rename = "enforceRole", skip_serializing_if = "std::ops::Not::not")]
+    pub enforce_role: bool,
     /// Apps directly in the group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub apps: Option<Vec<A>>,
     /// Pods directly in the group.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub pods: Option<Vec<Value>>,
+    pub pods: Option<Vec<PodStatus>>,
     /// Subgroups directly in the group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<Vec<Self>>,
@@ -46,9 +47,10 @@ pub struct PostedGroup {
     /// If the request contains only this field, it names the version to restore. If the request contains other fields
     /// too, this field must match the group's current version.
     pub version: Option<String>,
-    /// Must be empty.
+    /// The definitions or statuses of the pods directly in the group. An empty list leaves them as they are, because clients
+    /// that know no pods send one.
     pub pods: Option<Vec<Value>>,
-    /// Must be false.
+    /// Whether what is in the group runs in the role of its name. Only for a top-level group.
     pub enforce_role: Option<bool>,
 }
 

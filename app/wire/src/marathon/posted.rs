@@ -163,9 +163,9 @@ pub struct PostedContainer {
     /// Port mappings in the format of Marathon 1.5 and later.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port_mappings: Option<Vec<PostedPortMapping>>,
-    /// Seccomp and IPC options; not implemented yet.
+    /// Seccomp and IPC options, for type MESOS.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub linux_info: Option<Value>,
+    pub linux_info: Option<super::LinuxInfo>,
 }
 
 /// `container.docker` in requests.
@@ -190,10 +190,10 @@ pub struct PostedDocker {
     /// Options of `docker run`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parameters: Option<Vec<PostedParameter>>,
-    /// Registry credentials; not implemented yet.
+    /// The secret with the registry's credentials, `{"secret": name}`, for type MESOS.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pull_config: Option<Value>,
-    /// Registry credentials in the format of Marathon 1.4; not implemented yet.
+    /// Registry credentials in the format of Marathon 1.4, which later versions refuse.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub credential: Option<Value>,
 }
@@ -247,7 +247,7 @@ pub struct PostedIpAddress {
     /// Groups for network isolators; not implemented.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<Value>,
-    /// Ports of the MESOS containerizer; not implemented.
+    /// Ports of a MESOS container, as `{"ports": [{"number", "name", "protocol"}]}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub discovery: Option<Value>,
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::app::App;
+use super::{App, Pod};
 
 /// Response of `GET /v2/queue`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -32,7 +32,11 @@ pub struct QueueItem {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_unused_offers: Option<Vec<UnusedOffer>>,
     /// The app, without runtime fields.
-    pub app: App,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub app: Option<App>,
+    /// The pod, in place of an app.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pod: Option<Pod>,
 }
 
 fn any_role() -> String {

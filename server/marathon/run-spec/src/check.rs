@@ -39,7 +39,7 @@ pub enum CheckAction {
     Exec(ExecCommand),
 }
 
-/// The command that a general check runs.
+/// The command that a check runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ExecCommand {
     /// Run by `/bin/sh -c`.
@@ -48,11 +48,28 @@ pub enum ExecCommand {
     Argv(Vec<String>),
 }
 
+impl ExecCommand {
+    /// The command as one line, to be shown.
+    pub fn line(&self) -> String {
+        match self {
+            Self::Shell(line) => line.clone(),
+            Self::Argv(words) => words.join(" "),
+        }
+    }
+}
+
 impl CheckAction {
     /// The port to probe; `None` for a command.
     pub fn port(&self) -> Option<CheckPort> {
         match self {
             Self::Http { port, .. } | Self::Tcp { port } => Some(*port),
+            Self::Exec(_) => None,
+        }
+    }
+
+    pub(crate) fn port_mut(&mut self) -> Option<&mut CheckPort> {
+        match self {
+            Self::Http { port, .. } | Self::Tcp { port } => Some(port),
             Self::Exec(_) => None,
         }
     }

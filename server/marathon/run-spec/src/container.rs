@@ -2,21 +2,59 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
-
 use super::Volume;
 
-/// An app's container settings. An app that uses the agent's built-in containerizer has no image, only volumes.
+/// The container settings of an app, or of one container of a pod.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Container {
-    /// The Docker image and options; `None` for type MESOS, where the agent runs the command without Docker.
+    /// Whose defaults apply. The Docker engine runs the images of both.
+    pub containerizer: Containerizer,
+    /// The image and its options; `None` only for type MESOS, where the agent then runs the command itself.
     pub docker: Option<Docker>,
+    /// Only type MESOS has any.
+    pub linux: Linux,
     /// What is mounted, apart from secrets.
     pub volumes: Vec<Volume>,
 }
 
+/// The `type` of a container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Containerizer {
+    /// `DOCKER`.
+    Docker,
+    /// `MESOS`.
+    Mesos,
+}
+
+/// `linuxInfo`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Linux {
+    /// `None` leaves the choice to the agent.
+    pub seccomp: Option<Seccomp>,
+    /// `None` leaves the choice to the agent.
+    pub ipc: Option<Ipc>,
+}
+
+/// Which system calls a container may make.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Seccomp {
+    /// All.
+    Unconfined,
+    /// Those that this profile of the agent allows.
+    Profile(String),
+}
+
+/// The IPC namespace of a container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ipc {
+    /// Its own, perhaps with a `/dev/shm` of so many MiB.
+    Private(Option<u32>),
+    /// That of its pod, or else of the agent.
+    ShareParent,
+}
+
 /// The Docker image and the options for running it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Docker {
     /// Image reference, never empty.
     pub image: String,
@@ -29,7 +67,7 @@ pub struct Docker {
 }
 
 /// One option of `docker run`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Parameter {
     /// The option's long name, without the leading dashes.
     pub key: String,
@@ -38,7 +76,7 @@ pub struct Parameter {
 }
 
 /// A Docker network other than the host network and the default bridge.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ContainerNetwork {
     /// The network's name in Docker Engine.
     pub name: String,
@@ -47,7 +85,7 @@ pub struct ContainerNetwork {
 }
 
 /// The app's network mode, with its declared ports.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Networking {
     /// The agent's own network (host networking).
     Host {
@@ -63,10 +101,10 @@ pub enum Networking {
         /// Network labels, passed to Mesos without being interpreted.
         labels: BTreeMap<String, String>,
     },
-    /// A named Docker network.
+    /// Named Docker networks.
     Container {
-        /// The network.
-        network: ContainerNetwork,
+        /// At least one, and for type DOCKER exactly one.
+        networks: Vec<ContainerNetwork>,
         /// Declared mappings; a task gets a host port for each mapping that requests a host port.
         port_mappings: Vec<PortMapping>,
     },
@@ -100,10 +138,12 @@ impl Networking {
 }
 
 /// One port of an app with host networking.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PortDefinition {
     /// The service port, which is also the host port if `requirePorts` is set. 0 means it has yet to be allocated.
     pub port: u16,
+    /// The host port that a pod's endpoint insists on.
+    pub host_port: Option<u16>,
     /// The transport protocol.
     pub protocol: Protocol,
     /// Name, unique within the app.
@@ -113,7 +153,7 @@ pub struct PortDefinition {
 }
 
 /// One port of a container that has its own network.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PortMapping {
     /// Port inside the container; 0 = the same as the host port.
     pub container_port: u16,
@@ -132,7 +172,7 @@ pub struct PortMapping {
 }
 
 /// The transport protocol of a port.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
     /// `tcp`.
     Tcp,

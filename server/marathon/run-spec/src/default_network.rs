@@ -1,15 +1,12 @@
 //! `--default_network_name`: the default for container networks that a definition leaves unnamed.
 
-use wire::marathon::{PostedApp, PostedIpAddress};
+use wire::marathon::{Pod, PostedApp, PostedIpAddress, PostedNetwork};
 
 use super::migrate::mode_of;
 
 /// Sets `default` as the name of every unnamed container network in `posted`. Handles both the 1.4 and 1.5 formats.
 pub fn name_networks(posted: &mut PostedApp, default: &str) {
-    let networks = posted.networks.iter_mut().flatten();
-    for network in networks.filter(|network| mode_of(network) == "container") {
-        network.name.get_or_insert_with(|| default.to_owned());
-    }
+    name_all(posted.networks.as_deref_mut().unwrap_or_default(), default);
     let docker = posted.container.as_ref().and_then(|container| container.docker.as_ref());
     let mode = docker.and_then(|docker| docker.network.as_deref());
     let is_user = mode.is_some_and(|mode| mode.eq_ignore_ascii_case("USER"));
@@ -18,6 +15,17 @@ pub fn name_networks(posted: &mut PostedApp, default: &str) {
     }
     if let Some(address) = &mut posted.ip_address {
         address.network_name.get_or_insert_with(|| default.to_owned());
+    }
+}
+
+/// Like [`name_networks`], for a pod.
+pub fn name_pod_networks(posted: &mut Pod, default: &str) {
+    name_all(posted.networks.as_deref_mut().unwrap_or_default(), default);
+}
+
+fn name_all(networks: &mut [PostedNetwork], default: &str) {
+    for network in networks.iter_mut().filter(|network| mode_of(network) == "container") {
+        network.name.get_or_insert_with(|| default.to_owned());
     }
 }
 
@@ -35,7 +43,7 @@ mod tests {
         name_networks(&mut posted, "blue");
         let spec = RunSpec::parse(posted).map_err(|refusal| refusal.to_string())?;
         Ok(match spec.networking() {
-            Networking::Container { network, .. } => Some(network.name.clone()),
+            Networking::Container { networks, .. } => Some(networks[0].name.clone()),
             Networking::Host { .. } | Networking::Bridge { .. } => None,
         })
     }

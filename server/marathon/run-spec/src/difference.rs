@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 use wire::changes::Difference;
-use wire::hidden::{child_path, without_secrets};
+use wire::hidden::{child_path, variable_of, without_secrets};
 
 use crate::VersionedRunSpec;
 use crate::render;
@@ -27,7 +27,7 @@ const IGNORED_FIELDS: [&str; 12] = [
 
 /// JSON of a stored definition, as API clients see it.
 pub fn json(definition: &VersionedRunSpec) -> Value {
-    serde_json::to_value(render::definition(&definition.spec)).unwrap_or_default()
+    render::json(&definition.spec)
 }
 
 /// The fields in which two definitions differ.
@@ -35,7 +35,7 @@ pub fn between(before: &Value, after: &Value) -> Vec<Difference> {
     let mut fields = Vec::new();
     compare("", Some(before), Some(after), &mut fields);
     // Put `instances` first: it is what most deployments change.
-    fields.sort_by_key(|field| field.path != "instances");
+    fields.sort_by_key(|field| !matches!(field.path.as_str(), "instances" | "scaling.instances"));
     fields
 }
 
@@ -45,7 +45,7 @@ fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, found: &mut Vec
         return;
     }
     match (from, to) {
-        (Some(Value::Object(old)), Some(Value::Object(new))) if !path.starts_with("env.") => {
+        (Some(Value::Object(old)), Some(Value::Object(new))) if variable_of(path).is_none() => {
             let added = new.keys().filter(|name| !old.contains_key(*name));
             for name in old.keys().chain(added) {
                 if !path.is_empty() || !IGNORED_FIELDS.contains(&name.as_str()) {

@@ -32,12 +32,13 @@ impl RunSpec {
     pub fn footprint(&self) -> [Scalar; 3] {
         let own = self.executor_resources();
         [(self.cpus(), own.cpus), (self.mem(), own.mem), (self.disk(), own.disk)]
-            .map(|(task, own)| task.checked_add(own).expect("a definition's amounts are limited"))
+            .map(|(task, own)| task.saturating_add(own))
     }
 
-    /// What a custom executor takes beside the task.
+    /// What a custom executor, or that of a pod, takes beside the tasks.
     pub fn executor_resources(&self) -> ExecutorResources {
-        self.executor().and_then(|executor| executor.resources).unwrap_or_default()
+        let custom = || self.executor()?.resources;
+        self.pod().map(|pod| pod.executor_resources).or_else(custom).unwrap_or_default()
     }
 }
 
@@ -58,7 +59,9 @@ impl Executor {
         let mut line = format!("[ -x {path} ] || chmod ug+rx {path} && exec {path}");
         let words = match command {
             Command::Shell(shell) => vec![shell.clone()],
-            Command::Arguments(arguments) => arguments.iter().map(|it| quoted(it)).collect(),
+            Command::Arguments(arguments) | Command::Program(arguments) => {
+                arguments.iter().map(|it| quoted(it)).collect()
+            }
             Command::ImageDefault => Vec::new(),
         };
         for word in words {

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use super::ExecCommand;
+
 /// One element of `healthChecks`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HealthCheck {
@@ -44,8 +46,8 @@ pub enum Probe {
         /// The port to connect to.
         port: CheckPort,
     },
-    /// A shell command that the agent runs in the container; exit code 0 is healthy.
-    Command(String),
+    /// A command that the agent runs in the container; exit code 0 is healthy.
+    Command(ExecCommand),
 }
 
 /// Who runs a check.
@@ -92,6 +94,15 @@ pub enum CheckPort {
     Number(u16),
     /// The declared port with this index, counted from 0.
     Index(u32),
+}
+
+impl CheckPort {
+    /// Makes it refer to the same port after so many have been declared before it.
+    pub(crate) fn shift(&mut self, ports: u32) {
+        if let Self::Index(index) = self {
+            *index = index.saturating_add(ports);
+        }
+    }
 }
 
 /// Version of the internet protocol.

@@ -50,6 +50,19 @@ impl InvalidDefinition {
         ErrorBody { message: message.to_owned(), details: Some(details), deployments: None }
     }
 
+    /// The same violations, at the paths that `rename` makes of theirs.
+    pub(super) fn renamed(self, rename: impl Fn(&str) -> String) -> Self {
+        let renamed = |Violations(all)| {
+            let renamed = |it: Violation| Violation { path: rename(&it.path), ..it };
+            Violations(all.into_iter().map(renamed).collect())
+        };
+        match self {
+            Self::Empty | Self::Syntax(_) => self,
+            Self::Schema(violations) => Self::Schema(renamed(violations)),
+            Self::Invalid(violations) => Self::Invalid(renamed(violations)),
+        }
+    }
+
     /// Creates a refusal for a definition that breaks a single rule.
     pub fn rule(path: impl Into<String>, error: impl Into<Message>) -> Self {
         let mut violations = Violations::default();

@@ -1,6 +1,7 @@
-//! Run specs: validated app definitions, and their versions.
+//! Run specs: validated definitions of apps and pods, and their versions.
 //!
-//! [`RunSpec::parse`] is the only way to create a run spec from client input. A [`RunSpec`] is always in the canonical
+//! [`RunSpec::parse`] and [`RunSpec::parse_pod`] are the only ways to create a run spec from client input.
+//! A [`RunSpec`] is always in the canonical
 //! form of Marathon 1.10 (`networks` instead of `docker.network`, port mappings in `container`, defaults filled in) and
 //! contains only settings that are fully supported.
 #![forbid(unsafe_code)]
@@ -20,6 +21,7 @@ mod merge;
 mod message;
 mod migrate;
 mod parse;
+mod pod;
 mod read;
 mod readiness_check;
 mod record;
@@ -32,19 +34,19 @@ mod service_ports;
 mod strategy;
 mod version;
 mod volume;
+mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use model::{AppId, PathId, Role, Scalar};
 
 pub use check::{Check, CheckAction, ExecCommand};
 pub use constraint::{Constraint, Operator, Pattern};
 pub use container::{
-    Container, ContainerNetwork, Docker, Networking, Parameter, PortDefinition, PortMapping,
-    Protocol,
+    Container, ContainerNetwork, Containerizer, Docker, Ipc, Linux, Networking, Parameter,
+    PortDefinition, PortMapping, Protocol, Seccomp,
 };
-pub use default_network::name_networks;
+pub use default_network::{name_networks, name_pod_networks};
 pub use executor::{EXECUTOR_PREFIX, Executor, ExecutorResources};
 pub use fetch::Fetch;
 pub use health_check::{CheckPort, HealthCheck, IpProtocol, Probe, Prober, Scheme};
@@ -52,6 +54,7 @@ pub use invalid::{InvalidDefinition, Violations};
 pub use limits::MAX_ID;
 pub use message::Message;
 pub use parse::{invalid_id, invalid_id_message};
+pub use pod::{MAX_CONTAINERS, Pod};
 pub use read::read;
 pub use readiness_check::ReadinessCheck;
 pub use resource_limits::{Limit, ResourceLimits};
@@ -62,89 +65,97 @@ pub use service_ports::ServicePortsExhausted;
 pub use strategy::{Backoff, KillSelection, UnreachableStrategy, UpgradeStrategy};
 pub use version::{VersionInfo, VersionedRunSpec};
 pub use volume::{Disk, External, Persistent, Storage, Volume};
+pub use workload::{Command, SharedVolume, Workload};
 
-/// An app definition that has passed validation; only [`RunSpec::parse`] and [`RunSpec::restore`] make one.
+/// The definition of an app or a pod that has passed validation; only parsing and [`RunSpec::restore`] make one.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunSpec {
     id: AppId,
-    command: Command,
-    executor: Option<Executor>,
-    user: Option<String>,
-    cpus: Scalar,
-    mem: Scalar,
-    disk: Scalar,
-    resource_limits: Option<ResourceLimits>,
+    body: Body,
     instances: u32,
     constraints: Vec<Constraint>,
-    container: Option<Container>,
     networking: Networking,
-    fetch: Vec<Fetch>,
     health_checks: Vec<HealthCheck>,
-    check: Option<Check>,
-    readiness_check: Option<ReadinessCheck>,
-    env: BTreeMap<String, String>,
-    secrets: Secrets,
     labels: BTreeMap<String, String>,
     backoff: Backoff,
     upgrade_strategy: UpgradeStrategy,
     dependencies: BTreeSet<PathId>,
-    task_kill_grace_period: Option<Duration>,
     kill_selection: KillSelection,
     unreachable_strategy: UnreachableStrategy,
     accepted_resource_roles: Option<BTreeSet<Role>>,
     role: Role,
 }
 
-/// What a task's container executes.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Command {
-    /// `cmd`: run by `/bin/sh -c`.
-    Shell(String),
-    /// `args`, which are passed to the image's entrypoint. If there is no image, the first argument is the program.
-    Arguments(Vec<String>),
-    /// Neither `cmd` nor `args` is set, so the image's default command runs.
-    ImageDefault,
+/// What an instance runs.
+#[derive(Debug, Clone, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "most definitions are apps")]
+enum Body {
+    App { workload: Workload, executor: Option<Executor>, readiness_check: Option<ReadinessCheck> },
+    Pod(Box<Pod>),
 }
 
 impl RunSpec {
-    /// The app's id.
+    /// The id of the app or pod.
     pub fn id(&self) -> &AppId {
         &self.id
     }
 
-    /// What the container executes.
-    pub fn command(&self) -> &Command {
-        &self.command
+    /// What only a pod has; `None` for an app.
+    pub fn pod(&self) -> Option<&Pod> {
+        match &self.body {
+            Body::App { .. } => None,
+            Body::Pod(pod) => Some(pod),
+        }
+    }
+
+    /// Whether it defines a pod.
+    pub fn is_pod(&self) -> bool {
+        self.pod().is_some()
+    }
+
+    /// What each task of an instance runs; never empty.
+    pub fn workloads(&self) -> &[Workload] {
+        match &self.body {
+            Body::App { workload, .. } => std::slice::from_ref(workload),
+            Body::Pod(pod) => &pod.workloads,
+        }
+    }
+
+    /// The workload of an app, or the first of a pod.
+    pub fn workload(&self) -> &Workload {
+        &self.workloads()[0]
     }
 
     /// The custom executor; `None` if the agent runs the command itself.
     pub fn executor(&self) -> Option<&Executor> {
-        self.executor.as_ref()
+        match &self.body {
+            Body::App { executor, .. } => executor.as_ref(),
+            Body::Pod(_) => None,
+        }
     }
 
-    /// OS user that runs the tasks and owns their sandboxes; `None` leaves the choice to the agent.
-    pub fn user(&self) -> Option<&str> {
-        self.user.as_deref()
-    }
-
-    /// CPU shares of one instance.
+    /// CPU shares of the tasks of one instance.
     pub fn cpus(&self) -> Scalar {
-        self.cpus
+        self.total(|it| it.cpus)
     }
 
-    /// Memory of one instance in MiB.
+    /// Their memory in MiB.
     pub fn mem(&self) -> Scalar {
-        self.mem
+        self.total(|it| it.mem)
     }
 
-    /// Disk of one instance in MiB.
+    /// Their disk in MiB.
     pub fn disk(&self) -> Scalar {
-        self.disk
+        self.total(|it| it.disk)
     }
 
-    /// Upper limits on an instance's CPU and memory use. If `Some`, at least one limit is set.
-    pub fn resource_limits(&self) -> Option<ResourceLimits> {
-        self.resource_limits
+    /// Their GPUs.
+    pub fn gpus(&self) -> Scalar {
+        self.total(|it| Scalar::from_units(it.gpus))
+    }
+
+    fn total(&self, amount: fn(&Workload) -> Scalar) -> Scalar {
+        self.workloads().iter().map(amount).fold(Scalar::ZERO, Scalar::saturating_add)
     }
 
     /// The desired number of instances.
@@ -163,54 +174,38 @@ impl RunSpec {
         self.constraints.iter().any(|it| matches!(it.operator, Operator::GroupBy(_)))
     }
 
-    /// The container; `None` if the definition has none.
-    pub fn container(&self) -> Option<&Container> {
-        self.container.as_ref()
-    }
-
-    /// The Docker image and options; `None` if the agent runs the command without Docker.
-    pub fn docker(&self) -> Option<&Docker> {
-        self.container.as_ref()?.docker.as_ref()
-    }
-
     /// Network mode with its ports.
     pub fn networking(&self) -> &Networking {
         &self.networking
     }
 
-    /// Health checks, in the order given.
+    /// Health checks, in the order given; those of all containers of a pod.
     pub fn health_checks(&self) -> &[HealthCheck] {
         &self.health_checks
     }
 
-    /// The app's `check`. This is not a health check: the agent reports the results but does not act on them.
-    pub fn check(&self) -> Option<&Check> {
-        self.check.as_ref()
-    }
-
     /// The check that an instance must pass before a deployment counts it as ready.
     pub fn readiness_check(&self) -> Option<&ReadinessCheck> {
-        self.readiness_check.as_ref()
+        match &self.body {
+            Body::App { readiness_check, .. } => readiness_check.as_ref(),
+            Body::Pod(_) => None,
+        }
     }
 
-    /// The environment variables set in the definition, excluding those that refer to secrets.
-    pub fn env(&self) -> &BTreeMap<String, String> {
-        &self.env
-    }
-
-    /// The app's secrets, and the variables and files that expose them to tasks.
-    pub fn secrets(&self) -> &Secrets {
-        &self.secrets
-    }
-
-    /// Files to fetch into the sandbox before an instance starts, in the order given.
-    pub fn fetch(&self) -> &[Fetch] {
-        &self.fetch
+    /// The stored secrets that it needs.
+    pub fn secret_paths(&self) -> impl Iterator<Item = &SecretPath> {
+        self.workload().secrets.paths()
     }
 
     /// Labels.
     pub fn labels(&self) -> &BTreeMap<String, String> {
         &self.labels
+    }
+
+    /// Its labels together with those of one of its containers, which take precedence.
+    pub fn labels_of(&self, workload: &Workload) -> BTreeMap<String, String> {
+        let all = self.labels.iter().chain(&workload.labels);
+        all.map(|(name, value)| (name.clone(), value.clone())).collect()
     }
 
     /// Delay between launches after failures.
@@ -226,11 +221,6 @@ impl RunSpec {
     /// Apps or groups that must be running first.
     pub fn dependencies(&self) -> &BTreeSet<PathId> {
         &self.dependencies
-    }
-
-    /// Time from SIGTERM to SIGKILL; the agent's default when `None`.
-    pub fn task_kill_grace_period(&self) -> Option<Duration> {
-        self.task_kill_grace_period
     }
 
     /// Which instances to kill first when scaling down.
@@ -264,6 +254,17 @@ impl RunSpec {
                 port_mappings.iter().map(|mapping| mapping.service_port).collect()
             }
         }
+    }
+
+    /// Whether it has anything that masters and agents before [`model::formats::PODS`] do not know, apart from a role.
+    pub fn needs_task_groups(&self) -> bool {
+        let Workload { gpus, has_tty, container, .. } = self.workload();
+        let is_host = matches!(self.networking, Networking::Host { .. });
+        let is_new = |it: &Container| {
+            it.containerizer == Containerizer::Mesos
+                && (it.docker.is_some() || it.linux != Linux::default() || !is_host)
+        };
+        self.is_pod() || *gpus > 0 || *has_tty || container.as_ref().is_some_and(is_new)
     }
 
     /// The same definition with a different number of instances.

@@ -31,14 +31,14 @@ pub(super) fn check_executor(spec: &RunSpec, errors: &mut Violations) {
     let (length, max) = (id_length(spec), MAX_ID - EXECUTOR_PREFIX.len());
     let error = format!("needs an app id of at most {max} characters, got {length}");
     errors.forbid(length > max, "/executor", error);
-    let length = executor.shell_command(spec.command()).len();
+    let length = executor.shell_command(&spec.workload().command).len();
     let error = format!(
         "the command that starts it with `cmd` or `args` must have at most {MAX_ARGUMENT} bytes, got {length}"
     );
     errors.forbid(length > MAX_ARGUMENT, "/executor", error);
 }
 
-fn id_length(spec: &RunSpec) -> usize {
+pub(super) fn id_length(spec: &RunSpec) -> usize {
     spec.id().as_str().trim_start_matches('/').len()
 }
 
@@ -50,21 +50,21 @@ pub(super) fn check_arguments(spec: &RunSpec, errors: &mut Violations) {
             errors.add(path, error);
         }
     };
-    match spec.command() {
+    match &spec.workload().command {
         Command::Shell(shell) => check("/cmd", shell.len()),
-        Command::Arguments(arguments) => {
+        Command::Arguments(arguments) | Command::Program(arguments) => {
             for (index, argument) in arguments.iter().enumerate() {
                 check(&format!("/args({index})"), argument.len());
             }
         }
         Command::ImageDefault => {}
     }
-    for (name, value) in spec.env() {
+    for (name, value) in &spec.workload().env {
         check(&format!("/env/{name}"), name.len() + "=".len() + value.len());
     }
     for (index, HealthCheck { probe, .. }) in spec.health_checks().iter().enumerate() {
         if let Probe::Command(command) = probe {
-            check(&format!("/healthChecks({index})/command/value"), command.len());
+            check(&format!("/healthChecks({index})/command/value"), command.line().len());
         }
     }
 }

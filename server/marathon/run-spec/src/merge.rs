@@ -1,6 +1,7 @@
 //! Partial updates: if a PUT omits a field, the field keeps its value.
 
-use wire::marathon::PostedApp;
+use model::{AppId, Role};
+use wire::marathon::{Pod, PostedApp};
 
 use super::migrate::{migrate, mode_of};
 use super::parse::volumes_of;
@@ -8,13 +9,17 @@ use super::{Executor, InvalidDefinition, RunSpec, Violations, limits, schema};
 use crate::render;
 
 impl RunSpec {
-    /// This definition under another id, without instances, and with service ports of its own.
+    /// This definition under another id and role, without instances, and with service ports of its own.
     ///
     /// # Errors
     /// If it is not valid there, for example because of its secrets.
-    pub fn copy_as(&self, id: &model::AppId) -> Result<Self, InvalidDefinition> {
-        let posted = render::posted(&self.clone().without_service_ports(|_| true));
-        Self::parse(PostedApp { id: Some(id.to_string()), instances: Some(0), ..posted })
+    pub fn copy_as(&self, id: &AppId, role: &Role) -> Result<Self, InvalidDefinition> {
+        let copy = self.with_instances(0).without_service_ports(|_| true);
+        let (id, role) = (Some(id.to_string()), Some(role.to_string()));
+        match render::pod_definition(&copy) {
+            Some(pod) => Self::parse_pod(Pod { id, role, ..pod }),
+            None => Self::parse(PostedApp { id, role, ..render::posted(&copy) }),
+        }
     }
 
     /// Applies a partial update to this definition.
@@ -28,6 +33,9 @@ impl RunSpec {
     /// # Errors
     /// The same as for [`RunSpec::parse`].
     pub fn merged(&self, update: PostedApp) -> Result<Self, InvalidDefinition> {
+        if self.is_pod() {
+            return Err(InvalidDefinition::rule("/", self.other_kind()));
+        }
         schema::check(&update)?;
         let update = migrate(update)?;
         // Otherwise the client would first be told to mend the strategies, in vain.
@@ -95,6 +103,7 @@ fn overlay(old: PostedApp, update: PostedApp) -> PostedApp {
         unreachable_strategy: update.unreachable_strategy.or(old.unreachable_strategy),
         accepted_resource_roles: update.accepted_resource_roles.or(old.accepted_resource_roles),
         role: update.role.or(old.role),
+        tty: update.tty.or(old.tty),
         // Compat: the original Marathon drops the limits if the update omits them, which looks like an oversight.
         resource_limits: update.resource_limits.or(old.resource_limits),
         ..update

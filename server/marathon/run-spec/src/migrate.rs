@@ -7,9 +7,12 @@
 
 use std::collections::BTreeSet;
 
-use wire::marathon::{PostedApp, PostedNetwork, PostedPortDefinition, PostedPortMapping};
+use serde_json::Value;
+use wire::marathon::{
+    PostedApp, PostedContainer, PostedNetwork, PostedPortDefinition, PostedPortMapping,
+};
 
-use super::parse::{default_port_mapping, is_blank};
+use super::parse::{default_port_mapping, is_blank, is_docker};
 use super::{InvalidDefinition, Violations};
 
 /// Converts a posted definition or update to the canonical form.
@@ -43,19 +46,17 @@ fn take_docker_network(posted: &mut PostedApp, errors: &mut Violations) -> Optio
 }
 
 /// Returns the network that `ipAddress` describes, or `network` if there is no `ipAddress`.
-///
-/// Compat: the original Marathon reserves one network name for the MESOS containerizer's bridge. Ekiden has no such
-/// bridge, so every name refers to a container network.
 fn take_ip_address(
     posted: &mut PostedApp,
     network: Option<PostedNetwork>,
     errors: &mut Violations,
 ) -> Option<PostedNetwork> {
     let Some(given) = posted.ip_address.take() else { return network };
-    let is_given = |value: &Option<serde_json::Value>| value.as_ref().is_some_and(|v| !is_blank(v));
+    let is_given = |value: &Option<Value>| value.as_ref().is_some_and(|v| !is_blank(v));
     let ports = given.discovery.as_ref().and_then(|discovery| discovery.get("ports"));
-    let error = "ipAddress/discovery is not allowed for Docker containers";
-    errors.forbid(is_given(&ports.cloned()), "/ipAddress", error);
+    if let Some(ports) = ports.filter(|ports| !is_blank(ports)) {
+        take_discovery_ports(posted, ports, errors);
+    }
     errors.forbid(is_given(&given.groups), "/ipAddress/groups", "groups are not supported");
     let mode = network.as_ref().map(mode_of);
     let error = "must not specify ipAddress unless container.docker.network is USER";
@@ -77,6 +78,32 @@ fn take_ip_address(
         return None;
     }
     Some(from_address)
+}
+
+/// Turns the ports of `ipAddress.discovery` into port mappings without host ports.
+fn take_discovery_ports(posted: &mut PostedApp, ports: &Value, errors: &mut Violations) {
+    let container = posted.container.get_or_insert_with(plain_container);
+    let error = "ipAddress/discovery is not allowed for Docker containers";
+    errors.forbid(is_docker(container), "/ipAddress", error);
+    let text = |value: &Value| value.as_str().map(str::to_owned);
+    let mapping = |port: &Value| {
+        Some(PostedPortMapping {
+            container_port: Some(port["number"].as_i64()?),
+            name: text(&port["name"]),
+            protocol: text(&port["protocol"]),
+            labels: serde_json::from_value(port["labels"].clone()).ok()?,
+            ..PostedPortMapping::default()
+        })
+    };
+    let mappings = ports.as_array().and_then(|all| all.iter().map(mapping).collect());
+    let error = r#"must be a list like [{"number": 80, "name": "http", "protocol": "tcp"}]"#;
+    errors.forbid(Option::is_none(&mappings), "/ipAddress/discovery/ports", error);
+    container.port_mappings = container.port_mappings.take().or(mappings);
+}
+
+/// A container of type MESOS that has nothing.
+pub(super) fn plain_container() -> PostedContainer {
+    PostedContainer { kind: Some("MESOS".to_owned()), ..PostedContainer::default() }
 }
 
 fn use_old_network(posted: &mut PostedApp, old: &PostedNetwork, errors: &mut Violations) {

@@ -8,10 +8,10 @@ mod docker;
 mod executor;
 mod fetch;
 mod health;
+mod linux;
 mod networking;
 mod resource_limits;
 mod secrets;
-mod unsupported;
 mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,11 +22,15 @@ use serde_json::Value;
 use wire::marathon::{PostedApp, PostedUnreachableStrategy, PostedVolume};
 
 use super::{
-    Backoff, Command, InvalidDefinition, KillSelection, Message, Networking, RunSpec,
-    UnreachableStrategy, UpgradeStrategy, Violations, limits, migrate, schema,
+    Backoff, Body, Command, InvalidDefinition, KillSelection, Message, RunSpec,
+    UnreachableStrategy, UpgradeStrategy, Violations, Workload, limits, migrate, schema,
 };
 
+pub(super) use check::command as exec_command;
+pub(super) use container::is_docker;
+pub(super) use linux::parse as linux;
 pub(super) use networking::default_port_mapping;
+pub(super) use secrets::check_count as check_secret_count;
 
 /// Label of apps that must never run more than one instance.
 const SINGLE_INSTANCE: &str = "MARATHON_SINGLE_INSTANCE_APP";
@@ -56,7 +60,11 @@ impl RunSpec {
     /// Like [`Self::parse`], but without the size limits, because an earlier release may have accepted oversized apps.
     pub(super) fn parse_without_limits(posted: PostedApp) -> Result<Self, InvalidDefinition> {
         schema::check(&posted)?;
-        let posted = migrate::migrate(posted)?;
+        let mut posted = migrate::migrate(posted)?;
+        // Compat: as in Marathon, a command in a network of its own gets a container, which has its port mappings.
+        if posted.networks.iter().flatten().any(|it| migrate::mode_of(it) != "host") {
+            posted.container.get_or_insert_with(migrate::plain_container);
+        }
         schema::check(&posted)?;
         let mut errors = Violations::default();
         let spec = assemble(&posted, &mut errors);
@@ -76,50 +84,58 @@ fn assemble(posted: &PostedApp, errors: &mut Violations) -> RunSpec {
     let id = id_of(posted, errors);
     let command = command_of(posted, errors);
     let container = container::parse(posted, errors);
-    let role = Role::new(posted.role.as_deref().unwrap_or("*"));
-    errors.forbid(role.as_str() != "*", "/role", format!("got {role}, expected one of: *"));
-    unsupported::check(posted, errors);
+    let role = role_of(posted, errors);
     let networking = networking::parse(posted, errors);
     let names = networking.declared_ports().into_iter().map(|(_, name)| name);
     let ports = health::Ports { count: names.len(), names: names.flatten().collect() };
     let health_checks = health::health_checks(posted, &ports, errors);
-    let is_docker = posted.container.as_ref().is_some_and(container::is_docker);
+    let is_docker = posted.container.as_ref().is_some_and(is_docker);
     let check = check::parse(posted, is_docker, &ports, errors);
     let readiness_check = health::readiness_check(posted, &ports, errors);
     let selection = posted.kill_selection.as_deref().and_then(KillSelection::from_name);
     let secrets = secrets::parse(posted, id.as_ref(), errors);
-    let spec = RunSpec {
-        id: id.unwrap_or_else(PathId::root),
+    let gpus = posted.gpus.map_or(0, |count| u32::try_from(count).unwrap_or(u32::MAX));
+    // Compat: a DOCKER container asks for GPUs with the parameter `gpus`.
+    let error = "GPU resources only work with the Mesos containerizer";
+    errors.forbid(gpus > 0 && is_docker, "/", error);
+    let executor = executor::parse(posted, errors);
+    let workload = Workload {
+        name: None,
         command,
-        executor: executor::parse(posted, errors),
         user: posted.user.clone().filter(|user| !user.is_empty()),
         cpus: quantity(posted.cpus, 1.0),
         mem: quantity(posted.mem, 128.0),
         disk: quantity(posted.disk, 0.0),
+        gpus,
         resource_limits: resource_limits::parse(posted, errors),
-        instances: posted.instances.map_or(1, |count| u32::try_from(count).unwrap_or(u32::MAX)),
-        constraints: constraints::parse(posted.constraints.as_deref().unwrap_or_default(), errors),
+        container,
+        shared_volumes: Vec::new(),
         fetch: fetch::parse(posted, errors),
-        health_checks,
         check,
-        readiness_check,
-        networking,
         env: env_of(posted),
         secrets,
+        labels: BTreeMap::new(),
+        kill_grace_period: posted.task_kill_grace_period_seconds.map(seconds),
+        has_tty: posted.tty.unwrap_or(false),
+        ports: 0..ports.count,
+        health_checks: 0..health_checks.len(),
+    };
+    let spec = RunSpec {
+        id: id.unwrap_or_else(PathId::root),
+        body: Body::App { workload, executor, readiness_check },
+        instances: posted.instances.map_or(1, |count| u32::try_from(count).unwrap_or(u32::MAX)),
+        constraints: constraints::parse(posted.constraints.as_deref().unwrap_or_default(), errors),
+        health_checks,
+        networking,
         labels: posted.labels.clone().unwrap_or_default(),
         backoff: backoff_of(posted),
         upgrade_strategy: upgrade_strategy_of(posted),
         dependencies: dependencies_of(posted, errors),
-        task_kill_grace_period: posted.task_kill_grace_period_seconds.map(seconds),
         kill_selection: selection.unwrap_or_default(),
         unreachable_strategy: unreachable_strategy_of(posted, errors),
-        accepted_resource_roles: roles_of(posted, &role, errors),
+        accepted_resource_roles: accepted_roles_of(posted, &role),
         role,
-        container,
     };
-    let is_host_network = matches!(spec.networking, Networking::Host { .. });
-    let error = unsupported::text("a bridge or container network without a Docker container");
-    errors.forbid(!is_docker && !is_host_network, "/networks", error);
     check_single_instance(&spec, errors);
     volumes::check(&spec, posted, errors);
     spec
@@ -181,7 +197,7 @@ fn command_of(posted: &PostedApp, errors: &mut Violations) -> Command {
     }
 }
 
-fn quantity(given: Option<f64>, default: f64) -> Scalar {
+pub(super) fn quantity(given: Option<f64>, default: f64) -> Scalar {
     Scalar::from_f64(given.unwrap_or(default)).unwrap_or_default()
 }
 
@@ -283,20 +299,25 @@ fn dependencies_of(posted: &PostedApp, errors: &mut Violations) -> BTreeSet<Path
     dependencies
 }
 
-fn roles_of(posted: &PostedApp, role: &Role, errors: &mut Violations) -> Option<BTreeSet<Role>> {
-    let given = posted.accepted_resource_roles.as_ref()?;
-    let is_known = |text: &str| text == "*" || text == role.as_str();
-    if let Some(other) = given.iter().find(|text| !is_known(text)) {
-        let allowed = if role.as_str() == "*" { "*".to_owned() } else { format!("* and {role}") };
-        let error = Message::explained(
-            format!("acceptedResourceRoles can only contain {allowed}"),
-            format!(
-                "apps use no resources that are reserved for `{other}`; remove it, and choose agents with `constraints`"
-            ),
-        );
-        errors.add("/acceptedResourceRoles", error);
-    }
-    Some(given.iter().map(|text| Role::new(text.as_str())).collect())
+/// Which roles the app may have depends on its group, so that is checked with the change.
+fn role_of(posted: &PostedApp, errors: &mut Violations) -> Role {
+    Role::checked(posted.role.as_deref().unwrap_or("*")).unwrap_or_else(|invalid| {
+        errors.add("/role", invalid.to_string());
+        Role::any()
+    })
+}
+
+/// Compat: no offer can have resources of another role than `*` and the app's own. Marathon 1.4 kept such roles, 1.9
+/// drops them, and 1.10 refuses them. Dropping them runs the definitions that were written for any of these.
+fn accepted_roles_of(posted: &PostedApp, role: &Role) -> Option<BTreeSet<Role>> {
+    let given = posted.accepted_resource_roles.as_ref()?.iter().map(|it| Role::new(it.as_str()));
+    let usable: BTreeSet<Role> = given.filter(|it| it == role || *it == Role::any()).collect();
+    Some(if usable.is_empty() { [Role::any()].into() } else { usable })
+}
+
+/// The message for something that is not supported.
+fn unsupported(what: &str) -> String {
+    format!("{what} is not supported yet")
 }
 
 /// Whether a field is effectively unset: absent, empty, or the default of its type.

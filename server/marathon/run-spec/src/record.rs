@@ -1,4 +1,4 @@
-//! An app definition is stored as its canonical JSON.
+//! A definition is stored as its canonical JSON.
 //!
 //! If an older record lacks a field, the field gets its default. The JSON needs no format version of its own, because
 //! the enclosing record has one.
@@ -9,7 +9,11 @@ use crate::render;
 impl RunSpec {
     /// Serializes the definition for storage.
     pub fn to_record(&self) -> Vec<u8> {
-        serde_json::to_vec(&render::definition(self))
+        render::pod_definition(self)
+            .map_or_else(
+                || serde_json::to_vec(&render::definition(self)),
+                |it| serde_json::to_vec(&it),
+            )
             .expect("a definition has only string keys and finite numbers")
     }
 
@@ -18,6 +22,10 @@ impl RunSpec {
     /// # Errors
     /// If the bytes do not contain a valid definition.
     pub fn restore(record: &[u8]) -> Result<Self, InvalidDefinition> {
+        // Inside a string the quotes would be escaped, and no label or variable of an app has a list as its value.
+        if str::from_utf8(record).is_ok_and(|text| text.contains(r#""containers":["#)) {
+            return Self::parse_pod(read(record)?);
+        }
         // Try plain `serde_json` first. [`read`] gives better error messages, but it is ten times slower, which matters
         // because every record is parsed at startup.
         match serde_json::from_slice(record) {

@@ -22,7 +22,7 @@ pub const APP_SCHEMA: &str = include_str!("schema/app.json");
 /// The minimum value of `cpus`.
 const MIN_CPUS: f64 = 0.001;
 /// Maximum value of the fields that Marathon stores as 32-bit integers.
-const MAX_INT: i64 = i32::MAX as i64;
+pub(super) const MAX_INT: i64 = i32::MAX as i64;
 /// Maximum instance count. No cluster runs more tasks than this, so a larger number must be a typo.
 pub const MAX_INSTANCES: u32 = 200_000;
 /// Larger quantities cannot be represented exactly to three decimal places.
@@ -30,7 +30,7 @@ pub(super) const MAX_QUANTITY: f64 = 9.0e12;
 /// The rule for ids, as shown in messages.
 const ID_RULE: &str = "lower-case letters, digits, inner `-` and `.`, with `/` between groups";
 /// The rule for names of ports and networks, as shown in messages.
-const NAME_RULE: &str = "lower-case letters, digits and inner `-`";
+pub(super) const NAME_RULE: &str = "lower-case letters, digits and inner `-`";
 
 /// Checks each field on its own; absent ones are valid.
 pub(super) fn check(posted: &PostedApp) -> Result<(), InvalidDefinition> {
@@ -107,7 +107,12 @@ fn not_empty(errors: &mut Violations, path: impl Into<String>, text: Option<&str
 }
 
 /// Checks that `given` is one of the values in `allowed`, ignoring case.
-fn one_of(errors: &mut Violations, path: impl Into<String>, allowed: &[&str], given: Option<&str>) {
+pub(super) fn one_of(
+    errors: &mut Violations,
+    path: impl Into<String>,
+    allowed: &[&str],
+    given: Option<&str>,
+) {
     let Some(given) = given else { return };
     if !allowed.iter().any(|value| value.eq_ignore_ascii_case(given)) {
         errors.add(path, Message::not_one_of(allowed, given));
@@ -286,7 +291,7 @@ fn check_port_name_and_protocol(
 }
 
 /// Whether `name` matches `^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`, with the characters of `inner` in place of the hyphen.
-fn is_name(name: &str, inner: &str) -> bool {
+pub(super) fn is_name(name: &str, inner: &str) -> bool {
     let is_outer = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     name.starts_with(is_outer)
         && name.ends_with(is_outer)

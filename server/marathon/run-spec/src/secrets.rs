@@ -13,6 +13,8 @@ pub struct Secrets {
     pub variables: Vec<SecretUse>,
     /// Secrets as files.
     pub files: Vec<SecretUse>,
+    /// The Docker configuration with which the image is pulled. It has no target.
+    pub pull_config: Option<SecretUse>,
 }
 
 impl Secrets {

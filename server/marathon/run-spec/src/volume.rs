@@ -95,14 +95,16 @@ impl Message {
 }
 
 impl RunSpec {
-    /// All volumes but the files of secrets, in the order given.
-    pub fn volumes(&self) -> &[Volume] {
-        self.container().map_or(&[], |it| &it.volumes)
+    /// All volumes but the files of secrets and the ephemeral ones of a pod, in the order given.
+    pub fn volumes(&self) -> impl Iterator<Item = &Volume> + Clone {
+        let containers = self.workloads().iter().flat_map(|it| &it.container);
+        let shared = self.pod().into_iter().flat_map(|pod| &pod.persistent_volumes);
+        shared.chain(containers.flat_map(|it| &it.volumes))
     }
 
     /// The persistent volumes with their names.
     pub fn persistent_volumes(&self) -> impl Iterator<Item = (&str, &Persistent)> {
-        self.volumes().iter().filter_map(|volume| match &volume.storage {
+        self.volumes().filter_map(|volume| match &volume.storage {
             Storage::Persistent(it) => Some((volume.container_path.as_str(), it)),
             Storage::Host(_) | Storage::External(_) => None,
         })
@@ -110,7 +112,7 @@ impl RunSpec {
 
     /// The volumes of Docker's drivers.
     pub fn external_volumes(&self) -> impl Iterator<Item = &External> {
-        self.volumes().iter().filter_map(|volume| match &volume.storage {
+        self.volumes().filter_map(|volume| match &volume.storage {
             Storage::External(it) => Some(it),
             Storage::Host(_) | Storage::Persistent(_) => None,
         })
@@ -118,7 +120,7 @@ impl RunSpec {
 
     /// The files and folders of the agent, with their paths there.
     pub fn host_volumes(&self) -> impl Iterator<Item = (&str, &Volume)> {
-        self.volumes().iter().filter_map(|volume| match &volume.storage {
+        self.volumes().filter_map(|volume| match &volume.storage {
             Storage::Host(path) => Some((path.as_str(), volume)),
             Storage::Persistent(_) | Storage::External(_) => None,
         })

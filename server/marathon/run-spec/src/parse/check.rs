@@ -35,7 +35,7 @@ fn action(given: &PostedCheck, ports: &Ports<'_>, errors: &mut Violations) -> Op
             // Compat: HTTPS is refused, because a Mesos `CheckInfo` has no field for the scheme. The original Marathon
             // also fails on HTTPS.
             let is_https = Scheme::from_protocol(http.scheme.as_deref()) == Scheme::Https;
-            errors.forbid(is_https, format!("{PATH}/http/scheme"), unsupported::text("HTTPS"));
+            errors.forbid(is_https, format!("{PATH}/http/scheme"), unsupported("HTTPS"));
             let port = port(http.port, http.port_index, ports, errors);
             Some(CheckAction::Http { path: http.path.clone(), port })
         }
@@ -73,7 +73,7 @@ fn port(
     CheckPort::Index(index)
 }
 
-fn command(given: &marathon::ExecCommand) -> Option<ExecCommand> {
+pub(crate) fn command(given: &marathon::ExecCommand) -> Option<ExecCommand> {
     match (&given.shell, &given.argv) {
         (Some(shell), None) if !shell.is_empty() => Some(ExecCommand::Shell(shell.clone())),
         (None, Some(argv)) if argv.first().is_some_and(|program| !program.is_empty()) => {

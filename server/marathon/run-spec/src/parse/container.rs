@@ -4,11 +4,11 @@ use std::path::{Component, Path};
 
 use wire::marathon::{PostedApp, PostedContainer, PostedVolume};
 
-use super::{docker, unsupported, volumes};
-use crate::{Container, Violations};
+use super::{docker, is_blank, linux, volumes};
+use crate::{Container, Containerizer, Docker, Linux, Violations};
 
 /// A container without a type has type DOCKER.
-pub(super) fn is_docker(container: &PostedContainer) -> bool {
+pub(crate) fn is_docker(container: &PostedContainer) -> bool {
     container.kind.as_deref().is_none_or(|kind| kind.eq_ignore_ascii_case("DOCKER"))
 }
 
@@ -21,36 +21,54 @@ pub(super) fn has_image(container: &PostedContainer) -> bool {
 /// Parses the container; adds any violations to `errors`.
 pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Option<Container> {
     let container = posted.container.as_ref()?;
+    let linux = linux::parse(container.linux_info.as_ref(), "/container/linuxInfo", errors);
+    let credential = container.docker.as_ref().and_then(|it| it.credential.as_ref());
+    let error =
+        "is not supported; put a Docker configuration into a secret, and name that in `pullConfig`";
+    errors.forbid(
+        credential.is_some_and(|it| !is_blank(it)),
+        "/container/docker/credential",
+        error,
+    );
     if is_docker(container) {
         let Some(docker) = &container.docker else {
             errors.add("/container/docker", "not defined");
             return None;
         };
-        let docker = Some(docker::parse(docker, errors));
-        return Some(Container { docker, volumes: volumes::parse(container, errors) });
+        let error = "pullConfig is not supported with Docker containerizer";
+        errors.forbid(docker.pull_config.is_some(), "/container/docker/pullConfig", error);
+        let error = "needs the container type MESOS; DOCKER has the parameters `security-opt`, `ipc` and `shm-size`";
+        errors.forbid(linux != Linux::default(), "/container/linuxInfo", error);
+        let (docker, volumes) =
+            (Some(docker::parse(docker, errors)), volumes::parse(container, errors));
+        return Some(Container { containerizer: Containerizer::Docker, docker, linux, volumes });
     }
-    check_no_image(container, errors);
+    let docker = container.docker.as_ref().filter(|_| has_image(container)).map(|given| {
+        // Compat: Marathon takes both and applies neither, and definitions that were once of type DOCKER still have them.
+        Docker { privileged: false, parameters: Vec::new(), ..docker::parse(given, errors) }
+    });
+    if docker.is_none() {
+        check_no_image(container, errors);
+    }
     let volumes = volumes::parse(container, errors);
     for (index, volume) in container.volumes.iter().flatten().enumerate() {
         check_no_parent(index, volume, errors);
     }
-    Some(Container { docker: None, volumes })
+    Some(Container { containerizer: Containerizer::Mesos, docker, linux, volumes })
 }
 
-/// Refuses image settings in a MESOS container. They would have no effect, because the agent's built-in containerizer
-/// only runs commands.
+/// Refuses the settings of an image in a container that has none.
 fn check_no_image(container: &PostedContainer, errors: &mut Violations) {
-    let error = unsupported::text("an image in the MESOS containerizer");
-    errors.forbid(has_image(container), "/container/type", error);
     let Some(docker) = &container.docker else { return };
     let has_parameters = docker.parameters.as_ref().is_some_and(|given| !given.is_empty());
     for (name, is_given) in [
         ("forcePullImage", docker.force_pull_image == Some(true)),
         ("parameters", has_parameters),
+        ("pullConfig", docker.pull_config.is_some()),
         ("privileged", docker.privileged == Some(true)),
     ] {
         let path = format!("/container/docker/{name}");
-        errors.forbid(is_given, path, "is only supported with container type DOCKER");
+        errors.forbid(is_given, path, "needs an `image`");
     }
 }
 

@@ -6,7 +6,8 @@ use wire::marathon::{PostedApp, PostedHealthCheck, PostedReadinessCheck};
 
 use super::container::is_docker;
 use crate::{
-    CheckPort, HealthCheck, IpProtocol, Probe, Prober, ReadinessCheck, RunSpec, Scheme, Violations,
+    CheckPort, ExecCommand, HealthCheck, IpProtocol, Probe, Prober, ReadinessCheck, RunSpec,
+    Scheme, Violations,
 };
 
 impl RunSpec {
@@ -89,7 +90,7 @@ fn probe(
     let error = "a command is required with protocol COMMAND and not allowed with any other";
     errors.forbid(command.is_some() != is_command, format!("{path}/command"), error);
     if is_command {
-        return Probe::Command(command.unwrap_or_default());
+        return Probe::Command(ExecCommand::Shell(command.unwrap_or_default()));
     }
     let port = match given.port.and_then(|port| u16::try_from(port).ok()) {
         Some(number) => CheckPort::Number(number),

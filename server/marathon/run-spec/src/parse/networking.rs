@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use wire::marathon::{PostedApp, PostedNetwork, PostedPortDefinition, PostedPortMapping};
 
+use super::container::is_docker;
 use crate::migrate::{PORTS_NEED_HOST, has_duplicates, mode_of};
 use crate::{ContainerNetwork, Networking, PortDefinition, PortMapping, Protocol, Violations};
 
@@ -16,7 +17,7 @@ pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Networking {
         // Compat: if a definition has no networks, its port mappings are silently dropped.
         return host(posted, errors);
     };
-    check_networks(networks, errors);
+    check_networks(networks, posted.container.as_ref().is_some_and(is_docker), errors);
     let forbid_ports =
         |is_present: bool, error, errors: &mut Violations| errors.forbid(is_present, "/", error);
     match networks.first().map(mode_of).as_deref() {
@@ -36,15 +37,15 @@ pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Networking {
                 let port_mappings = port_mappings(posted, Some(0), errors);
                 Networking::Bridge { port_mappings, labels: labels.unwrap_or_default() }
             } else {
-                let network = container_network(networks.first());
+                let networks = networks.iter().map(container_network).collect();
                 let port_mappings = port_mappings(posted, None, errors);
-                Networking::Container { network, port_mappings }
+                Networking::Container { networks, port_mappings }
             }
         }
     }
 }
 
-fn check_networks(networks: &[PostedNetwork], errors: &mut Violations) {
+fn check_networks(networks: &[PostedNetwork], is_docker: bool, errors: &mut Violations) {
     let modes: Vec<String> = networks.iter().map(mode_of).collect();
     let all_containers = modes.iter().all(|mode| mode == "container");
     let error = "May specify a single host network, single bridge network, or else 1-to-n container networks";
@@ -75,13 +76,13 @@ fn check_networks(networks: &[PostedNetwork], errors: &mut Violations) {
     errors.forbid(has_duplicate, "/networks", "Duplicate networks are not allowed");
     let error =
         "may only specify a single container network when using the Docker container engine";
-    errors.forbid(networks.len() > 1 && all_containers, "/", error);
+    errors.forbid(networks.len() > 1 && all_containers && is_docker, "/", error);
 }
 
-fn container_network(given: Option<&PostedNetwork>) -> ContainerNetwork {
+fn container_network(given: &PostedNetwork) -> ContainerNetwork {
     ContainerNetwork {
-        name: given.and_then(|network| network.name.clone()).unwrap_or_default(),
-        labels: given.and_then(|network| network.labels.clone()).unwrap_or_default(),
+        name: given.name.clone().unwrap_or_default(),
+        labels: given.labels.clone().unwrap_or_default(),
     }
 }
 
@@ -90,6 +91,7 @@ fn host(posted: &PostedApp, errors: &mut Violations) -> Networking {
         Some(given) => given.iter().map(port_definition).collect(),
         None => vec![PortDefinition {
             port: 0,
+            host_port: None,
             protocol: Protocol::Tcp,
             name: Some(DEFAULT_PORT.to_owned()),
             labels: Default::default(),
@@ -122,7 +124,7 @@ fn port_mappings(
     port_mappings
 }
 
-/// Checks that each network named in a port mapping exists. A Docker container has at most one network.
+/// Checks that each network named in a port mapping exists.
 fn check_network_names(
     posted: &PostedApp,
     index: usize,
@@ -136,6 +138,11 @@ fn check_network_names(
         let error = format!("is not one of ({})", known.join(","));
         errors.forbid(!known.contains(&name.as_str()), path, error);
     }
+    let is_ambiguous = known.len() > 1
+        && mapping.host_port.is_some()
+        && mapping.network_names.as_ref().is_none_or(|names| names.len() != 1);
+    let error = "networkNames must be a single item list when hostPort is specified and more than 1 container network is defined";
+    errors.forbid(is_ambiguous, format!("/container/portMappings({index})"), error);
 }
 
 fn check_names(names: Vec<&str>, path: &str, errors: &mut Violations) {
@@ -152,6 +159,7 @@ pub(crate) fn default_port_mapping() -> PostedPortMapping {
 fn port_definition(given: &PostedPortDefinition) -> PortDefinition {
     PortDefinition {
         port: port(given.port),
+        host_port: None,
         protocol: protocol(given.protocol.as_deref()),
         name: given.name.clone(),
         labels: given.labels.clone().unwrap_or_default(),

@@ -22,7 +22,7 @@ pub(super) fn parse(posted: &PostedApp, errors: &mut Violations) -> Option<Resou
             "mem" => (&mut limits.mem, quantity(posted.mem, 128.0)),
             _ => {
                 let what = format!("a limit of {}", name.escape_debug());
-                errors.add("/resourceLimits", unsupported::text(&what));
+                errors.add("/resourceLimits", unsupported(&what));
                 continue;
             }
         };

@@ -6,6 +6,7 @@ use model::AppId;
 use serde_json::Value;
 use wire::marathon::{PostedApp, PostedVolume};
 
+use super::container::is_docker;
 use super::is_blank;
 use crate::SecretPath;
 use crate::{SecretSource, SecretUse, Secrets, Violations};
@@ -41,11 +42,25 @@ pub(super) fn parse(posted: &PostedApp, app: Option<&AppId>, errors: &mut Violat
         check_file(&path, target, volume, errors);
         files.extend(name.and_then(|name| used(target, name)));
     }
-    let count = variables.len() + files.len();
+    let docker = posted.container.as_ref().and_then(|it| it.docker.as_ref());
+    let pull_config = docker.and_then(|it| it.pull_config.as_ref()).and_then(|config| {
+        let name = config["secret"].as_str().filter(|name| declared.get(*name).is_some());
+        let error = "pullConfig.secret must refer to an existing secret";
+        let is_mesos = posted.container.as_ref().is_some_and(|it| !is_docker(it));
+        errors.forbid(name.is_none() && is_mesos, "/container/docker/pullConfig", error);
+        used("", name?)
+    });
+    let secrets = Secrets { sources, variables, files, pull_config };
+    check_count([&secrets].into_iter(), errors);
+    secrets
+}
+
+/// Checks how often the tasks of one instance refer to secrets.
+pub(crate) fn check_count<'a>(all: impl Iterator<Item = &'a Secrets>, errors: &mut Violations) {
+    let count: usize = all.map(|it| it.variables.len() + it.files.len()).sum();
     let error =
         format!("at most {MAX_USES} variables and volumes may refer to secrets, got {count}");
     errors.forbid(count > MAX_USES, "/secrets", error);
-    Secrets { sources, variables, files }
 }
 
 fn sources(

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use wire::marathon::{ExternalVolume, PersistentVolume, PostedApp, PostedContainer, PostedVolume};
 
-use super::container::is_docker;
+use super::container::{has_image, is_docker};
 use super::is_blank;
 use crate::{
     Constraint, Disk, External, Message, Operator, Pattern, Persistent, RunSpec, Storage,
@@ -21,8 +21,14 @@ pub(super) fn parse(container: &PostedContainer, errors: &mut Violations) -> Vec
     let mut volumes = Vec::new();
     for (index, given) in container.volumes.iter().flatten().enumerate() {
         let mut own = Violations::default();
-        let error = "needs the container type DOCKER, since Docker's volume drivers provide it";
-        own.forbid(given.external.is_some() && !is_docker(container), "/external", error);
+        let error = "needs an image, since Docker's volume drivers provide it";
+        own.forbid(given.external.is_some() && !has_image(container), "/external", error);
+        let error = Message::explained(
+            "must be undefined for Docker containers",
+            "is up to the driver; pass it as an option such as `dvdi/size`",
+        );
+        let has_size = given.external.as_ref().is_some_and(|it| it.size.is_some());
+        own.forbid(has_size && is_docker(container), "/external/size", error);
         volumes.extend(volume(given, &mut own));
         errors.add_nested(&format!("/container/volumes({index})"), own);
     }
@@ -137,12 +143,8 @@ fn external(given: &ExternalVolume, errors: &mut Violations) -> External {
     errors.forbid(is_path, "/external/name", "must not begin with `/` or contain `:`");
     let error = "must be `dvdi`, which stands for Docker's volume drivers";
     errors.forbid(given.provider.as_deref() != Some("dvdi"), "/external/provider", error);
-    let error = Message::explained(
-        "must be undefined for Docker containers",
-        "is up to the driver; pass it as an option such as `dvdi/size`",
-    );
-    errors.forbid(given.size.is_some(), "/external/size", error);
-    let mut options = BTreeMap::new();
+    // Compat: Marathon passes the size on as this option.
+    let mut options = BTreeMap::from_iter(given.size.map(|it| ("size".to_owned(), it.to_string())));
     for (key, value) in given.options.iter().flatten() {
         match key.strip_prefix("dvdi/").filter(|key| !key.is_empty()) {
             Some(key) => drop(options.insert(key.to_owned(), value.clone())),
@@ -202,8 +204,8 @@ fn check_names(spec: &RunSpec, errors: &mut Violations) {
             .add(FIELD, format!("may have {MAX_PERSISTENT} persistent volumes, got {count}"));
     }
     let most = MAX_NAMES.saturating_sub(spec.id().safe_path().len());
-    let files = spec.secrets().files.iter().map(|it| &it.target);
-    let targets = spec.volumes().iter().map(|it| &it.container_path).chain(files);
+    let files = spec.workload().secrets.files.iter().map(|it| &it.target);
+    let targets = spec.volumes().map(|it| &it.container_path).chain(files);
     for name in spec
         .persistent_volumes()
         .map(|(name, _)| name)

@@ -5,21 +5,23 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use wire::marathon::{
-    App, Container, Docker, ExternalVolume, Network, Parameter, PersistentVolume, PortDefinition,
-    PortMapping, PostedApp, UnreachableWindow, Volume,
+    App, Container, Docker, ExternalVolume, IpcInfo, LinuxInfo, Network, Parameter,
+    PersistentVolume, PortDefinition, PortMapping, PostedApp, Seccomp, UnreachableWindow, Volume,
 };
 
 use super::health::readiness_check;
 use crate::{
-    Command, Constraint, Disk, ExecutorResources, External, Networking, Persistent, RunSpec,
-    Storage, UnreachableStrategy, VersionedRunSpec,
+    Command, Constraint, Containerizer, Disk, ExecutorResources, External, Ipc, Linux, Networking,
+    Persistent, RunSpec, Storage, UnreachableStrategy, VersionedRunSpec, Workload,
 };
 
-/// A definition in canonical form, without the version fields or the runtime fields.
+/// An app in canonical form, without the version fields or the runtime fields. For a pod, it has the totals of all
+/// containers and the rest of the first.
 pub fn definition(spec: &RunSpec) -> App {
-    let (cmd, args) = match spec.command() {
+    let workload = spec.workload();
+    let (cmd, args) = match &workload.command {
         Command::Shell(shell) => (Some(shell.clone()), Vec::new()),
-        Command::Arguments(arguments) => (None, arguments.clone()),
+        Command::Arguments(arguments) | Command::Program(arguments) => (None, arguments.clone()),
         Command::ImageDefault => (None, Vec::new()),
     };
     let roles = spec.accepted_resource_roles();
@@ -30,34 +32,35 @@ pub fn definition(spec: &RunSpec) -> App {
         args,
         backoff_factor: spec.backoff().factor,
         backoff_seconds: spec.backoff().initial.as_secs(),
-        check: spec.check().map(super::check::check),
+        check: workload.check.as_ref().map(super::check::check),
         cmd,
         constraints: spec.constraints().iter().map(constraint).collect(),
-        container: spec.container().map(|it| container(spec, it)),
+        container: workload.container.as_ref().map(|it| container(spec, it)),
         cpus: spec.cpus().to_f64(),
         dependencies: spec.dependencies().iter().map(ToString::to_string).collect(),
         disk: spec.disk().to_f64(),
-        env: env(spec),
-        secrets: secrets(spec),
+        env: env(workload),
+        secrets: secrets(workload),
         executor: spec.executor().map(|it| it.path.clone()).unwrap_or_default(),
         executor_resources: spec.executor().and_then(|it| it.resources).map(executor_resources),
-        fetch: spec.fetch().iter().map(fetch).collect(),
+        fetch: workload.fetch.iter().map(fetch).collect(),
         health_checks: spec.health_checks().iter().map(super::health_check).collect(),
         instances: spec.instances(),
         labels: spec.labels().clone(),
         max_launch_delay_seconds: spec.backoff().max.as_secs(),
         mem: spec.mem().to_f64(),
-        gpus: 0,
-        networks: vec![network(spec.networking())],
+        gpus: spec.workloads().iter().map(|it| it.gpus).fold(0, u32::saturating_add),
+        networks: networks(spec.networking()),
         port_definitions: port_definitions(spec.networking()),
         readiness_checks: spec.readiness_check().into_iter().map(readiness_check).collect(),
-        resource_limits: spec.resource_limits().map(|limits| {
+        resource_limits: workload.resource_limits.map(|limits| {
             limits.named().map(|(name, limit)| (name.to_owned(), limit.to_json())).collect()
         }),
         require_ports: matches!(spec.networking(), Networking::Host { require_ports: true, .. }),
         residency: spec.is_resident().then(|| json!({"relaunchEscalationTimeoutSeconds": 3_600, "taskLostBehavior": "WAIT_FOREVER"})),
-        task_kill_grace_period_seconds: spec.task_kill_grace_period().map(|time| time.as_secs()),
-        user: spec.user().map(ToOwned::to_owned),
+        task_kill_grace_period_seconds: workload.kill_grace_period.map(|time| time.as_secs()),
+        user: workload.user.clone(),
+        tty: workload.has_tty,
         upgrade_strategy: wire::marathon::UpgradeStrategy {
             maximum_over_capacity: strategy.maximum_over_capacity,
             minimum_health_capacity: strategy.minimum_health_capacity,
@@ -78,14 +81,14 @@ fn executor_resources(resources: ExecutorResources) -> wire::marathon::ExecutorR
     }
 }
 
-fn env(spec: &RunSpec) -> BTreeMap<String, Value> {
-    let plain = spec.env().iter().map(|(name, value)| (name.clone(), json!(value)));
-    let secret = spec.secrets().variables.iter();
+fn env(workload: &Workload) -> BTreeMap<String, Value> {
+    let plain = workload.env.iter().map(|(name, value)| (name.clone(), json!(value)));
+    let secret = workload.secrets.variables.iter();
     plain.chain(secret.map(|it| (it.target.clone(), json!({"secret": it.name})))).collect()
 }
 
-fn secrets(spec: &RunSpec) -> BTreeMap<String, Value> {
-    let sources = spec.secrets().sources.iter();
+fn secrets(workload: &Workload) -> BTreeMap<String, Value> {
+    let sources = workload.secrets.sources.iter();
     sources.map(|(name, source)| (name.clone(), json!({"source": source.text}))).collect()
 }
 
@@ -130,24 +133,48 @@ fn container(spec: &RunSpec, container: &crate::Container) -> Container {
         key: parameter.key.clone(),
         value: parameter.value.clone(),
     };
+    let secrets = &spec.workload().secrets;
     let docker = container.docker.as_ref().map(|docker| Docker {
         force_pull_image: docker.force_pull_image,
         image: docker.image.clone(),
         parameters: docker.parameters.iter().map(parameter).collect(),
         privileged: docker.privileged,
+        pull_config: secrets.pull_config.as_ref().map(|it| json!({"secret": it.name})),
     });
-    let secret_files = spec.secrets().files.iter().map(|file| Volume {
+    let secret_files = secrets.files.iter().map(|file| Volume {
         container_path: file.target.clone(),
         secret: Some(file.name.clone()),
         ..Volume::default()
     });
     let mappings = spec.networking().port_mappings();
     Container {
-        kind: if docker.is_some() { "DOCKER" } else { "MESOS" }.to_owned(),
+        kind: match container.containerizer {
+            Containerizer::Docker => "DOCKER".to_owned(),
+            Containerizer::Mesos => "MESOS".to_owned(),
+        },
+        linux_info: linux_info(&container.linux),
         docker,
         volumes: container.volumes.iter().map(volume).chain(secret_files).collect(),
         port_mappings: mappings.map(|mappings| mappings.iter().map(port_mapping).collect()),
     }
+}
+
+fn linux_info(linux: &Linux) -> Option<LinuxInfo> {
+    let seccomp = linux.seccomp.as_ref().map(|it| {
+        let profile_name = match it {
+            crate::Seccomp::Unconfined => None,
+            crate::Seccomp::Profile(name) => Some(name.clone()),
+        };
+        Seccomp { unconfined: Some(profile_name.is_none()), profile_name }
+    });
+    let ipc_info = linux.ipc.map(|it| {
+        let (mode, size) = match it {
+            Ipc::Private(size) => ("PRIVATE", size),
+            Ipc::ShareParent => ("SHARE_PARENT", None),
+        };
+        IpcInfo { mode: Some(mode.to_owned()), shm_size: size.map(i64::from) }
+    });
+    (*linux != Linux::default()).then_some(LinuxInfo { seccomp, ipc_info })
 }
 
 fn volume(volume: &crate::Volume) -> Volume {
@@ -202,18 +229,17 @@ fn port_mapping(mapping: &crate::PortMapping) -> PortMapping {
     }
 }
 
-fn network(networking: &Networking) -> Network {
-    let unnamed = |mode: &str| Network { mode: mode.to_owned(), ..Network::default() };
+fn networks(networking: &Networking) -> Vec<Network> {
+    let network = |mode: &str, name, labels| Network { mode: mode.to_owned(), name, labels };
     match networking {
-        Networking::Host { .. } => unnamed("host"),
+        Networking::Host { .. } => vec![network("host", None, BTreeMap::new())],
         Networking::Bridge { labels, .. } => {
-            Network { labels: labels.clone(), ..unnamed("container/bridge") }
+            vec![network("container/bridge", None, labels.clone())]
         }
-        Networking::Container { network, .. } => Network {
-            mode: "container".to_owned(),
-            name: Some(network.name.clone()),
-            labels: network.labels.clone(),
-        },
+        Networking::Container { networks, .. } => networks
+            .iter()
+            .map(|it| network("container", Some(it.name.clone()), it.labels.clone()))
+            .collect(),
     }
 }
 

@@ -13,7 +13,7 @@ pub fn health_check(check: &HealthCheck) -> marathon::HealthCheck {
         }
         Probe::Tcp { port, .. } => (None, Some(*port), None, None),
         Probe::Command(value) => {
-            (None, None, None, Some(marathon::CheckCommand { value: value.clone() }))
+            (None, None, None, Some(marathon::CheckCommand { value: value.line() }))
         }
     };
     marathon::HealthCheck {

@@ -61,14 +61,17 @@ fn a_check_round_trips_with_all_of_its_fields() {
 fn old_records_without_a_check_are_still_readable() {
     let old = br#"{"id":"/basic","cmd":"sleep 1","instances":2}"#;
     let restored = RunSpec::restore(old).unwrap();
-    assert_eq!((restored.check(), restored.instances()), (None, 2));
+    assert_eq!((restored.workload().check.as_ref(), restored.instances()), (None, 2));
 }
 
 #[test]
 fn an_update_replaces_the_check_and_is_an_upgrade() {
     let old = spec(&checked(json!({"tcp": {}, "delaySeconds": 1})));
     let update = |body: Value| old.merged(serde_json::from_value(body).unwrap()).unwrap();
-    assert_eq!(update(json!({"instances": 3})).check(), old.check());
+    assert_eq!(
+        update(json!({"instances": 3})).workload().check.as_ref(),
+        old.workload().check.as_ref()
+    );
     let new = update(json!({"check": {"tcp": {}}}));
     assert_eq!(new, spec(&checked(json!({"tcp": {}}))));
     assert!(new.is_upgrade_from(&old));
@@ -85,7 +88,7 @@ fn invalid_checks_are_refused_with_the_expected_messages() {
     let portless = |check| with(checked(check), json!({"portDefinitions": []}));
     refuses(&portless(json!({"http": {}})), "/check", INDEX);
     for check in [json!({"http": {"port": 80}}), json!({"exec": {"command": {"shell": "true"}}})] {
-        assert!(spec(&portless(check)).check().is_some());
+        assert!(spec(&portless(check)).workload().check.as_ref().is_some());
     }
     const ONE: &str = "must be exactly one of http, tcp and exec";
     for check in [

@@ -112,9 +112,10 @@ fn all_forms_of_a_named_network_are_equivalent() {
         "container": {"docker": {"image": "a"}, "portMappings": [{"containerPort": 80}]},
     });
     let expected = spec(&new);
-    let Networking::Container { network, port_mappings } = expected.networking() else {
+    let Networking::Container { networks, port_mappings } = expected.networking() else {
         panic!("{expected:?}")
     };
+    let network = &networks[0];
     assert_eq!((network.name.as_str(), port_mappings[0].host_port), ("blue", None));
     let address = json!({"networkName": "blue", "labels": {"a": "b"}});
     for old in [

@@ -95,7 +95,7 @@ fn a_shell_task_has_no_container_and_uses_host_networking() {
     // field.
     actual.as_object_mut().unwrap().entry("constraints").or_insert_with(|| json!([]));
     assert_eq!(actual, wanted);
-    assert_eq!(spec(&app).container(), None);
+    assert_eq!(spec(&app).workload().container.as_ref(), None);
 }
 
 #[test]
@@ -157,9 +157,9 @@ fn the_old_ports_field_adds_mappings_to_a_bridge_app() {
 
 #[test]
 fn cmd_args_and_the_image_default_are_distinguished() {
-    assert_eq!(spec(&nginx()).command(), &Command::ImageDefault);
+    assert_eq!(spec(&nginx()).workload().command, Command::ImageDefault);
     let shell = spec(&with(nginx(), json!({"cmd": "sleep 1"})));
-    assert_eq!(shell.command(), &Command::Shell("sleep 1".to_owned()));
+    assert_eq!(shell.workload().command, Command::Shell("sleep 1".to_owned()));
     let args = spec(&with(nginx(), json!({"args": ["-g", "x"]})));
-    assert_eq!(args.command(), &Command::Arguments(vec!["-g".to_owned(), "x".to_owned()]));
+    assert_eq!(args.workload().command, Command::Arguments(vec!["-g".to_owned(), "x".to_owned()]));
 }

@@ -67,7 +67,7 @@ fn values_that_are_too_long_can_be_repaired_one_at_a_time() {
         let update = json!({"env": {"A": "short", "B": b}}).to_string();
         old.merged(read(update.as_bytes()).unwrap())
     };
-    assert_eq!(merged(&long).unwrap().env()["A"], "short");
+    assert_eq!(merged(&long).unwrap().workload().env["A"], "short");
     assert!(merged(&format!("{long}x")).is_err(), "the other value has become longer");
 }
 

@@ -40,14 +40,14 @@ fn a_command_keeps_its_volumes_in_every_form_without_an_image() {
         assert_eq!(response["networks"], json!([{"mode": "host"}]));
         assert_eq!(response["portDefinitions"][0]["name"], "default");
         let spec = spec(&app);
-        assert_eq!(spec.docker(), None);
+        assert_eq!(spec.workload().image(), None);
         let volume = |source: &str, target: &str, is_writable| Volume {
             storage: crate::Storage::Host(source.to_owned()),
             container_path: target.to_owned(),
             is_writable,
         };
         assert_eq!(
-            spec.container().unwrap().volumes,
+            spec.workload().container.as_ref().unwrap().volumes,
             [volume("/srv/data", "data", false), volume("own", "/opt/own", true)]
         );
         assert_eq!(RunSpec::restore(&spec.to_record()).unwrap(), spec);
@@ -61,7 +61,13 @@ fn a_command_needs_something_to_run() {
     let error = "AppDefinition must either contain one of 'cmd' or 'args', and/or a 'container'.";
     let nothing = json!({"id": "/basic", "container": {"type": "MESOS"}});
     refuses(&nothing, "/", error);
-    assert!(spec(&with(nothing, json!({"args": ["sleep", "1"]}))).container().is_some());
+    assert!(
+        spec(&with(nothing, json!({"args": ["sleep", "1"]})))
+            .workload()
+            .container
+            .as_ref()
+            .is_some()
+    );
 }
 
 #[test]
@@ -125,5 +131,5 @@ fn volumes_that_the_agent_would_refuse_are_refused_at_once() {
     }
     // Two dots inside a name are harmless.
     let dotted = json!([{"containerPath": "a..b", "hostPath": "/a/..b", "mode": "RO"}]);
-    assert!(spec(&command(json!({"volumes": dotted}))).container().is_some());
+    assert!(spec(&command(json!({"volumes": dotted}))).workload().container.as_ref().is_some());
 }

@@ -21,8 +21,8 @@ fn limits_are_kept_unchanged_and_empty_limits_count_as_absent() {
     let both = spec(&limited(json!({"cpus": "1.5", "mem": null})));
     let wanted =
         ResourceLimits { cpus: Some(Limit::At(model::Scalar::from_f64(1.5).unwrap())), mem: None };
-    assert_eq!(both.resource_limits(), Some(wanted));
-    assert_eq!(spec(&limited(json!({}))).resource_limits(), None);
+    assert_eq!(both.workload().resource_limits, Some(wanted));
+    assert_eq!(spec(&limited(json!({}))).workload().resource_limits, None);
     assert_eq!(rendered(&limited(json!({}))).get("resourceLimits"), None);
 }
 
@@ -54,7 +54,7 @@ fn an_update_keeps_omitted_limits_and_changing_them_is_an_upgrade() {
     let old = parse(&limited(json!({"mem": "unlimited"}))).unwrap();
     let update = |change: Value| old.merged(serde_json::from_value(change).unwrap()).unwrap();
     let scaled = update(json!({"instances": 3}));
-    assert_eq!(scaled.resource_limits(), old.resource_limits());
+    assert_eq!(scaled.workload().resource_limits, old.workload().resource_limits);
     assert!(!scaled.is_upgrade_from(&old));
     assert!(update(json!({"resourceLimits": {"mem": 128}})).is_upgrade_from(&old));
 }
