@@ -47,6 +47,8 @@ const CONFINED: &[&str] = &[
 pub struct DockerSettings<'a> {
     /// Whether the container is privileged.
     pub is_privileged: bool,
+    /// Whether it chooses its seccomp profile or its capabilities, or shares the host's IPC or PID namespace.
+    pub is_unconfined: bool,
     /// The sources of its volumes, except for secret files.
     pub volumes: Vec<&'a str>,
     /// Where in the sandbox its persistent volumes are.
@@ -75,6 +77,7 @@ impl<'a> DockerSettings<'a> {
         let volumes = container.volumes.iter().filter(|it| !is_secret(it));
         Some(Self {
             is_privileged: docker.privileged(),
+            is_unconfined: false,
             volumes: volumes
                 .map(|it| it.host_path.as_deref().unwrap_or(&it.container_path))
                 .collect(),

@@ -13,6 +13,7 @@ use host::duration::FlagDuration;
 use host::log::MarathonLevel;
 use marathon_core::{OLD_APP_FORM, Settings};
 use marathon_service::{CallbackUrl, MarathonConfig, WebhookConfig};
+use model::Role;
 use web::AllowedOrigin;
 use web::auth::{Credential, Redacted};
 
@@ -121,6 +122,8 @@ flags! {
         min_revive_offers_interval: u64 = "200";
         /// Maximum number of deployments that run at the same time.
         max_running_deployments: u32 = "100";
+        /// The role of apps and pods that name none, outside the groups that enforce theirs.
+        mesos_role: AppRole = "*";
         /// Default network for apps that request a container network without naming it.
         default_network_name: Option<String>;
         /// Prefix of the variables HOST, PORT, PORTS, PORT0 … that tasks get; other variables keep their names.
@@ -159,6 +162,23 @@ impl FlagValue for VariablePrefix {
 
     fn shown(&self) -> String {
         self.0.clone()
+    }
+}
+
+/// A role in which apps can run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct AppRole(Role);
+
+impl FlagValue for AppRole {
+    fn parse(text: &str) -> Result<Self, String> {
+        if text == marathon_core::residence::ROLE {
+            return Err("that role is kept for persistent volumes; choose another".to_owned());
+        }
+        Role::checked(text).map(Self).map_err(|error| error.to_string())
+    }
+
+    fn shown(&self) -> String {
+        self.0.to_string()
     }
 }
 
@@ -291,6 +311,7 @@ impl MarathonFlags {
                 .filter(|_| self.mesos_authentication),
             reservation_timeout: time(self.task_reservation_timeout.max(1_000)),
             keep_volumes_for: self.keep_volumes_for.0,
+            role: self.mesos_role.0.clone(),
             trusts_deployers: self.trust_deployers,
             kept_versions: self.zk_max_versions,
             ..Settings::default()

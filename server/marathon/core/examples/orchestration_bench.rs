@@ -248,9 +248,9 @@ impl Bench {
                     self.updates.extend([status(TaskState::Starting), status(TaskState::Running)]);
                 }
             }
-            Call::Kill { run, .. } => {
-                if let Some(agent) = self.tasks.remove(&run) {
-                    self.updates.push(update(&run, &agent, TaskState::Killed));
+            Call::Kill { task, .. } => {
+                if let Some(agent) = self.tasks.remove(&task) {
+                    self.updates.push(update(&task, &agent, TaskState::Killed));
                 }
             }
             Call::Decline { .. }

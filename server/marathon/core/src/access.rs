@@ -51,6 +51,10 @@ pub enum Forbidden {
         "app '{0}' has {1}, which can give access to the agent; only operators may create or edit such an app, unless Marathon runs with --trust_deployers"
     )]
     HostAccess(AppId, String),
+    #[error(
+        "only operators may change `enforceRole` of the group '{0}', or delete it while that is set"
+    )]
+    EnforcedRole(PathId),
     #[error("only operators may do this")]
     OperatorsOnly,
 }
@@ -178,6 +182,8 @@ impl Scope {
             // provided that those groups have no dependencies.
             let is_plain =
                 group.before.iter().chain(&group.after).all(|it| it.dependencies.is_empty());
+            let [before, after] = group.enforcement();
+            require(before == after, || Forbidden::EnforcedRole(id.clone()))?;
             require(self.contains(id) || (is_plain && self.overlaps(id)), too_wide)?;
         }
         for intent in &planned.plan.intents {

@@ -45,10 +45,14 @@ pub struct Transition<T> {
 }
 
 impl Transition<Group> {
-    /// Whether the group itself was created or removed, or its dependencies changed.
+    /// Whether the group itself was created or removed, or its settings changed.
     pub fn is_structural(&self) -> bool {
-        self.before.as_ref().map(|group| &group.dependencies)
-            != self.after.as_ref().map(|group| &group.dependencies)
+        self.before.as_ref().map(Group::settings) != self.after.as_ref().map(Group::settings)
+    }
+
+    /// Whether it enforces its role, before and after.
+    pub(crate) fn enforcement(&self) -> [bool; 2] {
+        [&self.before, &self.after].map(|it| it.as_ref().is_some_and(|it| it.enforces_role))
     }
 }
 

@@ -153,9 +153,13 @@ pub enum GroupChange {
 pub struct GroupUpdate {
     /// The apps directly in the group, each listed once.
     pub apps: Option<Vec<RunSpec>>,
+    /// The pods directly in the group.
+    pub pods: Option<Vec<RunSpec>>,
     /// The groups directly in the group.
     pub groups: Option<BTreeMap<PathId, GroupUpdate>>,
     pub dependencies: Option<BTreeSet<PathId>>,
+    /// Only a top-level group can have `true`.
+    pub enforces_role: Option<bool>,
 }
 
 /// A client's instruction to a running deployment.

@@ -78,6 +78,11 @@ impl DeploymentPlan {
         self.positions.get(app).map(|position| position.first)
     }
 
+    /// Whether `id` is one of its pods.
+    pub fn has_pod(&self, id: &AppId) -> bool {
+        self.intent_of(id).is_some_and(Intent::is_pod)
+    }
+
     /// The old and the new definition of `app`.
     pub fn intent_of(&self, app: &AppId) -> Option<&Intent> {
         self.intents.get(self.positions.get(app)?.intent?)
@@ -137,6 +142,11 @@ pub struct Intent {
 }
 
 impl Intent {
+    /// Whether it concerns a pod.
+    pub fn is_pod(&self) -> bool {
+        self.target.as_ref().or(self.original.as_ref()).is_some_and(|it| it.spec.is_pod())
+    }
+
     pub(crate) fn versions(&self) -> Transition<Timestamp> {
         Transition {
             before: self.original.as_ref().map(|old| old.version),

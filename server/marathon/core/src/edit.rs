@@ -30,9 +30,9 @@ pub(crate) struct Edit {
     /// The group that the request addressed, if any.
     pub(crate) group: Option<PathId>,
     pub(crate) apps: Vec<AppChange>,
-    /// The new dependencies of each group. `None` means that the group is removed, provided that it is empty after the
-    /// edit.
-    groups: BTreeMap<PathId, Option<BTreeSet<PathId>>>,
+    /// The new settings of each group, with any version. `None` means that the group is removed, provided that it is
+    /// empty after the edit.
+    groups: BTreeMap<PathId, Option<Group>>,
     is_rollback: bool,
     /// The earlier definitions that a rollback restores.
     pub(crate) restored: BTreeMap<AppId, Arc<VersionedRunSpec>>,
@@ -93,20 +93,18 @@ impl Edit {
             };
             restore_app(spec, &state.tree, &outside)
         });
-        let dependencies = |group: Option<&Group>| group.map(|group| group.dependencies.clone());
         let change = state.changes.get(&deployment.plan.version);
         // Deployments do not lock groups, so another request may have changed a group in the meantime. Revert only the
         // groups that are still as this deployment left them.
         let groups = change.into_iter().flat_map(|change| &change.groups).filter(|(id, group)| {
             group.is_structural()
-                && dependencies(state.tree.group(id)) == dependencies(group.after.as_ref())
+                && state.tree.group(id).map(Group::settings)
+                    == group.after.as_ref().map(Group::settings)
         });
         Self {
             group: None,
             apps: apps.collect(),
-            groups: groups
-                .map(|(id, group)| (id.clone(), dependencies(group.before.as_ref())))
-                .collect(),
+            groups: groups.map(|(id, group)| (id.clone(), group.before.clone())).collect(),
             is_rollback: true,
             restored: state
                 .reversal_of(deployment)
@@ -125,16 +123,23 @@ impl Edit {
     }
 
     fn merge(&mut self, tree: &Tree, id: &PathId, update: GroupUpdate) {
-        let kept = || tree.group(id).map(|group| group.dependencies.clone());
-        self.groups.insert(id.clone(), Some(update.dependencies.or_else(kept).unwrap_or_default()));
+        let old = tree.group(id).cloned().unwrap_or_default();
+        let group = Group {
+            dependencies: update.dependencies.unwrap_or(old.dependencies),
+            enforces_role: update.enforces_role.unwrap_or(old.enforces_role),
+            version: old.version,
+        };
+        self.groups.insert(id.clone(), Some(group));
         let is_child = |other: &&PathId| other.parent().as_ref() == Some(id);
-        if let Some(apps) = update.apps {
-            let listed: BTreeSet<_> = apps.iter().map(RunSpec::id).collect();
-            let children = tree.apps_within(id).map(|(app, _)| app).filter(is_child);
+        for (specs, are_pods) in [(update.apps, false), (update.pods, true)] {
+            let Some(specs) = specs else { continue };
+            let listed: BTreeSet<_> = specs.iter().map(RunSpec::id).collect();
+            let alike = tree.apps_within(id).filter(|(_, it)| it.spec.is_pod() == are_pods);
+            let children = alike.map(|(app, _)| app).filter(is_child);
             self.apps.extend(
                 children.filter(|app| !listed.contains(app)).cloned().map(AppChange::Delete),
             );
-            self.apps.extend(apps.into_iter().map(put));
+            self.apps.extend(specs.into_iter().map(put));
         }
         if let Some(groups) = update.groups {
             let children = tree.groups_within(id).map(|(group, _)| group).filter(is_child);
@@ -170,9 +175,7 @@ impl Edit {
         self.restored.clone_from(&past.apps);
         self.delete(&state.tree, id);
         self.apps.retain(|deletion| !past.apps.contains_key(deletion.app()));
-        self.groups.extend(
-            past.groups.iter().map(|(id, group)| (id.clone(), Some(group.dependencies.clone()))),
-        );
+        self.groups.extend(past.groups.iter().map(|(id, it)| (id.clone(), Some(it.clone()))));
 
         let mut outside = state.tree.clone();
         state.tree.apps_within(id).for_each(|(app, _)| outside.remove(app));

@@ -110,6 +110,8 @@ pub struct Launch {
     pub resources: Resources,
     /// Prefix for the names of the `HOST` and port environment variables.
     pub env_vars_prefix: Arc<str>,
+    /// Whether its top-level group has `enforceRole`.
+    pub has_enforced_role: bool,
 }
 
 /// The reply to a request.
@@ -154,6 +156,12 @@ pub enum Refusal {
     /// The same.
     #[error(transparent)]
     Copy(#[from] CopyRefusal),
+    /// HTTP 422.
+    #[error("'{0}' may have the role {2}, got `{1}`")]
+    Role(AppId, Role, String),
+    /// HTTP 409: an app was sent for a pod, or the other way round.
+    #[error("{0}")]
+    OtherKind(String),
     /// HTTP 409.
     #[error("An app with id [{0}] already exists.")]
     AppExists(AppId),
@@ -384,6 +392,8 @@ impl Refusal {
             Self::GroupIsApp(id) => format!("`{id}` is already an app"),
             Self::Volume(VolumeRefusal::Changed(id)) => return Message::changed_volumes(id),
             Self::AppExists(_)
+            | Self::Role(..)
+            | Self::OtherKind(_)
             | Self::Volume(_)
             | Self::Copy(_)
             | Self::Forbidden(_)

@@ -5,10 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use model::TaskId;
+
 use crate::effect::Launch;
+use crate::identity::pod_executor_of;
 use crate::instance::Run;
 use crate::matching::ports;
-use crate::run_spec::RunSpec;
+use crate::run_spec::{Containerizer, RunSpec, Workload};
 
 /// A label becomes an environment variable only if its value is shorter than this. As in the original Marathon, the
 /// length is in UTF-16 code units.
@@ -18,45 +21,66 @@ const MAX_LABEL_VALUE: usize = 512;
 const MAX_LABEL_NAME: usize = 493;
 
 /// A task's environment variables, keyed by name. Variables that come from secrets are excluded.
-pub(crate) fn variables(launch: &Launch, run: &Run) -> BTreeMap<String, String> {
+pub(crate) fn variables(
+    launch: &Launch,
+    run: &Run,
+    task: &TaskId,
+    workload: &Workload,
+) -> BTreeMap<String, String> {
     let spec = &launch.definition.spec;
-    let mut variables = context(launch, run);
+    let mut variables = context(launch, task, workload);
+    add_labels(&mut variables, &spec.labels_of(workload));
     let mut host_and_ports = BTreeMap::from([("HOST".to_owned(), run.host.to_string())]);
-    add_ports(&mut host_and_ports, spec, &ports::effective(spec.networking(), run));
+    if spec.is_pod() {
+        add_endpoints(&mut host_and_ports, spec, run);
+    } else {
+        add_ports(&mut host_and_ports, spec, &ports::effective(spec.networking(), run));
+    }
     let prefix = &launch.env_vars_prefix;
     variables
         .extend(host_and_ports.into_iter().map(|(name, value)| (format!("{prefix}{name}"), value)));
-    variables.extend(spec.env().iter().map(|(name, value)| (name.clone(), value.clone())));
-    for secret in &spec.secrets().variables {
+    variables.extend(workload.env.clone());
+    for secret in &workload.secrets.variables {
         variables.remove(&secret.target);
     }
     variables
 }
 
-fn context(launch: &Launch, run: &Run) -> BTreeMap<String, String> {
-    let spec = &launch.definition.spec;
+fn context(launch: &Launch, task: &TaskId, workload: &Workload) -> BTreeMap<String, String> {
+    let is_enforced = if launch.has_enforced_role { "TRUE" } else { "FALSE" };
+    let mut all = vec![
+        ("MESOS_TASK_ID", task.to_string()),
+        ("MARATHON_APP_ID", launch.definition.spec.id().to_string()),
+        ("MARATHON_APP_VERSION", launch.definition.version.to_string()),
+        ("MARATHON_APP_ENFORCE_GROUP_ROLE", is_enforced.to_owned()),
+    ];
+    if let Some(name) = &workload.name {
+        all.push(("MARATHON_CONTAINER_ID", name.clone()));
+        all.push(("MESOS_EXECUTOR_ID", pod_executor_of(&launch.instance)));
+    }
+    let container = workload.container.as_ref();
+    let is_docker = container.is_some_and(|it| it.containerizer == Containerizer::Docker);
+    if let Some(docker) = workload.image().filter(|_| is_docker) {
+        all.push(("MARATHON_APP_DOCKER_IMAGE", docker.image.clone()));
+    }
     // Whole numbers keep their `.0`, as in `32.0`.
     let double = |amount: model::Scalar| format!("{:?}", amount.to_f64());
-    let mut variables: BTreeMap<String, String> = [
-        ("MESOS_TASK_ID", run.lead().to_string()),
-        ("MARATHON_APP_ID", spec.id().to_string()),
-        ("MARATHON_APP_VERSION", launch.definition.version.to_string()),
-        ("MARATHON_APP_RESOURCE_CPUS", double(spec.cpus())),
-        ("MARATHON_APP_RESOURCE_MEM", double(spec.mem())),
-        ("MARATHON_APP_RESOURCE_DISK", double(spec.disk())),
-        ("MARATHON_APP_RESOURCE_GPUS", "0".to_owned()),
-        ("MARATHON_APP_ENFORCE_GROUP_ROLE", "FALSE".to_owned()),
-    ]
-    .into_iter()
-    .map(|(name, value)| (name.to_owned(), value))
-    .collect();
-    if let Some(docker) = spec.docker() {
-        variables.insert("MARATHON_APP_DOCKER_IMAGE".to_owned(), docker.image.clone());
-    }
+    let amounts = [
+        ("CPUS", double(workload.cpus)),
+        ("MEM", double(workload.mem)),
+        ("DISK", double(workload.disk)),
+        ("GPUS", workload.gpus.to_string()),
+    ];
+    let owner = if workload.name.is_some() { "CONTAINER" } else { "APP" };
+    let amounts = amounts.map(|(name, value)| (format!("MARATHON_{owner}_RESOURCE_{name}"), value));
+    all.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(amounts).collect()
+}
+
+fn add_labels(variables: &mut BTreeMap<String, String>, labels: &BTreeMap<String, String>) {
     let length = |text: &str| text.encode_utf16().count();
     let fits =
         |name: &str, value: &str| length(name) < MAX_LABEL_NAME && length(value) < MAX_LABEL_VALUE;
-    let labels = spec.labels().iter().filter(|(name, value)| fits(name, value));
+    let labels = labels.iter().filter(|(name, value)| fits(name, value));
     // If several label names map to the same variable, the last one wins.
     let labels: BTreeMap<String, &String> =
         labels.map(|(name, value)| (sanitised(name), value)).collect();
@@ -65,7 +89,6 @@ fn context(launch: &Launch, run: &Run) -> BTreeMap<String, String> {
     for (name, value) in labels {
         variables.insert(format!("MARATHON_APP_LABEL_{name}"), value.clone());
     }
-    variables
 }
 
 /// Converts to upper case and replaces each run of characters other than letters, digits and `_` with one `_`.
@@ -82,6 +105,24 @@ fn sanitised(name: &str) -> String {
         in_run = !is_kept;
     }
     clean
+}
+
+/// Every container learns the endpoints of its whole pod.
+fn add_endpoints(variables: &mut BTreeMap<String, String>, spec: &RunSpec, run: &Run) {
+    let has_own_network = spec.networking().port_mappings().is_some();
+    let numbers = ports::effective(spec.networking(), run).into_iter().zip(&run.ports);
+    for ((declared, name), (port, host)) in
+        spec.networking().declared_ports().into_iter().zip(numbers)
+    {
+        let name = sanitised(name.unwrap_or_default());
+        let inner = has_own_network.then_some(if declared == 0 { port } else { declared });
+        let outer = Some(*host).filter(|port| *port != 0);
+        for (kind, port) in
+            [("ENDPOINT", inner.or(outer)), ("EP_HOST", outer), ("EP_CONTAINER", inner)]
+        {
+            variables.extend(port.map(|port| (format!("{kind}_{name}"), port.to_string())));
+        }
+    }
 }
 
 fn add_ports(variables: &mut BTreeMap<String, String>, spec: &RunSpec, ports: &[u16]) {

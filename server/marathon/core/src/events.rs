@@ -2,26 +2,18 @@
 
 use model::{AppId, InstanceId, Timestamp};
 use wire::marathon::{
-    AddHealthCheck, ApiPost, AppTerminated, DeploymentFailed, DeploymentInfo, DeploymentSuccess,
-    Event, FailedHealthCheck, GroupChangeFailed, GroupChangeSuccess, HealthStatusChanged,
-    InstanceChanged, InstanceHealthChanged, RemoveHealthCheck, SchedulerConnected, StatusUpdate,
+    AddHealthCheck, ApiPost, AppTerminated, DeploymentFailed, DeploymentSuccess, Event,
+    FailedHealthCheck, GroupChangeFailed, GroupChangeSuccess, HealthStatusChanged, InstanceChanged,
+    InstanceHealthChanged, PodChanged, RemoveHealthCheck, SchedulerConnected, StatusUpdate,
     UnhealthyInstanceKill, UnknownInstanceTerminated,
 };
 
 use crate::command::{self, Caller};
-use crate::deployment::{DeploymentPlan, DeploymentStep};
+use crate::deployment::{DeploymentPlan, Intent};
 use crate::instance::{Condition, Instance, Run};
 use crate::matching::ports;
 use crate::render;
 use crate::run_spec::{HealthCheck, VersionedRunSpec};
-
-pub(crate) fn step_info(
-    plan: wire::marathon::DeploymentPlan,
-    current: &DeploymentStep,
-    at: Timestamp,
-) -> DeploymentInfo {
-    DeploymentInfo { plan, current_step: render::step(current), timestamp: at.to_string() }
-}
 
 pub(crate) fn deployment_success(plan: &DeploymentPlan, at: Timestamp) -> Event {
     let (id, plan, timestamp) = (plan.id.to_string(), render::plan(plan), at.to_string());
@@ -63,6 +55,20 @@ pub(crate) fn api_post(caller: &Caller, stored: &VersionedRunSpec, at: Timestamp
         app_definition: render::app(stored),
         timestamp: at.to_string(),
     }))
+}
+
+pub(crate) fn pod_changed(caller: &Caller, intent: &Intent, at: Timestamp) -> Event {
+    let event = match (&intent.original, &intent.target) {
+        (None, _) => Event::PodCreated,
+        (_, None) => Event::PodDeleted,
+        (Some(_), Some(_)) => Event::PodUpdated,
+    };
+    event(PodChanged {
+        client_ip: caller.ip.clone(),
+        uri: caller.uri.clone(),
+        pod_id: intent.app.to_string(),
+        timestamp: at.to_string(),
+    })
 }
 
 pub(crate) fn app_terminated(app: &AppId, at: Timestamp) -> Event {

@@ -7,11 +7,17 @@ use model::{AppId, InstanceId, TaskId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::entropy::Entropy;
+use crate::instance::Instance;
 use crate::run_spec::EXECUTOR_PREFIX;
 
 /// The id of the custom executor that runs `task`.
 pub fn custom_executor_of(task: &TaskId) -> String {
     format!("{EXECUTOR_PREFIX}{task}")
+}
+
+/// The id of the default executor that runs the present tasks of a pod's instance.
+pub fn pod_executor_of(instance: &Instance) -> String {
+    format!("{EXECUTOR_PREFIX}{}._pod.{}", instance.id, instance.incarnation)
 }
 
 /// The task that `executor` runs, if it is a custom executor.
@@ -118,8 +124,7 @@ mod tests {
 
     #[test]
     fn task_ids_in_other_formats_have_no_instance() {
-        for text in ["", "task", "nginx.f1a121be-2e79-11e8", "nginx.instance-1.web", "a.b._app.1"]
-        {
+        for text in ["", "task", "nginx.f1a121be-2e79-11e8", "nginx.instance-1.web", "a.b._app.1"] {
             assert_eq!(TaskId::named(text).and_then(|task| instance_of(&task)), None, "{text}");
         }
         let without_incarnation = TaskId::from("nginx.instance-c0caec0a._app");

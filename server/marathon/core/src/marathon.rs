@@ -197,6 +197,7 @@ impl Marathon {
                 self.prefer_suspended(&app);
                 self.update_vacating(&app);
                 self.review_copies(&app);
+                self.review_role(&app);
             } else if let Some(label) = self.copying.next_due() {
                 self.tend(&label);
             } else if let Some(deployment) = self.rollouts.next_due() {

@@ -4,6 +4,7 @@ mod constraints;
 pub(crate) mod disks;
 pub(crate) mod pass;
 pub(crate) mod ports;
+mod suitability;
 
 use model::{Kind, Resources, Role, Scalar};
 
@@ -82,14 +83,16 @@ fn fit(
             let role = reserved_for.cloned().unwrap_or_else(Role::any);
             spec.accepted_resource_roles().is_none_or(|accepted| accepted.contains(&role))
         });
-        if offer.role != *spec.role() || (usable.is_empty() && !left.is_empty()) {
+        if usable.is_empty() && !left.is_empty() {
             reasons.push(RejectReason::UnfulfilledRole);
         }
         usable
     };
-    if !spread.allows(definition, offer) {
+    let unsuitable = suitability::objection(spec, offer);
+    if unsuitable.is_some() || !spread.allows(definition, offer) {
         reasons.push(RejectReason::UnfulfilledConstraint);
     }
+    reasons.extend(unsuitable);
     let chosen = disks::choose(spec, home, &usable);
     let usable = chosen.as_ref().map_or(&usable, |(_, rest)| rest).filter(Kind::is_fungible);
     let [cpus, mem, disk] = spec.footprint();
@@ -97,6 +100,8 @@ fn fit(
         (cpus > usable.cpus(), RejectReason::InsufficientCpus),
         (mem > usable.mem(), RejectReason::InsufficientMemory),
         (disk > usable.disk() || chosen.is_none(), RejectReason::InsufficientDisk),
+        (spec.gpus() > usable.gpus(), RejectReason::InsufficientGpus),
+        (suitability::wastes_gpus(spec, &usable), RejectReason::DeclinedScarceResources),
     ];
     reasons.extend(shortages.iter().filter(|(is_short, _)| *is_short).map(|(_, reason)| reason));
     let Some((disks, _)) = chosen.filter(|_| reasons.is_empty()) else { return Err(reasons) };
@@ -119,7 +124,7 @@ impl Placement {
 
 /// The resources that a task and its executor need, given the definition and host ports. Reservations are ignored.
 pub(crate) fn wanted(definition: &VersionedRunSpec, ports: &[u16]) -> Resources {
-    resources(definition.spec.footprint(), ports)
+    resources(definition.spec.footprint(), ports).with_scalar("gpus", definition.spec.gpus())
 }
 
 pub(crate) fn resources(footprint: [Scalar; 3], ports: &[u16]) -> Resources {
@@ -132,7 +137,7 @@ pub(crate) fn wanted_by_executor(spec: &RunSpec) -> Resources {
     scalars([own.cpus, own.mem, own.disk])
 }
 
-fn scalars([cpus, mem, disk]: [Scalar; 3]) -> Resources {
+pub(crate) fn scalars([cpus, mem, disk]: [Scalar; 3]) -> Resources {
     Resources::new().with_scalar("cpus", cpus).with_scalar("mem", mem).with_scalar("disk", disk)
 }
 

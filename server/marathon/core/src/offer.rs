@@ -6,6 +6,13 @@ use std::time::Duration;
 
 use model::{AgentId, Attributes, OfferId, Resources, Role, Timestamp};
 
+/// The attribute that stands for the region of an agent's fault domain, in offers and in constraints.
+pub const REGION: &str = "@region";
+/// The same for its zone.
+pub const ZONE: &str = "@zone";
+/// The attribute of an agent that is in another region than the master.
+pub(crate) const REMOTE: &str = "@remote";
+
 /// Resources of one agent that are offered to one role.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Offer {

@@ -6,14 +6,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::{PathId, Timestamp};
-use wire::marathon::{PostedApp, PostedGroup};
+use serde_json::Value;
+use wire::marathon::{Pod, PostedApp, PostedGroup};
 
 use crate::command::{GroupChange, GroupUpdate};
+use crate::roles::{Defaults, role_of_group};
 use crate::run_spec::{
-    InvalidDefinition, MAX_ID, Message, RunSpec, Violations, invalid_id, invalid_id_message,
-    name_networks,
+    InvalidDefinition, MAX_ID, Message, RunSpec, Violations, invalid_id, invalid_id_message, read,
 };
-use crate::tree::Tree;
+use crate::tree::{Group, Tree};
 
 /// Maximum nesting depth of groups. Each group adds two JSON levels, and common parsers allow only 100 or 128.
 pub(crate) const MAX_DEPTH: usize = 32;
@@ -27,8 +28,7 @@ const NOT_ALONE: &str = "not allowed in conjunction with other properties.";
 pub fn parse_group(
     posted: PostedGroup,
     base: &PathId,
-    tree: &Tree,
-    default_network: Option<&str>,
+    defaults: Defaults<'_>,
 ) -> Result<(PathId, GroupChange), InvalidDefinition> {
     let id =
         PathId::resolve(posted.id.as_deref().unwrap_or("."), base).map_err(|_| invalid_id())?;
@@ -36,7 +36,8 @@ pub fn parse_group(
         return Err(InvalidDefinition::rule("/id", not_a_child(base)));
     }
     let (schema, rules) = (Violations::default(), Violations::default());
-    let mut parser = Parser { tree, default_network, schema, rules };
+    let tree = defaults.tree;
+    let mut parser = Parser { tree: tree.clone(), network: defaults.network, schema, rules };
     parser.check_group(&posted, &id, "");
     let change = match scaling_or_version(&posted, tree.group(&id).map(|group| group.version))? {
         Some(change) => change,
@@ -53,8 +54,11 @@ fn scaling_or_version(
     posted: &PostedGroup,
     current: Option<Timestamp>,
 ) -> Result<Option<GroupChange>, InvalidDefinition> {
-    let has_contents =
-        posted.apps.is_some() || posted.groups.is_some() || posted.dependencies.is_some();
+    let has_contents = posted.apps.is_some()
+        || posted.groups.is_some()
+        || posted.dependencies.is_some()
+        || posted.pods.as_ref().is_some_and(|pods| !pods.is_empty())
+        || posted.enforce_role == Some(true);
     if let Some(factor) = posted.scale_by {
         let mut errors = Violations::default();
         errors.forbid(has_contents || posted.version.is_some(), "/scaleBy", NOT_ALONE);
@@ -84,18 +88,24 @@ fn scaling_or_version(
 
 /// Parses nested groups. The methods' `at` parameter is the position in the request body, such as `/groups(0)`.
 struct Parser<'a> {
-    tree: &'a Tree,
-    default_network: Option<&'a str>,
+    /// The present tree, with the `enforceRole` of the groups that have been read so far.
+    tree: Tree,
+    network: Option<&'a str>,
     schema: Violations,
     rules: Violations,
 }
 
 impl Parser<'_> {
     fn check_group(&mut self, posted: &PostedGroup, id: &PathId, at: &str) {
-        let has_pods = posted.pods.as_ref().is_some_and(|pods| !pods.is_empty());
-        self.rules.forbid(has_pods, format!("{at}/pods"), "pods are not supported yet");
-        let error = "enforcing a role is not supported yet";
-        self.rules.forbid(posted.enforce_role == Some(true), format!("{at}/enforceRole"), error);
+        if posted.enforce_role == Some(true) && role_of_group(id).is_none() {
+            let error = match id.segments().count() {
+                1 => format!("the name of {id} cannot be that of a role"),
+                _ => format!(
+                    "enforceRole can only be set for top-level groups, and {id} is not top-level"
+                ),
+            };
+            self.rules.add(format!("{at}/enforceRole"), error);
+        }
         // Exempt existing groups from the length and depth limits. A group that was created implicitly, as the parent
         // of an app, may exceed them and must stay editable.
         if self.tree.group(id).is_none() {
@@ -114,8 +124,14 @@ impl Parser<'_> {
             return GroupUpdate::default();
         }
         let mut listed = BTreeSet::new();
+        if let Some(enforces_role) = posted.enforce_role.filter(|_| role_of_group(id).is_some()) {
+            self.tree.set_group(id, Some(Group { enforces_role, ..Group::default() }));
+        }
+        let pods = posted.pods.filter(|pods| !pods.is_empty());
         GroupUpdate {
+            enforces_role: posted.enforce_role,
             apps: posted.apps.map(|apps| self.apps(apps, id, at, &mut listed)),
+            pods: pods.map(|pods| self.pods(pods, id, at, &mut listed)),
             groups: posted.groups.map(|groups| self.groups(groups, id, at, &mut listed)),
             dependencies: posted.dependencies.map(|texts| self.dependencies(&texts, id, at)),
         }
@@ -133,23 +149,56 @@ impl Parser<'_> {
             let at = format!("{at}/apps({index})");
             let Some(id) = self.child(app.id.as_deref(), group, &at, listed) else { continue };
             app.id = Some(id.to_string());
-            if let Some(name) = self.default_network {
-                name_networks(&mut app, name);
-            }
-            match RunSpec::parse(app) {
-                Ok(spec) => specs.push(spec),
-                Err(InvalidDefinition::Schema(errors)) => self.schema.add_nested(&at, errors),
-                // Compat: the error path names the app by its id, not by its index in the request. The original
-                // Marathon does the same, because it validates the resulting group tree rather than the request.
-                Err(InvalidDefinition::Invalid(errors)) => {
-                    self.rules.add_nested(&format!("/apps/{id}"), errors)
-                }
-                Err(other @ (InvalidDefinition::Empty | InvalidDefinition::Syntax(_))) => {
-                    self.rules.add(at, other.to_string())
-                }
-            }
+            self.defaults().fill_in(&mut app);
+            specs.extend(self.accept(RunSpec::parse(app), &format!("/apps/{id}"), at));
         }
         specs
+    }
+
+    fn pods(
+        &mut self,
+        pods: Vec<Value>,
+        group: &PathId,
+        at: &str,
+        listed: &mut BTreeSet<PathId>,
+    ) -> Vec<RunSpec> {
+        let mut specs = Vec::new();
+        for (index, json) in pods.into_iter().enumerate() {
+            let at = format!("{at}/pods({index})");
+            // A group is read with the status of each pod, and may be sent back like that.
+            let pod = read::<Pod>(json.get("spec").unwrap_or(&json).to_string().as_bytes());
+            let Some(mut pod) = self.accept(pod, &at, at.clone()) else { continue };
+            let Some(id) = self.child(pod.id.as_deref(), group, &at, listed) else { continue };
+            pod.id = Some(id.to_string());
+            self.defaults().fill_in_pod(&mut pod);
+            specs.extend(self.accept(RunSpec::parse_pod(pod), &format!("/pods/{id}"), at));
+        }
+        specs
+    }
+
+    fn defaults(&self) -> Defaults<'_> {
+        Defaults { tree: &self.tree, network: self.network }
+    }
+
+    /// Notes the errors of a member.
+    ///
+    /// Compat: a broken rule is reported at `named`, which has the member's id and not its index in the request. The
+    /// original Marathon does the same, because it validates the resulting group tree rather than the request.
+    fn accept<T>(
+        &mut self,
+        parsed: Result<T, InvalidDefinition>,
+        named: &str,
+        at: String,
+    ) -> Option<T> {
+        match parsed {
+            Ok(member) => return Some(member),
+            Err(InvalidDefinition::Schema(errors)) => self.schema.add_nested(&at, errors),
+            Err(InvalidDefinition::Invalid(errors)) => self.rules.add_nested(named, errors),
+            Err(other @ (InvalidDefinition::Empty | InvalidDefinition::Syntax(_))) => {
+                self.rules.add(at, other.to_string())
+            }
+        }
+        None
     }
 
     fn groups(

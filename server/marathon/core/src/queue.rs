@@ -31,10 +31,18 @@ pub enum RejectReason {
     InsufficientPorts,
     /// The offer contains a scarce resource that the app does not need.
     DeclinedScarceResources,
+    /// The agent has no Docker engine. This and those below follow `UnfulfilledConstraint`, which they explain.
+    NoDockerEngine,
+    /// The agent runs no command without an image.
+    NoMesosContainerizer,
+    /// The agent's version runs no pods, MESOS images or GPUs.
+    AgentTooOld,
+    /// The agent is in another region than the master, and no constraint names a region.
+    RemoteRegion,
 }
 
 impl RejectReason {
-    /// All reasons, in the order of the reject summary.
+    /// The reasons of the reject summary, in its order.
     pub const ALL: [Self; 10] = [
         Self::UnfulfilledRole,
         Self::UnfulfilledConstraint,
@@ -61,6 +69,10 @@ impl RejectReason {
             Self::InsufficientGpus => "InsufficientGpus",
             Self::InsufficientPorts => "InsufficientPorts",
             Self::DeclinedScarceResources => "DeclinedScarceResources",
+            Self::NoDockerEngine => "NoDockerEngine",
+            Self::NoMesosContainerizer => "NoMesosContainerizer",
+            Self::AgentTooOld => "AgentTooOld",
+            Self::RemoteRegion => "RemoteRegion",
         }
     }
 }

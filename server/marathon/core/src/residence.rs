@@ -225,7 +225,7 @@ impl Snapshot {
     }
 
     /// Compat: the API lists suspended instances too, with their last tasks. Clients wipe them by those.
-    pub(crate) fn listed_instances(&self, app: &AppId) -> impl Iterator<Item = Arc<Instance>> {
+    pub fn listed_instances(&self, app: &AppId) -> impl Iterator<Item = Arc<Instance>> {
         self.instances_of(app).cloned().chain(self.suspended_instances(app))
     }
 

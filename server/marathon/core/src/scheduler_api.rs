@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use model::v1::{attributes_from_v1, resources_from_v1};
-use model::{AgentId, OfferId, Resources, Role, TaskId, TaskState, Timestamp, copying};
+use model::{
+    AgentId, AttributeValue, OfferId, Resources, Role, TaskId, TaskState, Timestamp, copying,
+};
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::call::{self, Type};
 
@@ -11,9 +13,9 @@ use crate::command::{Command, StatusUpdate};
 use crate::effect::{Call, Launch};
 use crate::health::CheckResult;
 use crate::identity::custom_executor_of;
-use crate::offer::{InverseOffer, Offer, Unavailability};
+use crate::offer::{self, InverseOffer, Offer, Unavailability};
 use crate::residence;
-use crate::task_info::task_info;
+use crate::task_info::{task_group, task_info};
 
 /// Converts a call to its wire format.
 pub fn call_to_v1(call: &Call, framework: &v1::FrameworkInfo) -> v1::scheduler::Call {
@@ -23,7 +25,7 @@ pub fn call_to_v1(call: &Call, framework: &v1::FrameworkInfo) -> v1::scheduler::
     };
     let kind = match call {
         Call::Accept { offer, operations, launches, refuse } => {
-            let launch = (!launches.is_empty()).then(|| launch_operation(launches));
+            let launch = launch_operations(launches, framework.id.as_ref());
             message.accept = Some(call::Accept {
                 offer_ids: vec![offer_id(offer)],
                 operations: operations.iter().cloned().chain(launch).collect(),
@@ -109,13 +111,24 @@ fn reconcile(tasks: &[(TaskId, Option<AgentId>)]) -> call::Reconcile {
     call::Reconcile { tasks: tasks.collect() }
 }
 
-fn launch_operation(launches: &[Launch]) -> v1::offer::Operation {
-    let task_infos = launches.iter().filter_map(task_info).collect();
-    v1::offer::Operation {
-        r#type: Some(v1::offer::operation::Type::Launch.into()),
-        launch: Some(v1::offer::operation::Launch { task_infos }),
-        ..v1::offer::Operation::default()
-    }
+/// One LAUNCH for all apps, and a LAUNCH_GROUP for each pod.
+fn launch_operations(
+    launches: &[Launch],
+    framework: Option<&v1::FrameworkId>,
+) -> Vec<v1::offer::Operation> {
+    use v1::offer::{Operation, operation};
+    let task_infos: Vec<_> = launches.iter().filter_map(task_info).collect();
+    let apps = (!task_infos.is_empty()).then(|| Operation {
+        r#type: Some(operation::Type::Launch.into()),
+        launch: Some(operation::Launch { task_infos }),
+        ..Operation::default()
+    });
+    let pods = launches.iter().filter_map(|it| task_group(it, framework)).map(|group| Operation {
+        r#type: Some(operation::Type::LaunchGroup.into()),
+        launch_group: Some(group),
+        ..Operation::default()
+    });
+    apps.into_iter().chain(pods).collect()
 }
 
 fn filters(refuse: std::time::Duration) -> v1::Filters {
@@ -134,21 +147,31 @@ fn agent_id(agent: &AgentId) -> v1::AgentId {
     v1::AgentId { value: agent.to_string() }
 }
 
-/// Converts an offer, without the resources that cannot be read.
+/// Converts an offer, without the resources that cannot be read. `home` is the fault domain of the master.
 ///
 /// Returns `None` if one of its ids is invalid.
-pub fn offer_from_v1(offer: &v1::Offer) -> Option<Offer> {
+pub fn offer_from_v1(offer: &v1::Offer, home: Option<&v1::DomainInfo>) -> Option<Offer> {
     let resources = resources_from_v1(&offer.resources).unwrap_or_else(|_| {
         let readable = offer.resources.chunks(1).flat_map(resources_from_v1);
         readable.fold(Resources::new(), |sum, resource| sum.checked_add(&resource).unwrap_or(sum))
     });
     let role = offer.allocation_info.as_ref().and_then(|info| info.role.as_deref());
+    let mut attributes = attributes_from_v1(&offer.attributes);
+    if let Some(place) = offer.domain.as_ref().and_then(|it| it.fault_domain.as_ref()) {
+        let mut add = |name, text: &str| attributes.push(name, AttributeValue::Text(text.into()));
+        add(offer::REGION, &place.region.name);
+        add(offer::ZONE, &place.zone.name);
+        if home.and_then(|it| it.fault_domain.as_ref()).is_some_and(|it| it.region != place.region)
+        {
+            add(offer::REMOTE, "true");
+        }
+    }
     Some(Offer {
         id: OfferId::named(&offer.id.value)?,
         agent: AgentId::named(&offer.agent_id.value)?,
         host: Arc::from(offer.hostname.as_str()),
         resources,
-        attributes: Arc::new(attributes_from_v1(&offer.attributes)),
+        attributes: Arc::new(attributes),
         role: role.map_or_else(Role::any, Role::from),
         unavailability: offer.unavailability.as_ref().map(unavailability_from_v1),
     })
@@ -248,7 +271,7 @@ mod tests {
                     "ranges": {"range": [{"begin": 31000, "end": 32000}]}}]
         }))
         .unwrap();
-        let offer = offer_from_v1(&offer).unwrap();
+        let offer = offer_from_v1(&offer, None).unwrap();
         assert_eq!(
             offer.resources,
             Resources::parse("cpus:4;cpus(db):2;ports:[31000-32000]").unwrap()

@@ -28,7 +28,7 @@ impl Snapshot {
         let replaced = intents.filter_map(|intent| intent.original.as_ref());
         let mut users = BTreeMap::<String, BTreeSet<AppId>>::new();
         for definition in self.apps.values().map(|app| &app.definition).chain(replaced) {
-            for path in definition.spec.secrets().paths() {
+            for path in definition.spec.secret_paths() {
                 users.entry(path.to_string()).or_default().insert(definition.spec.id().clone());
             }
         }
@@ -46,7 +46,7 @@ impl Snapshot {
             return Ok(());
         }
         for target in plan.intents.iter().filter_map(|intent| intent.target.as_ref()) {
-            let mut paths = target.spec.secrets().paths();
+            let mut paths = target.spec.secret_paths();
             if let Some(path) =
                 paths.find(|path| !self.documents.contains_key(&DocumentKey::from(*path)))
             {

@@ -4,6 +4,8 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use model::Role;
+
 /// The value of `--deprecated_features` that switches [`Settings::old_app_form`] on.
 pub const OLD_APP_FORM: &str = "marathon_1_4_fields";
 
@@ -34,6 +36,8 @@ pub struct Settings {
     pub maintenance_lead: Option<Duration>,
     /// `--trust_deployers`: whether users who have the deployer role may define apps with access to the agent's host.
     pub trusts_deployers: bool,
+    /// `--mesos_role`: the role of what names none, outside the groups that enforce theirs.
+    pub role: Role,
     /// The principal of `--mesos_authentication`, which reservations must name too.
     pub principal: Option<String>,
     /// `--task_reservation_timeout`: how long a new instance waits for a reservation that its agent may not have made.
@@ -98,6 +102,7 @@ impl Default for Settings {
             min_revive_interval: Duration::from_millis(200),
             maintenance_lead: Some(Duration::ZERO),
             trusts_deployers: false,
+            role: Role::any(),
             principal: None,
             reservation_timeout: Duration::from_secs(20),
             keep_volumes_for: Duration::from_secs(7 * 86_400),

@@ -34,7 +34,7 @@ pub struct Snapshot {
     pub master: Option<Arc<str>>,
     /// Version of the root group.
     pub root_version: Timestamp,
-    /// The apps of the group tree.
+    /// The apps and pods of the group tree.
     pub apps: OrdMap<AppId, Arc<App>>,
     /// The groups, and the definitions of `apps`.
     pub tree: Tree,
@@ -72,7 +72,7 @@ pub struct Snapshot {
     pub clock: WallClock,
 }
 
-/// An app of the group tree.
+/// An app or a pod of the group tree.
 #[derive(Debug, Clone)]
 pub struct App {
     /// Its definition.
@@ -123,6 +123,11 @@ pub struct Rollback {
 }
 
 impl Snapshot {
+    /// The members of `apps` that are not pods.
+    pub fn plain_apps(&self) -> impl Iterator<Item = (&AppId, &Arc<App>)> {
+        self.apps.iter().filter(|(_, app)| !app.definition.spec.is_pod())
+    }
+
     /// The instances of `app`, in the order of their ids.
     pub fn instances_of(&self, app: &AppId) -> impl Iterator<Item = &Arc<Instance>> {
         self.instances.get(app).into_iter().flat_map(|instances| instances.values())
@@ -130,7 +135,8 @@ impl Snapshot {
 
     /// Finds an instance by its current or last task.
     pub fn instance_of_task(&self, task: &TaskId) -> Option<&Arc<Instance>> {
-        let has_it = |it: &&Arc<Instance>| it.run.as_ref().is_some_and(|run| run.task(task).is_some());
+        let has_it =
+            |it: &&Arc<Instance>| it.run.as_ref().is_some_and(|run| run.task(task).is_some());
         self.instance_named_by(task).filter(has_it)
     }
 

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
-use model::{AppId, PathId, Timestamp};
+use model::{AppId, PathId, Role, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::access::Scope;
@@ -21,6 +21,16 @@ pub struct Group {
     pub dependencies: BTreeSet<PathId>,
     /// Time of the last change in or below the group.
     pub version: Timestamp,
+    /// Whether what is new in this top-level group runs in the role of its name. Records have it as an addition.
+    #[serde(skip)]
+    pub enforces_role: bool,
+}
+
+impl Group {
+    /// What clients can set.
+    pub(crate) fn settings(&self) -> (&BTreeSet<PathId>, bool) {
+        (&self.dependencies, self.enforces_role)
+    }
 }
 
 /// The group tree.
@@ -34,20 +44,22 @@ pub struct Tree {
     /// Ports of `range` that no app uses.
     free: OrdSet<u16>,
     range: RangeInclusive<u16>,
+    /// As in [`crate::Settings`].
+    pub(crate) role: Role,
 }
 
 impl Default for Tree {
     fn default() -> Self {
-        Self::new(0..=0)
+        Self::new(0..=0, Role::any())
     }
 }
 
 impl Tree {
     /// Creates an empty tree; service ports are allocated from `range`.
-    pub(crate) fn new(range: RangeInclusive<u16>) -> Self {
+    pub(crate) fn new(range: RangeInclusive<u16>, role: Role) -> Self {
         let free = range.clone().filter(|port| *port != 0).collect();
         let groups = OrdMap::unit(PathId::root(), Group::default());
-        Self { groups, definitions: OrdMap::new(), uses: OrdMap::new(), free, range }
+        Self { groups, definitions: OrdMap::new(), uses: OrdMap::new(), free, range, role }
     }
 
     /// Hides the apps and groups outside `scope`. Their service ports stay taken.
@@ -174,7 +186,7 @@ mod tests {
 
     #[test]
     fn a_port_is_free_again_once_no_app_has_it() {
-        let mut tree = Tree::new(10..=12);
+        let mut tree = Tree::new(10..=12, Role::any());
         let free = |tree: &Tree| tree.free_ports().iter().copied().collect::<Vec<_>>();
         tree.insert(definition("/a", 10));
         tree.insert(definition("/b", 10));

@@ -29,6 +29,7 @@ mod logging;
 mod member;
 mod metrics;
 mod negotiate;
+mod pods;
 mod progress;
 mod queue;
 mod routes;
@@ -54,6 +55,7 @@ use coordination::NoSpace;
 use marathon_core::Snapshot;
 use marathon_core::access::Scope;
 use marathon_core::command::Control;
+use marathon_core::roles::Defaults;
 use marathon_core::run_spec::name_networks;
 use store::History;
 use tokio_util::sync::CancellationToken;
@@ -139,6 +141,11 @@ impl Api {
         }
     }
 
+    fn defaults<'a>(&'a self, snapshot: &'a Snapshot) -> Defaults<'a> {
+        let network = self.backend.config().core.default_network_name.as_deref();
+        Defaults { tree: &snapshot.tree, network }
+    }
+
     /// The key that encrypts secrets and private keys.
     fn seal(&self) -> Result<&Seal, ApiError> {
         let message = "secrets and private keys are encrypted with the cluster secret, and this Marathon has none; give all masters the same --cluster_secret_file";
@@ -196,6 +203,8 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
     Router::new()
         .route("/v2/apps", any(apps::collection))
         .route("/v2/apps/{*rest}", any(member::dispatch))
+        .route("/v2/pods", any(pods::dispatch))
+        .route("/v2/pods/{*rest}", any(pods::dispatch))
         .route(wire::certificates::PATH, any(certificates::collection))
         .route("/ekiden/v1/certificates/{name}", any(certificates::member))
         .route(wire::certificates::STORE_PATH, any(certificates::store))
@@ -257,7 +266,7 @@ fn all_routes(api: Api, extra_routes: Router) -> Router {
 
 /// Identifies the endpoints that the original Marathon has but that are not implemented here yet. Each entry is the
 /// first path segment after `/v2`.
-const NOT_IMPLEMENTED_PREFIXES: [&str; 3] = ["pods", "artifacts", "apps"];
+const NOT_IMPLEMENTED_PREFIXES: [&str; 2] = ["artifacts", "apps"];
 
 /// Answers any other path.
 async fn unknown(State(_): State<Api>, method: Method, uri: Uri) -> Response {

@@ -45,7 +45,7 @@ fn line(event: &Event) -> Option<Line<'_>> {
         Event::DeploymentSuccess(done) if !done.plan.steps.is_empty() => {
             let id = &done.id;
             let actions = done.plan.steps.iter().flat_map(|step| &step.actions);
-            let apps = actions.map(|action| action.app.as_str()).collect();
+            let apps = actions.map(wire::marathon::Action::id).collect();
             let text = format!("deployment {id} is complete: {}", named(&apps));
             Some(Line { deployment: Some(id), text, ..Line::default() })
         }
@@ -134,7 +134,7 @@ fn changes_of(plan: &DeploymentPlan) -> String {
     for action in plan.steps.iter().flat_map(|step| &step.actions) {
         let verb = VERBS.iter().position(|(kind, _)| kind.name() == action.action);
         let verb = verb.unwrap_or(VERBS.len() - 1);
-        let known = verb_of.entry(&action.app).or_insert(verb);
+        let known = verb_of.entry(action.id()).or_insert(verb);
         *known = verb.min(*known);
     }
     let of_verb = |(index, (_, verb)): (usize, &(ActionKind, &str))| {
@@ -161,7 +161,11 @@ mod tests {
     use super::*;
 
     fn step(kind: ActionKind, apps: std::ops::Range<usize>) -> DeploymentStep {
-        let action = |number| Action { action: kind.name().to_owned(), app: format!("/{number}") };
+        let action = |number| Action {
+            action: kind.name().to_owned(),
+            app: format!("/{number}"),
+            pod: String::new(),
+        };
         DeploymentStep { actions: apps.map(action).collect() }
     }
 

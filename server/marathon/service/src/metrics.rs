@@ -186,12 +186,13 @@ impl Metrics {
             (format!("marathon.http.requests{part}.duration.timer.seconds"), timer.read(now))
         });
         let counts = || snapshot.apps.values().map(|app| app.counts);
+        let apps = snapshot.plain_apps().count();
         let groups = snapshot.tree.groups_within(&PathId::root()).count();
         let since = |then| now.duration_since(then).as_secs();
         Report {
             counters: counters.chain(updates).collect(),
             gauges: vec![
-                ("marathon.apps.active.gauge", snapshot.apps.len() as u64),
+                ("marathon.apps.active.gauge", apps as u64),
                 ("marathon.balancers.active.gauge", balancers.0 as u64),
                 ("marathon.balancers.failing.gauge", balancers.1 as u64),
                 ("marathon.deployments.active.gauge", snapshot.deployments.len() as u64),
@@ -203,6 +204,7 @@ impl Metrics {
                     counts().map(|it| u64::from(it.running)).sum(),
                 ),
                 ("marathon.instances.staged.gauge", counts().map(|it| u64::from(it.staged)).sum()),
+                ("marathon.pods.active.gauge", (snapshot.apps.len() - apps) as u64),
                 ("marathon.leadership.duration.gauge.seconds", since(measured.elected)),
                 ("marathon.uptime.gauge.seconds", since(measured.started)),
                 ("marathon.webhooks.active.gauge", webhooks.0 as u64),

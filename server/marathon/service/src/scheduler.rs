@@ -7,6 +7,7 @@
 
 mod calls;
 mod connection;
+mod refused;
 
 use std::time::Duration;
 
@@ -16,8 +17,8 @@ use marathon_core::effect::Call;
 use marathon_core::scheduler_api::{
     call_to_v1, inverse_offers_from_v1, offer_from_v1, report_from_v1, status_from_v1,
 };
-use marathon_core::{Command, Marathon, residence};
-use model::{FrameworkId, OfferId, copying};
+use marathon_core::{Command, Marathon};
+use model::{FrameworkId, OfferId, Role, copying};
 use proto::mesos::v1;
 use proto::mesos::v1::scheduler::event::Type;
 use tokio::sync::watch;
@@ -31,6 +32,7 @@ use host::clock::Clock;
 use net::discovery::master_address;
 
 use self::connection::{Connection, ConnectionError, Subscription};
+use self::refused::Roles;
 use super::config::MarathonConfig;
 use super::event_stream::Events;
 use super::metrics::Metrics;
@@ -178,6 +180,7 @@ async fn read(
     metrics: &Metrics,
 ) -> Ended {
     let mut idle_timeout = Duration::from_secs_f64(MAX_MISSED_HEARTBEATS * HEARTBEAT_SECONDS);
+    let mut home = None;
     loop {
         let event = match subscription.next(idle_timeout).await {
             Ok(event) => event,
@@ -193,7 +196,10 @@ async fn read(
         {
             events.publish(framework_message(message));
         }
-        let command = match command(event, address) {
+        if let Some(master) = subscribed.and_then(|it| it.master_info.as_ref()) {
+            home.clone_from(&master.domain);
+        }
+        let command = match command(event, address, home.as_ref()) {
             Ok(command) => command,
             Err(message) => {
                 if message == REMOVED && core.send(Command::FrameworkRemoved).await.is_err() {
@@ -233,7 +239,11 @@ fn framework_message(message: &v1::scheduler::event::Message) -> Event {
 }
 
 /// The command that results from an event, if any. An ERROR event returns its message as the error.
-fn command(event: v1::scheduler::Event, address: &str) -> Result<Option<Command>, String> {
+fn command(
+    event: v1::scheduler::Event,
+    address: &str,
+    home: Option<&v1::DomainInfo>,
+) -> Result<Option<Command>, String> {
     let kind = event.r#type.and_then(|kind| Type::try_from(kind).ok()).unwrap_or(Type::Unknown);
     Ok(match kind {
         Type::Subscribed => event
@@ -241,7 +251,7 @@ fn command(event: v1::scheduler::Event, address: &str) -> Result<Option<Command>
             .and_then(|subscribed| FrameworkId::named(&subscribed.framework_id.value))
             .map(|framework| Command::Subscribed { framework, master: address.to_owned() }),
         Type::Offers => event.offers.map(|offers| {
-            Command::Offers(offers.offers.iter().filter_map(offer_from_v1).collect())
+            Command::Offers(offers.offers.iter().filter_map(|it| offer_from_v1(it, home)).collect())
         }),
         Type::Rescind => {
             event.rescind.and_then(|it| OfferId::named(&it.offer_id.value)).map(Command::Rescinded)
@@ -275,15 +285,22 @@ async fn send(
     calls: &mut Outgoing,
     encode: impl Fn(&mut Call, &v1::FrameworkInfo) -> v1::scheduler::Call,
 ) -> Ended {
+    let mut roles =
+        Roles::new(framework.roles.first().map_or_else(Role::any, |it| Role::from(it.as_str())));
     while let Some(mut call) = calls.next().await {
+        if !roles.screen(&mut call) {
+            continue;
+        }
         let message = encode(&mut call, framework);
         debug!(?call, "calling the Mesos master");
         match send_one(lease, connection, stream_id, &message).await {
             Ok(()) => {}
-            Err(error) if error.is_refusal() && matches!(call, Call::SetRoles(_)) => error!(
-                "apps with persistent volumes cannot start without the role `{}`; allow it in the master's --roles and ACLs: {error}",
-                residence::ROLE
-            ),
+            Err(error) if error.is_refusal() && matches!(call, Call::SetRoles(_)) => {
+                let role = roles.refuse_newest();
+                error!(
+                    "some apps cannot start without the role `{role}`; allow it in the master's --roles and ACLs: {error}"
+                );
+            }
             Err(error) => return error.into(),
         }
     }
@@ -330,7 +347,8 @@ fn framework_info(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v
     use v1::framework_info::Capability;
     use v1::framework_info::capability::Type as Kind;
     let id = framework.map(|id| v1::FrameworkId { value: id.to_string() });
-    let capabilities = [Kind::PartitionAware, Kind::RegionAware, Kind::MultiRole];
+    let capabilities =
+        [Kind::PartitionAware, Kind::RegionAware, Kind::MultiRole, Kind::GpuResources];
     let label = |key: &str| v1::Label { key: key.to_owned(), value: Some("true".to_owned()) };
     let capability = |kind: Kind| Capability { r#type: Some(kind.into()) };
     v1::FrameworkInfo {
@@ -340,7 +358,7 @@ fn framework_info(config: &MarathonConfig, framework: Option<&FrameworkId>) -> v
         id,
         failover_timeout: Some(config.failover_timeout.as_secs_f64()),
         checkpoint: Some(true),
-        roles: vec!["*".to_owned()],
+        roles: vec![config.core.role.to_string()],
         hostname: Some(config.hostname.clone()),
         webui_url: Some(config.webui_url()),
         capabilities: capabilities.map(capability).into(),

@@ -54,8 +54,11 @@ pub(super) fn add_keys(call: &mut Call, seal: Option<&Seal>) {
 /// reference is left in place, and the agent refuses the task with a message that names the secret.
 pub(super) fn fill_in(call: &mut v1::scheduler::Call, seal: Option<&Seal>, state: &Snapshot) {
     let operations = call.accept.iter_mut().flat_map(|accept| &mut accept.operations);
-    let launches = operations.filter_map(|operation| operation.launch.as_mut());
-    for task in launches.flat_map(|launch| &mut launch.task_infos) {
+    let tasks = operations.flat_map(|operation| {
+        let apps = operation.launch.iter_mut().flat_map(|it| &mut it.task_infos);
+        apps.chain(operation.launch_group.iter_mut().flat_map(|it| &mut it.task_group.tasks))
+    });
+    for task in tasks {
         for secret in task.secrets_mut() {
             let stored =
                 secret.reference.as_ref().and_then(|it| StoredSecret::open(seal, state, &it.name));

@@ -27,14 +27,14 @@ const NO_PLUGINS: &[&str] = &[
 ];
 
 pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
-    Flag::ignored("accepted_resource_roles_default_behavior", &["apps without `acceptedResourceRoles` use unreserved resources"])
+    Flag::ignored("accepted_resource_roles_default_behavior", &["apps without `acceptedResourceRoles` use unreserved resources and those of their role"])
         .default("any"),
     Flag::ignored("app_info_module_execution_context_size", NO_TUNING),
     Flag::ignored("artifact_store", &["there is no `/v2/artifacts`; let apps fetch their files from a web server"]),
     Flag::ignored("assets_path", &["the console is built into the program"]),
     Flag::ignored("backup_location", &["no backup is written before an upgrade; run `ekiden backup FILE` instead"]),
     Flag::ignored("checkpoint", &["tasks always keep running when the agent's process ends"]).switch("true"),
-    Flag::ignored("default_accepted_resource_roles", &["apps without `acceptedResourceRoles` use unreserved resources"]).default("*"),
+    Flag::ignored("default_accepted_resource_roles", &["apps without `acceptedResourceRoles` use unreserved resources and those of their role"]).default("*"),
     Flag::ignored("default_info_service_execution_context_size", NO_TUNING),
     Flag::ignored("deployment_manager_request_timeout", NO_TUNING),
 
@@ -43,7 +43,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("executor", &["the agent runs commands with its own executor"]).default("//cmd"),
     Flag::ignored("feature_akka_http_service_backend", NO_TUNING).switch("false"),
     Flag::ignored("gc_actor_scan_batch_size", NO_TUNING),
-    Flag::ignored("gpu_scheduling_behavior", &["an app gets GPUs when it requests them"]).default("restricted"),
+    Flag::ignored("gpu_scheduling_behavior", &["only apps with the label `GPU_SCHEDULING_BEHAVIOR=restricted` stay off agents with free GPUs"]).default("restricted"),
     Flag::ignored("graceful_shutdown_timeout", &["when Marathon stops, open requests get 10 s to finish"]),
     Flag::ignored("group_manager_execution_context_size", NO_TUNING),
     Flag::ignored("group_manager_request_timeout", NO_TUNING),
@@ -83,8 +83,6 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("mesos_heartbeat_interval", &["a broken connection to the master is noticed at once"]),
     Flag::ignored("mesos_leader_ui_url", &["the console finds the Mesos master automatically"]),
     Flag::ignored("mesos_offer_constraints", &["Marathon receives all offers and filters them itself"]).switch("false"),
-    Flag::refused("mesos_role", &["apps use only unreserved resources, and persistent volumes work without this flag; remove it"])
-        .default("*"),
     Flag::ignored("metrics", FIXED_METRICS).switch("false"),
     Flag::ignored("metrics_averaging_window", FIXED_METRICS),
     Flag::ignored("metrics_datadog", NO_REPORTERS).switch("false"),
@@ -105,7 +103,7 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("metrics_statsd_port", NO_REPORTERS),
     Flag::ignored("metrics_statsd_transmission_interval_ms", NO_REPORTERS),
     Flag::ignored("min_mesos_offer_constraints_update_interval", &["Marathon receives all offers and filters them itself"]),
-    Flag::ignored("new_group_enforce_role", &["apps run in the role `*`"]).default("off"),
+    Flag::ignored("new_group_enforce_role", &["a new group enforces its role only if it is given `enforceRole`"]).default("off"),
     Flag::ignored("offer_matching_timeout", &["matching is limited by a number of comparisons, not by time"]),
     Flag::ignored("on_elected_prepare_timeout", &["a newly elected Marathon can take as long as it needs"]),
     Flag::refused("plugin_conf", NO_PLUGINS),

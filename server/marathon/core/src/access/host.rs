@@ -2,24 +2,44 @@
 
 use model::confinement::{DockerSettings, host_access};
 
-use crate::run_spec::{Networking, RunSpec};
+use crate::run_spec::{Ipc, Linux, Networking, RunSpec, Storage, Workload};
 
 /// Describes the first setting that gives the app access to the host.
 pub(super) fn access_of(spec: &RunSpec) -> Option<String> {
     if let Some(volume) = spec.external_volumes().next() {
         return Some(format!("the external volume `{}`", volume.name));
     }
+    spec.workloads().iter().find_map(|workload| {
+        let access = host_access(settings_of(spec, workload).as_ref())?;
+        Some(match &workload.name {
+            Some(name) => format!("{access} in its container `{name}`"),
+            None => access,
+        })
+    })
+}
+
+/// `None` for a command without an image.
+fn settings_of<'a>(spec: &'a RunSpec, workload: &'a Workload) -> Option<DockerSettings<'a>> {
+    let (container, docker) = (workload.container.as_ref()?, workload.image()?);
     let networks = match spec.networking() {
-        Networking::Container { network, .. } => vec![network.name.as_str()],
+        Networking::Container { networks, .. } => networks.iter().map(|it| &*it.name).collect(),
         Networking::Host { .. } | Networking::Bridge { .. } => Vec::new(),
     };
-    let docker = spec.docker().map(|docker| DockerSettings {
+    let paths = container.volumes.iter().filter_map(|volume| match &volume.storage {
+        Storage::Host(path) => Some(path.as_str()),
+        Storage::Persistent(_) | Storage::External(_) => None,
+    });
+    // The persistent volumes of a pod are not in the sandboxes of its containers.
+    let persistent = spec.persistent_volumes().map(|(name, _)| name).filter(|_| !spec.is_pod());
+    let shares = |linux: &Linux| linux.ipc == Some(Ipc::ShareParent);
+    let shares_host = shares(&container.linux) && spec.pod().is_none_or(|it| shares(it.linux()));
+    Some(DockerSettings {
         is_privileged: docker.privileged,
-        volumes: spec.host_volumes().map(|(path, _)| path).collect(),
-        persistent: spec.persistent_volumes().map(|(name, _)| name).collect(),
-        uris: spec.fetch().iter().map(|fetch| fetch.uri.as_str()).collect(),
+        is_unconfined: container.linux.seccomp.is_some() || shares_host,
+        volumes: paths.collect(),
+        persistent: persistent.collect(),
+        uris: workload.fetch.iter().map(|fetch| fetch.uri.as_str()).collect(),
         networks,
         parameters: docker.parameters.iter().map(|it| it.key.as_str()).collect(),
-    });
-    host_access(docker.as_ref())
+    })
 }

@@ -78,10 +78,11 @@ impl Scope {
     pub fn shows_event(&self, event: &Event) -> bool {
         if let Some(plan) = event.plan() {
             let mut actions = plan.steps.iter().flat_map(|step| &step.actions);
-            return !plan.steps.is_empty() && actions.all(|action| self.shows(&action.app));
+            return !plan.steps.is_empty() && actions.all(|action| self.shows(action.id()));
         }
         let id = match event {
             Event::ApiPost(it) => &it.app_definition.id,
+            Event::PodCreated(it) | Event::PodUpdated(it) | Event::PodDeleted(it) => &it.pod_id,
             Event::StatusUpdate(it) => &it.app_id,
             Event::InstanceChanged(it) => &it.run_spec_id,
             Event::UnknownInstanceTerminated(it) => &it.run_spec_id,

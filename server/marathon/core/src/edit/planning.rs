@@ -70,6 +70,10 @@ impl Edit {
             (versions.before != versions.after).then_some(intent)
         });
         let mut intents: Vec<Intent> = intents.collect();
+        if !self.is_rollback {
+            intents.iter().try_for_each(check_kind)?;
+            intents.iter().try_for_each(|intent| draft.tree.check_role(intent))?;
+        }
         super::volumes::check(state, &intents, &draft.tree, self.is_rollback)?;
         let inherited = self.unfinished_upgrades(state, &intents, &draft);
         inherited.keys().for_each(|app| draft.renew(app));
@@ -161,9 +165,9 @@ impl Edit {
             draft.change_app(change)?;
         }
         // Iterate in reverse id order, so that child groups come before their parents.
-        for (id, dependencies) in self.groups.iter().rev() {
-            match dependencies {
-                Some(dependencies) => draft.put_group(id, dependencies)?,
+        for (id, group) in self.groups.iter().rev() {
+            match group {
+                Some(group) => draft.put_group(id, group)?,
                 None => draft.remove_group(id),
             }
         }
@@ -215,6 +219,9 @@ impl Draft {
             return Ok(Some(VersionedRunSpec::new(self.with_ports(spec, None)?, version)));
         };
         Ok(match change {
+            AppChange::Create(_) if current.spec.is_pod() => {
+                return Err(Refusal::OtherKind(current.spec.other_kind()));
+            }
             AppChange::Create(_) => return Err(Refusal::AppExists(id.clone())),
             AppChange::Put { spec, .. } => {
                 Some(current.updated(self.with_ports(spec, Some(&current.spec))?, version))
@@ -254,19 +261,18 @@ impl Draft {
         Ok(())
     }
 
-    fn put_group(&mut self, id: &PathId, dependencies: &BTreeSet<PathId>) -> Result<(), Refusal> {
+    fn put_group(&mut self, id: &PathId, group: &Group) -> Result<(), Refusal> {
         self.check_ancestors(id)?;
         if self.tree.get(id).is_some() {
             return Err(Refusal::GroupIsApp(id.clone()));
         }
-        if let Some(other) = dependencies.iter().find(|it| it.is_within(id) || id.is_within(it)) {
+        if let Some(other) =
+            group.dependencies.iter().find(|it| it.is_within(id) || id.is_within(it))
+        {
             return Err(Refusal::CyclicDependencies(vec![id.clone(), other.clone()]));
         }
-        if self.tree.group(id).is_none_or(|group| group.dependencies != *dependencies) {
-            self.set_group(
-                id,
-                Some(Group { dependencies: dependencies.clone(), version: self.version }),
-            );
+        if self.tree.group(id).is_none_or(|old| old.settings() != group.settings()) {
+            self.set_group(id, Some(Group { version: self.version, ..group.clone() }));
         }
         Ok(())
     }
@@ -290,6 +296,15 @@ impl Draft {
             self.tree.touch_group(&group, self.version);
             self.groups.insert(group);
         }
+    }
+}
+
+fn check_kind(intent: &Intent) -> Result<(), Refusal> {
+    match (&intent.original, &intent.target) {
+        (Some(old), Some(new)) if old.spec.is_pod() != new.spec.is_pod() => {
+            Err(Refusal::OtherKind(old.spec.other_kind()))
+        }
+        _ => Ok(()),
     }
 }
 

@@ -150,7 +150,7 @@ impl Change {
         let surplus = current.len().saturating_sub(wanted);
         current.drain(..surplus).for_each(|instance| trial.release(state, instance));
         let kept = current.iter().map(|it| Instance {
-            task: it.task.clone(),
+            run: it.run.clone(),
             ..imagined(&target, it.id.clone(), Condition::Running)
         });
         let all = kept.map(Arc::new).chain(earlier.iter().map(|it| Arc::clone(it)));
@@ -237,7 +237,7 @@ fn imagined(target: &VersionedRunSpec, id: InstanceId, condition: Condition) -> 
         condition,
         since: target.version,
         incarnation: 0,
-        task: None,
+        run: None,
         healthy: None,
         checks: Checks::default(),
         volumes: Vec::new(),

@@ -53,7 +53,12 @@ pub struct Task {
 
 impl Task {
     /// A task of which nothing is known but its condition.
-    pub fn new(id: TaskId, condition: Condition, state: Option<TaskState>, since: Timestamp) -> Self {
+    pub fn new(
+        id: TaskId,
+        condition: Condition,
+        state: Option<TaskState>,
+        since: Timestamp,
+    ) -> Self {
         Self { id, condition, state, since, message: None, check: None }
     }
 
@@ -67,6 +72,11 @@ impl Run {
     /// The id of the first task. It stands for the whole run in routes, drains and probes.
     pub fn lead(&self) -> &TaskId {
         &self.tasks[0].id
+    }
+
+    /// An attribute of its agent, as text.
+    pub fn attribute(&self, name: &str) -> Option<String> {
+        self.attributes.get(name).map(ToString::to_string)
     }
 
     /// The task with this id.
@@ -92,7 +102,8 @@ impl Run {
 
     /// Whether one task has ended without success, so that those which still run have to follow.
     pub(crate) fn is_broken(&self) -> bool {
-        let has_failed = |it: &Task| it.condition.is_terminal() && it.condition != Condition::Finished;
+        let has_failed =
+            |it: &Task| it.condition.is_terminal() && it.condition != Condition::Finished;
         self.decisive().condition.life_stage().is_some() && self.tasks.iter().any(has_failed)
     }
 

@@ -75,11 +75,15 @@ impl Marathon {
             .filter_map(|it| edit.restored.get(&it.app))
             .for_each(|it| self.reclaim(&it.spec, it.version));
         self.publish(events::group_change_success(&group, version, self.wall()));
-        if let Some(caller) = caller.filter(|_| edit.has_posted_apps()) {
-            for stored in
-                deploying.apps.iter().filter(|app| edit.group.is_none() || app.version == version)
-            {
+        if let Some(caller) = caller {
+            let posted =
+                deploying.apps.iter().filter(|it| edit.group.is_none() || it.version == version);
+            let has_posted = edit.has_posted_apps();
+            for stored in posted.filter(|it| has_posted && !it.spec.is_pod()) {
                 self.publish(events::api_post(caller, stored, self.wall()));
+            }
+            for intent in plan.intents.iter().filter(|it| it.is_pod()) {
+                self.publish(events::pod_changed(caller, intent, self.wall()));
             }
         }
         let staged = self.stage_upgrades(&plan, kind, &inherited);

@@ -5,20 +5,20 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use model::AppId;
-use wire::marathon::Event;
+use wire::marathon::{DeploymentInfo, Event};
 
 use super::Marathon;
 use super::instances::Write;
 use crate::change::Outcome;
 use crate::command::{Caller, Control};
-use crate::deployment::{ActionKind, CANCELLED, Deployment, DeploymentPlan};
+use crate::deployment::{ActionKind, CANCELLED, Deployment, DeploymentPlan, DeploymentStep};
 use crate::edit::Edit;
 use crate::effect::{Refusal, Reply};
-use crate::events;
 use crate::identity::DeploymentId;
 use crate::instance::Instance;
 use crate::records::extensions::{self, Path};
 use crate::strategy::{Phase, StagedUpgrade};
+use crate::{events, render};
 
 impl Marathon {
     /// Starts the deployment for a change that has been stored. If the plan has no steps, the deployment finishes
@@ -62,7 +62,7 @@ impl Marathon {
         deployment.current_step += 1;
         self.persist_deployment(&deployment);
         let Some(step) = deployment.step() else { return };
-        let info = events::step_info(self.rollouts.announced(&deployment.plan), step, self.wall());
+        let info = self.step_info(&deployment.plan, step);
         for action in &step.actions {
             if action.kind == ActionKind::Restart {
                 self.backoffs.reset(&action.app);
@@ -124,7 +124,7 @@ impl Marathon {
         for action in step.actions.iter().filter(|action| action.kind == ActionKind::Stop) {
             self.publish(events::app_terminated(&action.app, self.wall()));
         }
-        let info = events::step_info(self.rollouts.announced(&deployment.plan), step, self.wall());
+        let info = self.step_info(&deployment.plan, step);
         self.publish(Event::DeploymentStepSuccess(info));
         if deployment.current_step < deployment.plan.steps.len() {
             return self.begin_step((*deployment).clone());
@@ -133,12 +133,16 @@ impl Marathon {
         self.publish(events::deployment_success(&deployment.plan, self.wall()));
     }
 
+    fn step_info(&mut self, plan: &DeploymentPlan, step: &DeploymentStep) -> DeploymentInfo {
+        let (current_step, timestamp) = (render::step(plan, step), self.wall().to_string());
+        DeploymentInfo { plan: self.rollouts.announced(plan), current_step, timestamp }
+    }
+
     /// Cancels a deployment at its current step; instances stay as they are.
     pub(super) fn drop_deployment(&mut self, id: &DeploymentId, outcome: Outcome) {
         let Some(deployment) = self.state.deployments.get(id).cloned() else { return };
         if let Some(step) = deployment.step() {
-            let info =
-                events::step_info(self.rollouts.announced(&deployment.plan), step, self.wall());
+            let info = self.step_info(&deployment.plan, step);
             self.publish(Event::DeploymentStepFailure(info));
         }
         let reason = if let Outcome::Failed(reason) = &outcome { reason } else { CANCELLED };

@@ -14,6 +14,7 @@ use crate::instance::{Condition, Counts, Goal, Instance};
 use crate::queue::QueueEntry;
 use crate::records::{self, Path};
 use crate::residence;
+use crate::roles::role_of;
 use crate::rollout::{self, NextActions};
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::{App, Instances};
@@ -363,12 +364,20 @@ impl Marathon {
         let until = self.state.apps.get(app).and_then(|app| self.backoffs.until(&app.definition));
         let delayed = until.is_some_and(|until| until > self.now);
         let next = self.launches.waiting(app).next().filter(|_| !delayed);
-        let role = next.and_then(|id| self.state.instances.get(app)?.get(id)).map(|next| {
-            let is_resident = next.is_resident()
-                || self.definition_for(next).is_some_and(|it| it.spec.is_resident());
-            if is_resident { Role::from(residence::ROLE) } else { Role::any() }
+        let role = next.and_then(|id| self.state.instances.get(app)?.get(id)).and_then(|next| {
+            if next.is_resident() {
+                return Some(Role::from(residence::ROLE));
+            }
+            Some(role_of(&self.definition_for(&*self.next_unbound(app)?)?.spec))
         });
         self.subscription.wants_offers |= self.launches.set_launchable(app, role.as_ref());
+    }
+
+    /// A deployment that goes on, or is paused, can change the definition with which a waiting instance is launched.
+    pub(super) fn review_role(&mut self, app: &AppId) {
+        if self.launches.waiting(app).next().is_some() {
+            self.refresh_launchable(app);
+        }
     }
 
     /// Updates the launch queue entries that may have changed.

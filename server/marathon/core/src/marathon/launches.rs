@@ -14,6 +14,8 @@ pub(super) struct Launches {
     waiting: BTreeMap<AppId, BTreeSet<InstanceId>>,
     /// Apps in `waiting` whose back-off is over, by the role whose offers they use.
     launchable: BTreeMap<Role, Turns>,
+    /// Under which role each app of `launchable` is.
+    roles: BTreeMap<AppId, Role>,
     statistics: BTreeMap<AppId, Arc<OfferStatistics>>,
     /// Apps whose queue entry may have changed.
     stale: BTreeSet<AppId>,
@@ -42,8 +44,12 @@ impl Launches {
     /// Records whose offers `app` can use now, if any. Returns true if it could not use those before.
     pub(super) fn set_launchable(&mut self, app: &AppId, role: Option<&Role>) -> bool {
         self.mark_stale(app);
-        for (_, turns) in self.launchable.iter_mut().filter(|(other, _)| Some(*other) != role) {
-            turns.apps.remove(app);
+        let before = match role {
+            Some(role) => self.roles.insert(app.clone(), role.clone()),
+            None => self.roles.remove(app),
+        };
+        if let Some(before) = before.filter(|before| Some(before) != role) {
+            self.turns(&before).apps.remove(app);
         }
         role.is_some_and(|role| self.turns(role).apps.insert(app.clone()))
     }
@@ -55,6 +61,11 @@ impl Launches {
     /// Returns true if no app could use an offer for `role` now.
     pub(super) fn is_idle(&self, role: &Role) -> bool {
         self.launchable.get(role).is_none_or(|it| it.apps.is_empty())
+    }
+
+    /// The roles whose offers some app could use now.
+    pub(super) fn busy_roles(&self) -> impl Iterator<Item = &Role> {
+        self.launchable.iter().filter(|(_, it)| !it.apps.is_empty()).map(|(role, _)| role)
     }
 
     pub(super) fn statistics(&self, app: &AppId) -> Arc<OfferStatistics> {

@@ -19,6 +19,7 @@ use crate::matching::{self, Placement, Spread};
 use crate::offer::Offer;
 use crate::queue::{RejectReason, UnusedOffer};
 use crate::residence;
+use crate::roles::role_of;
 use crate::run_spec::VersionedRunSpec;
 
 /// How long the rest of an offer is withheld that was only used to give something back. If the master refuses that,
@@ -68,6 +69,9 @@ impl Queue for Launching<'_> {
             return Some(Err(vec![RejectReason::UnfulfilledConstraint]));
         }
         let definition = core.definition_for(&instance)?;
+        if role_of(&definition.spec) != *self.role {
+            return Some(Err(vec![RejectReason::UnfulfilledRole]));
+        }
         if self.spreads.get(app).is_none_or(|(version, _)| *version != definition.version) {
             self.spreads.insert(app.clone(), (definition.version, core.spread(&definition)));
         }
@@ -116,7 +120,11 @@ impl Marathon {
             self.use_offers(&Role::from(residence::ROLE), for_residents, operations);
         }
         self.start_moves(&others);
-        self.use_offers(&Role::any(), others, Operations::new());
+        let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();
+        others.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));
+        for (role, offers) in by_role {
+            self.use_offers(&role, offers, Operations::new());
+        }
     }
 
     fn use_offers(&mut self, role: &Role, offers: Vec<Offer>, mut operations: Operations) {
@@ -148,7 +156,7 @@ impl Marathon {
     }
 
     /// The instance of `app` to launch next, of those that may go to any agent.
-    fn next_unbound(&self, app: &AppId) -> Option<Arc<Instance>> {
+    pub(super) fn next_unbound(&self, app: &AppId) -> Option<Arc<Instance>> {
         let instances = self.state.instances.get(app)?;
         let waiting = self.launches.waiting(app).filter_map(|id| instances.get(id));
         let mut waiting = waiting.filter(|it| !it.is_resident());
@@ -187,7 +195,13 @@ impl Marathon {
         if is_gated {
             instance.checks.gate();
         }
-        let id = identity::task_of(&instance.id, instance.incarnation);
+        let tasks = definition.spec.workloads().iter().map(|workload| {
+            let id = match &workload.name {
+                Some(name) => identity::task_of_container(&instance.id, name, instance.incarnation),
+                None => identity::task_of(&instance.id, instance.incarnation),
+            };
+            Task::new(id, Condition::Provisioned, None, wall)
+        });
         instance.run = Some(Run {
             agent: offer.agent.clone(),
             host: Arc::clone(&offer.host),
@@ -197,13 +211,14 @@ impl Marathon {
             started_at: None,
             ports,
             addresses: Vec::new(),
-            tasks: vec![Task::new(id, Condition::Provisioned, None, wall)],
+            tasks: tasks.collect(),
         });
         let launch = Launch {
             instance: Arc::new(instance.clone()),
             definition: Arc::clone(definition),
             resources,
             env_vars_prefix: Arc::clone(&self.settings.env_vars_prefix),
+            has_enforced_role: self.state.tree.enforced_role(&instance.app).is_some(),
         };
         self.watch_launch(&instance);
         self.backoffs.alive(&instance.app, self.now);

@@ -78,10 +78,9 @@ impl Marathon {
         let Some(instance) = self.instance(id).filter(|i| i.condition.is_unreachable()) else {
             return;
         };
-        let is_unconfirmed = instance
-            .run
-            .as_ref()
-            .is_some_and(|run| run.tasks.iter().any(|it| self.subscription.unconfirmed.contains_key(&it.id)));
+        let is_unconfirmed = instance.run.as_ref().is_some_and(|run| {
+            run.tasks.iter().any(|it| self.subscription.unconfirmed.contains_key(&it.id))
+        });
         if is_unconfirmed || !self.subscription.is_connected {
             // The master has not confirmed that the instance is still unreachable, and the instance's agent may have
             // come back. So wait for the master's reconciliation reply. That reply is handled as soon as it arrives;

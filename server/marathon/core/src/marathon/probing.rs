@@ -11,7 +11,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use model::{InstanceId, Instant, TaskId};
+use model::{InstanceId, Instant, TaskId, TaskState};
 
 use super::Marathon;
 use super::instances::Write;
@@ -160,7 +160,7 @@ impl Marathon {
             return;
         };
         // Ignore the result if the probed task has ended in the meantime.
-        if instance.run.as_ref().is_none_or(|run| run.lead() != sent.task) {
+        if instance.run.as_ref().is_none_or(|run| *run.lead() != sent.task) {
             return;
         }
         let Some(definition) = self.state.definition_of(&instance).cloned() else { return };
@@ -214,24 +214,29 @@ impl Marathon {
         instance: &mut Instance,
         update: &StatusUpdate,
     ) -> bool {
-        let Some(is_healthy) = update.healthy else { return false };
         let definition = self.state.definition_of(instance).cloned();
-        let checks = definition.as_ref().map_or(&[][..], |it| it.spec.health_checks());
-        let is_run_by_mesos = |check: &HealthCheck| check.prober() == Prober::Mesos;
-        let Some(number) = checks.iter().position(is_run_by_mesos) else {
-            return self.update_health(instance, Some(is_healthy));
+        let spec = definition.as_ref().map(|it| &it.spec);
+        let is_settled = spec.is_some_and(|spec| self.excuse_finished(instance, spec));
+        let Some(is_healthy) = update.healthy.filter(|_| update.state != TaskState::Finished)
+        else {
+            return is_settled;
+        };
+        let checks = spec.map(|it| reported_checks(it, instance, &update.task)).unwrap_or_default();
+        let Some(&(number, _)) = checks.first() else {
+            let is_pod = spec.is_some_and(RunSpec::is_pod);
+            return is_settled || (!is_pod && self.update_health(instance, Some(is_healthy)));
         };
         let previous = instance.checks.results.get(number).and_then(Option::as_ref);
         // A status update carries a new result only if the check triggered the update. Other updates repeat the last
         // result.
         let is_report = update.reason.as_deref() == Some("REASON_TASK_HEALTH_CHECK_STATUS_UPDATED");
         if previous.is_some_and(|previous| previous.is_alive == is_healthy) && !is_report {
-            return false;
+            return is_settled;
         }
         let cause = update.message.clone().unwrap_or_default();
         let finding = if is_healthy { Finding::Good } else { Finding::Bad(cause) };
         // Compat: the agent runs only the first of its checks, and that result counts for all of them.
-        for (number, check) in checks.iter().enumerate().filter(|(_, it)| is_run_by_mesos(it)) {
+        for (number, check) in checks {
             let Some(judged) = self.judge(instance, number, check, finding.clone()) else {
                 continue;
             };
@@ -246,6 +251,20 @@ impl Marathon {
         let health = instance.checks.health(instance.healthy);
         self.update_health(instance, health);
         true
+    }
+
+    /// Lets the checks of a pod's containers that have done their work pass. Returns whether its health has changed.
+    fn excuse_finished(&mut self, instance: &mut Instance, spec: &RunSpec) -> bool {
+        let tasks = instance.run.iter().flat_map(|run| &run.tasks).zip(spec.workloads());
+        let finished = tasks.filter(|(task, _)| task.condition == Condition::Finished);
+        let numbers: Vec<_> = finished.flat_map(|(_, it)| it.health_checks.clone()).collect();
+        for (_, result) in
+            (0..).zip(&mut instance.checks.results).filter(|(at, _)| numbers.contains(at))
+        {
+            result.get_or_insert_default().is_alive = true;
+        }
+        let health = instance.checks.health(instance.healthy);
+        !numbers.is_empty() && self.update_health(instance, health)
     }
 
     /// Applies a probe result to one of an instance's health checks.
@@ -296,7 +315,7 @@ impl Marathon {
         self.publish(events::unhealthy_instance_kill(instance, &run, &reason, wall));
         let failure = TaskFailure {
             task: run.lead().clone(),
-            state: model::TaskState::Killed,
+            state: TaskState::Killed,
             message: crate::health::kill_message(&reason),
             host: run.host.to_string(),
             agent: Some(run.agent.clone()),
@@ -337,6 +356,19 @@ impl Marathon {
         }
         self.put(instance, Write::Never);
     }
+}
+
+/// The health checks of `task` that Mesos runs, with their numbers in the definition.
+fn reported_checks<'a>(
+    spec: &'a RunSpec,
+    instance: &Instance,
+    task: &TaskId,
+) -> Vec<(usize, &'a HealthCheck)> {
+    let tasks = instance.run.iter().flat_map(|run| &run.tasks).zip(spec.workloads());
+    let numbers =
+        tasks.filter(|(it, _)| it.id == *task).flat_map(|(_, it)| it.health_checks.clone());
+    let checks = numbers.filter_map(|number| Some((number, spec.health_checks().get(number)?)));
+    checks.filter(|(_, check)| check.prober() == Prober::Mesos).collect()
 }
 
 /// The outcome of applying a health check result, and whether the check was passing before.

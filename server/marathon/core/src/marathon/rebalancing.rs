@@ -113,7 +113,8 @@ impl Marathon {
         let count = |offer: &&Offer| {
             locations.get(&location(&offer.host, &offer.attributes)).map_or(0, Vec::len)
         };
-        let usable: Vec<&Offer> = offers.iter().filter(|offer| !self.avoids(offer)).collect();
+        let is_usable = |offer: &&Offer| offer.role == *spec.role() && !self.avoids(offer);
+        let usable: Vec<&Offer> = offers.iter().filter(is_usable).collect();
         let mut emptier =
             usable.into_iter().filter(|offer| count(offer) + 2 <= fullest.len()).peekable();
         emptier.peek()?;

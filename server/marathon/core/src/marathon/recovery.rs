@@ -56,7 +56,7 @@ impl Marathon {
     /// Creates a core without any records.
     pub fn new(start: Start) -> Self {
         let state = Snapshot {
-            tree: Tree::new(start.settings.service_ports.clone()),
+            tree: Tree::new(start.settings.service_ports.clone(), start.settings.role.clone()),
             // Start from a random revision, so that load balancers do not confuse this leader's revisions with the
             // previous leader's.
             traffic_revision: Entropy::new(!start.seed).below(1 << 52),

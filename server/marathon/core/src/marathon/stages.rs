@@ -29,6 +29,9 @@ impl Marathon {
 
     pub(super) fn store_strategy(&mut self, app: &AppId, strategy: Strategy) {
         self.moves.enable(app, strategy.rebalances());
+        if let Some(watched) = self.state.tree.get(app).filter(|_| strategy.rebalances()).cloned() {
+            self.join(watched.spec.role());
+        }
         if strategy != Strategy::default() {
             self.persist(extensions::put_strategy(app, &strategy));
             self.state.strategies.insert(app.clone(), strategy);

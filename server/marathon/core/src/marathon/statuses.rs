@@ -102,7 +102,8 @@ impl Marathon {
             self.publish(events::status_update(&instance, run, update, wall));
         }
         // Record the health even if nothing else in the update is new.
-        let is_new_health = condition.life_stage().is_some() && self.apply_reported_health(&mut instance, update);
+        let is_new_health =
+            condition.life_stage().is_some() && self.apply_reported_health(&mut instance, update);
         if reported.is_terminal() {
             self.task_ended(&instance, update, is_being_killed);
         }
@@ -256,11 +257,13 @@ impl Marathon {
 
 /// Records the task's message and the result of its `check`. Returns whether either has changed.
 fn record_details(task: &mut Task, update: &StatusUpdate) -> bool {
-    let (is_staging, has_ended) = (update.state == TaskState::Staging, task.condition.is_terminal());
+    let (is_staging, has_ended) =
+        (update.state == TaskState::Staging, task.condition.is_terminal());
     // A staging update that has a `reason` is a reconciliation reply and carries no progress message.
     let is_kept = has_ended || (is_staging && update.reason.is_none());
     let reported = update.message.as_deref().filter(|text| is_kept && !text.is_empty());
-    let message = reported.map(|text| text.chars().take(MAX_MESSAGE_CHARS).collect::<String>().into());
+    let message =
+        reported.map(|text| text.chars().take(MAX_MESSAGE_CHARS).collect::<String>().into());
     let message = message.or_else(|| task.message.clone().filter(|_| is_staging));
     let check = update.check.or(task.check).filter(|_| !has_ended);
     let is_change = (&message, check) != (&task.message, task.check);

@@ -51,11 +51,12 @@ impl Marathon {
     pub(super) fn subscribed(&mut self, framework: FrameworkId, master: &str) {
         let is_new = self.state.framework.as_ref() != Some(&framework);
         self.state.master = Some(Arc::from(master));
-        let revived = self.subscription.roles.get(&Role::any()).and_then(|it| it.revived);
+        let role = self.settings.role.clone();
+        let revived = self.subscription.roles.get(&role).and_then(|it| it.revived);
         self.subscription = Subscription {
             is_connected: true,
             wants_offers: true,
-            roles: [(Role::any(), Demand { revived, ..Demand::default() })].into(),
+            roles: [(role, Demand { revived, ..Demand::default() })].into(),
             launch_timeouts_from: Some(self.now + self.settings.overdue_initial_delay),
             ..Subscription::default()
         };
@@ -68,6 +69,11 @@ impl Marathon {
         } else {
             let connected = events::scheduler_connected(None, master, wall);
             self.publish(Event::SchedulerReregistered(connected));
+        }
+        let rebalanced = self.state.strategies.iter().filter(|(_, it)| it.rebalances());
+        let rebalanced = rebalanced.filter_map(|(app, _)| self.state.tree.get(app));
+        for role in Vec::from_iter(rebalanced.map(|it| it.spec.role().clone())) {
+            self.join(&role);
         }
         self.await_inverse_offers();
         self.resume_talks();
@@ -121,20 +127,28 @@ impl Marathon {
         if !self.subscription.is_connected {
             return;
         }
-        let (any, own) = (Role::any(), Role::from(residence::ROLE));
+        let own = Role::from(residence::ROLE);
         let has_grown = std::mem::take(&mut self.subscription.wants_offers);
-        // New machines are only discovered through offers, so do not suppress offers while rebalancing is enabled.
-        self.demand(&any, !self.launches.is_idle(&any) || self.moves.is_enabled(), has_grown);
-        let is_wanted = !self.launches.is_idle(&own)
-            || self.register.surveys_until.is_some_and(|it| it > self.now);
-        // The master's `--roles` or ACLs may forbid this role, which must not cost the subscription.
-        if (is_wanted || self.has_talks()) && !self.subscription.roles.contains_key(&own) {
-            self.subscription.roles.insert(own.clone(), Demand::default());
+        let is_surveying = self.register.surveys_until.is_some_and(|it| it > self.now);
+        let mut needed: Vec<_> = self.launches.busy_roles().cloned().collect();
+        needed.extend((is_surveying || self.has_talks()).then(|| own.clone()));
+        needed.iter().for_each(|role| self.join(role));
+        for role in Vec::from_iter(self.subscription.roles.keys().cloned()) {
+            // New machines are only discovered through offers, so do not suppress offers while rebalancing is enabled.
+            let is_watched = if role == own { is_surveying } else { self.moves.is_enabled() };
+            self.demand(&role, is_watched || !self.launches.is_idle(&role), has_grown);
+        }
+    }
+
+    /// Subscribes to one more role. The master's `--roles` or ACLs may forbid it, which must cost neither the
+    /// subscription nor the other roles.
+    pub(super) fn join(&mut self, role: &Role) {
+        if self.subscription.is_connected && !self.subscription.roles.contains_key(role) {
+            self.subscription.roles.insert(role.clone(), Demand::default());
             let roles =
                 self.subscription.roles.iter().map(|(role, it)| (role.clone(), it.is_suppressed));
             self.call(Call::SetRoles(roles.collect()));
         }
-        self.demand(&own, is_wanted, has_grown);
     }
 
     fn demand(&mut self, role: &Role, is_wanted: bool, has_grown: bool) {

@@ -146,7 +146,6 @@ impl Tally {
 pub(crate) fn field_value(field: &str, host: &str, attributes: &Attributes) -> Option<String> {
     match field {
         "hostname" | "@hostname" => Some(host.to_owned()),
-        "@region" | "@zone" => None, // Offers carry no fault domain yet.
         name => attributes.get(name).map(|value| value.to_string().replace(", ", ",")),
     }
 }

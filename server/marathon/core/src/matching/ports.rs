@@ -81,7 +81,9 @@ fn wanted(networking: &Networking) -> Vec<Wanted> {
     match networking {
         Networking::Host { port_definitions, require_ports } => port_definitions
             .iter()
-            .map(|port| if *require_ports { numbered(port.port) } else { Wanted::Any })
+            .map(|it| {
+                it.host_port.or(require_ports.then_some(it.port)).map_or(Wanted::Any, numbered)
+            })
             .collect(),
         Networking::Bridge { port_mappings, .. } | Networking::Container { port_mappings, .. } => {
             let mapped = port_mappings.iter();

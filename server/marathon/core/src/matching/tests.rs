@@ -46,7 +46,7 @@ fn on(offer: &Offer) -> Instance {
         started_at: None,
         ports: Vec::new(),
         addresses: Vec::new(),
-        tasks: vec![Task::new(identity::task_of(&id, 1), condition, None, CONFIGURATION)],
+        tasks: vec![Task::new(identity::task_of(&id, 1), Condition::Running, None, CONFIGURATION)],
     };
     Instance {
         app: identity::app_of(&id).unwrap(),

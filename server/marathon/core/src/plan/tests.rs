@@ -24,7 +24,7 @@ fn steps(
 ) -> Result<Vec<String>, CyclicDependencies> {
     let id = |definition: &Arc<VersionedRunSpec>| definition.spec.id().clone();
     let targets = changes.iter().filter_map(|(_, target)| target.as_ref());
-    let mut tree = Tree::new(10_000..=20_000);
+    let mut tree = Tree::new(10_000..=20_000, model::Role::any());
     targets.chain(kept).for_each(|definition| tree.insert(Arc::clone(definition)));
     let intents = changes.iter().map(|(original, target)| Intent {
         app: target.as_ref().or(original.as_ref()).map(id).unwrap(),

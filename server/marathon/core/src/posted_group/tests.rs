@@ -19,7 +19,11 @@ fn id(text: &str) -> PathId {
 fn parse(body: &Value) -> Result<(PathId, GroupChange), InvalidDefinition> {
     let mut tree = Tree::default();
     tree.touch_group(&id("/shop"), Timestamp::parse(CURRENT).unwrap());
-    parse_group(read(body.to_string().as_bytes())?, &id("/shop"), &tree, Some("blue"))
+    parse_group(
+        read(body.to_string().as_bytes())?,
+        &id("/shop"),
+        crate::roles::Defaults { tree: &tree, network: Some("blue") },
+    )
 }
 
 fn app(id: &str) -> Value {

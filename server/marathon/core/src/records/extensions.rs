@@ -13,7 +13,7 @@ use model::{AgentId, AppId, InstanceId, PathId, RecordWrite, Timestamp};
 use wire::volumes::Protection;
 
 use super::paths::parse_id;
-use super::{DamagedRecord, Stored, put, read};
+use super::{DamagedRecord, Stored, put, put_extended, read, read_extended};
 use crate::change::{Change, End, Kind, Transition};
 use crate::command::Caller;
 use crate::document::{Collection, Document, DocumentKey};
@@ -122,7 +122,7 @@ impl fmt::Display for Path {
 pub(crate) fn put_group(id: &PathId, group: Option<&Group>) -> RecordWrite {
     let path = Path::Group(id.clone());
     match group {
-        Some(group) => path.put(group),
+        Some(group) => put_extended(&path, group, group.enforces_role.then_some(true)),
         None => path.delete(),
     }
 }
@@ -132,7 +132,9 @@ pub(crate) fn put_change(change: &Change) -> impl Iterator<Item = RecordWrite> {
     let parts = (0..count_parts(change)).map(move |number| {
         let apps: Vec<_> = apps.by_ref().take(APPS_PER_PART).collect();
         let groups: Vec<_> = groups.by_ref().take(GROUPS_PER_PART).collect();
-        Path::ChangePart(change.version, number).put((apps, groups))
+        let enforced: Vec<_> = groups.iter().map(|(_, group)| group.enforcement()).collect();
+        let enforced = enforced.as_flattened().contains(&true).then_some(enforced);
+        put_extended(&Path::ChangePart(change.version, number), (apps, groups), enforced)
     });
     parts.chain([put_change_head(change)])
 }
@@ -210,6 +212,15 @@ fn read_json<T: serde::de::DeserializeOwned>(
         .map_err(|error| DamagedRecord::new(path, error))
 }
 
+fn read_part(path: &str, value: &Bytes) -> Result<Part, DamagedRecord> {
+    let ((apps, mut groups), enforced): (Part, Vec<[bool; 2]>) = read_extended(path, value)?;
+    for ((_, group), [before, after]) in groups.iter_mut().zip(enforced) {
+        group.before.iter_mut().for_each(|it| it.enforces_role = before);
+        group.after.iter_mut().for_each(|it| it.enforces_role = after);
+    }
+    Ok((apps, groups))
+}
+
 fn read_strategy(path: &str, json: &str) -> Result<Strategy, DamagedRecord> {
     let posted = serde_json::from_str(json).map_err(|error| DamagedRecord::new(path, error))?;
     Strategy::parse(posted).map_err(|error| DamagedRecord::new(path, error))
@@ -238,7 +249,8 @@ impl Extensions {
         let Some(parsed) = Path::parse(path) else { return Ok(()) };
         match parsed {
             Path::Group(id) => {
-                self.groups.insert(id, read(path, value)?);
+                let (group, enforces_role) = read_extended(path, value)?;
+                self.groups.insert(id, Group { enforces_role, ..group });
             }
             Path::Change(version) => {
                 let (deployment, kind, caller, end) = read::<Head>(path, value)?;
@@ -251,7 +263,7 @@ impl Extensions {
                 );
             }
             Path::ChangePart(version, number) => {
-                self.parts.push((version, number, read(path, value)?))
+                self.parts.push((version, number, read_part(path, value)?))
             }
             Path::Strategy(app) => {
                 self.strategies.insert(app, read_strategy(path, &read::<String>(path, value)?)?);

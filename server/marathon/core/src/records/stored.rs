@@ -134,7 +134,11 @@ impl From<&Instance> for StoredInstance {
 }
 
 impl StoredInstance {
-    pub(super) fn restore(self, id: InstanceId, tasks: Vec<StoredTask>) -> Result<Instance, String> {
+    pub(super) fn restore(
+        self,
+        id: InstanceId,
+        tasks: Vec<StoredTask>,
+    ) -> Result<Instance, String> {
         let condition = Condition::from_name(&self.condition)?;
         Ok(Instance {
             id,
@@ -177,7 +181,8 @@ impl StoredRun {
         since: Timestamp,
         tasks: Vec<StoredTask>,
     ) -> Result<Run, String> {
-        let mut tasks = tasks.into_iter().map(StoredTask::restore).collect::<Result<Vec<_>, _>>()?;
+        let mut tasks =
+            tasks.into_iter().map(StoredTask::restore).collect::<Result<Vec<_>, _>>()?;
         if tasks.is_empty() {
             let state = self.state.as_deref().map(task_state).transpose()?;
             tasks = vec![Task::new(self.id, condition, state, since)];

@@ -58,7 +58,12 @@ fn an_instance_round_trips() {
             started_at: Some(at),
             ports: vec![31_000, 31_001],
             addresses: vec!["172.17.0.2".parse().unwrap(), "::1".parse().unwrap()],
-            tasks: vec![Task::new(TaskId::from("web_nginx.instance-c0caec0a._app.3"), Condition::UnreachableInactive, Some(TaskState::Unreachable), at)],
+            tasks: vec![Task::new(
+                TaskId::from("web_nginx.instance-c0caec0a._app.3"),
+                Condition::UnreachableInactive,
+                Some(TaskState::Unreachable),
+                at,
+            )],
         }),
         healthy: Some(true),
         checks: Default::default(),
@@ -96,7 +101,7 @@ fn records_from_the_first_release_are_still_readable() {
     let bytes = Bytes::from_static(include_bytes!("golden/instance.v1"));
     let instance = read_instance(path, InstanceId::from("nginx.instance-1"), &bytes).unwrap();
     assert_eq!((instance.condition, instance.incarnation), (Condition::Provisioned, 2));
-    assert_eq!(instance.task.unwrap().ports, [31_030]);
+    assert_eq!(instance.run.unwrap().ports, [31_030]);
 
     let path = "/marathon/apps/nginx/versions/5";
     let bytes = Bytes::from_static(include_bytes!("golden/version.v1"));

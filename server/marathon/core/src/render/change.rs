@@ -58,7 +58,7 @@ pub fn preview(preview: &Preview) -> json::Preview {
 
 /// Renders a preview in the original Marathon's dry-run format.
 pub fn dry_run(preview: &Preview) -> DryRun {
-    DryRun { steps: preview.plan.steps.iter().map(super::step).collect() }
+    DryRun { steps: super::deployment::steps(&preview.plan).collect() }
 }
 
 fn summary(change: &Change, scope: &PathId, max_apps: usize) -> json::Change {
@@ -107,6 +107,7 @@ fn summary(change: &Change, scope: &PathId, max_apps: usize) -> json::Change {
 fn group_change(id: &PathId, group: &Transition<Group>) -> json::GroupChange {
     let settings = |group: &Group| json::GroupSettings {
         dependencies: group.dependencies.iter().map(ToString::to_string).collect(),
+        enforce_role: group.enforces_role,
     };
     json::GroupChange {
         id: id.to_string(),

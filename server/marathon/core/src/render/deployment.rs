@@ -17,18 +17,20 @@ pub fn deployments(snapshot: &Snapshot) -> Vec<Deployment> {
 pub fn deployment(snapshot: &Snapshot, running: &deployment::Deployment) -> Deployment {
     let plan = &running.plan;
     let actions = running.step().map_or(&[][..], |step| &step.actions);
+    let (pods, apps): (Vec<_>, Vec<_>) =
+        running.affected().into_iter().partition(|it| plan.has_pod(it));
     Deployment {
         id: plan.id.to_string(),
-        steps: plan.steps.iter().map(step).collect(),
+        steps: steps(plan).collect(),
         version: plan.version.to_rfc3339_millis(),
-        affected_apps: running.affected().into_iter().map(ToString::to_string).collect(),
-        affected_pods: Vec::new(),
+        affected_apps: apps.into_iter().map(ToString::to_string).collect(),
+        affected_pods: pods.into_iter().map(ToString::to_string).collect(),
         current_actions: actions
             .iter()
-            .map(|action| CurrentAction {
-                action: action.kind.name().to_owned(),
-                app: action.app.to_string(),
-                readiness_check_results: super::readiness_results(snapshot, &action.app),
+            .map(|current| {
+                let Action { action, app, pod } = action(plan, current);
+                let readiness_check_results = super::readiness_results(snapshot, &current.app);
+                CurrentAction { action, app, pod, readiness_check_results }
             })
             .collect(),
         current_step: count(running.current_step),
@@ -40,18 +42,30 @@ pub fn deployment(snapshot: &Snapshot, running: &deployment::Deployment) -> Depl
 pub(crate) fn plan(plan: &deployment::DeploymentPlan) -> DeploymentPlan {
     DeploymentPlan {
         id: plan.id.to_string(),
-        steps: plan.steps.iter().map(step).collect(),
+        steps: steps(plan).collect(),
         version: plan.version.to_rfc3339_millis(),
     }
 }
 
-/// One step.
-pub(crate) fn step(step: &deployment::DeploymentStep) -> DeploymentStep {
-    let action = |action: &deployment::Action| Action {
-        action: action.kind.name().to_owned(),
-        app: action.app.to_string(),
-    };
-    DeploymentStep { actions: step.actions.iter().map(action).collect() }
+pub(super) fn steps(plan: &deployment::DeploymentPlan) -> impl Iterator<Item = DeploymentStep> {
+    plan.steps.iter().map(|it| step(plan, it))
+}
+
+/// One step of `plan`.
+pub(crate) fn step(
+    plan: &deployment::DeploymentPlan,
+    step: &deployment::DeploymentStep,
+) -> DeploymentStep {
+    DeploymentStep { actions: step.actions.iter().map(|it| action(plan, it)).collect() }
+}
+
+fn action(plan: &deployment::DeploymentPlan, action: &deployment::Action) -> Action {
+    let (name, id) = (action.kind.name(), action.app.to_string());
+    if plan.has_pod(&action.app) {
+        Action { action: name.replace("Application", "Pod"), app: String::new(), pod: id }
+    } else {
+        Action { action: name.to_owned(), app: id, pod: String::new() }
+    }
 }
 
 /// The response to a request that started a deployment.

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use model::PathId;
-use wire::marathon::Group;
+use wire::marathon::{Group, PodStatus};
 
+use super::pod_status;
 use crate::change::Subtree;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::{App, Snapshot};
@@ -15,7 +16,7 @@ use crate::snapshot::{App, Snapshot};
 pub struct GroupEmbed {
     /// Whether to include the apps directly in the group.
     pub apps: bool,
-    /// Whether to include the list of pods, which is always empty.
+    /// Whether to include the pods directly in the group.
     pub pods: bool,
     /// Whether to include the direct subgroups.
     pub groups: bool,
@@ -48,15 +49,36 @@ pub fn group<A>(
     embed: GroupEmbed,
     render: &dyn Fn(&App) -> A,
 ) -> Option<Group<A>> {
-    subtree(&snapshot.subtree(id), id, embed, &|app| render(&snapshot.apps[app.spec.id()]))
+    let app = |it: &Arc<VersionedRunSpec>| &*snapshot.apps[it.spec.id()];
+    nest(&snapshot.subtree(id), id, embed, &|it| render(app(it)), &|it| {
+        pod_status(snapshot, app(it))
+    })
 }
 
-/// Renders the group `id`, which is the root of `tree`. The tree may be a historical version.
+/// Renders the group `id`, which is the root of `tree`. The tree may be a historical version, so its pods have only
+/// their definitions.
 pub fn subtree<A>(
     tree: &Subtree,
     id: &PathId,
     embed: GroupEmbed,
     render: &dyn Fn(&Arc<VersionedRunSpec>) -> A,
+) -> Option<Group<A>> {
+    let defined = |it: &Arc<VersionedRunSpec>| {
+        Some(PodStatus {
+            id: it.spec.id().to_string(),
+            spec: super::pod(it)?,
+            ..PodStatus::default()
+        })
+    };
+    nest(tree, id, embed, render, &defined)
+}
+
+fn nest<A>(
+    tree: &Subtree,
+    id: &PathId,
+    embed: GroupEmbed,
+    render: &dyn Fn(&Arc<VersionedRunSpec>) -> A,
+    render_pod: &dyn Fn(&Arc<VersionedRunSpec>) -> Option<PodStatus>,
 ) -> Option<Group<A>> {
     let shown = tree.groups.iter().filter(|(group, _)| embed.groups || *group == id);
     let mut groups: BTreeMap<&PathId, Group<A>> = shown
@@ -65,6 +87,7 @@ pub fn subtree<A>(
                 id: id.to_string(),
                 dependencies: group.dependencies.iter().map(ToString::to_string).collect(),
                 version: group.version.to_rfc3339_millis(),
+                enforce_role: group.enforces_role,
                 apps: embed.apps.then(Vec::new),
                 pods: embed.pods.then(Vec::new),
                 groups: embed.groups.then(Vec::new),
@@ -73,8 +96,11 @@ pub fn subtree<A>(
         })
         .collect();
     for (app, definition) in &tree.apps {
-        if let Some(apps) = groups.get_mut(&app.parent()?).and_then(|group| group.apps.as_mut()) {
-            apps.push(render(definition));
+        let Some(group) = groups.get_mut(&app.parent()?) else { continue };
+        if definition.spec.is_pod() {
+            group.pods.iter_mut().for_each(|pods| pods.extend(render_pod(definition)));
+        } else {
+            group.apps.iter_mut().for_each(|apps| apps.push(render(definition)));
         }
     }
     // Children sort after their parents, and groups are popped from the end. So by the time a group is popped, all its

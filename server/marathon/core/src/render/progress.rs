@@ -14,7 +14,7 @@ pub fn progress(snapshot: &Snapshot, running: &Deployment) -> json::Deployment {
         version: running.plan.version.to_rfc3339_millis(),
         paused: running.is_paused,
         current_step: running.current_step,
-        steps: running.plan.steps.iter().map(super::step).collect(),
+        steps: super::deployment::steps(&running.plan).collect(),
         stages: running.staged.iter().map(|(app, upgrade)| stage(snapshot, app, upgrade)).collect(),
     }
 }

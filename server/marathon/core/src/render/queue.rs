@@ -44,7 +44,8 @@ pub fn queue_item(entry: &QueueEntry, app: &App, now: Instant, with_offers: bool
         },
         last_unused_offers: with_offers
             .then(|| offers.last_unused.values().map(|unused| unused_offer(unused)).collect()),
-        app: super::app(&app.definition),
+        app: (!app.definition.spec.is_pod()).then(|| super::app(&app.definition)),
+        pod: super::pod(&app.definition),
     }
 }
 
@@ -67,6 +68,7 @@ fn unused_offer(unused: &queue::UnusedOffer) -> UnusedOffer {
             attributes: offer
                 .attributes
                 .iter()
+                .filter(|(name, _)| !name.starts_with('@'))
                 .map(|(name, value)| attribute(name, value))
                 .collect(),
         },

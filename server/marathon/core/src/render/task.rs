@@ -8,6 +8,7 @@ use wire::marathon::{HealthCheckResult, IpAddress, ReadinessCheckResult, Readine
 use crate::health::Health;
 use crate::instance::{self, Condition, Instance};
 use crate::matching::ports;
+use crate::offer::{REGION, ZONE};
 use crate::residence::LocalVolume;
 use crate::run_spec::RunSpec;
 use crate::snapshot::{App, Snapshot};
@@ -19,12 +20,6 @@ pub fn task(instance: &Instance) -> Option<Task> {
     let run = instance.run.as_ref()?;
     let is_active = instance.condition.is_active();
     let state = instance.task_state().map_or("TASK_STAGING", model::TaskState::name);
-    let volume = |it: &LocalVolume| wire::marathon::LocalVolume {
-        run_spec_id: instance.app.to_string(),
-        container_path: it.name.clone(),
-        uuid: it.uuid().to_owned(),
-        persistence_id: it.id.to_string(),
-    };
     Some(Task {
         app_id: instance.app.to_string(),
         check_result: run.tasks[0].check.map(super::check::check_result),
@@ -39,11 +34,21 @@ pub fn task(instance: &Instance) -> Option<Task> {
         staged_at: is_active.then(|| run.staged_at.to_rfc3339_millis()),
         started_at: run.started_at.filter(|_| is_active).map(|time| time.to_rfc3339_millis()),
         version: is_active.then(|| instance.version.to_rfc3339_millis()),
-        local_volumes: instance.volumes.iter().map(volume).collect(),
-        region: None,
-        zone: None,
+        local_volumes: local_volumes(instance),
+        region: run.attribute(REGION),
+        zone: run.attribute(ZONE),
         role: run.role.to_string(),
     })
+}
+
+pub(super) fn local_volumes(instance: &Instance) -> Vec<wire::marathon::LocalVolume> {
+    let volume = |it: &LocalVolume| wire::marathon::LocalVolume {
+        run_spec_id: instance.app.to_string(),
+        container_path: it.name.clone(),
+        uuid: it.uuid().to_owned(),
+        persistence_id: it.id.to_string(),
+    };
+    instance.volumes.iter().map(volume).collect()
 }
 
 /// The health check results, in the order in which the checks are defined. Checks that have no result are left out.
@@ -93,7 +98,7 @@ pub fn all_tasks(snapshot: &Snapshot, conditions: &[Condition]) -> Vec<Task> {
     let is_wanted =
         |instance: &Instance| conditions.is_empty() || conditions.contains(&instance.condition);
     let mut tasks = Vec::new();
-    for (id, app) in &snapshot.apps {
+    for (id, app) in snapshot.plain_apps() {
         let service_ports = app.definition.spec.service_ports();
         let wanted = snapshot.listed_instances(id).filter(|instance| is_wanted(instance));
         tasks.extend(

@@ -55,7 +55,12 @@ fn instance(id: &str, host: &str, agent: &str, state: Option<TaskState>) -> Arc<
             started_at: is_running.then(|| time("2023-11-27T08:15:06.311Z")),
             ports: vec![31_030],
             addresses: if is_running { vec!["172.17.0.2".parse().unwrap()] } else { Vec::new() },
-            tasks: vec![Task::new(TaskId::generate(format_args!("{id}._app.1")), condition, state, time("2023-11-27T08:15:03.020Z"))],
+            tasks: vec![Task::new(
+                TaskId::generate(format_args!("{id}._app.1")),
+                if is_running { Condition::Running } else { Condition::Staging },
+                state,
+                time("2023-11-27T08:15:03.020Z"),
+            )],
         }),
         healthy: None,
         checks: Default::default(),
@@ -226,7 +231,7 @@ fn the_text_form_omits_tasks_without_a_host_port() {
     let mut snapshot = scaling();
     let running = instance(RUNNING, "10.0.0.11", "S0", Some(TaskState::Running));
     let mut unmapped = Instance::clone(&running);
-    unmapped.task.as_mut().unwrap().ports = vec![0];
+    unmapped.run.as_mut().unwrap().ports = vec![0];
     let by_id = OrdMap::unit(unmapped.id.clone(), Arc::new(unmapped));
     snapshot.instances.insert(running.app.clone(), by_id);
     assert_eq!(tasks_text(&snapshot, &snapshot.apps), "nginx\t33180\t\n");
@@ -236,13 +241,13 @@ fn the_text_form_omits_tasks_without_a_host_port() {
 fn a_task_that_waits_for_relaunch_keeps_only_its_state() {
     let running = instance(RUNNING, "10.0.0.11", "S0", Some(TaskState::Running));
     let mut failed = Instance { condition: Condition::Failed, ..(*running).clone() };
-    failed.task.as_mut().unwrap().state = Some(TaskState::Failed);
+    failed.run.as_mut().unwrap().tasks[0].state = Some(TaskState::Failed);
     let body = json_of(task(&failed).unwrap());
     assert_eq!((&body["state"], &body["ports"]), (&json!("TASK_FAILED"), &json!([])));
     for member in ["stagedAt", "startedAt", "version"] {
         assert_eq!(body.get(member), None, "{member}");
     }
-    failed.task = None;
+    failed.run = None;
     assert_eq!(task(&failed), None);
 }
 

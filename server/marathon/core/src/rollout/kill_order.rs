@@ -15,8 +15,7 @@ pub(crate) fn sort(instances: &mut [&Instance], definition: &VersionedRunSpec) {
     let current = definition.info.last_config_change_at;
     let youngest_first = definition.spec.kill_selection() == KillSelection::YoungestFirst;
     instances.sort_by_key(|instance| {
-        let since =
-            instance.run.as_ref().and_then(|run| run.started_at).unwrap_or(instance.since);
+        let since = instance.run.as_ref().and_then(|run| run.started_at).unwrap_or(instance.since);
         let age =
             if youngest_first { Reverse(since.as_millis()) } else { Reverse(-since.as_millis()) };
         (rank(instance), instance.version >= current, age)

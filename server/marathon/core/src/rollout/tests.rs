@@ -43,7 +43,7 @@ fn instance(id: InstanceId, number: usize, version: Timestamp, condition: Condit
         started_at: Some(at),
         ports: Vec::new(),
         addresses: Vec::new(),
-        tasks: vec![Task::new(identity::task_of(&id, 1), condition, None, at)],
+        tasks: vec![crate::instance::Task::new(identity::task_of(&id, 1), condition, None, at)],
     };
     Instance {
         id,
@@ -53,7 +53,7 @@ fn instance(id: InstanceId, number: usize, version: Timestamp, condition: Condit
         condition,
         since: at,
         incarnation: 1,
-        task: (condition != Condition::Scheduled).then_some(run),
+        run: (condition != Condition::Scheduled).then_some(run),
         healthy: None,
         checks: Default::default(),
         volumes: Vec::new(),

@@ -3,13 +3,14 @@
 use proto::mesos::v1;
 use proto::mesos::v1::check_info::{Command, Http, Tcp, Type};
 
+use super::check_command;
 use crate::endpoint;
 use crate::instance::Run;
-use crate::run_spec::{CheckAction, ExecCommand, RunSpec};
+use crate::run_spec::{CheckAction, RunSpec, Workload};
 
-/// Builds the task's `CheckInfo`; `None` if the app has no `check`.
-pub(super) fn of_task(spec: &RunSpec, run: &Run) -> Option<v1::CheckInfo> {
-    let check = spec.check()?;
+/// Builds the task's `CheckInfo`; `None` if it has no `check`.
+pub(super) fn of_task(spec: &RunSpec, run: &Run, workload: &Workload) -> Option<v1::CheckInfo> {
+    let check = workload.check.as_ref()?;
     let port = check.action.port();
     let port = port.and_then(|port| endpoint::local_port(spec, run, port)).map(u32::from);
     let mut info = v1::CheckInfo {
@@ -29,16 +30,8 @@ pub(super) fn of_task(spec: &RunSpec, run: &Run) -> Option<v1::CheckInfo> {
         }
         CheckAction::Exec(exec) => {
             info.r#type = Some(Type::Command.into());
-            info.command = Some(Command { command: command(exec) });
+            info.command = Some(Command { command: check_command(exec) });
         }
     }
     Some(info)
-}
-
-fn command(exec: &ExecCommand) -> v1::CommandInfo {
-    let (shell, value, arguments) = match exec {
-        ExecCommand::Shell(line) => (true, Some(line.clone()), Vec::new()),
-        ExecCommand::Argv(argv) => (false, argv.first().cloned(), argv.clone()),
-    };
-    v1::CommandInfo { shell: Some(shell), value, arguments, ..v1::CommandInfo::default() }
 }

@@ -3,6 +3,7 @@
 use model::v1::resources_to_v1;
 use proto::mesos::{ENFORCE_KILLS_LABEL, v1};
 
+use super::share;
 use crate::effect::Launch;
 use crate::identity::custom_executor_of;
 use crate::instance::Run;
@@ -18,15 +19,11 @@ pub(super) fn hand_over(
     run: &Run,
 ) -> Option<v1::TaskInfo> {
     let spec = &launch.definition.spec;
-    let wanted = matching::wanted_by_executor(spec);
-    let own = match launch.resources.volumes().next() {
-        Some((volume, _)) => wanted.with_reservation(volume.reservations().last())?,
-        None => launch.resources.pick(&wanted)?,
-    };
+    let own = share(&launch.resources, &matching::wanted_by_executor(spec))?;
     info.resources = resources_to_v1(&launch.resources.checked_sub(&own)?, Some(&run.role));
     let command = v1::CommandInfo {
         shell: Some(true),
-        value: Some(executor.shell_command(spec.command())),
+        value: Some(executor.shell_command(&spec.workload().command)),
         arguments: Vec::new(),
         ..info.command.take()?
     };

@@ -3,13 +3,15 @@
 use proto::mesos::v1;
 use proto::mesos::v1::health_check::{HttpCheckInfo, TcpCheckInfo, Type};
 
+use super::check_command;
 use crate::endpoint;
 use crate::instance::Run;
-use crate::run_spec::{HealthCheck, IpProtocol, Probe, Prober, RunSpec};
+use crate::run_spec::{HealthCheck, IpProtocol, Probe, Prober, RunSpec, Workload};
 
-/// The first of the app's Mesos-run health checks; `None` if there is none.
-pub(super) fn of_task(spec: &RunSpec, run: &Run) -> Option<v1::HealthCheck> {
-    let check = spec.health_checks().iter().find(|check| check.prober() == Prober::Mesos)?;
+/// The first of the task's Mesos-run health checks; `None` if there is none.
+pub(super) fn of_task(spec: &RunSpec, run: &Run, workload: &Workload) -> Option<v1::HealthCheck> {
+    let own = spec.health_checks().get(workload.health_checks.clone())?;
+    let check = own.iter().find(|check| check.prober() == Prober::Mesos)?;
     let port = endpoint::port_of(check);
     let port = port.and_then(|port| endpoint::local_port(spec, run, port)).map(u32::from);
     let mut info = v1::HealthCheck {
@@ -35,13 +37,9 @@ pub(super) fn of_task(spec: &RunSpec, run: &Run) -> Option<v1::HealthCheck> {
             info.r#type = Some(Type::Tcp.into());
             info.tcp = Some(TcpCheckInfo { protocol: Some(protocol(check)), port: port? });
         }
-        Probe::Command(value) => {
+        Probe::Command(exec) => {
             info.r#type = Some(Type::Command.into());
-            info.command = Some(v1::CommandInfo {
-                shell: Some(true),
-                value: Some(value.clone()),
-                ..v1::CommandInfo::default()
-            });
+            info.command = Some(check_command(exec));
         }
     }
     Some(info)

@@ -6,7 +6,12 @@ use serde_json::{Value, json};
 use super::*;
 use crate::instance::{Condition, Goal, Instance};
 use crate::matching;
-use crate::run_spec::VersionedRunSpec;
+use crate::run_spec::{RunSpec, VersionedRunSpec};
+
+fn variables_of(launch: &Launch) -> BTreeMap<String, String> {
+    let run = launch.instance.run.as_ref().unwrap();
+    environment::variables(launch, run, run.lead(), launch.definition.spec.workload())
+}
 
 fn launch(posted: Value, ports: &[u16]) -> Launch {
     let spec = RunSpec::parse(serde_json::from_value(posted).unwrap()).unwrap();
@@ -38,6 +43,7 @@ fn launch(posted: Value, ports: &[u16]) -> Launch {
     };
     let definition = VersionedRunSpec::new(spec, version);
     Launch {
+        has_enforced_role: false,
         instance: Arc::new(instance),
         resources: matching::wanted(&definition, ports),
         definition: Arc::new(definition),
@@ -171,7 +177,7 @@ fn a_command_without_a_container_names_its_program() {
     let command = task_info(&launch).unwrap().command.unwrap();
     assert_eq!((command.shell, command.value.as_deref()), (Some(false), Some("sleep")));
     assert_eq!(command.arguments, ["sleep", "1"]);
-    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
+    let variables = variables_of(&launch);
     assert_eq!(variables.get("MARATHON_APP_DOCKER_IMAGE"), None);
     assert_eq!(variables.get("PORT_DEFAULT").map(String::as_str), Some("31000"));
 }
@@ -191,14 +197,14 @@ fn a_mesos_container_carries_only_its_volumes() {
             {"mode": "RO", "container_path": "data", "host_path": "/srv/data"},
             {"mode": "RW", "container_path": "/opt/own", "host_path": "own"}]})
     );
-    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
+    let variables = variables_of(&launch);
     assert_eq!(variables.get("MARATHON_APP_DOCKER_IMAGE"), None);
 }
 
 #[test]
 fn the_environment_names_the_app_its_ports_and_its_labels() {
     let launch = launch(nginx(), &[31_030, 31_500]);
-    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
+    let variables = variables_of(&launch);
     let expected = [
         ("MARATHON_APP_ID", "/web/nginx"),
         ("MARATHON_APP_VERSION", "2023-11-27T08:15:02.417Z"),
@@ -227,8 +233,7 @@ fn the_environment_names_the_app_its_ports_and_its_labels() {
 fn the_prefix_applies_only_to_the_host_and_port_variables() {
     let plain = launch(nginx(), &[31_030, 31_500]);
     let prefixed = Launch { env_vars_prefix: Arc::from("EKIDEN_"), ..plain.clone() };
-    let variables =
-        |launch: &Launch| environment::variables(launch, launch.instance.run.as_ref().unwrap());
+    let variables = variables_of;
     let mut expected = variables(&plain);
     // The app's own variables keep their names.
     expected.insert("EKIDEN_HOST".to_owned(), "10.0.0.11".to_owned());
@@ -248,7 +253,7 @@ fn host_networking_names_ports_by_their_definition() {
         "networks": [{"mode": "host"}],
         "portDefinitions": [{"port": 10000, "name": "default", "protocol": "tcp"}]});
     let launch = launch(posted, &[31_007]);
-    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
+    let variables = variables_of(&launch);
     for name in ["PORT", "PORT0", "PORTS", "PORT_10000", "PORT_DEFAULT"] {
         assert_eq!(variables.get(name).map(String::as_str), Some("31007"), "{name}");
     }
@@ -267,7 +272,7 @@ fn a_task_in_a_named_network_uses_both_host_and_container_ports() {
             "portMappings": [{"containerPort": 80, "name": "http"},
                 {"containerPort": 81, "hostPort": 0}, {"containerPort": 0}]}});
     let launch = launch(posted, &[0, 31_500, 0]);
-    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
+    let variables = variables_of(&launch);
     let own = variables["PORT2"].parse::<u16>().unwrap();
     assert!(own >= 1_025);
     let own = own.to_string();
@@ -403,7 +408,7 @@ fn labels_become_variables_unless_they_are_too_long() {
         "a.b": "1", "a-b": "2", "x".repeat(492): "fits", "y".repeat(493): "too long",
         "long": "v".repeat(512), "fits": "v".repeat(511)}});
     let launch = launch(posted, &[31_000]);
-    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
+    let variables = variables_of(&launch);
     let names = &variables["MARATHON_APP_LABELS"];
     assert_eq!(*names, format!("A_B FITS {}", "X".repeat(492)));
     assert_eq!(variables["MARATHON_APP_LABEL_A_B"], "1");
@@ -415,7 +420,7 @@ fn a_task_without_ports_gets_no_port_variables() {
     let posted = json!({"id": "/a", "args": ["-x"], "networks": [{"mode": "container/bridge"}],
         "container": {"docker": {"image": "busybox"}, "portMappings": []}});
     let launch = launch(posted, &[]);
-    let variables = environment::variables(&launch, launch.instance.run.as_ref().unwrap());
+    let variables = variables_of(&launch);
     assert!(!variables.keys().any(|name| name.starts_with("PORT")));
     let json = serde_json::to_value(task_info(&launch).unwrap()).unwrap();
     assert_eq!(json["command"]["arguments"], json!(["-x"]));
@@ -435,7 +440,7 @@ fn marathon_probes_the_container_address_if_there_is_no_host_port() {
             "portMappings": [{"containerPort": 80}, {"containerPort": 81, "hostPort": 0}]}});
     let launch = launch(posted, &[0, 31_500]);
     let spec = &launch.definition.spec;
-    let mut run = launch.instance.task.clone().unwrap();
+    let mut run = launch.instance.run.clone().unwrap();
     let endpoints = |run: &Run| -> Vec<Option<(String, u16)>> {
         let checks = spec.health_checks().iter();
         checks.map(|check| crate::endpoint::of_check(spec, run, check)).collect()
@@ -497,7 +502,7 @@ fn a_custom_executor_gets_the_command_the_container_and_its_own_resources() {
         json!({"labels": [{"key": "ekiden.enforce-kills", "value": "true"}]})
     );
     let own = model::v1::resources_from_v1(&executor.resources).unwrap();
-    assert_eq!(own, model::Resources::parse("cpus:0.3;mem:32;disk:10").unwrap());
+    assert_eq!(own, Resources::parse("cpus:0.3;mem:32;disk:10").unwrap());
     let line = "[ -x '/opt/run' ] || chmod ug+rx '/opt/run' && exec '/opt/run' --port $PORT0";
     let command =
         v1::CommandInfo { value: Some(line.to_owned()), ..plain.command.clone().unwrap() };

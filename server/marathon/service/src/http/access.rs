@@ -29,6 +29,8 @@ use crate::AskError;
 const DEPLOYABLE: &[&str] = &[
     "/v2/apps",
     "/v2/apps/{*rest}",
+    "/v2/pods",
+    "/v2/pods/{*rest}",
     "/v2/groups",
     "/v2/groups/{*rest}",
     "/v2/tasks/delete",

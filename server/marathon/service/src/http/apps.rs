@@ -40,7 +40,7 @@ async fn list(api: &Api, query: &Query) -> Result<Response, ApiError> {
     let filter = Filter::of(query)?;
     let embed = query.all("embed").fold(Embed::LIST, Embed::with);
     let snapshot = api.snapshot().await?;
-    let found = snapshot.apps.values().filter(|app| filter.matches(app));
+    let found = snapshot.plain_apps().map(|(_, app)| app).filter(|app| filter.matches(app));
     let apps: Vec<_> = found.map(|app| api.show_app(&snapshot, app, embed)).collect();
     Ok(Json(BTreeMap::from([("apps", apps)])).into_response())
 }
@@ -66,9 +66,9 @@ impl Filter {
 
     fn matches(&self, app: &App) -> bool {
         let spec = &app.definition.spec;
-        let cmd = match spec.command() {
+        let cmd = match &spec.workload().command {
             Command::Shell(shell) => shell.to_lowercase(),
-            Command::Arguments(_) | Command::ImageDefault => String::new(),
+            Command::Arguments(_) | Command::Program(_) | Command::ImageDefault => String::new(),
         };
         self.cmd.as_ref().is_none_or(|part| cmd.contains(part))
             && self.id.as_ref().is_none_or(|part| spec.id().as_str().contains(part))
@@ -81,11 +81,8 @@ async fn create(api: &Api, request: Request) -> Result<Response, ApiError> {
     let caller = caller(request.extensions(), request.uri());
     let base = base(request.headers(), api);
     let mut posted: PostedApp = body::json(request).await?;
-    api.name_networks(&mut posted);
+    api.defaults(&*api.snapshot().await?).fill_in(&mut posted);
     let spec = RunSpec::parse(posted)?;
-    // Request a snapshot only because that call waits briefly for a leader if there is none yet. The snapshot itself is
-    // not needed.
-    api.unfiltered_snapshot().await?;
     let deploying = api.deploy(AppChange::Create(spec.clone()), force, caller).await?;
     let app = api.format_app(render::created_app(&spec, &deploying));
     let mut response = (StatusCode::CREATED, Json(app)).into_response();

@@ -14,7 +14,7 @@ use marathon_core::effect::{Deploying, Refusal, Reply};
 use marathon_core::render;
 use marathon_core::run_spec::RunSpec;
 use model::formats::{self, Format};
-use model::{AppId, PathId};
+use model::{AppId, PathId, Role};
 use web::{auth, forwarded};
 
 use super::Api;
@@ -96,7 +96,9 @@ impl Api {
 
     /// Refuses a definition that some master could not load.
     fn check_format(&self, app: &RunSpec) -> Result<(), ApiError> {
-        let format = if app.is_resident() || app.external_volumes().next().is_some() {
+        let format = if app.needs_task_groups() || *app.role() != Role::any() {
+            formats::PODS
+        } else if app.is_resident() || app.external_volumes().next().is_some() {
             formats::RESIDENTS
         } else if app.executor().is_some() {
             formats::EXECUTORS
@@ -106,12 +108,22 @@ impl Api {
         } else {
             return Ok(());
         };
+        let kind = if app.is_pod() { "pod" } else { "app" };
         (self.require)(format)
-            .map_err(|error| ApiError::unprocessable(format!("app '{}': {error}", app.id())))
+            .map_err(|error| ApiError::unprocessable(format!("{kind} '{}': {error}", app.id())))
     }
 
     fn check_formats(&self, group: &GroupUpdate) -> Result<(), ApiError> {
-        group.apps.iter().flatten().try_for_each(|app| self.check_format(app))?;
+        if group.enforces_role == Some(true) {
+            let format = Format { feature: "`enforceRole`", ..formats::PODS };
+            (self.require)(format).map_err(|error| ApiError::unprocessable(error.to_string()))?;
+        }
+        group
+            .apps
+            .iter()
+            .chain(&group.pods)
+            .flatten()
+            .try_for_each(|app| self.check_format(app))?;
         group.groups.iter().flatten().try_for_each(|(_, group)| self.check_formats(group))
     }
 

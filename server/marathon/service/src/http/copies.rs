@@ -76,7 +76,13 @@ async fn create_app(
             home.app
         ))
     })?;
-    api.deploy(AppChange::Create(source.spec.copy_as(app)?), false, caller).await.map(drop)
+    api.deploy(
+        AppChange::Create(source.spec.copy_as(app, &state.tree.default_role(app))?),
+        false,
+        caller,
+    )
+    .await
+    .map(drop)
 }
 
 /// `POST /ekiden/v1/volumes/{id}/move`.

@@ -134,6 +134,7 @@ impl From<effect::Refusal> for ApiError {
                 Self::unprocessable(message)
             }
             R::AppExists(_)
+            | R::OtherKind(_)
             | R::Copy(_)
             | R::Outdated(_)
             | R::GroupCreated(_)
@@ -161,6 +162,7 @@ impl From<effect::Refusal> for ApiError {
                 Self::unprocessable(message)
             }
             R::TooDeep(_) => run_spec::InvalidDefinition::rule("/id", validation_message).into(),
+            R::Role(..) => run_spec::InvalidDefinition::rule("/role", validation_message).into(),
             R::SecretUnknown(..) => {
                 run_spec::InvalidDefinition::rule("/secrets", validation_message).into()
             }

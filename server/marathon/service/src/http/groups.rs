@@ -117,8 +117,7 @@ async fn parse_change(
     let posted: PostedGroup = body::json(request).await?;
     let base = id_of(segments).ok_or_else(invalid_id)?;
     let snapshot = api.snapshot().await?;
-    let network = api.backend.config().core.default_network_name.as_deref();
-    match parse_group(posted, &base, &snapshot.tree, network)? {
+    match parse_group(posted, &base, api.defaults(&snapshot))? {
         parsed if method == Method::PUT => Ok(parsed),
         (id, GroupChange::Update(update)) => Ok((id, GroupChange::Create(update))),
         _ => {
@@ -128,9 +127,9 @@ async fn parse_change(
     }
 }
 
-/// Handles PATCH, which can set only `enforceRole`. Ekiden supports only the default value of that field, so there is
-/// nothing to store.
+/// Handles PATCH, which can set only `enforceRole`.
 async fn patch(api: &Api, segments: &[&str], request: Request) -> Result<Response, ApiError> {
+    let caller = caller(request.extensions(), request.uri());
     let posted: PostedGroup = body::json(request).await?;
     let id = id_of(segments).ok_or_else(|| missing(segments))?;
     api.check_id(&id)?;
@@ -148,7 +147,8 @@ async fn patch(api: &Api, segments: &[&str], request: Request) -> Result<Respons
             format!("enforceRole can only be set for top-level groups, and {id} is not top-level");
         return Err(run_spec::InvalidDefinition::rule("/enforceRole", error).into());
     }
-    parse_group(posted, &id, &snapshot.tree, None)?;
+    let (id, change) = parse_group(posted, &id, api.defaults(&snapshot))?;
+    api.change_group(id, change, false, caller).await?;
     Ok(StatusCode::OK.into_response())
 }
 

@@ -71,7 +71,7 @@ fn marathon_config(config: &MarathonConfig, master: Option<&str>) -> Value {
         "mesos_heartbeat_failure_threshold": 5,
         "mesos_heartbeat_interval": 15_000,
         "mesos_leader_ui_url": master.map(|master| format!("{}://{master}/", net::tls::scheme())),
-        "mesos_role": "*",
+        "mesos_role": core.role.as_str(),
         "mesos_user": config.mesos_user,
         "new_group_enforce_role": "Off",
         "min_revive_offers_interval": millis(core.min_revive_interval),

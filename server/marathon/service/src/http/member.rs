@@ -11,6 +11,7 @@ use axum::response::{IntoResponse as _, Response};
 use marathon_core::Snapshot;
 use marathon_core::command::{AppChange, Caller};
 use marathon_core::render::Embed;
+use marathon_core::roles::Defaults;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec, invalid_id};
 use marathon_core::tree::within;
 use model::{AppId, PathId};
@@ -115,7 +116,18 @@ pub(super) fn find<'a>(
     id: &str,
 ) -> Result<&'a marathon_core::snapshot::App, ApiError> {
     let parsed = AppId::parse(id).map_err(|_| ApiError::missing_app(id))?;
+    refuse_pod(snapshot, &parsed)?;
     snapshot.apps.get(&parsed).map(AsRef::as_ref).ok_or_else(|| ApiError::missing_app(&parsed))
+}
+
+/// 404 if `id` is that of a pod.
+pub(super) fn refuse_pod(snapshot: &Snapshot, id: &AppId) -> Result<(), ApiError> {
+    if snapshot.apps.get(id).is_some_and(|it| it.definition.spec.is_pod()) {
+        return Err(ApiError::missing(format!(
+            "App '{id}' does not exist; see the pod /v2/pods{id}"
+        )));
+    }
+    Ok(())
 }
 
 /// The apps below a group, or 404 if the group does not exist.
@@ -126,7 +138,7 @@ pub(super) fn find_below<'a>(
     let missing = || ApiError::missing(format!("Group '{group}' does not exist"));
     let group = PathId::parse(group).map_err(|_| missing())?;
     snapshot.tree.group(&group).ok_or_else(missing)?;
-    Ok(within(&snapshot.apps, &group).collect())
+    Ok(within(&snapshot.apps, &group).filter(|(_, it)| !it.definition.spec.is_pod()).collect())
 }
 
 async fn show_below(api: &Api, group: &str, uri: &Uri) -> Result<Response, ApiError> {
@@ -165,7 +177,9 @@ impl DesiredApp {
             return Err(InvalidDefinition::rule("/", error).into());
         }
         let version = versions::timestamp(&text)?;
-        let version = api.version(&*api.snapshot().await?, id, version).await?;
+        let snapshot = api.snapshot().await?;
+        refuse_pod(&snapshot, id)?;
+        let version = api.version(&snapshot, id, version).await?;
         Ok(Self::Earlier(Box::new(version.spec()?)))
     }
 
@@ -193,7 +207,8 @@ impl DesiredApp {
                 based_on: Some(app.definition.version),
             }),
             Some(_) | None => {
-                let named = PostedApp { id: Some(id.to_string()), ..update };
+                let mut named = PostedApp { id: Some(id.to_string()), ..update };
+                Defaults { tree: &snapshot.tree, network: None }.fill_in(&mut named);
                 Ok(AppChange::Put { spec: Box::new(RunSpec::parse(named)?), based_on: None })
             }
         }
@@ -238,7 +253,7 @@ async fn delete(api: &Api, id: &str, uri: &Uri, caller: Caller) -> Result<Respon
     // Compat: this is the only change where `force` defaults to true.
     let force = Query::of(uri).bool("force", true)?;
     let id = change_id(id)?;
-    api.unfiltered_snapshot().await?;
+    refuse_pod(&*api.snapshot().await?, &id)?;
     Ok(deployment_result(&api.deploy(AppChange::Delete(id), force, caller).await?))
 }
 
@@ -251,7 +266,7 @@ async fn restart(
     let force = Query::of(request.uri()).bool("force", false)?;
     let id = change_id(id)?;
     body::none(request).await?;
-    api.unfiltered_snapshot().await?;
+    refuse_pod(&*api.snapshot().await?, &id)?;
     Ok(deployment_result(&api.deploy(AppChange::Restart(id), force, caller).await?))
 }
 

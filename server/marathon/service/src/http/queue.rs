@@ -28,7 +28,7 @@ pub(super) async fn collection(api: Api, request: Request) -> Result<Response, A
     }
     let mut queue = serde_json::to_value(queue).unwrap_or_default();
     for item in queue["queue"].as_array_mut().into_iter().flatten() {
-        api.add_legacy_fields(&mut item["app"]);
+        item.get_mut("app").into_iter().for_each(|app| api.add_legacy_fields(app));
     }
     Ok(Json(queue).into_response())
 }

@@ -89,7 +89,7 @@ async fn set(api: &Api, path: &SecretPath, request: Request) -> Result<Response,
 /// unchanged.
 fn restarts(state: &Snapshot, path: &SecretPath, force: bool) -> Result<Vec<AppChange>, Refusal> {
     let specs = state.apps.values().map(|app| &app.definition.spec);
-    let users = specs.filter(|spec| spec.secrets().paths().any(|used| used == path));
+    let users = specs.filter(|spec| spec.secret_paths().any(|used| used == path));
     let users: Vec<AppId> = users.map(|spec| spec.id().clone()).collect();
     let locks: BTreeSet<_> = users.iter().filter_map(|app| state.locks.get(app).cloned()).collect();
     if !force && !locks.is_empty() {

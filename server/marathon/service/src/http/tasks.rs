@@ -28,7 +28,7 @@ pub(super) async fn collection(api: Api, request: Request) -> Result<Response, A
     }
     let snapshot = api.snapshot().await?;
     if negotiate::wants_text(request.headers()) {
-        return Ok(text(render::tasks_text(&snapshot, &snapshot.apps)));
+        return Ok(text(render::tasks_text(&snapshot, snapshot.plain_apps())));
     }
     let query = Query::of(request.uri());
     let given = query.all("status").chain(query.all("status[]"));
@@ -167,7 +167,7 @@ fn after_kill(query: &Query) -> Result<AfterKill, ApiError> {
 
 /// Kills the tasks, and returns them as they were before the kill. If the request also scales the app down,
 /// additionally returns the response that describes the resulting deployment.
-async fn kill(
+pub(super) async fn kill(
     api: &Api,
     tasks: TaskSelection,
     uri: &Uri,

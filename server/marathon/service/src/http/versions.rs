@@ -6,16 +6,18 @@ use std::sync::Arc;
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
+use marathon_core::run_spec::render::versioned_json;
 use marathon_core::run_spec::{RunSpec, VersionedRunSpec};
-use marathon_core::{Snapshot, render};
+use marathon_core::{Snapshot, snapshot};
 use model::{AppId, Timestamp};
+use serde::de::DeserializeOwned;
 use store::{PageQuery, VersionFilter, VersionRecord};
 use tracing::debug;
 use wire::marathon::{App, Versions};
 
 use super::Api;
 use super::error::ApiError;
-use super::member::find;
+use super::member::{find, refuse_pod};
 use crate::MarathonConfig;
 
 /// Maximum number of versions that are read from the history.
@@ -41,14 +43,16 @@ impl Version {
         }
     }
 
-    fn into_app(self) -> Result<App, ApiError> {
-        match self {
-            Self::Stored(stored) => Ok(render::app(&stored)),
-            Self::Past(record) => serde_json::from_str(&record.definition).map_err(|error| {
-                let message = format!("cannot parse the history record of this version: {error}");
-                ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message)
-            }),
-        }
+    /// The definition as an app or as a pod.
+    pub(super) fn into_json<T: DeserializeOwned>(self) -> Result<T, ApiError> {
+        let json = match self {
+            Self::Stored(stored) => serde_json::from_value(versioned_json(&stored)),
+            Self::Past(record) => serde_json::from_str(&record.definition),
+        };
+        json.map_err(|error| {
+            let message = format!("cannot parse the history record of this version: {error}");
+            ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, message)
+        })
     }
 }
 
@@ -70,7 +74,9 @@ impl Api {
         };
         let past = self.past_versions(snapshot, app, filter).await.into_iter().next();
         past.map(Version::Past).ok_or_else(|| {
-            ApiError::missing(format!("App '{app}' does not exist in version {version}"))
+            let is_pod = snapshot.apps.get(app).is_some_and(|it| it.definition.spec.is_pod());
+            let kind = if is_pod { "Pod" } else { "App" };
+            ApiError::missing(format!("{kind} '{app}' does not exist in version {version}"))
         })
     }
 
@@ -109,17 +115,22 @@ impl Api {
 /// `GET /v2/apps/{id}/versions`.
 pub(super) async fn list(api: &Api, id: &str) -> Result<Response, ApiError> {
     let snapshot = api.snapshot().await?;
-    let definition = &find(&snapshot, id)?.definition;
+    let versions = all(api, &snapshot, find(&snapshot, id)?).await;
+    Ok(Json(Versions { versions }).into_response())
+}
+
+/// The versions of an app or a pod, newest first.
+pub(super) async fn all(api: &Api, snapshot: &Snapshot, app: &snapshot::App) -> Vec<String> {
+    let definition = &app.definition;
     let id = definition.spec.id();
     let mut versions: BTreeSet<Timestamp> =
         snapshot.own_versions(id).map(|stored| stored.version).collect();
     versions.insert(definition.version);
     let filter = VersionFilter { app: Some(id.to_string()), ..VersionFilter::default() };
-    let past = api.past_versions(&snapshot, id, filter).await;
+    let past = api.past_versions(snapshot, id, filter).await;
     versions.extend(past.iter().map(|record| Timestamp::from_millis(record.version_ms)));
     let newest = versions.into_iter().rev().take(max_listed_versions(api.backend.config()));
-    let versions = newest.map(Timestamp::to_rfc3339_millis).collect();
-    Ok(Json(Versions { versions }).into_response())
+    newest.map(Timestamp::to_rfc3339_millis).collect()
 }
 
 /// `GET /v2/apps/{id}/versions/{version}`.
@@ -127,7 +138,8 @@ pub(super) async fn show(api: &Api, id: &str, version: &str) -> Result<Response,
     let version = timestamp(version)?;
     let snapshot = api.snapshot().await?;
     let id = AppId::parse(id).map_err(|_| ApiError::missing_app(id))?;
-    let app = api.version(&snapshot, &id, version).await?.into_app()?;
+    refuse_pod(&snapshot, &id)?;
+    let app: App = api.version(&snapshot, &id, version).await?.into_json()?;
     Ok(Json(api.format_app(app)).into_response())
 }
 

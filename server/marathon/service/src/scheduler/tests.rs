@@ -32,16 +32,16 @@ fn events_become_commands() {
     let subscribed = event(json!({"type": "SUBSCRIBED", "subscribed":
         {"framework_id": {"value": "M-0000"}, "heartbeat_interval_seconds": 15.0}}));
     assert!(matches!(
-        command(subscribed, "10.0.0.1:5050"),
+        command(subscribed, "10.0.0.1:5050", None),
         Ok(Some(Command::Subscribed { framework, master }))
             if framework.as_str() == "M-0000" && master == "10.0.0.1:5050"
     ));
     let update = event(json!({"type": "UPDATE", "update": {"status":
         {"task_id": {"value": "t"}, "state": "TASK_RUNNING"}}}));
-    assert!(matches!(command(update, "m"), Ok(Some(Command::StatusUpdate(_)))));
+    assert!(matches!(command(update, "m", None), Ok(Some(Command::StatusUpdate(_)))));
     let rescind = event(json!({"type": "RESCIND", "rescind": {"offer_id": {"value": "O"}}}));
-    assert!(matches!(command(rescind, "m"), Ok(Some(Command::Rescinded(_)))));
-    assert!(matches!(command(event(json!({"type": "HEARTBEAT"})), "m"), Ok(None)));
+    assert!(matches!(command(rescind, "m", None), Ok(Some(Command::Rescinded(_)))));
+    assert!(matches!(command(event(json!({"type": "HEARTBEAT"})), "m", None), Ok(None)));
     let error = event(json!({"type": "ERROR", "error": {"message": REMOVED}}));
-    assert_eq!(command(error, "m").unwrap_err(), REMOVED);
+    assert_eq!(command(error, "m", None).unwrap_err(), REMOVED);
 }

@@ -94,7 +94,7 @@ fn world_in(condition: Condition, goal: Goal) -> (World, TaskId) {
     world.records.insert(write.path, write.value.unwrap());
     world.restart();
     world.calls.clear();
-    (world, instance.task.unwrap().id)
+    (world, instance.run.unwrap().lead().clone())
 }
 
 fn status(task: &TaskId, state: TaskState, reason: Option<&str>) -> StatusUpdate {
@@ -232,11 +232,12 @@ fn a_task_of_an_earlier_run_is_killed() {
 fn staging_progress_is_kept_in_memory_until_the_task_starts() {
     let (mut world, run) = world_in(Condition::Provisioned, Goal::Running);
     let staging_progress = |world: &World| {
-        world.instances("/nginx")[0].run.as_ref().unwrap().staging_progress.clone()
+        world.instances("/nginx")[0].run.as_ref().unwrap().tasks[0]
+            .staging_progress()
+            .map(str::to_owned)
     };
     let report = |world: &mut World, state, reason, text: &str| {
-        let update =
-            StatusUpdate { message: Some(text.to_owned()), ..status(&run, state, reason) };
+        let update = StatusUpdate { message: Some(text.to_owned()), ..status(&run, state, reason) };
         world.send(Command::StatusUpdate(update))
     };
     report(&mut world, TaskState::Staging, None, "1 of 3 layers");

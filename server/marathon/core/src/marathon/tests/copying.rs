@@ -228,7 +228,7 @@ fn a_restore_in_place_keeps_the_address_the_snapshots_and_the_data_that_it_repla
     let (old, first) = (world.held(), world.copies().latest.unwrap());
     world.does(SNAPSHOT);
     let address =
-        |world: &World| world.instances("/db")[0].task.clone().map(|it| (it.host, it.ports));
+        |world: &World| world.instances("/db")[0].run.clone().map(|it| (it.host, it.ports));
     let before = address(&world);
     world.does(CopyChange::Restore(Restore { snapshot: Some(first.id), ..Restore::default() }));
     assert_eq!((address(&world), world.why_kept(&old)), (before, Some(Reason::Replaced)));
@@ -242,7 +242,8 @@ fn a_restore_in_place_keeps_the_address_the_snapshots_and_the_data_that_it_repla
 fn another_app_waits_for_its_snapshot_and_one_with_data_gets_it_as_a_kept_volume() {
     let mut world = World::protected(Protection::default());
     world.does(SNAPSHOT);
-    let (own, copy) = (world.held(), db(1, json!({})).copy_as(&id("/copy")).unwrap());
+    let (own, copy) =
+        (world.held(), db(1, json!({})).copy_as(&id("/copy"), &model::Role::any()).unwrap());
     world.create(copy).unwrap();
     let restore = CopyChange::Restore(Restore { app: Some(id("/copy")), ..Restore::default() });
     world.errands.upset = Some((|it| matches!(it, Order::Fill { .. }), Status::Running(Some(40))));

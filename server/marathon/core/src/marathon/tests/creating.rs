@@ -129,7 +129,7 @@ fn random_ports_of_one_agent_never_repeat() {
     world.create(app("/many", 10, json!({}))).unwrap();
     world.settle();
     let mut ports: Vec<u16> =
-        world.instances("/many").iter().flat_map(|i| i.task.clone().unwrap().ports).collect();
+        world.instances("/many").iter().flat_map(|i| i.run.clone().unwrap().ports).collect();
     ports.sort_unstable();
     assert_eq!(ports, (31_000..31_010).collect::<Vec<_>>());
 }
@@ -235,8 +235,9 @@ fn an_app_that_fails_after_starting_does_not_block_the_step() {
     let both = ["/first", "/second"].map(|name| app(name, 1, json!({"backoffSeconds": 600})));
     world.change(both.map(crate::command::AppChange::Create).into(), false).unwrap();
     world.settle();
-    let task_of =
-        |world: &super::world::World, name: &str| world.instances(name)[0].task.clone().unwrap().id;
+    let task_of = |world: &super::world::World, name: &str| {
+        world.instances(name)[0].run.as_ref().unwrap().lead().clone()
+    };
     let (first, second) = (task_of(&world, "/first"), task_of(&world, "/second"));
     world.set_state(&first, model::TaskState::Running);
     world.settle();

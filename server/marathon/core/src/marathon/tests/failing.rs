@@ -37,7 +37,7 @@ fn a_failed_task_is_relaunched_as_the_next_incarnation_after_its_back_off() {
     world.advance(Duration::from_millis(1));
     let instance = world.instances("/nginx")[0].clone();
     assert_eq!((instance.condition, instance.incarnation), (Condition::Running, 2));
-    assert!(instance.run.as_ref().unwrap().id.as_str().ends_with("._app.2"));
+    assert!(instance.run.as_ref().unwrap().lead().as_str().ends_with("._app.2"));
 }
 
 #[test]

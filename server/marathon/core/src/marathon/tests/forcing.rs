@@ -30,7 +30,7 @@ fn stuck_upgrade() -> (World, Deploying) {
 }
 
 fn env(world: &World) -> String {
-    world.core.snapshot().apps[&id("/nginx")].definition.spec.env()["A"].clone()
+    world.core.snapshot().apps[&id("/nginx")].definition.spec.workload().env["A"].clone()
 }
 
 /// Runs `act` on a stuck upgrade several times. In each run, Marathon crashes one effect later than in the previous
@@ -115,7 +115,11 @@ fn a_rollback_restores_the_old_definition_despite_a_crash_at_any_point() {
         let instances = world.instances("/nginx");
         assert_eq!(instances.len(), 1, "{context}");
         assert_eq!((instances[0].condition, instances[0].incarnation), (Condition::Running, 1));
-        assert_eq!(world.live_tasks(), [instances[0].task.clone().unwrap().id], "{context}");
+        assert_eq!(
+            world.live_tasks(),
+            [instances[0].run.as_ref().unwrap().lead().clone()],
+            "{context}"
+        );
         assert!(world.deployments().is_empty(), "{context}");
         assert_eq!(world.tasks.len(), 1, "no other task was launched: {context}");
     });

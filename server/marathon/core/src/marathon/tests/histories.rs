@@ -142,7 +142,7 @@ fn assert_past(state: &Snapshot, model: &BTreeMap<Timestamp, Subtree>) {
 }
 
 fn tasks(state: &Snapshot, app: &AppId) -> BTreeSet<TaskId> {
-    state.live_instances(app).map(|it| it.task.clone().unwrap().id).collect()
+    state.live_instances(app).map(|it| it.run.as_ref().unwrap().lead().clone()).collect()
 }
 
 fn assert_as_previewed(

@@ -147,7 +147,9 @@ impl World {
     }
 
     fn mark_of(&self, instance: &Instance) -> char {
-        self.core.state.definition_of(instance).unwrap().spec.env()["MARK"].parse().unwrap()
+        self.core.state.definition_of(instance).unwrap().spec.workload().env["MARK"]
+            .parse()
+            .unwrap()
     }
 
     /// Returns the one-letter `MARK` variable of each of the app's active instances, in alphabetical order. The mark

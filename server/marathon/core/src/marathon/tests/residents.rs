@@ -85,7 +85,7 @@ fn reserved_once_and_relaunched_there_through_failure_restart_upgrade_suspension
     let mut world = World::with_db(3);
     let places = |world: &World| {
         let all = world.instances("/db");
-        let tasks = all.iter().map(|it| (it.id.clone(), it.task.clone().unwrap()));
+        let tasks = all.iter().map(|it| (it.id.clone(), it.run.clone().unwrap()));
         (
             tasks.map(|(id, it)| (id, it.agent, it.ports)).collect::<Vec<_>>(),
             world.mounted(),

@@ -144,7 +144,7 @@ fn a_killed_task_is_launched_again_under_the_same_instance() {
     world.create(app("/nginx", 1, json!({}))).unwrap();
     world.settle();
     let before = world.instances("/nginx")[0].clone();
-    let task = before.task.clone().unwrap().id;
+    let task = before.run.as_ref().unwrap().lead().clone();
     let reply = world.kill(TaskSelection::One { app: id("/nginx"), task }, AfterKill::Relaunch);
     assert_eq!(reply, Reply::Killing { instances: vec![before.clone()], deployment: None });
     world.advance(Duration::from_millis(500));

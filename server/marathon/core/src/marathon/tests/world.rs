@@ -20,7 +20,7 @@ use crate::command::{AfterKill, AppChange, ChangeApps, KillTasks, StatusUpdate, 
 use crate::deployment::Deployment;
 use crate::effect::{Call, Deploying, Effect, Launch, Refusal, Reply};
 use crate::health::{Outcome, ProbeRequest, ProbeResponse};
-use crate::instance::{Condition, Instance};
+use crate::instance::{Condition, Instance, Run};
 use crate::offer::{Offer, Unavailability};
 use crate::records::DamagedRecord;
 use crate::run_spec::RunSpec;
@@ -89,6 +89,8 @@ pub(super) struct SimTask {
     pub(super) agent: AgentId,
     pub(super) state: TaskState,
     pub(super) resources: Resources,
+    /// The tasks of its run.
+    group: Vec<TaskId>,
     /// Status updates that have not been acknowledged yet.
     pub(super) updates: VecDeque<(TaskState, u64)>,
     sent: u64,
@@ -104,6 +106,18 @@ pub(super) fn app(id: &str, instances: u32, more: Value) -> RunSpec {
         posted.as_object_mut().unwrap().extend(more);
     }
     RunSpec::parse(serde_json::from_value(posted).unwrap()).unwrap()
+}
+
+/// A pod of a server with a port and of a sidecar; `more` overrides fields.
+pub(super) fn pod(id: &str, instances: u32, more: Value) -> RunSpec {
+    let resources = json!({"cpus": 0.1, "mem": 32});
+    let mut posted = json!({"id": id, "scaling": {"instances": instances}, "containers": [
+        {"name": "web", "resources": resources, "image": {"id": "nginx"}, "endpoints": [{"name": "http"}]},
+        {"name": "side", "resources": resources, "exec": {"command": {"shell": "sleep 9"}}}]});
+    if let Value::Object(more) = more {
+        posted.as_object_mut().unwrap().extend(more);
+    }
+    RunSpec::parse_pod(serde_json::from_value(posted).unwrap()).unwrap()
 }
 
 pub(super) fn id(app: &str) -> AppId {
@@ -188,7 +202,7 @@ impl World {
         self.reconcile_replies.clear();
         self.delivered.clear();
         self.agents.values_mut().for_each(|agent| agent.filtered.clear());
-        self.roles = [(Role::any(), false)].into();
+        self.roles = [(self.settings.role.clone(), false)].into();
         let framework = FrameworkId::from("F");
         self.send(Command::Subscribed { framework, master: "10.0.0.1:5050".to_owned() });
         self.send_inverse_offers();
@@ -348,26 +362,34 @@ impl World {
             let own = resources.filter(|it| it.volume().is_none()).without_reservations();
             assert_eq!(own, matching::wanted(&launch.definition, &run.ports));
             left = left.checked_sub(&resources).expect("a task fits the offer it is launched on");
-            let sim = SimTask {
-                agent: offer.agent.clone(),
-                state: TaskState::Staging,
-                resources,
-                updates: VecDeque::new(),
-                sent: 0,
-            };
-            assert!(
-                self.tasks.insert(run.lead().clone(), sim).is_none(),
-                "task {} was launched twice",
-                run.lead()
-            );
-            if !self.holds_tasks {
-                self.set_state(run.lead().clone(), TaskState::Starting);
-                self.set_state(run.lead().clone(), TaskState::Running);
-            }
+            self.start(run, resources);
         }
         // Filters never expire here, so the briefest are left out.
         if refuse > Duration::from_secs(1) {
             self.agents.get_mut(&offer.agent).unwrap().filtered.insert(offer.role, left);
+        }
+    }
+
+    /// The first task holds all resources, for as long as any task of its run lives.
+    fn start(&mut self, run: &Run, mut resources: Resources) {
+        for task in &run.tasks {
+            let sim = SimTask {
+                agent: run.agent.clone(),
+                state: TaskState::Staging,
+                resources: std::mem::take(&mut resources),
+                group: run.tasks.iter().map(|it| it.id.clone()).collect(),
+                updates: VecDeque::new(),
+                sent: 0,
+            };
+            assert!(
+                self.tasks.insert(task.id.clone(), sim).is_none(),
+                "{} was launched twice",
+                task.id
+            );
+            if !self.holds_tasks {
+                self.set_state(&task.id, TaskState::Starting);
+                self.set_state(&task.id, TaskState::Running);
+            }
         }
     }
 
@@ -380,7 +402,10 @@ impl World {
     }
 
     fn free(&self, agent: &AgentId) -> Resources {
-        let used = self.tasks.values().filter(|t| t.agent == *agent && !t.state.is_terminal());
+        let lives = |it: &SimTask| {
+            it.group.iter().any(|id| self.tasks.get(id).is_some_and(|it| !it.state.is_terminal()))
+        };
+        let used = self.tasks.values().filter(|it| it.agent == *agent && lives(it));
         let total = self.agents[agent].total.clone();
         used.fold(total, |free, task| free.checked_sub(&task.resources).expect("no overcommitment"))
     }
@@ -488,7 +513,7 @@ impl World {
         let active: Vec<(TaskId, Option<AgentId>)> = active
             .filter(|instance| instance.condition.is_active())
             .filter_map(|instance| instance.run.as_ref())
-            .map(|run| (run.lead().clone(), Some(run.agent.clone())))
+            .flat_map(|run| run.live_tasks().map(|it| (it.id.clone(), Some(run.agent.clone()))))
             .collect();
         for tasks in [active, Vec::new()] {
             self.handle_call(Call::Reconcile(tasks));

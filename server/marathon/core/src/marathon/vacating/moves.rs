@@ -106,8 +106,7 @@ impl Marathon {
     pub(in crate::marathon) fn note_departure(&mut self, id: &InstanceId) {
         let displaced =
             self.instance(id).filter(|it| it.is_wanted() && self.vacating.displaces(it));
-        let Some(Instance { app, task: Some(task), .. }) = displaced.map(|it| (**it).clone())
-        else {
+        let Some(Instance { app, run: Some(run), .. }) = displaced.map(|it| (**it).clone()) else {
             return;
         };
         if !self.state.apps.contains_key(&app) {
@@ -115,9 +114,9 @@ impl Marathon {
         }
         tracing::info!(
             "moving instance {id} of {app} off {}, which is being drained or due for maintenance",
-            task.host
+            run.host
         );
-        let departure = Departure { task: task.id, host: task.host, at: self.wall() };
+        let departure = Departure { task: run.lead().clone(), host: run.host, at: self.wall() };
         let departures = self.state.departures.entry(app).or_default();
         departures.insert(0, departure);
         departures.truncate(KEPT_DEPARTURES);

@@ -10,7 +10,11 @@ fn id(id: &str) -> PathId {
 }
 
 fn group() -> Group {
-    Group { dependencies: [id("/d")].into(), version: Timestamp::from_millis(5) }
+    Group {
+        dependencies: [id("/d")].into(),
+        version: Timestamp::from_millis(5),
+        enforces_role: false,
+    }
 }
 
 fn change() -> Change {

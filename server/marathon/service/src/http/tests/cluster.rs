@@ -168,7 +168,15 @@ impl TestMarathon {
         });
         launches
             .flatten()
-            .filter_map(|launch| Some(launch.instance.task.as_ref()?.id.clone()))
+            .flat_map(|launch| {
+                launch
+                    .instance
+                    .run
+                    .iter()
+                    .flat_map(|run| &run.tasks)
+                    .map(|it| it.id.clone())
+                    .collect::<Vec<_>>()
+            })
             .collect()
     }
 

@@ -15,13 +15,17 @@ use wire::strategy::{Strategy, Upgrade};
 use super::{TestMarathon, get, send};
 use crate::http::{Api, all_routes, history};
 
-/// A router with all routes. The cluster behind it has the app `/shop/web`. The history store has no writer running.
+/// A router with all routes. The cluster behind it has the app `/shop/web` and the pod `/shop/site`. The
+/// history store has no writer running.
 pub(super) async fn routes() -> Router {
     let folder = tempfile::tempdir().unwrap();
     let (history, _) = store::open(store::Settings::new(folder.path().join("h"), Arc::new(|| 0)));
     let api = Api::new(TestMarathon::leading().0, CancellationToken::new());
     let routes = all_routes(api, history::routes(history));
     send(&routes, "PUT", "/v2/apps/shop/web", Some(json!({"cmd": "x", "instances": 0}))).await;
+    let container = json!({"name": "web", "resources": {}, "image": {"id": "nginx"}});
+    let pod = json!({"containers": [container], "scaling": {"instances": 0}});
+    send(&routes, "PUT", "/v2/pods/shop/site", Some(pod)).await;
     routes
 }
 
@@ -45,11 +49,15 @@ pub(super) async fn document() -> Value {
 /// Fills the parameters of a path template with their examples from the OpenAPI document.
 pub(super) fn example_path(document: &Value, template: &str) -> String {
     let parts = template.split('/').map(|part| match part.strip_prefix('{') {
-        Some(name) => {
-            let parameter = &document["components"]["parameters"][name.trim_end_matches('}')];
-            parameter["example"].as_str().expect(template)
+        Some(rest) => {
+            let (name, after) = rest.split_once('}').expect(template);
+            document["components"]["parameters"][name]["example"]
+                .as_str()
+                .expect(template)
+                .to_owned()
+                + after
         }
-        None => part,
+        None => part.to_owned(),
     });
     parts.collect::<Vec<_>>().join("/")
 }

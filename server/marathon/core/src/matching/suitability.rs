@@ -1,0 +1,36 @@
+//! Whether an agent is the right kind of machine for a definition, whatever it has free.
+
+use model::lacks::Lack;
+use model::{Resources, Scalar};
+
+use crate::offer::{Offer, REGION, REMOTE};
+use crate::queue::RejectReason;
+use crate::run_spec::{Networking, RunSpec};
+
+/// With this label set to `restricted`, what needs no GPU stays off the agents that have a free one.
+const GPU_LABEL: &str = "GPU_SCHEDULING_BEHAVIOR";
+
+/// Why the agent cannot run `spec`, or should not.
+pub(super) fn objection(spec: &RunSpec, offer: &Offer) -> Option<RejectReason> {
+    let lacks = |lack: Lack| lack.is_in(&offer.attributes);
+    let images = || spec.workloads().iter().map(|it| it.image().is_some());
+    let has_own_network = !matches!(spec.networking(), Networking::Host { .. });
+    let names_region = || spec.constraints().iter().any(|it| it.field == REGION);
+    if lacks(Lack::Docker) && (has_own_network || images().any(|has| has)) {
+        Some(RejectReason::NoDockerEngine)
+    } else if lacks(Lack::Commands) && images().any(|has| !has) {
+        Some(RejectReason::NoMesosContainerizer)
+    } else if lacks(Lack::TaskGroups) && spec.needs_task_groups() {
+        Some(RejectReason::AgentTooOld)
+    } else if offer.attributes.get(REMOTE).is_some() && !names_region() {
+        Some(RejectReason::RemoteRegion)
+    } else {
+        None
+    }
+}
+
+pub(super) fn wastes_gpus(spec: &RunSpec, free: &Resources) -> bool {
+    free.gpus() > Scalar::ZERO
+        && spec.gpus() == Scalar::ZERO
+        && spec.labels().get(GPU_LABEL).is_some_and(|it| it == "restricted")
+}

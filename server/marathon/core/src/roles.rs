@@ -1,0 +1,90 @@
+//! The Mesos role of an app or a pod: Marathon's own, or the name of its top-level group, which can have a quota.
+//!
+//! Source: d2iq-archive/marathon: RoleSettings.
+
+use model::{AppId, PathId, Role};
+use wire::marathon::{Pod, PostedApp};
+
+use crate::deployment::Intent;
+use crate::effect::Refusal;
+use crate::residence;
+use crate::run_spec::{RunSpec, name_networks, name_pod_networks};
+use crate::tree::{Tree, ancestors};
+
+/// The role whose offers `spec` runs on.
+pub(crate) fn role_of(spec: &RunSpec) -> Role {
+    if spec.is_resident() { Role::from(residence::ROLE) } else { spec.role().clone() }
+}
+
+/// The top-level group above `app`.
+fn top_of(app: &AppId) -> Option<PathId> {
+    ancestors(app).find(|group| group.segments().count() == 1)
+}
+
+/// The role that is named after a top-level group; `None` if it cannot have one.
+pub fn role_of_group(group: &PathId) -> Option<Role> {
+    let name = group.as_str().strip_prefix('/').filter(|name| !name.contains('/'))?;
+    Role::checked(name).ok().filter(|_| name != residence::ROLE)
+}
+
+/// What a posted definition gets where it says nothing.
+#[derive(Debug, Clone, Copy)]
+pub struct Defaults<'a> {
+    /// The present apps and groups.
+    pub tree: &'a Tree,
+    /// As in [`crate::Settings`].
+    pub network: Option<&'a str>,
+}
+
+impl Defaults<'_> {
+    /// Completes the whole definition of an app.
+    pub fn fill_in(self, app: &mut PostedApp) {
+        app.role = app.role.take().or_else(|| self.role(app.id.as_deref()));
+        self.network.iter().for_each(|name| name_networks(app, name));
+    }
+
+    /// Completes a pod.
+    pub fn fill_in_pod(self, pod: &mut Pod) {
+        pod.role = pod.role.take().or_else(|| self.role(pod.id.as_deref()));
+        self.network.iter().for_each(|name| name_pod_networks(pod, name));
+    }
+
+    fn role(self, id: Option<&str>) -> Option<String> {
+        Some(self.tree.default_role(&AppId::parse(id?).ok()?).to_string())
+    }
+}
+
+impl Tree {
+    /// The role that the group of `app` insists on.
+    pub fn enforced_role(&self, app: &AppId) -> Option<Role> {
+        role_of_group(
+            &top_of(app).filter(|top| self.group(top).is_some_and(|it| it.enforces_role))?,
+        )
+    }
+
+    /// The role of a definition for `app` that names none.
+    pub fn default_role(&self, app: &AppId) -> Role {
+        let present = self.get(app).map(|it| it.spec.role().clone());
+        present.or_else(|| self.enforced_role(app)).unwrap_or_else(|| self.role.clone())
+    }
+
+    /// Checks the role that `intent` gives its app. One that it had before stays valid.
+    pub(crate) fn check_role(&self, intent: &Intent) -> Result<(), Refusal> {
+        let Intent { app, original, target: Some(target) } = intent else { return Ok(()) };
+        let role = target.spec.role();
+        let is_kept = original.as_ref().is_some_and(|it| it.spec.role() == role);
+        let own = top_of(app).and_then(|top| role_of_group(&top));
+        let is_enforced = self.enforced_role(app).is_some();
+        if is_kept || own.as_ref() == Some(role) || (!is_enforced && *role == self.role) {
+            return Ok(());
+        }
+        let allowed = match own {
+            Some(own) if is_enforced => format!("`{own}`, which its group enforces"),
+            Some(own) => format!("`{}` (--mesos_role) or `{own}` (its top-level group)", self.role),
+            None => {
+                format!("`{}` (--mesos_role), or in a top-level group that group's name", self.role)
+            }
+        };
+        Err(Refusal::Role(app.clone(), role.clone(), allowed))
+    }
+}

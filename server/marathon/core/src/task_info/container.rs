@@ -1,0 +1,228 @@
+//! The `ContainerInfo` of a task, and that of the executor which holds the network of a pod.
+
+use std::collections::BTreeMap;
+
+use model::MESOS_BRIDGE;
+use proto::mesos::v1;
+use proto::mesos::v1::container_info::docker_info::Network;
+use proto::mesos::v1::container_info::{DockerInfo, MesosInfo, Type};
+use proto::mesos::v1::volume::source::{self, sandbox_path};
+
+use super::labels;
+use crate::instance::Run;
+use crate::run_spec::{
+    Containerizer, Docker, External, Ipc, Linux, Networking, Parameter, Pod, RunSpec, Seccomp,
+    SecretUse, SharedVolume, Storage, Volume, Workload,
+};
+
+/// `None` if the task needs no container.
+pub(super) fn of_task(spec: &RunSpec, run: &Run, workload: &Workload) -> Option<v1::ContainerInfo> {
+    let tty_info = workload.has_tty.then(v1::TtyInfo::default);
+    let plain = v1::ContainerInfo { r#type: Type::Mesos.into(), tty_info, ..Default::default() };
+    let Some(container) = &workload.container else { return workload.has_tty.then_some(plain) };
+    let secrets = workload.secrets.files.iter().map(secret_volume);
+    let shared = workload.shared_volumes.iter().map(shared_volume);
+    let mut volumes: Vec<_> =
+        container.volumes.iter().filter_map(volume).chain(shared).chain(secrets).collect();
+    // After the volume of a driver, an agent takes a relative `host_path` for another one.
+    volumes.sort_by_key(|it| it.host_path.is_none());
+    let info = v1::ContainerInfo { volumes, ..plain };
+    Some(match (container.containerizer, &container.docker) {
+        (Containerizer::Docker, Some(docker)) => with_docker(info, spec, run, docker),
+        (Containerizer::Docker | Containerizer::Mesos, docker) => v1::ContainerInfo {
+            mesos: docker.as_ref().map(|it| MesosInfo { image: Some(image(it, workload)) }),
+            linux_info: linux_info(&container.linux),
+            network_infos: if spec.is_pod() { Vec::new() } else { networks(spec, run) },
+            ..info
+        },
+    })
+}
+
+pub(super) fn of_pod(spec: &RunSpec, run: &Run, pod: &Pod) -> v1::ContainerInfo {
+    v1::ContainerInfo {
+        r#type: Type::Mesos.into(),
+        network_infos: networks(spec, run),
+        linux_info: linux_info(pod.linux()),
+        ..v1::ContainerInfo::default()
+    }
+}
+
+fn with_docker(
+    info: v1::ContainerInfo,
+    spec: &RunSpec,
+    run: &Run,
+    docker: &Docker,
+) -> v1::ContainerInfo {
+    let (network, network_infos) = match spec.networking() {
+        Networking::Host { .. } => (Network::Host, Vec::new()),
+        // Only so that tools which inspect the task see the labels.
+        Networking::Bridge { labels, .. } => {
+            (Network::Bridge, Vec::from_iter((!labels.is_empty()).then(|| network(None, labels))))
+        }
+        Networking::Container { networks, .. } => {
+            (Network::User, networks.iter().map(|it| network(Some(&it.name), &it.labels)).collect())
+        }
+    };
+    let parameter = |it: &Parameter| v1::Parameter { key: it.key.clone(), value: it.value.clone() };
+    let label =
+        v1::Parameter { key: "label".to_owned(), value: format!("MESOS_TASK_ID={}", run.lead()) };
+    let mappings = published(spec, run, None).into_iter().map(|it| {
+        let v1::network_info::PortMapping { host_port, container_port, protocol } = it;
+        v1::container_info::docker_info::PortMapping { host_port, container_port, protocol }
+    });
+    v1::ContainerInfo {
+        r#type: Type::Docker.into(),
+        network_infos,
+        docker: Some(DockerInfo {
+            image: docker.image.clone(),
+            network: Some(network.into()),
+            port_mappings: mappings.collect(),
+            privileged: Some(docker.privileged),
+            parameters: docker.parameters.iter().map(parameter).chain([label]).collect(),
+            force_pull_image: Some(docker.force_pull_image),
+            ..DockerInfo::default()
+        }),
+        ..info
+    }
+}
+
+fn image(docker: &Docker, workload: &Workload) -> v1::Image {
+    let secret = workload.secrets.pull_config.as_ref();
+    v1::Image {
+        r#type: v1::image::Type::Docker.into(),
+        docker: Some(v1::image::Docker {
+            name: docker.image.clone(),
+            config: secret.map(|it| v1::Secret::of_reference(it.path.to_string())),
+            ..Default::default()
+        }),
+        cached: Some(!docker.force_pull_image),
+        appc: None,
+    }
+}
+
+fn linux_info(linux: &Linux) -> Option<Box<v1::LinuxInfo>> {
+    use v1::linux_info::IpcMode;
+    let seccomp = linux.seccomp.clone().map(|seccomp| match seccomp {
+        Seccomp::Unconfined => v1::SeccompInfo { unconfined: Some(true), profile_name: None },
+        Seccomp::Profile(name) => v1::SeccompInfo { unconfined: None, profile_name: Some(name) },
+    });
+    let (mode, shm_size) = match linux.ipc {
+        None => (None, None),
+        Some(Ipc::Private(size)) => (Some(IpcMode::Private), size),
+        Some(Ipc::ShareParent) => (Some(IpcMode::ShareParent), None),
+    };
+    let ipc_mode = mode.map(Into::into);
+    let info = v1::LinuxInfo { seccomp, ipc_mode, shm_size, ..v1::LinuxInfo::default() };
+    (*linux != Linux::default()).then(|| Box::new(info))
+}
+
+/// The networks of a MESOS container, each with the ports that it publishes.
+fn networks(spec: &RunSpec, run: &Run) -> Vec<v1::NetworkInfo> {
+    let join = |name: &str, labels| v1::NetworkInfo {
+        port_mappings: published(spec, run, Some(name)),
+        ..network(Some(name), labels)
+    };
+    match spec.networking() {
+        Networking::Host { .. } => Vec::new(),
+        Networking::Bridge { labels, .. } => vec![join(MESOS_BRIDGE, labels)],
+        Networking::Container { networks, .. } => {
+            networks.iter().map(|it| join(&it.name, &it.labels)).collect()
+        }
+    }
+}
+
+fn network(name: Option<&str>, own: &BTreeMap<String, String>) -> v1::NetworkInfo {
+    v1::NetworkInfo {
+        name: name.map(str::to_owned),
+        labels: (!own.is_empty()).then(|| labels(own)),
+        ..v1::NetworkInfo::default()
+    }
+}
+
+/// The port mappings that have a host port, perhaps only those that apply to one network.
+fn published(spec: &RunSpec, run: &Run, on: Option<&str>) -> Vec<v1::network_info::PortMapping> {
+    let mappings = spec.networking().port_mappings().unwrap_or_default();
+    let mut all = Vec::new();
+    for (mapping, host_port) in mappings.iter().zip(&run.ports) {
+        let names = &mapping.network_names;
+        let applies = on.is_none_or(|on| names.is_empty() || names.iter().any(|it| it == on));
+        if *host_port == 0 || !applies {
+            continue;
+        }
+        let container_port =
+            if mapping.container_port == 0 { *host_port } else { mapping.container_port };
+        for transport in mapping.protocol.transports() {
+            all.push(v1::network_info::PortMapping {
+                host_port: u32::from(*host_port),
+                container_port: u32::from(container_port),
+                protocol: Some((*transport).to_owned()),
+            });
+        }
+    }
+    all
+}
+
+fn mode(is_writable: bool) -> i32 {
+    if is_writable { v1::volume::Mode::Rw } else { v1::volume::Mode::Ro }.into()
+}
+
+/// A folder in the sandbox of the pod's executor, which is also where its persistent volumes are.
+fn shared_volume(volume: &SharedVolume) -> v1::Volume {
+    v1::Volume {
+        mode: mode(volume.is_writable),
+        container_path: volume.container_path.clone(),
+        source: Some(Box::new(v1::volume::Source {
+            r#type: Some(source::Type::SandboxPath.into()),
+            sandbox_path: Some(source::SandboxPath {
+                r#type: Some(sandbox_path::Type::Parent.into()),
+                path: volume.name.clone(),
+            }),
+            ..v1::volume::Source::default()
+        })),
+        ..v1::Volume::default()
+    }
+}
+
+/// `None` for a persistent volume, which is among the task's resources.
+fn volume(volume: &Volume) -> Option<v1::Volume> {
+    let (host_path, source) = match &volume.storage {
+        Storage::Host(path) => (Some(path.clone()), None),
+        Storage::External(external) => (None, Some(Box::new(driver_source(external)))),
+        Storage::Persistent(_) => return None,
+    };
+    let container_path = volume.container_path.clone();
+    Some(v1::Volume {
+        mode: mode(volume.is_writable),
+        container_path,
+        host_path,
+        source,
+        ..v1::Volume::default()
+    })
+}
+
+fn driver_source(volume: &External) -> v1::volume::Source {
+    let options =
+        volume.options.clone().into_iter().map(|(key, value)| v1::Parameter { key, value });
+    v1::volume::Source {
+        r#type: Some(source::Type::DockerVolume.into()),
+        docker_volume: Some(source::DockerVolume {
+            name: volume.name.clone(),
+            driver: Some(volume.driver.clone()),
+            driver_options: Some(v1::Parameters { parameter: options.collect() }),
+        }),
+        ..v1::volume::Source::default()
+    }
+}
+
+fn secret_volume(used: &SecretUse) -> v1::Volume {
+    v1::Volume {
+        mode: mode(false),
+        container_path: used.target.clone(),
+        source: Some(Box::new(v1::volume::Source {
+            r#type: Some(source::Type::Secret.into()),
+            secret: Some(v1::Secret::of_reference(used.path.to_string())),
+            ..v1::volume::Source::default()
+        })),
+        ..v1::Volume::default()
+    }
+}
