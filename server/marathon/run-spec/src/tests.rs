@@ -14,6 +14,7 @@ mod json_schema;
 mod letter_case;
 mod limits;
 mod mesos;
+mod pods;
 mod properties;
 mod resource_limits;
 mod secrets;

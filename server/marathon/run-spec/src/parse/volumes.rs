@@ -139,6 +139,7 @@ fn constraint(parts: &[String]) -> Result<Constraint, Message> {
 fn external(given: &ExternalVolume, errors: &mut Violations) -> External {
     let name = given.name.clone().unwrap_or_default();
     check_path("/external/name", &name, errors);
+    crate::schema::within(errors, "/external/size", given.size, 1, crate::schema::MAX_INT);
     let is_path = name.starts_with('/') || name.contains(':');
     errors.forbid(is_path, "/external/name", "must not begin with `/` or contain `:`");
     let error = "must be `dvdi`, which stands for Docker's volume drivers";

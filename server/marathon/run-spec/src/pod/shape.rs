@@ -150,7 +150,6 @@ pub(super) fn check_names(pod: &Pod, spec: &RunSpec, errors: &mut Violations) {
     let error = "Container names must be unique";
     errors.forbid(repeats(containers().map(|it| &it.name)), "/containers", error);
     errors.forbid(repeats(volumes().map(|it| &it.name)), "/volumes", "volume names are unique");
-    errors.forbid(repeats(endpoints(pod).map(|it| &it.name)), "/", "endpoint names are unique");
     let inner = endpoints(pod).filter_map(|it| it.container_port).filter(|port| *port != 0);
     errors.forbid(repeats(inner), "/", "container ports are unique");
     let outer = endpoints(pod).filter_map(|it| it.host_port).filter(|port| *port != 0);

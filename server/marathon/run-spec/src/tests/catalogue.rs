@@ -274,18 +274,12 @@ fn port_names_and_numbers_are_unique() {
 }
 
 #[test]
-fn strategies_and_roles_have_limits() {
+fn strategies_have_limits() {
     refuses(
         json!({"unreachableStrategy": {"inactiveAfterSeconds": 5, "expungeAfterSeconds": 3}}),
         "/unreachableStrategy/inactiveAfterSeconds",
         "inactiveAfterSeconds (5) must be less or equal to expungeAfterSeconds, which is 3",
     );
-    refuses(
-        json!({"acceptedResourceRoles": ["web"]}),
-        "/acceptedResourceRoles",
-        "acceptedResourceRoles can only contain *",
-    );
-    refuses(json!({"role": "web"}), "/role", "got web, expected one of: *");
     refuses(
         json!({"labels": {"MARATHON_SINGLE_INSTANCE_APP": "true"}, "instances": 2}),
         "/",
@@ -298,14 +292,9 @@ fn unsupported_fields_are_refused_by_name() {
     let docker = |more: Value| json!({"container": {"docker": with(json!({"image": "a", "network": "BRIDGE"}), more)}});
     for (change, path) in [
         (json!({"residency": {"taskLostBehavior": "WAIT_FOREVER"}}), "/residency"),
-        (json!({"tty": true}), "/tty"),
         (json!({"gpus": 1}), "/"),
         (docker(json!({"pullConfig": {"secret": "a"}})), "/container/docker/pullConfig"),
         (docker(json!({"credential": {"principal": "a"}})), "/container/docker/credential"),
-        (
-            json!({"container": {"type": "MESOS", "docker": {"image": "a"}}, "networks": [{"mode": "host"}]}),
-            "/container/type",
-        ),
         (
             json!({"container": {"docker": {"image": "a", "network": "USER"}}, "networks": null}),
             "/networks",
@@ -315,11 +304,6 @@ fn unsupported_fields_are_refused_by_name() {
         assert_eq!((status, body["message"].as_str()), (422, Some("Object is not valid")));
         assert_eq!(body["details"][0]["path"], path, "{change}: {body}");
     }
-    let (_, command) = refused(&json!({"id": "/x", "cmd": "sleep 1", "gpus": 1}));
-    assert_eq!(command["details"][0]["path"], "/gpus");
-    let networks = json!([{"mode": "container/bridge"}]);
-    let (_, shell) = refused(&json!({"id": "/x", "cmd": "sleep 1", "networks": networks}));
-    assert_eq!(shell["details"][0]["path"], "/networks");
 }
 
 #[test]

@@ -1,8 +1,8 @@
-//! Tests of containers of type MESOS. Such a container is a command with volumes, and the agent runs it without Docker.
+//! Tests of containers of type MESOS. Such a container is an image, or a command with volumes.
 
 use serde_json::{Value, json};
 
-use super::{refused, rendered, spec, with};
+use super::{parse, refused, rendered, spec, with};
 use crate::{RunSpec, Volume};
 
 /// An app with a command and a MESOS container. The container gets the fields in `more`.
@@ -70,33 +70,102 @@ fn a_command_needs_something_to_run() {
     );
 }
 
+/// An app with a MESOS image. The container gets the fields in `more`.
+fn image(more: Value) -> Value {
+    json!({"id": "/ucr", "container": with(json!({"type": "MESOS", "docker": {"image": "nginx"}}), more)})
+}
+
 #[test]
-fn images_and_non_host_networks_are_refused_with_the_reason() {
-    const DOCKER_ONLY: &str = "is only supported with container type DOCKER";
-    const NETWORK: &str =
-        "a bridge or container network without a Docker container is not supported yet";
-    for (docker, path, error) in [
-        (
-            json!({"image": "busybox"}),
-            "/container/type",
-            "an image in the MESOS containerizer is not supported yet",
-        ),
-        (json!({"privileged": true}), "/container/docker/privileged", DOCKER_ONLY),
-        (json!({"forcePullImage": true}), "/container/docker/forcePullImage", DOCKER_ONLY),
-        (
-            json!({"parameters": [{"key": "env", "value": "A=1"}]}),
-            "/container/docker/parameters",
-            DOCKER_ONLY,
-        ),
-        (json!({"network": "BRIDGE"}), "/networks", NETWORK),
+fn every_setting_of_an_image_is_shown_and_stored() {
+    let container = json!({
+        "docker": {"image": "registry.example/web", "forcePullImage": true, "pullConfig": {"secret": "login"}},
+        "linuxInfo": {"seccomp": {"profileName": "tight.json"}, "ipcInfo": {"mode": "PRIVATE", "shmSize": 256}},
+        "portMappings": [{"containerPort": 80, "hostPort": 0, "networkNames": ["front"]}],
+    });
+    let more = json!({
+        "gpus": 2, "tty": true, "secrets": {"login": {"source": "registry"}},
+        "networks": [{"name": "front"}, {"name": "back"}],
+    });
+    let app = with(image(container.clone()), more);
+    let shown = rendered(&app);
+    for path in [
+        "/docker/pullConfig",
+        "/docker/forcePullImage",
+        "/linuxInfo/ipcInfo",
+        "/linuxInfo/seccomp/profileName",
     ] {
-        refuses(&command(json!({"docker": docker})), path, error);
+        assert_eq!(shown["container"].pointer(path), container.pointer(path), "{path}");
     }
-    for network in [json!({"mode": "container/bridge"}), json!({"name": "blue"})] {
-        refuses(&with(command(json!({})), json!({"networks": [network]})), "/networks", NETWORK);
+    assert_eq!(
+        [&shown["gpus"], &shown["tty"], &shown["networks"][1]["name"]],
+        [&json!(2), &json!(true), &json!("back")]
+    );
+    assert_eq!(RunSpec::restore(&spec(&app).to_record()).unwrap(), spec(&app));
+    assert_eq!(spec(&shown), spec(&app), "what is read can be sent back");
+}
+
+#[test]
+fn the_older_forms_of_an_image_mean_the_same() {
+    let networks = json!({"networks": [{"name": "blue"}]});
+    let new =
+        with(image(json!({"portMappings": [{"containerPort": 80, "name": "http"}]})), networks);
+    let ports = json!([{"number": 80, "name": "http", "protocol": "tcp"}]);
+    let old = with(
+        image(json!({})),
+        json!({"ipAddress": {"networkName": "blue", "discovery": {"ports": ports}}}),
+    );
+    assert_eq!(spec(&old), spec(&new));
+
+    let docker = json!({"image": "nginx", "privileged": true, "parameters": [{"key": "pid", "value": "host"}]});
+    assert_eq!(spec(&image(json!({"docker": docker}))), spec(&image(json!({}))));
+}
+
+#[test]
+fn only_what_older_versions_cannot_run_needs_the_new_level() {
+    let bridged = with(command(json!({})), json!({"networks": [{"mode": "container/bridge"}]}));
+    let with_gpu = with(command(json!({})), json!({"gpus": 1}));
+    assert!([image(json!({})), bridged, with_gpu].iter().all(|app| spec(app).needs_task_groups()));
+    assert!(![command(json!({})), super::nginx()].iter().any(|app| spec(app).needs_task_groups()));
+}
+
+#[test]
+fn settings_that_cannot_apply_are_refused_at_their_paths() {
+    let docker =
+        |more| with(image(more), json!({})).to_string().replace("MESOS", "DOCKER").parse().unwrap();
+    let pulled = json!({"docker": {"image": "x", "pullConfig": {"secret": "none"}}});
+    let linux = |info| image(json!({"linuxInfo": info}));
+    for (app, path) in [
+        (command(json!({"docker": {"forcePullImage": true}})), "/container/docker/forcePullImage"),
+        (image(pulled.clone()), "/container/docker/pullConfig"),
+        (docker(pulled), "/container/docker/pullConfig"),
+        (docker(json!({"linuxInfo": {"seccomp": {"unconfined": true}}})), "/container/linuxInfo"),
+        (with(docker(json!({})), json!({"gpus": 1})), "/"),
+        (linux(json!({"seccomp": {"profileName": "../x"}})), "/container/linuxInfo/seccomp"),
+        (
+            linux(json!({"seccomp": {"profileName": "x", "unconfined": true}})),
+            "/container/linuxInfo/seccomp",
+        ),
+        (
+            linux(json!({"ipcInfo": {"mode": "SHARE_PARENT", "shmSize": 1}})),
+            "/container/linuxInfo/ipcInfo/shmSize",
+        ),
+    ] {
+        assert_eq!(refused(&app).1["details"][0]["path"], path, "{app}");
     }
-    let host = with(command(json!({})), json!({"networks": [{"mode": "host"}]}));
-    assert_eq!(spec(&host), spec(&command(json!({}))));
+}
+
+#[test]
+fn accepted_roles_keep_only_those_that_an_offer_can_have() {
+    for (role, given, kept) in [
+        ("*", json!(["*", "slave_public"]), json!(["*"])),
+        ("*", json!(["slave_public"]), json!(["*"])),
+        ("slave_public", json!(["slave_public"]), json!(["slave_public"])),
+        ("slave_public", json!(["slave_public", "other", "*"]), json!(["*", "slave_public"])),
+    ] {
+        let app = with(command(json!({})), json!({"role": role, "acceptedResourceRoles": given}));
+        assert_eq!(rendered(&app)["acceptedResourceRoles"], kept, "{app}");
+    }
+    assert!(parse(&with(command(json!({})), json!({"role": "a b"}))).is_err());
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn an_update_is_validated_as_a_whole() {
     );
     assert!(merged(&old, json!({"cmd": "sleep 1", "args": []})).is_ok());
     assert!(matches!(merged(&old, json!({"cpus": -1})), Err(InvalidDefinition::Schema(_))));
-    assert!(matches!(merged(&old, json!({"tty": true})), Err(InvalidDefinition::Invalid(_))));
+    assert!(matches!(merged(&old, json!({"gpus": 1})), Err(InvalidDefinition::Invalid(_))));
 }
 
 #[test]
