@@ -12,8 +12,13 @@ use crate::VolumeId;
 
 /// The executor id under which an agent itself is addressed.
 pub const ADDRESSEE: &str = "ekiden.volumes";
-/// The role whose frameworks may do that, about the volumes of that role.
+/// The role whose frameworks may do that, about the volumes of the roles that [`is_role`] accepts.
 pub const ROLE: &str = "marathon";
+
+/// Whether `role` is [`ROLE`], or the role of that name below another one.
+pub fn is_role(role: &str) -> bool {
+    role.rsplit('/').next() == Some(ROLE)
+}
 
 /// From Marathon to an agent.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

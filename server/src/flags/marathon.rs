@@ -171,9 +171,6 @@ pub(crate) struct AppRole(Role);
 
 impl FlagValue for AppRole {
     fn parse(text: &str) -> Result<Self, String> {
-        if text == marathon_core::residence::ROLE {
-            return Err("that role is kept for persistent volumes; choose another".to_owned());
-        }
         Role::checked(text).map(Self).map_err(|error| error.to_string())
     }
 

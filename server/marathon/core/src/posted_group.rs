@@ -98,12 +98,9 @@ struct Parser<'a> {
 impl Parser<'_> {
     fn check_group(&mut self, posted: &PostedGroup, id: &PathId, at: &str) {
         if posted.enforce_role == Some(true) && role_of_group(id).is_none() {
-            let error = match id.segments().count() {
-                1 => format!("the name of {id} cannot be that of a role"),
-                _ => format!(
-                    "enforceRole can only be set for top-level groups, and {id} is not top-level"
-                ),
-            };
+            let error = format!(
+                "enforceRole can only be set for top-level groups, and {id} is not top-level"
+            );
             self.rules.add(format!("{at}/enforceRole"), error);
         }
         // Exempt existing groups from the length and depth limits. A group that was created implicitly, as the parent

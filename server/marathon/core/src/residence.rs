@@ -26,8 +26,29 @@ use crate::offer::Offer;
 use crate::run_spec::RunSpec;
 use crate::snapshot::Snapshot;
 
-/// The role for which residences are reserved. Mesos reserves nothing for `*`, in which all other apps run.
+/// The role for which the residences of apps in `*` are reserved. Mesos reserves nothing for `*`.
 pub const ROLE: &str = model::copying::ROLE;
+
+/// The role for which the residences of apps in `role` are reserved. It is below that, and so under its quota.
+pub(crate) fn role_within(role: &Role) -> Role {
+    match role.as_str() {
+        "*" | ROLE => Role::from(ROLE),
+        other => Role::new(format!("{other}/{ROLE}")),
+    }
+}
+
+/// Whether residences are reserved for `role`.
+pub fn is_role(role: &Role) -> bool {
+    model::copying::is_role(role.as_str())
+}
+
+fn plain_role() -> Role {
+    Role::from(ROLE)
+}
+
+fn is_plain(role: &Role) -> bool {
+    role.as_str() == ROLE
+}
 
 /// The residences of one app, by their instances.
 pub type Residences = OrdMap<InstanceId, Arc<Residence>>;
@@ -47,6 +68,9 @@ pub struct Residence {
     pub agent: AgentId,
     pub host: Arc<str>,
     pub attributes: Arc<Attributes>,
+    /// The role that it is reserved for, whichever its app has by now.
+    #[serde(default = "plain_role", skip_serializing_if = "is_plain")]
+    pub role: Role,
     pub volumes: Vec<LocalVolume>,
     /// The CPUs, memory and disk that are reserved beside the volumes.
     pub footprint: [Scalar; 3],
@@ -107,6 +131,7 @@ impl Residence {
             agent: offer.agent.clone(),
             host: Arc::clone(&offer.host),
             attributes: Arc::clone(&offer.attributes),
+            role: offer.role.clone(),
             volumes: Vec::new(),
             footprint: [Scalar::ZERO; 3],
             ports: Vec::new(),
@@ -167,7 +192,7 @@ impl Residence {
             agent: self.agent.clone(),
             host: Arc::clone(&self.host),
             attributes: Arc::clone(&self.attributes),
-            role: Role::from(ROLE),
+            role: self.role.clone(),
             staged_at: self.created_at,
             started_at: None,
             ports: Vec::new(),

@@ -9,22 +9,23 @@ use crate::deployment::Intent;
 use crate::effect::Refusal;
 use crate::residence;
 use crate::run_spec::{RunSpec, name_networks, name_pod_networks};
-use crate::tree::{Tree, ancestors};
+use crate::tree::Tree;
 
 /// The role whose offers `spec` runs on.
-pub(crate) fn role_of(spec: &RunSpec) -> Role {
-    if spec.is_resident() { Role::from(residence::ROLE) } else { spec.role().clone() }
+pub fn role_of(spec: &RunSpec) -> Role {
+    if spec.is_resident() { residence::role_within(spec.role()) } else { spec.role().clone() }
 }
 
 /// The top-level group above `app`.
 fn top_of(app: &AppId) -> Option<PathId> {
-    ancestors(app).find(|group| group.segments().count() == 1)
+    let mut segments = app.segments();
+    PathId::parse(segments.next().filter(|_| segments.next().is_some())?).ok()
 }
 
 /// The role that is named after a top-level group; `None` if it cannot have one.
 pub fn role_of_group(group: &PathId) -> Option<Role> {
     let name = group.as_str().strip_prefix('/').filter(|name| !name.contains('/'))?;
-    Role::checked(name).ok().filter(|_| name != residence::ROLE)
+    Role::checked(name).ok()
 }
 
 /// What a posted definition gets where it says nothing.

@@ -97,7 +97,10 @@ fn with_roles(
     framework_info.roles = roles.iter().map(|(role, _)| role.to_string()).collect();
     // No minimum: a kept volume must be offered even if its agent has no CPU and no memory left.
     let filters = v1::OfferFilters { min_allocatable_resources: Some(Default::default()) };
-    framework_info.offer_filters.insert(residence::ROLE.to_owned(), filters);
+    let resident = roles.iter().filter(|(role, _)| residence::is_role(role));
+    framework_info
+        .offer_filters
+        .extend(resident.map(|(role, _)| (role.to_string(), filters.clone())));
     let suppressed = roles.iter().filter(|(_, is_suppressed)| *is_suppressed);
     let suppressed_roles = suppressed.map(|(role, _)| role.to_string()).collect();
     call::UpdateFramework { framework_info, suppressed_roles, offer_constraints: None }

@@ -132,7 +132,8 @@ fn changes_of(plan: &DeploymentPlan) -> String {
     // Several steps can name the same app; for example, a new app is first created and then scaled.
     let mut verb_of: BTreeMap<&str, usize> = BTreeMap::new();
     for action in plan.steps.iter().flat_map(|step| &step.actions) {
-        let verb = VERBS.iter().position(|(kind, _)| kind.name() == action.action);
+        let name = action.action.replace("Pod", "Application");
+        let verb = VERBS.iter().position(|(kind, _)| kind.name() == name);
         let verb = verb.unwrap_or(VERBS.len() - 1);
         let known = verb_of.entry(action.id()).or_insert(verb);
         *known = verb.min(*known);

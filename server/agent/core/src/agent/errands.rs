@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use model::copying::{self, Job, Moment, Order, Outcome, Report, Request, Status};
-use model::{FrameworkId, Instant, Role, VolumeId};
+use model::{FrameworkId, Instant, VolumeId};
 use proto::link::{ExecutorMessage, agent_frame};
 use proto::mesos::v1;
 
@@ -100,7 +100,11 @@ impl Agent {
     }
 
     pub(super) fn folder_of(&self, volume: &VolumeId) -> Option<&Folder> {
-        self.holdings.folders.get(&(Role::from(copying::ROLE), volume.clone()))
+        let all = self.holdings.folders.iter();
+        let mut found =
+            all.filter(|((role, id), _)| id == volume && copying::is_role(role.as_str()));
+        // Ids are unique only within a role, and a namesake must not get another's data.
+        found.next().filter(|_| found.next().is_none()).map(|(_, folder)| folder)
     }
 
     fn track(&mut self, framework: &FrameworkId, job: &Job) {

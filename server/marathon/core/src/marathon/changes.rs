@@ -15,6 +15,7 @@ use crate::effect::{Deploying, Refusal, Reply};
 use crate::events;
 use crate::identity::DeploymentId;
 use crate::records::{self, Path, extensions};
+use crate::roles::role_of;
 use crate::run_spec::VersionedRunSpec;
 use crate::snapshot::App;
 
@@ -151,6 +152,9 @@ impl Marathon {
 
     fn store_app(&mut self, definition: &Arc<VersionedRunSpec>) {
         let id = definition.spec.id().clone();
+        if definition.spec.is_resident() {
+            self.register.roles.insert(role_of(&definition.spec));
+        }
         self.persist_definition(definition);
         self.persist(records::put_pointer(&id, definition.version));
         let versions = self.state.versions.entry(id.clone()).or_default();

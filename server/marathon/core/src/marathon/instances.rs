@@ -1,5 +1,6 @@
 //! All changes to instances go through this module, which keeps counts, indices, events and records consistent.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -13,7 +14,6 @@ use crate::identity;
 use crate::instance::{Condition, Counts, Goal, Instance};
 use crate::queue::QueueEntry;
 use crate::records::{self, Path};
-use crate::residence;
 use crate::roles::role_of;
 use crate::rollout::{self, NextActions};
 use crate::run_spec::VersionedRunSpec;
@@ -363,14 +363,25 @@ impl Marathon {
     pub(super) fn refresh_launchable(&mut self, app: &AppId) {
         let until = self.state.apps.get(app).and_then(|app| self.backoffs.until(&app.definition));
         let delayed = until.is_some_and(|until| until > self.now);
-        let next = self.launches.waiting(app).next().filter(|_| !delayed);
-        let role = next.and_then(|id| self.state.instances.get(app)?.get(id)).and_then(|next| {
-            if next.is_resident() {
-                return Some(Role::from(residence::ROLE));
-            }
-            Some(role_of(&self.definition_for(&*self.next_unbound(app)?)?.spec))
-        });
-        self.subscription.wants_offers |= self.launches.set_launchable(app, role.as_ref());
+        let roles = if delayed { BTreeSet::new() } else { self.awaited_roles(app) };
+        self.subscription.wants_offers |= self.launches.set_launchable(app, roles);
+    }
+
+    /// The roles whose offers the waiting instances of `app` can use. A residence keeps the role that it was made in.
+    fn awaited_roles(&self, app: &AppId) -> BTreeSet<Role> {
+        let Some(instances) = self.state.instances.get(app) else { return BTreeSet::new() };
+        let waiting = self.launches.waiting(app).filter_map(|id| instances.get(id));
+        // While there is one such role, the first instance speaks for all.
+        let is_uniform = self.register.roles.len() <= 1 || !self.state.residences.contains_key(app);
+        let homes = waiting
+            .take(if is_uniform { 1 } else { usize::MAX })
+            .filter_map(|it| self.state.residence_of(it));
+        let mut roles: BTreeSet<_> = homes.map(|it| it.role.clone()).collect();
+        if roles.is_empty() || !is_uniform {
+            let next = self.next_unbound(app).and_then(|it| self.definition_for(&it));
+            roles.extend(next.map(|it| role_of(&it.spec)));
+        }
+        roles
     }
 
     /// A deployment that goes on, or is paused, can change the definition with which a waiting instance is launched.

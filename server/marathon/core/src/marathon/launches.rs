@@ -14,8 +14,8 @@ pub(super) struct Launches {
     waiting: BTreeMap<AppId, BTreeSet<InstanceId>>,
     /// Apps in `waiting` whose back-off is over, by the role whose offers they use.
     launchable: BTreeMap<Role, Turns>,
-    /// Under which role each app of `launchable` is.
-    roles: BTreeMap<AppId, Role>,
+    /// Under which roles each app of `launchable` is.
+    roles: BTreeMap<AppId, BTreeSet<Role>>,
     statistics: BTreeMap<AppId, Arc<OfferStatistics>>,
     /// Apps whose queue entry may have changed.
     stale: BTreeSet<AppId>,
@@ -32,7 +32,7 @@ impl Launches {
         waiting.remove(instance);
         if waiting.is_empty() {
             self.waiting.remove(app);
-            self.set_launchable(app, None);
+            self.set_launchable(app, BTreeSet::new());
         }
         self.mark_stale(app);
     }
@@ -41,17 +41,17 @@ impl Launches {
         self.waiting.get(app).into_iter().flatten()
     }
 
-    /// Records whose offers `app` can use now, if any. Returns true if it could not use those before.
-    pub(super) fn set_launchable(&mut self, app: &AppId, role: Option<&Role>) -> bool {
+    /// Records whose offers `app` can use now. Returns true if it could not use all of those before.
+    pub(super) fn set_launchable(&mut self, app: &AppId, roles: BTreeSet<Role>) -> bool {
         self.mark_stale(app);
-        let before = match role {
-            Some(role) => self.roles.insert(app.clone(), role.clone()),
-            None => self.roles.remove(app),
-        };
-        if let Some(before) = before.filter(|before| Some(before) != role) {
-            self.turns(&before).apps.remove(app);
+        for old in self.roles.remove(app).unwrap_or_default().difference(&roles) {
+            self.turns(old).apps.remove(app);
         }
-        role.is_some_and(|role| self.turns(role).apps.insert(app.clone()))
+        let added = roles.iter().filter(|role| self.turns(role).apps.insert(app.clone())).count();
+        if !roles.is_empty() {
+            self.roles.insert(app.clone(), roles);
+        }
+        added > 0
     }
 
     pub(super) fn turns(&mut self, role: &Role) -> &mut Turns {

@@ -108,22 +108,23 @@ impl Launching<'_> {
 impl Marathon {
     pub(super) fn offers(&mut self, offers: Vec<Offer>) {
         self.stop_vacating_offered(&offers);
-        let (mut for_residents, others): (Vec<_>, Vec<_>) =
-            offers.into_iter().partition(|it| it.role.as_str() == residence::ROLE);
-        if !for_residents.is_empty() {
-            let mut operations = self.keep_up(&mut for_residents);
-            self.note_peers(&for_residents);
-            for offer in &mut for_residents {
-                let more = self.place_transfers(offer);
-                operations.entry(offer.id.clone()).or_default().extend(more);
-            }
-            self.use_offers(&Role::from(residence::ROLE), for_residents, operations);
-        }
-        self.start_moves(&others);
+        self.start_moves(&offers);
         let mut by_role = BTreeMap::<Role, Vec<Offer>>::new();
-        others.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));
-        for (role, offers) in by_role {
-            self.use_offers(&role, offers, Operations::new());
+        offers.into_iter().for_each(|it| by_role.entry(it.role.clone()).or_default().push(it));
+        for (role, mut offers) in by_role {
+            let mut operations = Operations::new();
+            if residence::is_role(&role) {
+                operations = self.keep_up(&mut offers);
+                // The offers of other roles may be cut to a quota, and so hide free disk.
+                if role.as_str() == residence::ROLE {
+                    self.note_peers(&offers);
+                }
+                for offer in &mut offers {
+                    let more = self.place_transfers(offer);
+                    operations.entry(offer.id.clone()).or_default().extend(more);
+                }
+            }
+            self.use_offers(&role, offers, operations);
         }
     }
 

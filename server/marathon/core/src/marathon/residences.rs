@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{AppId, InstanceId, Instant, Timestamp};
+use model::{AppId, InstanceId, Instant, Role, Timestamp};
 use wire::volumes::Reason;
 
 use super::Marathon;
@@ -42,6 +42,8 @@ pub(super) struct Register {
     pub(super) turn: u64,
     /// Until when offers are wanted just to see what is reserved.
     pub(super) surveys_until: Option<Instant>,
+    /// The roles in which there may be residences.
+    pub(super) roles: BTreeSet<Role>,
 }
 
 impl Register {
@@ -65,6 +67,7 @@ impl Marathon {
 
     fn list_residence(&mut self, residence: Residence) {
         let (label, residence) = (residence.label.clone(), Arc::new(residence));
+        self.register.roles.insert(residence.role.clone());
         let old = self.unlist_residence(&label);
         if old.is_none_or(|old| old.standing != residence.standing) {
             // From here on, a jump of the wall clock deletes nothing early.

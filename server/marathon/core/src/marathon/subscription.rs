@@ -1,6 +1,6 @@
 //! The subscription to the Mesos master: registration, reviving and suppressing offers, reconciling tasks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use crate::events;
 use crate::instance::{Condition, Run};
 use crate::records::{self, Path};
 use crate::residence;
+use crate::roles::role_of;
 use crate::timers::Timer;
 
 /// Maximum number of tasks in one reconcile call; the master accepts calls of up to 16 MiB.
@@ -127,15 +128,17 @@ impl Marathon {
         if !self.subscription.is_connected {
             return;
         }
-        let own = Role::from(residence::ROLE);
         let has_grown = std::mem::take(&mut self.subscription.wants_offers);
         let is_surveying = self.register.surveys_until.is_some_and(|it| it > self.now);
         let mut needed: Vec<_> = self.launches.busy_roles().cloned().collect();
-        needed.extend((is_surveying || self.has_talks()).then(|| own.clone()));
+        needed.extend((is_surveying || self.has_talks()).then(|| Role::from(residence::ROLE)));
+        needed.extend(self.register.roles.iter().filter(|_| is_surveying).cloned());
         needed.iter().for_each(|role| self.join(role));
         for role in Vec::from_iter(self.subscription.roles.keys().cloned()) {
             // New machines are only discovered through offers, so do not suppress offers while rebalancing is enabled.
-            let is_watched = if role == own { is_surveying } else { self.moves.is_enabled() };
+            let is_resident = residence::is_role(&role);
+            let is_watched = (is_resident && is_surveying)
+                || (self.moves.is_enabled() && (!is_resident || role == self.settings.role));
             self.demand(&role, is_watched || !self.launches.is_idle(&role), has_grown);
         }
     }
@@ -189,8 +192,11 @@ impl Marathon {
         // An empty list requests implicit reconciliation. Any reported task that no instance owns will be killed.
         self.call(Call::Reconcile(Vec::new()));
         // Even earlier definitions count: their agents may have reservations of which there is no record.
-        let mut definitions = self.state.versions.values().flat_map(|all| all.values());
-        if !self.state.residences.is_empty() || definitions.any(|it| it.spec.is_resident()) {
+        let definitions = self.state.versions.values().flat_map(|all| all.values());
+        let resident = definitions.filter(|it| it.spec.is_resident());
+        let roles: BTreeSet<_> = resident.map(|it| role_of(&it.spec)).collect();
+        if !self.state.residences.is_empty() || !roles.is_empty() {
+            self.register.roles.extend(roles);
             self.survey();
         }
         let delay = if self.subscription.is_reconciled {

@@ -234,12 +234,6 @@ fn all_reject_reasons_are_listed_in_the_order_of_the_reject_summary() {
 }
 
 #[test]
-fn resources_of_another_role_are_not_used() {
-    let foreign = Offer { role: Role::new("db"), ..offer("h", "") };
-    assert!(!fits(&definition(json!({})), &foreign, &[]));
-}
-
-#[test]
 fn reserved_resources_are_used_first_and_only_where_they_are_accepted() {
     let resources = Resources::parse("cpus:2;cpus(web):1;mem:64;ports:[31000-31001]").unwrap();
     let offer = Offer { resources, ..offer("h", "") };

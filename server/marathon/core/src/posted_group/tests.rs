@@ -81,7 +81,7 @@ fn every_refusal_names_the_invalid_field() {
         (json!({"groups": [{"id": "a", "scaleBy": 2}]}), "/groups(0)/scaleBy: not allowed"),
         (json!({"version": EARLIER, "apps": []}), "/version: not allowed in conjunction"),
         (json!({"version": "yesterday"}), "/version: error.pattern"),
-        (json!({"pods": [{}]}), "/pods: pods are not supported"),
+        (json!({"pods": [{}]}), "/pods(0)/id: 'id' is undefined"),
         (json!({"enforceRole": true}), "/enforceRole: enforcing a role is not supported"),
     ] {
         let refusal = parse(&body).unwrap_err().to_string();

@@ -6,12 +6,12 @@
 use std::sync::Arc;
 
 use model::v1::{operations, resources_to_v1};
-use model::{FrameworkId, InstanceId, Kind, Origin, Reservation, Resources, Role, Volume};
+use model::{FrameworkId, InstanceId, Kind, Origin, Reservation, Resources, Volume};
 use proto::mesos::DELAYS_REMOVAL_LABEL;
 use proto::mesos::v1::Resource;
 use proto::mesos::v1::offer::Operation;
 
-use super::{LocalVolume, ROLE};
+use super::{LocalVolume, Residence};
 
 /// Compat: the labels of the original's reservations. The second holds the id of an instance.
 pub(crate) const FRAMEWORK_LABEL: &str = "marathon_framework_id";
@@ -21,16 +21,19 @@ pub(crate) const RESIDENCE_LABEL: &str = "marathon_task_id";
 pub(crate) fn reservation(
     framework: &FrameworkId,
     principal: Option<String>,
-    label: &InstanceId,
+    residence: &Residence,
 ) -> Arc<Reservation> {
     let labels = [
         (DELAYS_REMOVAL_LABEL, framework.as_str()),
         (FRAMEWORK_LABEL, framework.as_str()),
-        (RESIDENCE_LABEL, label.as_str()),
+        (RESIDENCE_LABEL, residence.label.as_str()),
     ];
     let mut labels = Vec::from(labels.map(|(key, value)| (key.to_owned(), Some(value.to_owned()))));
     labels.sort();
-    Arc::new(Reservation { role: Role::from(ROLE), origin: Origin::Dynamic { principal, labels } })
+    Arc::new(Reservation {
+        role: residence.role.clone(),
+        origin: Origin::Dynamic { principal, labels },
+    })
 }
 
 /// The part of an offer that is reserved for one residence.
@@ -127,5 +130,5 @@ impl Reserved {
 }
 
 fn listed(resources: &Resources) -> Vec<Resource> {
-    resources_to_v1(resources, Some(&Role::from(ROLE)))
+    resources_to_v1(resources, resources.kinds().find_map(Kind::role))
 }

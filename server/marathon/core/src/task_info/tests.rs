@@ -13,7 +13,7 @@ fn variables_of(launch: &Launch) -> BTreeMap<String, String> {
     environment::variables(launch, run, run.lead(), launch.definition.spec.workload())
 }
 
-fn launch(posted: Value, ports: &[u16]) -> Launch {
+pub(super) fn launch(posted: Value, ports: &[u16]) -> Launch {
     let spec = RunSpec::parse(serde_json::from_value(posted).unwrap()).unwrap();
     let id = InstanceId::from("web_nginx.instance-c0caec0a-863a-11e9-915b-c610fee06dff");
     let version = Timestamp::parse("2023-11-27T08:15:02.417Z").unwrap();

@@ -96,8 +96,13 @@ impl Api {
 
     /// Refuses a definition that some master could not load.
     fn check_format(&self, app: &RunSpec) -> Result<(), ApiError> {
-        let format = if app.needs_task_groups() || *app.role() != Role::any() {
+        let format = if app.is_pod() {
             formats::PODS
+        } else if app.needs_task_groups() || *app.role() != Role::any() {
+            Format {
+                feature: "a role, a GPU, a terminal or a MESOS image or network",
+                ..formats::PODS
+            }
         } else if app.is_resident() || app.external_volumes().next().is_some() {
             formats::RESIDENTS
         } else if app.executor().is_some() {

@@ -19,7 +19,7 @@ fn subscribe_identifies_the_framework_and_requests_failover() {
     assert_eq!(info["webui_url"], "http://10.0.0.1:8080");
     let kinds: Vec<_> =
         info["capabilities"].as_array().unwrap().iter().map(|c| c["type"].clone()).collect();
-    assert_eq!(kinds, ["PARTITION_AWARE", "REGION_AWARE", "MULTI_ROLE"]);
+    assert_eq!(kinds, ["PARTITION_AWARE", "REGION_AWARE", "MULTI_ROLE", "GPU_RESOURCES"]);
     assert!(subscribe_call(&config, None).framework_id.is_none());
 }
 

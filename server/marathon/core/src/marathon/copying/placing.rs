@@ -12,6 +12,7 @@ use crate::matching::{self, Placement, Spread};
 use crate::offer::Offer;
 use crate::queue::RejectReason;
 use crate::residence::{Residence, Standing};
+use crate::roles::role_of;
 use crate::run_spec::VersionedRunSpec;
 
 /// How long a transfer looks for an agent.
@@ -62,7 +63,12 @@ impl Marathon {
             .transfer
             .as_ref()
             .filter(|it| it.target.is_none() && !home.copies.is_busy())?;
-        let definition = self.state.tree.get(&transfer.app).cloned()?;
+        let definition = self
+            .state
+            .tree
+            .get(&transfer.app)
+            .filter(|it| role_of(&it.spec) == offer.role)
+            .cloned()?;
         let is_at_home =
             offer.agent == home.agent && !matches!(transfer.purpose, Purpose::Copy { .. });
         let is_candidate = match &transfer.host {

@@ -108,7 +108,7 @@ impl Marathon {
             None => reservation(
                 self.state.framework.as_ref()?,
                 self.settings.principal.clone(),
-                &before.label,
+                &before,
             ),
         };
         let (operations, resources) = reserved.furnish(

@@ -113,13 +113,13 @@ impl Marathon {
                 seen.insert(label);
             }
         }
-        let agents: BTreeSet<_> = offers.iter().map(|it| &it.agent).collect();
+        let agents: BTreeSet<_> = offers.iter().map(|it| (&it.agent, &it.role)).collect();
         for label in &self.register.doubtful - &seen {
             if self
                 .register
                 .by_label
                 .get(&label)
-                .is_some_and(|it| agents.contains(&it.agent) && !self.has_task(it))
+                .is_some_and(|it| agents.contains(&(&it.agent, &it.role)) && !self.has_task(it))
             {
                 self.forget_residence(&label);
             }

@@ -77,9 +77,10 @@ fn converge(world: &mut World) {
         world.wait(4);
         let state = &world.core.state;
         let wanted = |app: &AppId| state.apps[app].definition.spec.instances() as usize;
+        let tasks = |app| wanted(app) * state.apps[app].definition.spec.workloads().len();
         if state.deployments.is_empty()
             && state.apps.keys().all(|app| state.traffic_of(app).len() == wanted(app))
-            && world.live_tasks().len() == state.apps.keys().map(wanted).sum::<usize>()
+            && world.live_tasks().len() == state.apps.keys().map(tasks).sum::<usize>()
         {
             return;
         }

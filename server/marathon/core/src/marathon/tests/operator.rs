@@ -19,7 +19,7 @@ use crate::{Command, Settings};
 pub(super) fn cluster() -> World {
     // Keep the service port range small, because every new core builds a set of all free ports.
     let settings = Settings { service_ports: 10_000..=10_020, ..Settings::default() };
-    let mut world = world_with(&["cpus:40;mem:10240;ports:[31000-31099]"; 3], settings);
+    let mut world = world_with(&["cpus:40;mem:10240;disk:1000;ports:[31000-31099]"; 3], settings);
     world.checks_capacity = false;
     world
 }

@@ -6,7 +6,7 @@ use model::TaskState;
 use proptest::prelude::*;
 use serde_json::json;
 
-use super::world::{World, app, id, world};
+use super::world::{World, app, id, pod, world};
 use crate::command::{AfterKill, AppChange, KillTasks, TaskSelection};
 use crate::deployment::ActionKind;
 use crate::instance::Goal;
@@ -60,6 +60,9 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 1..40)
 }
 
+/// The last of the three is a pod.
+const POD: usize = 2;
+
 fn name(app: usize) -> String {
     format!("/app{app}")
 }
@@ -86,7 +89,19 @@ fn take(world: &mut World, step: Step) {
             let overrides = json!({"labels": {"l": label.to_string()}, "constraints": constraints,
                 "upgradeStrategy": {"minimumHealthCapacity": f64::from(min) / 4.0,
                     "maximumOverCapacity": f64::from(over) / 4.0}});
-            let spec = Box::new(app(&name(number), instances, overrides));
+            let spec = Box::new(if number == POD {
+                let apart = json!({"fieldName": "hostname", "operator": "UNIQUE"});
+                let placement = json!({"constraints": Vec::from_iter(unique.then_some(apart))});
+                let scheduling =
+                    json!({"upgrade": overrides["upgradeStrategy"], "placement": placement});
+                pod(
+                    &name(number),
+                    instances,
+                    json!({"labels": overrides["labels"], "scheduling": scheduling}),
+                )
+            } else {
+                app(&name(number), instances, overrides)
+            });
             change(world, AppChange::Put { spec, based_on: None }, false);
         }
         Step::Scale { app, instances } => {
@@ -167,7 +182,7 @@ proptest! {
         world.advance(Duration::from_secs(700));
         prop_assert_eq!(world.crashes, crashes);
         let snapshot = world.core.snapshot();
-        let mut wanted = 0;
+        let mut wanted = Vec::new();
         for (id, app) in &snapshot.apps {
             let spec = &app.definition.spec;
             // Skip apps that have a UNIQUE constraint and more instances than there are agents. Such an app never
@@ -175,9 +190,12 @@ proptest! {
             if spec.constraints().is_empty() || spec.instances() <= 3 {
                 prop_assert_eq!(app.counts.running, spec.instances(), "{}", id);
             }
-            wanted += app.counts.running as usize;
+            let running = snapshot.instances_of(id).filter(|it| it.condition.is_active());
+            let runs = running.flat_map(|it| &it.run);
+            wanted.extend(runs.flat_map(|run| run.live_tasks()).map(|task| task.id.clone()));
         }
-        prop_assert_eq!(world.live_tasks().len(), wanted, "one task per instance");
+        wanted.sort();
+        prop_assert_eq!(world.live_tasks(), wanted, "every task belongs to an instance");
         let stuck = snapshot.deployments.values().all(|deployment| {
             deployment.affected().iter().all(|app| {
                 snapshot.apps.get(*app).is_some_and(|app| {

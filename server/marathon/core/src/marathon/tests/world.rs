@@ -22,6 +22,7 @@ use crate::effect::{Call, Deploying, Effect, Launch, Refusal, Reply};
 use crate::health::{Outcome, ProbeRequest, ProbeResponse};
 use crate::instance::{Condition, Instance, Run};
 use crate::offer::{Offer, Unavailability};
+use crate::queue::RejectReason;
 use crate::records::DamagedRecord;
 use crate::run_spec::RunSpec;
 use crate::{Command, Marathon, Settings, Start, matching};
@@ -565,6 +566,11 @@ impl World {
         }
     }
 
+    pub(super) fn set_attributes(&mut self, agent: &str, attributes: &str) {
+        self.agents.get_mut(agent).unwrap().attributes =
+            Arc::new(Attributes::parse(attributes).unwrap());
+    }
+
     /// The agent registers under a new id, with its reservations.
     pub(super) fn rename_agent(&mut self, old: &str, new: &str) {
         let agent = self.agents.remove(old).unwrap();
@@ -661,6 +667,12 @@ impl World {
             self.instances(app).iter().filter_map(|i| i.host().map(str::to_owned)).collect();
         hosts.sort();
         hosts
+    }
+
+    /// Why the last offer of each agent did not suit `app`.
+    pub(super) fn reasons(&self, app: &str) -> Vec<Vec<RejectReason>> {
+        let offers = &self.core.state.queue[&id(app)].offers.last_unused;
+        offers.values().map(|it| it.reasons.clone()).collect()
     }
 
     pub(super) fn deployments(&self) -> Vec<Arc<Deployment>> {

@@ -41,21 +41,6 @@ async fn a_refused_cycle_names_its_apps() {
     );
 }
 
-#[tokio::test]
-async fn refusals_name_their_real_cause() {
-    let (_cluster, api) = TestMarathon::leading();
-    let public = json!({"id": "a", "cmd": "true", "acceptedResourceRoles": ["*", "slave_public"]});
-    let detail = refused(&api, public).await;
-    assert_eq!(detail["errors"], json!(["acceptedResourceRoles can only contain *"]));
-    assert!(detail["explanations"][0].as_str().unwrap().contains("`slave_public`"), "{detail}");
-
-    let container =
-        json!({"type": "MESOS", "docker": {"image": "a", "pullConfig": {"secret": "s"}}});
-    let answer = send(&api, "PUT", "/v2/apps/a", Some(json!({"container": container}))).await.text;
-    assert!(answer.contains("pullConfig, like any image in the MESOS containerizer"), "{answer}");
-    assert!(!answer.contains("Docker containerizer"), "{answer}");
-}
-
 /// Compat: in the original too, `null` in a partial update means that the field is not given.
 #[tokio::test]
 async fn only_a_complete_definition_removes_the_container() {

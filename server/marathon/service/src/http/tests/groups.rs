@@ -106,7 +106,7 @@ async fn a_refused_request_changes_nothing() {
         ("DELETE", "solo/app", json!({}), 404, "Group '/solo/app' does not exist"),
         ("GET", "none/versions", json!({}), 404, "Group '/none' does not exist"),
         ("GET", "shop/versions/2001-01-01T00:00:00Z", json!({}), 404, "in version"),
-        ("PATCH", "shop", json!({"enforceRole": true}), 422, "not supported"),
+        ("PUT", "shop/front", json!({"enforceRole": true}), 422, "not top-level"),
         ("PATCH", "shop", json!({"apps": []}), 422, "use PUT"),
         ("PATCH", "shop/front", json!({"enforceRole": false}), 422, "not top-level"),
     ] {

@@ -184,7 +184,7 @@ async fn errors_are_json_and_never_html() {
         ("GET", "/nope", 404, "URI not found: /nope"),
         ("PUT", "/v2/groups", 400, "Please specify data in JSON format"),
         ("GET", "/v2/groups/none", 404, "Group '/none' does not exist"),
-        ("POST", "/v2/pods", 501, "POST /v2/pods is not supported yet"),
+        ("POST", "/v2/artifacts", 501, "POST /v2/artifacts is not supported yet"),
         ("DELETE", "/v2/apps", 405, "Method Not Allowed"),
         ("POST", "/v2/apps/nginx", 405, "Method Not Allowed"),
         ("POST", "/v2/events", 405, "Method Not Allowed"),

@@ -9,11 +9,11 @@ use crate::change::Moment;
 use crate::command::{AfterKill, AppChange, Control, GroupChange, KillTasks, TaskSelection};
 use crate::health::Outcome;
 use crate::marathon::tests::operator::{apps, blue_green, canary, depending, groups, marked_with};
-use crate::marathon::tests::world::{World, healthy, id};
+use crate::marathon::tests::world::{World, healthy, id, pod};
 use crate::run_spec::RunSpec;
 use crate::{Command, Snapshot};
 
-/// `/g/h` is sometimes an app and sometimes a group; `/g-x` sorts between `/g` and its contents.
+/// `/g/h` is sometimes an app and sometimes a group; `/g-x` sorts between `/g` and its contents; `/g/b` is a pod.
 const APPS: &[&str] = &["/g/a", "/g/a", "/g/b", "/g/h/c", "/g/h", "/g-x"];
 pub(super) const SCOPES: &[&str] = &["/", "/g", "/g/h", "/g/a"];
 
@@ -134,6 +134,15 @@ impl Shape {
     fn of(self, app: &str) -> RunSpec {
         let mut more = json!({"maxLaunchDelaySeconds": 2, "upgradeStrategy": {
             "minimumHealthCapacity": f64::from(self.min) / 2.0, "maximumOverCapacity": f64::from(self.over) / 2.0}});
+        if app == "/g/b" {
+            let scheduling =
+                json!({"upgrade": more["upgradeStrategy"], "backoff": {"maxLaunchDelay": 2}});
+            return pod(
+                app,
+                self.instances,
+                json!({"environment": {"MARK": self.mark}, "scheduling": scheduling}),
+            );
+        }
         if self.mark == 'b' {
             more["unreachableStrategy"] =
                 json!({"inactiveAfterSeconds": 2, "expungeAfterSeconds": 60});
@@ -152,7 +161,8 @@ impl GroupStep {
         match *self {
             Self::Put(shape) => {
                 let mut update = groups([("/g/h", depending("/g/a", apps([shape.of("/g/h/c")])))]);
-                update.apps = Some(vec![shape.of("/g/a"), shape.of("/g/b")]);
+                update.apps = Some(vec![shape.of("/g/a")]);
+                update.pods = Some(vec![shape.of("/g/b")]);
                 ("/g", GroupChange::Update(update))
             }
             Self::Empty => ("/g/h", GroupChange::Update(depending("/g-x", apps([])))),
