@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
-use model::{TaskId, TaskState};
+use model::{Ranges, TaskId, TaskState};
 use proto::mesos::v1 as pb;
 use wire::directory::{self, Entry, Key, Port, Update};
 
@@ -92,7 +92,13 @@ fn running(task: &Task, framework: &Framework, snapshot: &Snapshot) -> Option<En
         let (name, protocol) = (port.name().to_owned(), port.protocol().to_owned());
         Some(Port { number: port.number.try_into().ok()?, name, protocol })
     };
-    let held = task.resources.ports();
+    // The host ports of a task in a group belong to its executor.
+    let is_on_host = |port: &&pb::Port| {
+        let mut labels = port.labels.iter().flat_map(|it| &it.labels);
+        labels.any(|it| it.key == "network-scope" && it.value() == "host")
+    };
+    let lent = ports.clone().filter(is_on_host).map(|it| (it.number.into(), it.number.into()));
+    let held = Ranges::from_pairs(task.resources.ports().pairs().chain(lent));
     Some(Entry::Task(Box::new(directory::Task {
         id: task.id.to_string(),
         name: task.name().to_owned(),
