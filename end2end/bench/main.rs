@@ -24,6 +24,7 @@ mod lost_containers;
 mod machine;
 mod open_tab;
 mod placement;
+mod pods;
 mod reregister;
 mod restarts;
 mod spark;
@@ -49,6 +50,7 @@ struct Row {
 enum Journey {
     NoOp,
     Docker,
+    Pods,
     Agent,
     LogTail,
     Losses,
@@ -77,9 +79,10 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 23] = [
+    const ALL: [Self; 24] = [
         Self::NoOp,
         Self::Docker,
+        Self::Pods,
         Self::Agent,
         Self::LogTail,
         Self::Losses,
@@ -107,6 +110,7 @@ impl Journey {
         match self {
             Self::NoOp => "no-op",
             Self::Docker => "docker",
+            Self::Pods => "pods",
             Self::Agent => "agent",
             Self::LogTail => "log-tail",
             Self::Losses => "losses",
@@ -136,6 +140,7 @@ impl Journey {
         match self {
             Self::NoOp => journeys::no_op_launches().await,
             Self::Docker => starts::rows().await,
+            Self::Pods => pods::rows().await,
             Self::Agent => journeys::agent_restart().await,
             Self::LogTail => log_tail::latency().await,
             Self::Losses => lost_containers::replacements().await,

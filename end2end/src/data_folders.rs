@@ -5,6 +5,7 @@
 //! `README.md` next to the archives.
 
 mod groups;
+mod pods;
 mod reservations;
 mod residents;
 mod settings;
@@ -141,6 +142,7 @@ pub async fn collect_state(cluster: &Cluster) -> Result<Value> {
         "reservations": reservations::describe(cluster).await?,
         "residents": residents::describe(cluster).await?,
         "copies": residents::describe_copies(cluster).await?,
+        "pods": pods::describe(cluster).await?,
         "znodes": znodes::describe(cluster).await?,
         "ended": tasks["rows"],
     }))
@@ -188,6 +190,7 @@ pub async fn make(name: &str) -> Result<()> {
     settings::create(&cluster, "in-snapshot").await?;
     reservations::create(&cluster, "in-snapshot").await?;
     residents::create(&cluster, "in-snapshot").await?;
+    pods::create(&cluster, "in-snapshot").await?;
     grow_until_snapshot(&cluster, &session).await?;
     drop(session);
     cluster.stop().await?;
@@ -199,6 +202,7 @@ pub async fn make(name: &str) -> Result<()> {
     settings::create(&cluster, "in-log").await?;
     reservations::create(&cluster, "in-log").await?;
     residents::create(&cluster, "in-log").await?;
+    pods::create(&cluster, "in-log").await?;
     let _session = znodes::create(&cluster, "in-log").await?;
     let mut state = collect_state(&cluster).await?;
     state["running"] = json!({

@@ -14,7 +14,7 @@ use tokio::process::Command;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// Last octets of the load balancer's and the name server's IP addresses.
-const BALANCER: u8 = 221;
+pub(super) const BALANCER: u8 = 221;
 const NAME_SERVER: u8 = 231;
 const WEB: &str = "web-shop.marathon.mesos";
 const SERVICE: &str = "_web-shop._tcp.marathon.mesos";
@@ -34,7 +34,11 @@ fn log(cluster: &Cluster, node: &str) -> String {
 }
 
 /// Waits until the output of `dig` satisfies `predicate`.
-async fn finds(cluster: &Cluster, args: &str, predicate: impl Fn(&str) -> bool) -> Result<String> {
+pub(super) async fn finds(
+    cluster: &Cluster,
+    args: &str,
+    predicate: impl Fn(&str) -> bool,
+) -> Result<String> {
     let found = until(args, TIMEOUT, async || {
         let printed = dig(cluster, args).await?;
         ensure!(predicate(&printed), "dig prints `{printed}`");

@@ -40,6 +40,7 @@ mod other_machine;
 mod overview;
 mod packages;
 mod placement;
+mod pods;
 mod registries;
 mod reservations;
 mod residents;
