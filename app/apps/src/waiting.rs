@@ -16,7 +16,7 @@ pub(super) fn offered(offer: &UnusedOfferDetails, resource: &str) -> f64 {
 
 /// The CPUs, memory and disk that one instance needs, together with its executor.
 pub(super) fn needs(item: &QueueItem) -> [f64; 3] {
-    let app = &item.app;
+    let Some(app) = &item.app else { return [0.0; 3] };
     let [cpus, mem, disk] =
         app.executor_resources.map_or([0.0; 3], |it| [it.cpus, it.mem, it.disk]);
     [app.cpus + cpus, app.mem + mem, app.disk + disk].map(|sum| (sum * 1e3).round() / 1e3)

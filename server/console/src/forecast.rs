@@ -85,7 +85,7 @@ impl PossibleOffers {
             .filter_map(|(name, amount)| Some((name, Scalar::from_thousandths(amount)?)))
             .collect();
         Ok(Arc::new(Supply {
-            offers: offers.iter().filter_map(offer_from_v1).collect(),
+            offers: offers.iter().filter_map(|it| offer_from_v1(it, None)).collect(),
             kept_free,
         }))
     }

@@ -54,7 +54,7 @@ pub(super) fn app(
     Some(AppDetail {
         row: app_row(snapshot, now, app),
         part: query.part.clone(),
-        instance_count: snapshot.instances_of(id).filter(|instance| instance.task.is_some()).count()
+        instance_count: snapshot.instances_of(id).filter(|instance| instance.run.is_some()).count()
             as u64,
         instance_numbers: instances.numbers(),
         instances: instances.rows,

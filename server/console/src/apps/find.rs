@@ -39,13 +39,14 @@ impl Find for AppsConsole {
 
 fn instances(snapshot: &Snapshot, query: &FindQuery) -> (Vec<TaskMatch>, usize) {
     let instances = snapshot.instances.values().flat_map(|it| it.values());
-    let tasks = instances.filter_map(|it| Some((&it.app, it.task.as_ref()?)));
-    let (tasks, more) =
-        best(query, tasks, |pattern, (app, task)| pattern.of_task(task.id.as_str(), app.as_str()));
+    let tasks = instances.filter_map(|it| Some((&it.app, it.run.as_ref()?)));
+    let (tasks, more) = best(query, tasks, |pattern, (app, task)| {
+        pattern.of_task(task.lead().as_str(), app.as_str())
+    });
     let tasks = tasks.into_iter().map(|(_, task)| TaskMatch {
-        id: task.id.to_string(),
+        id: task.lead().to_string(),
         host: task.host.to_string(),
-        has_ended: task.state.is_some_and(|state| state.is_terminal()),
+        has_ended: task.state().is_terminal(),
         ..TaskMatch::default()
     });
     (tasks.collect(), more)

@@ -77,7 +77,7 @@ impl AppsConsole {
             return None;
         };
         match why {
-            Forbidden::HostAccess(_, setting) if spec.docker().is_some() => {
+            Forbidden::HostAccess(_, setting) if spec.workload().image().is_some() => {
                 Some(BeyondRole::HostAccess { setting })
             }
             Forbidden::HostAccess(..) => draft

@@ -89,10 +89,10 @@ fn apps_within<'a>(snapshot: &'a Snapshot, scope: &'a PathId) -> impl Iterator<I
 fn current(snapshot: &Snapshot, app: &App) -> Vec<FailureRow> {
     let id = app.definition.spec.id();
     let unreachable = snapshot.instances_of(id).filter_map(|instance| {
-        let task = instance.task.as_ref()?;
+        let task = instance.run.as_ref()?;
         (instance.task_state() == Some(TaskState::Unreachable)).then(|| FailureRow {
             app: id.to_string(),
-            task: task.id.to_string(),
+            task: task.lead().to_string(),
             state: TaskState::Unreachable.name().to_owned(),
             host: task.host.to_string(),
             message: String::new(),
@@ -126,7 +126,7 @@ pub(super) fn add_replacements(snapshot: &Snapshot, entries: &mut [TimelineEntry
         let Some((app, task)) = AppId::parse(app).ok().zip(TaskId::named(task)) else { continue };
         let others = by_app.entry(app).or_insert_with_key(|app| successors(snapshot, app));
         let successor = next_run(snapshot, &task).or_else(|| others.get(&task).copied());
-        *replaced_on = successor.and_then(|it| Some(it.task.as_ref()?.host.to_string()));
+        *replaced_on = successor.and_then(|it| Some(it.run.as_ref()?.host.to_string()));
     }
 }
 
@@ -163,7 +163,7 @@ fn successors<'a>(snapshot: &'a Snapshot, id: &AppId) -> BTreeMap<TaskId, &'a In
             snapshot.departures.get(id).is_some_and(|all| all.iter().any(|it| it.task == *task));
         let is_back = !is_move && snapshot.instance_of_task(task).is_some_and(|it| it.is_wanted());
         let distances = free.iter().enumerate().filter_map(|(index, instance)| {
-            let launch = instance.task.as_ref().filter(|it| &*it.host != host && !is_back)?;
+            let launch = instance.run.as_ref().filter(|it| &*it.host != host && !is_back)?;
             let fits = (is_move || launch.staged_at >= at) && is_undisturbed(at, launch.staged_at);
             fits.then_some((millis(at).abs_diff(millis(launch.staged_at)), index))
         });

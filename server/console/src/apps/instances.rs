@@ -72,22 +72,22 @@ pub(super) fn all(snapshot: &Snapshot, app: &App, uses: RowUse<'_>) -> Page<Inst
 
 /// Row of an instance; `None` if it never had a task.
 fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow> {
-    let task = instance.task.as_ref()?;
+    let task = instance.run.as_ref()?;
     Some(InstanceRow {
-        task: task.id.to_string(),
+        task: task.lead().to_string(),
         host: task.host.to_string(),
         agent: task.agent.to_string(),
         ports: if instance.condition.is_active() { task.ports.clone() } else { Vec::new() },
         state: instance.task_state().map_or("TASK_STAGING", model::TaskState::name).to_owned(),
         condition: instance.condition.name().to_owned(),
-        draining: snapshot.draining.contains(&task.id),
+        draining: snapshot.draining.contains(task.lead()),
         healthy: instance.healthy.filter(|_| !instance.checks.are_excused()),
         check: instance.checks.check_result.map(check_row),
         version: instance.version.to_rfc3339_millis(),
         version_ms: millis(instance.version),
         staged_ms: millis(task.staged_at),
         started_ms: task.started_at.map(millis),
-        news: task.staging_progress.as_deref().map(str::to_owned),
+        news: task.tasks[0].staging_progress().map(str::to_owned),
         sick: failing_check(instance).and_then(|health| health.last_failure_cause.clone()),
         used: None,
     })

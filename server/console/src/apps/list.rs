@@ -53,7 +53,7 @@ impl<'a> Entry<'a> {
         let spec = &self.app.definition.spec;
         needle.is_empty()
             || has(self.id)
-            || spec.docker().is_some_and(|docker| has(&docker.image))
+            || spec.workload().image().is_some_and(|docker| has(&docker.image))
             || command(spec).is_some_and(|command| has(&command))
             || self.labels(usize::MAX).any(|label| has(&label))
     }

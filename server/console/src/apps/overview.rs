@@ -48,8 +48,8 @@ impl AppsConsole {
             let side = snapshot.instances_of(app).filter(|it| (it.version >= since) == is_new);
             let readable = side.filter(|it| !it.condition.is_unreachable()).map(|it| &**it);
             let launched =
-                |it: &&Instance| it.task.as_ref().map(|task| (it.is_wanted(), task.staged_at));
-            let task = &readable.max_by_key(launched)?.task.as_ref()?.id;
+                |it: &&Instance| it.run.as_ref().map(|task| (it.is_wanted(), task.staged_at));
+            let task = readable.max_by_key(launched)?.run.as_ref()?.lead();
             let output = LastOutput { task: task.to_string(), is_new, lines: None };
             Some((output, task_files::place(snapshot, task)?))
         };

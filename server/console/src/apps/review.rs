@@ -20,9 +20,10 @@ pub(super) fn review(
 ) -> Result<Review, (u16, ErrorBody)> {
     let (before, after) = updated(snapshot, settings, id, update, is_whole)?;
     let tasks = snapshot.instances_of(before.id()).filter_map(|instance| {
-        let task = instance.task.as_ref()?;
+        let task = instance.run.as_ref()?;
         let is_running = instance.task_state() == Some(TaskState::Running);
-        is_running.then(|| RunningTask { task: task.id.to_string(), host: task.host.to_string() })
+        is_running
+            .then(|| RunningTask { task: task.lead().to_string(), host: task.host.to_string() })
     });
     Ok(Review {
         before: render::definition(before),

@@ -83,9 +83,11 @@ fn percent(upgrade: &StagedUpgrade, now: Instant) -> u64 {
 
 fn cohort(spec: &RunSpec, instances: &[&Instance], uses: RowUse<'_>) -> Cohort {
     let running = instances.iter().filter(|instance| instance.condition == Condition::Running);
-    let tasks: Vec<_> = running.filter_map(|instance| instance.task.as_ref()).collect();
-    let used: Vec<Used> = tasks.iter().filter_map(|task| uses.of_task(task.id.as_str())).collect();
-    let image = spec.docker().map(|it| Cow::from(it.image.as_str())).filter(|it| !it.is_empty());
+    let tasks: Vec<_> = running.filter_map(|instance| instance.run.as_ref()).collect();
+    let used: Vec<Used> =
+        tasks.iter().filter_map(|task| uses.of_task(task.lead().as_str())).collect();
+    let image =
+        spec.workload().image().map(|it| Cow::from(it.image.as_str())).filter(|it| !it.is_empty());
     let endpoint = tasks.iter().find_map(|task| {
         let (host, port) = (&task.host, task.ports.iter().find(|port| **port != 0)?);
         Some(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })

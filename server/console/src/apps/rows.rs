@@ -63,7 +63,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     let tasks = || {
         let instances = snapshot.instances_of(spec.id());
         let ready = instances.filter(|instance| instance.condition == Condition::Running);
-        ready.filter_map(|instance| instance.task.as_ref())
+        ready.filter_map(|instance| instance.run.as_ref())
     };
     let endpoints = tasks().flat_map(|task| {
         task.ports.iter().map(|port| Endpoint { host: task.host.to_string(), port: *port })
@@ -71,7 +71,7 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     let [cpus, mem, _] = spec.footprint().map(|amount| amount.to_f64() * instance_count);
     AppRow {
         id: spec.id().to_string(),
-        image: spec.docker().map(|it| it.image.clone()).filter(|image| !image.is_empty()),
+        image: spec.workload().image().map(|it| it.image.clone()).filter(|image| !image.is_empty()),
         cmd: command(spec).as_deref().map(shortened),
         labels: spec
             .labels()
@@ -103,9 +103,9 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
 /// The shell command, or the arguments that override the image's default command; `None` if the default command is
 /// used.
 pub(super) fn command(spec: &RunSpec) -> Option<Cow<'_, str>> {
-    match spec.command() {
+    match &spec.workload().command {
         Command::Shell(shell) => Some(shell.into()),
-        Command::Arguments(args) => Some(args.join(" ").into()),
+        Command::Arguments(args) | Command::Program(args) => Some(args.join(" ").into()),
         Command::ImageDefault => None,
     }
 }

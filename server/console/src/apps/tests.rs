@@ -121,7 +121,7 @@ impl Core {
         });
         let tasks: Vec<TaskId> = launches
             .flatten()
-            .filter_map(|launch| Some(launch.instance.task.as_ref()?.id.clone()))
+            .filter_map(|launch| Some(launch.instance.run.as_ref()?.lead().clone()))
             .collect();
         for task in &tasks {
             self.report_running(agent, task, None);

@@ -40,7 +40,7 @@ fn unhealthy(snapshot: &Snapshot, app: &App) -> Option<Trouble> {
         kind: TroubleKind::Unhealthy,
         message: health.last_failure_cause.clone().unwrap_or_default(),
         output: None,
-        task: instance.task.as_ref()?.id.to_string(),
+        task: instance.run.as_ref()?.lead().to_string(),
         attempt: instance.incarnation,
         at_ms: millis(health.last_failure?),
         over_ms: None,

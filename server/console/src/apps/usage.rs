@@ -86,7 +86,7 @@ fn sides(snapshot: &Snapshot, app: &App, framework: &str) -> Option<[Vec<Key>; 2
     for instance in snapshot.instances_of(id) {
         let is_new = instance.version >= app.definition.info.last_config_change_at;
         sides[usize::from(is_new)]
-            .extend(instance.task.as_ref().map(|it| Key::instance(framework, it.id.as_str())));
+            .extend(instance.run.as_ref().map(|it| Key::instance(framework, it.lead().as_str())));
     }
     let [old, new] = sides.each_ref().map(Vec::len);
     (old > 0 && new > 0 && old + new <= MAX_COMPARED).then_some(sides)
@@ -109,7 +109,7 @@ fn event(entry: TimelineEntry, task: Option<&str>) -> Option<(u64, MarkedEvent)>
 }
 
 fn asked(spec: &RunSpec) -> Asked {
-    let mem_limit = match spec.resource_limits().and_then(|limits| limits.mem) {
+    let mem_limit = match spec.workload().resource_limits.and_then(|limits| limits.mem) {
         Some(Limit::At(limit)) => Some(limit.to_f64()),
         Some(Limit::Unlimited) => None,
         None => Some(spec.footprint()[1].to_f64()).filter(|mem| *mem > 0.0),

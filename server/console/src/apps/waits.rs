@@ -13,8 +13,8 @@ pub(super) fn waits(snapshot: &Snapshot, now: Instant, deployment: &Deployment) 
     let mut waits = Vec::new();
     for action in deployment.step().into_iter().flat_map(|step| &step.actions) {
         let app = &action.app;
-        let tasks = snapshot.instances_of(app).filter_map(|instance| instance.task.as_ref());
-        let instances = count(tasks.filter(|task| snapshot.draining.contains(&task.id)).count());
+        let tasks = snapshot.instances_of(app).filter_map(|instance| instance.run.as_ref());
+        let instances = count(tasks.filter(|task| snapshot.draining.contains(task.lead())).count());
         let draining = (instances > 0).then_some(WaitCause::Draining { instances });
         let staged = deployment.staged.get(app).map(|upgrade| stage(upgrade, now));
         waits.extend(

@@ -169,7 +169,7 @@ impl<'a> Diagnosis<'a> {
         let instance = self.snapshot.instance_named_by(&failure.task);
         let attempt = instance_of(&failure.task).map_or(0, |(_, attempt)| attempt);
         let since = match instance.filter(|it| it.app == *app.definition.spec.id()) {
-            Some(next) if next.incarnation == attempt + 1 => next.task.as_ref()?.started_at?,
+            Some(next) if next.incarnation == attempt + 1 => next.run.as_ref()?.started_at?,
             Some(same) if same.incarnation == attempt && same.goal == Goal::Running => return None,
             Some(_) | None => failure.timestamp,
         };
@@ -258,7 +258,7 @@ pub(crate) fn cause_of(snapshot: &Snapshot, app: &App, failure: &TaskFailure) ->
 }
 
 fn memory_limit(spec: &RunSpec) -> Option<f64> {
-    match spec.resource_limits().and_then(|limits| limits.mem) {
+    match spec.workload().resource_limits.and_then(|limits| limits.mem) {
         Some(Limit::At(limit)) => Some(limit.to_f64()),
         Some(Limit::Unlimited) => None,
         None => Some(spec.mem().to_f64()),
@@ -288,8 +288,8 @@ fn subject(app: &App) -> Subject {
 }
 
 fn witness(instance: &Instance) -> Option<Witness> {
-    instance.task.as_ref().map(|task| Witness {
-        id: task.id.to_string(),
+    instance.run.as_ref().map(|task| Witness {
+        id: task.lead().to_string(),
         host: task.host.to_string(),
         attempt: instance.incarnation,
         next_attempt_ms: None,

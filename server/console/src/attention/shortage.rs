@@ -85,7 +85,11 @@ pub(crate) fn among<'a>(
         Some(
             RejectReason::NoCorrespondingReservationFound
             | RejectReason::InsufficientGpus
-            | RejectReason::DeclinedScarceResources,
+            | RejectReason::DeclinedScarceResources
+            | RejectReason::NoDockerEngine
+            | RejectReason::NoMesosContainerizer
+            | RejectReason::AgentTooOld
+            | RejectReason::RemoteRegion,
         )
         | None => (Shortage::NoOffer, None),
     }

@@ -155,11 +155,11 @@ fn known(snapshot: &Snapshot, app: &App, since_ms: i64) -> Vec<(Source, LogTaskL
     });
     let running = snapshot.instances_of(app.definition.spec.id()).filter_map(|instance| {
         let has_ended = instance.task_state().is_some_and(|state| state.is_terminal());
-        let task = instance.task.as_ref().filter(|_| !has_ended)?;
-        let place = task_files::place(snapshot, &task.id)?;
+        let task = instance.run.as_ref().filter(|_| !has_ended)?;
+        let place = task_files::place(snapshot, task.lead())?;
         let is_new = instance.version >= app.definition.info.last_config_change_at;
         let life = if is_new { LogTaskLife::New } else { LogTaskLife::Old };
-        Some((Source { place, task: task.id.to_string(), host: task.host.to_string() }, life))
+        Some((Source { place, task: task.lead().to_string(), host: task.host.to_string() }, life))
     });
     ended.chain(running).collect()
 }

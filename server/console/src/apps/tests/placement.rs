@@ -68,8 +68,8 @@ fn marathon(agents: usize, apps: &[Value]) -> Arc<Core> {
         core.apply(Command::Offers((0..agents).map(offer).collect()));
     }
     for instances in core.snapshot().unwrap().instances.values() {
-        for task in instances.values().filter_map(|it| it.task.as_ref()) {
-            core.report_running(task.agent.as_str(), &task.id, None);
+        for task in instances.values().filter_map(|it| it.run.as_ref()) {
+            core.report_running(task.agent.as_str(), task.lead(), None);
         }
     }
     core
@@ -103,8 +103,8 @@ fn mesos(agents: usize, core: &Core) -> Master {
         };
         let instances = state.instances.values().flat_map(|it| it.values());
         let ours = instances.filter_map(|it| {
-            let task = it.task.as_ref().filter(|task| task.agent.as_str() == agent_id.value)?;
-            Some(held("F-0000", task.id.as_str(), state.definition_of(it)?.spec.mem()))
+            let task = it.run.as_ref().filter(|task| task.agent.as_str() == agent_id.value)?;
+            Some(held("F-0000", task.lead().as_str(), state.definition_of(it)?.spec.mem()))
         });
         let spark = (number == 0).then(|| held("F-0001", "0", model::Scalar::from_units(100)));
         let tasks = ours.chain(spark).collect();

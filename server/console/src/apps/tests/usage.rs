@@ -84,7 +84,7 @@ async fn a_canary_has_a_curve_of_its_own_beside_that_of_the_old_instances() {
     let tasks = || {
         snapshot
             .instances_of(&timeline::web())
-            .map(|it| &it.task.as_ref().unwrap().id)
+            .map(|it| &it.run.as_ref().unwrap().tasks[0].id)
             .collect::<Vec<_>>()
     };
     for _ in 0..4 {

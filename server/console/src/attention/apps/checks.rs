@@ -92,7 +92,7 @@ fn describe(check: &HealthCheck, instance: &Instance) -> String {
         let number = match (port, by) {
             (CheckPort::Number(number), _) => Some(number),
             (CheckPort::Index(index), Prober::Marathon) => {
-                instance.task.as_ref().and_then(|task| task.ports.get(*index as usize))
+                instance.run.as_ref().and_then(|task| task.ports.get(*index as usize))
             }
             (CheckPort::Index(_), Prober::Mesos) => None,
         };
