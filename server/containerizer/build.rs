@@ -40,8 +40,9 @@ fn main() -> io::Result<()> {
         for name in NOT_INHERITED {
             build.env_remove(name);
         }
-        // An empty value overrides the rustflags in the workspace's configuration.
-        build.env("CARGO_ENCODED_RUSTFLAGS", "").status()
+        // This replaces the rustflags in the workspace's configuration. The program is linked statically, because it is
+        // the only file in the image of a task group's holder.
+        build.env("CARGO_ENCODED_RUSTFLAGS", "-Ctarget-feature=+crt-static").status()
     };
     // Try an offline build first: the executor's dependencies are also the workspace's, so they are usually downloaded
     // already. Use the network only if that build fails.

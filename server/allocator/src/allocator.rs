@@ -40,11 +40,18 @@ pub struct Settings {
     /// How long the allocator waits after a batch of offers is full before it starts the next batch. After this delay,
     /// the next batch starts even if the framework has not answered the earlier offers.
     pub interval: Duration,
+    /// Whether agents with GPUs go only to frameworks that have declared their use of GPUs.
+    pub filters_gpus: bool,
 }
 
 impl Default for Settings {
     fn default() -> Self {
-        Self { minimum: MinimumAllocatable::default(), batch: 64, interval: Duration::from_secs(1) }
+        Self {
+            minimum: MinimumAllocatable::default(),
+            batch: 64,
+            interval: Duration::from_secs(1),
+            filters_gpus: true,
+        }
     }
 }
 

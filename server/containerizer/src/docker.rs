@@ -8,11 +8,13 @@ mod create;
 mod credentials;
 mod exchange;
 mod frames;
+mod holder;
 mod hung;
 mod images;
 mod inspect;
 mod live;
 mod log;
+mod mesos_defaults;
 mod output;
 mod progress;
 mod pull;
@@ -29,7 +31,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use agent_core::container::{ContainerSpec, Exit, FoundContainer, FoundState, Inspection, Limits};
+use agent_core::container::{
+    ContainerSpec, Exit, FoundContainer, FoundState, Inspection, Limits, ProcessSpec,
+};
 use bollard::ClientVersion;
 use bollard::models::{ContainerSummary, ContainerSummaryStateEnum};
 use bollard::query_parameters::{
@@ -107,6 +111,8 @@ pub struct Docker {
     /// the sandbox.
     live: Arc<Mutex<BTreeMap<String, Live>>>,
     stagger: Arc<Stagger>,
+    /// Held while the holder's image is made.
+    importing: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Docker {
@@ -121,6 +127,7 @@ impl Docker {
             created: Arc::default(),
             live: Arc::default(),
             stagger: Arc::default(),
+            importing: Arc::default(),
         }
     }
 
@@ -349,7 +356,22 @@ impl Containerizer for Docker {
     }
 
     fn create<'a>(&'a self, spec: &'a ContainerSpec) -> BoxFuture<'a, Result<(), Error>> {
-        self.create_container(spec).boxed()
+        async move {
+            match spec.options.has_mesos_defaults {
+                true => self.create_container(&self.with_mesos_defaults(spec).await?).await?,
+                false => self.create_container(spec).await?,
+            }
+            self.connect_networks(spec).await
+        }
+        .boxed()
+    }
+
+    fn admit<'a>(
+        &'a self,
+        holder: &'a str,
+        spec: &'a mut ProcessSpec,
+    ) -> BoxFuture<'a, Result<(), Error>> {
+        self.admit_command(holder, spec).boxed()
     }
 
     fn start<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), Error>> {

@@ -62,6 +62,8 @@ pub struct Pull<'a> {
     pub platform: Option<&'a str>,
     /// The task's sandbox, which may contain credentials.
     pub sandbox: &'a Path,
+    /// The text of a Docker `config.json` that comes before all other credentials.
+    pub credentials: Option<&'a str>,
     /// Called from time to time with a readable line about the progress.
     pub progress: &'a (dyn Fn(String) + Send + Sync),
 }
@@ -70,7 +72,7 @@ impl<'a> Pull<'a> {
     /// A pull that reports no progress.
     #[must_use]
     pub fn quiet(image: &'a str, force: bool, sandbox: &'a Path) -> Self {
-        Self { image, force, platform: None, sandbox, progress: &|_| {} }
+        Self { image, force, platform: None, sandbox, credentials: None, progress: &|_| {} }
     }
 }
 
@@ -110,6 +112,16 @@ pub trait Containerizer: std::fmt::Debug + Send + Sync + 'static {
     fn create_process<'a>(&'a self, spec: &'a ProcessSpec) -> BoxFuture<'a, Result<(), Error>> {
         let _ = spec;
         Box::pin(async { Err(Error::Unsupported { what: "commands without a container" }) })
+    }
+
+    /// Adds to a command what it needs to enter the namespaces of the running container `holder`.
+    fn admit<'a>(
+        &'a self,
+        holder: &'a str,
+        spec: &'a mut ProcessSpec,
+    ) -> BoxFuture<'a, Result<(), Error>> {
+        let _ = (holder, spec);
+        Box::pin(async { Ok(()) })
     }
 
     /// Starts a created container; does nothing if it is running or has ended.

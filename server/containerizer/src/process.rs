@@ -18,7 +18,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use agent_core::container::{
-    ContainerSpec, Exit, FoundContainer, FoundState, Inspection, Kind, Limits, ProcessExit,
+    ContainerSpec, Exit, FoundContainer, FoundState, Inspection, Ipc, Kind, Limits, ProcessExit,
     ProcessSpec, VolumeMount,
 };
 use executor::{Identity, Limit, Spec, Volume};
@@ -298,7 +298,23 @@ impl Inner {
             limits.push(Limit { name: "NOFILE".to_owned(), soft: current, hard: maximum });
         }
         let oom_score_adj = spec.memory_reservation_bytes.and_then(memory::oom_score_adj);
+        let around = &spec.surroundings;
+        let holder =
+            around.holder_pid.map(Identity::of).transpose().map_err(|error| Error::Launch {
+                message: format!(
+                    "the container that holds the task's namespaces has ended: {error}"
+                ),
+            })?;
+        let network = around.joins_network.then_some(["net", "uts"]).into_iter().flatten();
+        let namespaces = network.chain((around.ipc == Ipc::Holder).then_some("ipc"));
         let spec = Spec {
+            holder: holder.map(|it| (it.pid, it.start)),
+            namespaces: namespaces.map(str::to_owned).collect(),
+            shm_mebibytes: match around.ipc {
+                Ipc::Private(size) => Some(size.unwrap_or(0)),
+                Ipc::Host | Ipc::Holder => None,
+            },
+            has_terminal: around.has_terminal,
             program: spec.program.clone(),
             arguments: spec.arguments.clone(),
             environment: spec.environment.clone(),

@@ -23,7 +23,7 @@ use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
 use crate::account::Account;
 use crate::supervise::write_atomically;
-use crate::{tree, volumes};
+use crate::{namespaces, tree, volumes};
 
 /// Execs the task's program, and returns only on failure. The task's folder is the working directory.
 pub(crate) fn run() -> ExitCode {
@@ -83,9 +83,14 @@ fn exec_task() -> Result<Infallible, String> {
         .map_err(|error| format!("could not record the identity of the process: {error}"))?;
     let account = enter_limits(&spec)?;
     let [stdout, stderr] = streams(&spec.sandbox, account.as_ref())?;
+    let streams = match spec.has_terminal {
+        true => terminal(account.as_ref())?,
+        false => [dev_null()?, stdout, stderr],
+    };
+    namespaces::enter(&spec)?;
     volumes::mount(&spec, account.as_ref())?;
     enter_sandbox(&spec, account.as_ref())?;
-    attach([&dev_null()?, &stdout, &stderr])?;
+    attach(streams.each_ref())?;
     let environment: Vec<_> = spec.environment.iter().collect();
     execute(&spec.program, &spec.arguments, &environment)
 }
@@ -104,6 +109,7 @@ fn exec_extra_command() -> Result<Infallible, String> {
         Some(streams) => adopt(&streams, account.as_ref()).map(|()| streams)?,
         None => [dev_null()?, dev_null()?, dev_null()?],
     };
+    namespaces::join(&spec)?;
     volumes::join(&spec)?;
     enter_sandbox(&spec, account.as_ref())?;
     attach(streams.each_ref())?;
@@ -132,6 +138,16 @@ fn adopt(streams: &[File; 3], account: Option<&Account>) -> Result<(), String> {
         if streams[0].is_terminal() { ioctl_tiocsctty(&streams[0]) } else { Ok(()) }
     };
     adopt().map_err(|error| format!("could not take over the command's streams: {error}"))
+}
+
+/// Takes over the terminal that the executor has passed as standard output.
+fn terminal(account: Option<&Account>) -> Result<[File; 3], String> {
+    let copy = || {
+        let copy = rustix::io::fcntl_dupfd_cloexec(stdout(), 3);
+        copy.map(File::from).map_err(|error| format!("could not take over the terminal: {error}"))
+    };
+    let streams = [copy()?, copy()?, copy()?];
+    adopt(&streams, account).map(|()| streams)
 }
 
 fn read_spec() -> Result<Spec, String> {

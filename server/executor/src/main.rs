@@ -11,10 +11,12 @@ mod alongside;
 mod enter;
 mod guard;
 mod memory;
+mod namespaces;
 mod pause;
 mod processes;
 mod reaper;
 mod supervise;
+mod terminal;
 mod tree;
 mod volumes;
 
@@ -25,11 +27,12 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 
-use rustix::process::{Signal, set_parent_process_death_signal};
+use rustix::process::{Signal, WaitOptions, set_parent_process_death_signal, wait};
 
 fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     match arguments.as_slice() {
+        [subcommand] if subcommand == "hold" => hold(),
         [subcommand, folder] if subcommand == "run" => supervise::run(Path::new(folder)),
         [subcommand, _folder] if subcommand == "enter" => enter::run(),
         [subcommand, folder] if subcommand == "ask" => alongside::run(Path::new(folder)),
@@ -47,6 +50,16 @@ fn main() -> ExitCode {
                 "usage: ekiden-executor run FOLDER (started by the agent, once per shell task)\n";
             let _ = std::io::stderr().write_all(text.as_bytes());
             ExitCode::from(2)
+        }
+    }
+}
+
+/// Keeps the namespaces of a task group alive until it is killed. It is the first process of its container, so it also
+/// reaps the orphans of tasks that share its PID namespace.
+fn hold() -> ExitCode {
+    loop {
+        if wait(WaitOptions::empty()).is_err() {
+            std::thread::sleep(Duration::from_secs(5));
         }
     }
 }

@@ -31,6 +31,14 @@ pub struct Spec {
     pub volumes: Vec<Volume>,
     /// The kernel's `oom_score_adj` for the task's processes; `None` leaves it unchanged.
     pub oom_score_adj: Option<i32>,
+    /// The pid and the start time of the process whose `namespaces` the task enters.
+    pub holder: Option<(u32, u64)>,
+    /// Their names in `/proc/PID/ns`.
+    pub namespaces: Vec<String>,
+    /// Set if the task gets an IPC namespace of its own: the MiB of its `/dev/shm`, or 0 for the kernel's default.
+    pub shm_mebibytes: Option<u32>,
+    /// Whether its streams are a terminal.
+    pub has_terminal: bool,
 }
 
 /// A resource limit as set by setrlimit(2).
@@ -95,6 +103,14 @@ impl Spec {
         if let Some(score) = self.oom_score_adj {
             pairs.push("oom_score_adj", score);
         }
+        if let Some((pid, start)) = self.holder {
+            pairs.push("holder", format!("{pid} {start}"));
+        }
+        self.namespaces.iter().for_each(|name| pairs.push("namespace", name));
+        self.shm_mebibytes.iter().for_each(|size| pairs.push("shm", size));
+        if self.has_terminal {
+            pairs.push("terminal", true);
+        }
         pairs.to_bytes()
     }
 
@@ -136,17 +152,23 @@ impl Spec {
                         _ => volume.is_writable = value == "true",
                     }
                 }
-                "oom_score_adj" => {
-                    let score = value.parse().map_err(|_| {
-                        Malformed(format!("`{name}` should be a number, but is `{value}`"))
-                    })?;
-                    spec.oom_score_adj = Some(score);
+                "oom_score_adj" => spec.oom_score_adj = Some(number(name, value)?),
+                "holder" => {
+                    let (pid, start) = value.split_once(' ').unwrap_or((value, ""));
+                    spec.holder = Some((number(name, pid)?, number(name, start)?));
                 }
+                "namespace" => spec.namespaces.push(value.to_owned()),
+                "shm" => spec.shm_mebibytes = Some(number(name, value)?),
+                "terminal" => spec.has_terminal = value == "true",
                 other => return Err(Malformed(format!("unknown entry `{other}`"))),
             }
         }
         Ok(spec)
     }
+}
+
+fn number<T: std::str::FromStr>(name: &str, value: &str) -> Result<T, Malformed> {
+    value.parse().map_err(|_| Malformed(format!("`{name}` should be a number, but is `{value}`")))
 }
 
 pub(crate) fn push_program(
@@ -222,6 +244,10 @@ mod tests {
                 Volume { source: "/srv/a\nb".into(), target: "data".into(), is_writable: true },
                 Volume { source: "own".into(), target: "/opt".into(), is_writable: false },
             ],
+            holder: Some((7, 99)),
+            namespaces: vec!["net".to_owned(), "uts".to_owned()],
+            shm_mebibytes: Some(0),
+            has_terminal: true,
         };
         assert_eq!(Spec::from_bytes(&spec.to_bytes()), Ok(spec));
     }
@@ -249,6 +275,7 @@ mod tests {
                 Volume { source: "/a".into(), target: "data".into(), is_writable: true },
                 Volume { source: "own".into(), target: "/opt".into(), is_writable: false },
             ],
+            ..Spec::default()
         };
         let bytes = b"program\0/bin/sh\0argument\0sh\0argument\0-c\0variable\0A=b=c\0variable\0E=\0sandbox\0/s\0\
             user\0nobody\0account\x007 8 8 4\0limit\0NOFILE 7 -\0limit\0CORE - 9\0cgroup\0/c\0cgroup\0/d\0\

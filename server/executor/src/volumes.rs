@@ -5,6 +5,7 @@
 //!
 //! This module never follows a symlink inside the sandbox, because a fetched file could be a symlink to any path.
 
+use std::ffi::CString;
 use std::fs::{self, File};
 use std::io;
 use std::os::fd::{AsFd as _, AsRawFd as _, OwnedFd};
@@ -29,7 +30,7 @@ use crate::account::Account;
 
 /// Mounts the volumes for this process and the program that it will exec.
 pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String> {
-    if spec.volumes.is_empty() {
+    if spec.volumes.is_empty() && spec.shm_mebibytes.is_none() {
         return Ok(());
     }
     unshare_mounts().map_err(|error| {
@@ -40,6 +41,9 @@ pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String
     // Disable setuid. Otherwise the task could gain privileges through a setuid program: it could mount a volume over a
     // file that such programs trust, such as `/etc/passwd`.
     set_no_new_privs(true).map_err(|error| format!("could not set no_new_privs: {error}"))?;
+    if let Some(mebibytes) = spec.shm_mebibytes {
+        mount_shm(mebibytes).map_err(|error| format!("could not mount /dev/shm: {error}"))?;
+    }
     for volume in &spec.volumes {
         let Volume { source, target, is_writable } = volume;
         mount_one(&spec.sandbox, source, target, *is_writable, account).map_err(|error| {
@@ -55,7 +59,7 @@ pub(crate) fn mount(spec: &Spec, account: Option<&Account>) -> Result<(), String
 
 /// Joins the task's mount namespace, so that an extra command sees the same volumes as the task.
 pub(crate) fn join(spec: &Spec) -> Result<(), String> {
-    if spec.volumes.is_empty() {
+    if spec.volumes.is_empty() && spec.shm_mebibytes.is_none() {
         return Ok(());
     }
     let join = || {
@@ -71,6 +75,13 @@ pub(crate) fn join(spec: &Spec) -> Result<(), String> {
         Ok::<(), io::Error>(())
     };
     join().map_err(|error| format!("could not join the mount namespace of the task: {error}"))
+}
+
+fn mount_shm(mebibytes: u32) -> io::Result<()> {
+    let size = if mebibytes == 0 { String::new() } else { format!(",size={mebibytes}m") };
+    let (options, flags) =
+        (CString::new(format!("mode=1777{size}"))?, MountFlags::NOSUID | MountFlags::NODEV);
+    Ok(rustix::mount::mount("tmpfs", "/dev/shm", "tmpfs", flags, options.as_c_str())?)
 }
 
 /// Enters a new mount namespace, from which no mount propagates to the host.

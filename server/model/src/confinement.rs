@@ -2,7 +2,11 @@
 //!
 //! One rule decides both which apps a deployer may define and in which tasks a deployer may open a session.
 
-use proto::mesos::v1::{CommandInfo, ContainerInfo, Resource, Volume, container_info, volume};
+use proto::mesos::v1::linux_info::IpcMode;
+use proto::mesos::v1::volume::source::sandbox_path;
+use proto::mesos::v1::{
+    CommandInfo, ContainerInfo, LinuxInfo, Resource, Volume, container_info, volume,
+};
 
 /// Docker parameters that affect only the container, whatever their value. Only operators may use any other parameter.
 const CONFINED: &[&str] = &[
@@ -47,7 +51,9 @@ const CONFINED: &[&str] = &[
 pub struct DockerSettings<'a> {
     /// Whether the container is privileged.
     pub is_privileged: bool,
-    /// The sources of its volumes, except for secret files.
+    /// Whether it chooses its seccomp profile or its capabilities, or shares the host's IPC or PID namespace.
+    pub is_unconfined: bool,
+    /// The sources of its volumes, except for secret files and the volumes of its group.
     pub volumes: Vec<&'a str>,
     /// Where in the sandbox its persistent volumes are.
     pub persistent: Vec<&'a str>,
@@ -66,28 +72,77 @@ impl<'a> DockerSettings<'a> {
         container: Option<&'a ContainerInfo>,
         resources: &'a [Resource],
     ) -> Option<Self> {
-        let container = container.filter(|it| it.r#type() == container_info::Type::Docker)?;
-        let docker = container.docker.as_ref()?;
+        Self::of_member(command, container, resources, None)
+    }
+
+    /// Like [`Self::of`]. If the task is one of a group, `group` is the container of its default executor, which may be
+    /// empty.
+    pub fn of_member(
+        command: Option<&'a CommandInfo>,
+        container: Option<&'a ContainerInfo>,
+        resources: &'a [Resource],
+        group: Option<&'a ContainerInfo>,
+    ) -> Option<Self> {
+        let container = container?;
+        let docker = match container.r#type() {
+            container_info::Type::Docker => Some(container.docker.as_ref()?),
+            container_info::Type::Mesos => {
+                container.mesos.as_ref()?.image.as_ref().map(|_| None)?
+            }
+        };
+        let is_of_group = |it: &Volume| {
+            let source =
+                it.source.as_ref().filter(|it| it.r#type() == volume::source::Type::SandboxPath);
+            let place = source.and_then(|it| it.sandbox_path.as_ref());
+            it.host_path.is_none()
+                && place.is_some_and(|it| it.r#type() == sandbox_path::Type::Parent)
+        };
         let is_secret = |it: &Volume| {
             let kind = it.source.as_ref().map(|source| source.r#type());
             it.host_path.is_none() && kind == Some(volume::source::Type::Secret)
         };
-        let volumes = container.volumes.iter().filter(|it| !is_secret(it));
+        let volumes = container.volumes.iter().filter(|it| !is_secret(it) && !is_of_group(it));
         Some(Self {
-            is_privileged: docker.privileged(),
-            volumes: volumes
-                .map(|it| it.host_path.as_deref().unwrap_or(&it.container_path))
-                .collect(),
+            is_privileged: docker.is_some_and(|it| it.privileged()),
+            is_unconfined: container.linux_info.as_ref().is_some_and(|it| is_unconfined(it, group)),
+            volumes: volumes.map(source_of).collect(),
             persistent: resources
                 .iter()
                 .filter_map(|it| Some(it.disk.as_ref()?.volume.as_ref()?.container_path.as_str()))
                 .filter(|path| !path.contains('/'))
                 .collect(),
             uris: command.into_iter().flat_map(|it| &it.uris).map(|it| it.value.as_str()).collect(),
-            networks: container.network_infos.iter().map(|it| it.name()).collect(),
-            parameters: docker.parameters.iter().map(|it| it.key.as_str()).collect(),
+            networks: [container]
+                .into_iter()
+                .chain(group)
+                .flat_map(|it| &it.network_infos)
+                .map(|it| it.name())
+                .collect(),
+            parameters: docker
+                .into_iter()
+                .flat_map(|it| &it.parameters)
+                .map(|it| it.key.as_str())
+                .collect(),
         })
     }
+}
+
+fn source_of(volume: &Volume) -> &str {
+    let of_source = || Some(volume.source.as_ref()?.host_path.as_ref()?.path.as_str());
+    volume.host_path.as_deref().or_else(of_source).unwrap_or(&volume.container_path)
+}
+
+/// A task of a group shares the host's namespace only if its executor does so too.
+fn is_unconfined(linux: &LinuxInfo, group: Option<&ContainerInfo>) -> bool {
+    let reaches_host = |shares: fn(&LinuxInfo) -> bool| {
+        shares(linux) && group.is_none_or(|it| it.linux_info.as_deref().is_some_and(shares))
+    };
+    let sets =
+        [&linux.capability_info, &linux.effective_capabilities, &linux.bounding_capabilities];
+    linux.seccomp.as_ref().is_some_and(|it| it.unconfined() || it.profile_name.is_some())
+        || sets.into_iter().flatten().any(|it| !it.capabilities.is_empty())
+        || reaches_host(|it| it.ipc_mode() == IpcMode::ShareParent)
+        || reaches_host(LinuxInfo::share_pid_namespace)
 }
 
 /// Describes the first setting that gives access to the host. `docker` is `None` for a command outside Docker.
@@ -95,6 +150,9 @@ pub fn host_access(docker: Option<&DockerSettings<'_>>) -> Option<String> {
     let Some(docker) = docker else { return Some("a command outside Docker".to_owned()) };
     if docker.is_privileged {
         return Some("a privileged container".to_owned());
+    }
+    if docker.is_unconfined {
+        return Some("a `linuxInfo` that lifts a limit of the container".to_owned());
     }
     // Even a volume with a relative path counts as host access. Such a path could name a volume that other apps use, or
     // a symlink that was unpacked from a fetched archive. For the name of a persistent volume, the agent mounts that
@@ -170,5 +228,30 @@ mod tests {
             let settings = DockerSettings::of(None, Some(&container), &resources);
             assert_eq!(host_access(settings.as_ref()).is_none(), is_confined, "{path}");
         }
+    }
+
+    #[test]
+    fn an_image_of_type_mesos_is_confined_unless_it_reaches_the_hosts_namespaces() {
+        let image = Some(proto::mesos::v1::Image::default());
+        let mesos = Some(container_info::MesosInfo { image });
+        let place = volume::source::SandboxPath {
+            r#type: Some(sandbox_path::Type::Parent.into()),
+            path: "a".into(),
+        };
+        let r#type = Some(volume::source::Type::SandboxPath.into());
+        let source =
+            Some(volume::Source { r#type, sandbox_path: Some(place), ..Default::default() }.into());
+        let (r#type, volumes) =
+            (container_info::Type::Mesos.into(), vec![Volume { source, ..Volume::default() }]);
+        let plain = ContainerInfo { r#type, mesos, volumes, ..ContainerInfo::default() };
+        let linux_info =
+            Some(LinuxInfo { share_pid_namespace: Some(true), ..LinuxInfo::default() }.into());
+        let sharing = ContainerInfo { linux_info, ..plain.clone() };
+        let is_confined = |container, group| {
+            host_access(DockerSettings::of_member(None, Some(container), &[], group).as_ref())
+                .is_none()
+        };
+        assert!(is_confined(&plain, None) && is_confined(&sharing, Some(&plain)));
+        assert!(!is_confined(&sharing, None) && !is_confined(&sharing, Some(&sharing)));
     }
 }

@@ -54,7 +54,9 @@ fn parts(task: &TaskId) -> Option<(InstanceId, &str, u64)> {
     };
     let (instance, container) = match rest.strip_suffix(ANONYMOUS_CONTAINER) {
         Some(instance) => (instance.strip_suffix(['.', '_'])?, ANONYMOUS_CONTAINER),
-        None => rest.rsplit_once('.').filter(|(_, name)| !name.is_empty() && incarnation.is_some())?,
+        None => {
+            rest.rsplit_once('.').filter(|(_, name)| !name.is_empty() && incarnation.is_some())?
+        }
     };
     let instance = InstanceId::named(instance)?;
     app_of(&instance)?;

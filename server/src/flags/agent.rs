@@ -79,6 +79,11 @@ sandbox_group: Option<String>;
         /// Resources to offer. Takes text such as `cpus:4;cpus(web):2;mem:8192;ports:[31000-32000]`, a JSON array of
         /// resources, or the path of a file that contains such an array. Resources that are not listed are detected.
         resources: WithText<Resources> = "";
+        /// The GPUs to offer, by their numbers in `nvidia-smi`, such as `0,2`. Defaults to the first as many as
+        /// `--resources` has `gpus`, or else to all.
+        nvidia_gpu_devices: Option<WithText<Vec<u32>>>;
+        /// Directory with the seccomp profiles that tasks with an image of type `MESOS` may name.
+        seccomp_config_dir: Option<PathBuf>;
         /// Attributes of this machine, such as `rack:a;zone:west`.
         attributes: WithText<Attributes> = "";
         /// Region and zone of this machine, as JSON or the path of a JSON file: `{"fault_domain": {"region": {"name":
@@ -223,6 +228,18 @@ impl FromText for Policy {
     }
 }
 
+impl FromText for Vec<u32> {
+    fn from_text(text: &str) -> Result<Self, String> {
+        let numbers = text.split(',').map(|it| it.trim().parse()).collect::<Result<Self, _>>();
+        let numbers =
+            numbers.map_err(|_| "expected numbers with commas, such as `0,2`".to_owned())?;
+        match numbers.iter().enumerate().find(|(at, it)| numbers[..*at].contains(it)) {
+            Some((_, number)) => Err(format!("{number} is listed twice")),
+            None => Ok(numbers),
+        }
+    }
+}
+
 impl FromText for DomainInfo {
     fn from_text(text: &str) -> Result<Self, String> {
         let domain: Self = serde_json::from_str(&json(text)?)
@@ -290,6 +307,13 @@ impl FromText for ContainerPath {
 }
 
 impl AgentFlags {
+    /// The GPUs to offer, unless they are to be detected. Parsed resources keep no zero, so `gpus:0` is read here.
+    pub(crate) fn gpus(&self) -> Option<Vec<u32>> {
+        let text = super::value::FlagValue::shown(&self.resources);
+        let has_none = text.split([';', '\n']).any(|it| it.trim() == "gpus:0");
+        self.nvidia_gpu_devices.as_ref().map(|it| it.value.clone()).or(has_none.then(Vec::new))
+    }
+
     /// Finds flags that contradict each other or are out of range.
     pub(super) fn problems(&self) -> Vec<String> {
         let mut problems = Vec::new();

@@ -15,6 +15,7 @@ use host::address::ZkUrl;
 use host::duration::FlagDuration;
 use host::log::MesosLevel;
 use model::Role;
+use proto::mesos::v1::DomainInfo;
 use web::AllowedHost;
 use web::auth::{Acls, Credentials};
 
@@ -94,6 +95,11 @@ flags! {
         services: Services = "zookeeper,mesos,marathon";
         /// Name of the cluster, shown in the consoles.
         cluster: Option<String> => free_text();
+        /// Region and zone of this master, as for agents. Agents in another region are offered only to frameworks with
+        /// the capability `REGION_AWARE`. Give all masters the same region.
+        domain: Option<WithText<DomainInfo>>;
+        /// Offers agents with GPUs only to frameworks with the capability `GPU_RESOURCES`.
+        filter_gpu_resources: bool = "true";
         /// Directory for the replicated log and the history.
         work_dir: PathBuf = "/var/lib/ekiden/master";
         /// Directory for the backups that this master takes by itself. Defaults to `backups` in the work directory.
@@ -240,6 +246,8 @@ impl MasterFlags {
         core.weights =
             self.weights.as_ref().map(|weights| weights.value.clone()).unwrap_or_default();
         core.publish_per_framework_metrics = self.publish_per_framework_metrics;
+        core.master.domain = self.domain.as_ref().map(|domain| domain.value.clone());
+        core.allocator.filters_gpus = self.filter_gpu_resources;
         core.root_submissions = self.root_submissions;
         core.allocator.minimum = self.min_allocatable_resources.value.clone();
     }

@@ -145,6 +145,8 @@ fn agent_config(
         callers: MasterCheck::new(&flags.work_dir),
         work_dir: flags.work_dir.clone(),
         resources: flags.resources.value.clone(),
+        gpus: flags.gpus(),
+        seccomp_folder: flags.seccomp_config_dir.clone(),
         attributes: flags.attributes.value.clone(),
         domain: flags.domain.as_ref().map(|domain| domain.value.clone()),
         reconfiguration: flags.reconfiguration_policy.value,

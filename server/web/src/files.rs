@@ -44,6 +44,11 @@ pub trait Source: Sync {
     /// the result is `None` for any other `path`.
     fn file(&self, path: &str) -> Option<String>;
 
+    /// The path in another sandbox that `path` stands for, if it does.
+    fn redirect(&self, _path: &str) -> Option<String> {
+        None
+    }
+
     /// The work directory and the agent id, which together locate the sandboxes to serve.
     fn sandboxes(&self) -> Option<(PathBuf, Option<String>)> {
         None
@@ -203,13 +208,16 @@ async fn blocking<T: Send + 'static>(
     if path.is_empty() {
         return Err(FileError::Invalid("Expecting 'path=value' in query.".to_owned()));
     }
+    let redirected = api.redirect(path);
     let (file, sandboxes, path) = (api.file(path), api.sandboxes(), path.to_owned());
     let done = tokio::task::spawn_blocking(move || {
         let sandbox_file = match (file, sandboxes) {
             (Some(file), _) => SandboxFile::of_file(Path::new(&file), &path)?,
-            (None, Some((work_dir, agent))) => {
-                SandboxFile::find(&work_dir, agent.as_deref(), &path)?
-            }
+            (None, Some((work_dir, agent))) => SandboxFile::find(
+                &work_dir,
+                agent.as_deref(),
+                redirected.as_ref().unwrap_or(&path),
+            )?,
             (None, None) => return Err(FileError::NotFound(path)),
         };
         work(&path, sandbox_file)

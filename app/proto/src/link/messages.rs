@@ -54,7 +54,7 @@ pub struct MasterFrame {
     /// The content of the frame.
     #[prost(
         oneof = "master_frame::Body",
-        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17"
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18"
     )]
     pub body: ::core::option::Option<master_frame::Body>,
 }
@@ -93,6 +93,8 @@ pub mod master_frame {
         ApplyOperation(::prost::alloc::boxed::Box<super::ApplyOperation>),
         #[prost(message, tag = "17")]
         AcknowledgeOperation(super::AcknowledgeOperation),
+        #[prost(message, tag = "18")]
+        RunGroup(::prost::alloc::boxed::Box<super::RunGroup>),
     }
 }
 /// Description of an agent, sent each time it connects.
@@ -120,6 +122,15 @@ pub struct AgentDescription {
     /// Whether the agent can run the executors of frameworks. Versions before 0.3.0 cannot.
     #[prost(bool, optional, tag = "7")]
     pub runs_executors: ::core::option::Option<bool>,
+    /// Whether the agent can run task groups and images of type MESOS, and assigns GPUs. Versions before 0.16.0 cannot.
+    #[prost(bool, optional, tag = "8")]
+    pub runs_task_groups: ::core::option::Option<bool>,
+    /// Whether the agent was started without the docker containerizer.
+    #[prost(bool, optional, tag = "9")]
+    pub lacks_docker: ::core::option::Option<bool>,
+    /// Whether the agent was started without the mesos containerizer.
+    #[prost(bool, optional, tag = "10")]
+    pub lacks_commands: ::core::option::Option<bool>,
 }
 /// Registers an agent that has no id yet.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -189,7 +200,7 @@ pub struct HeldTask {
     #[prost(string, optional, tag = "3")]
     pub launch_id: ::core::option::Option<::prost::alloc::string::String>,
 }
-/// A custom executor on an agent.
+/// A custom or default executor on an agent.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct HeldExecutor {
     /// The executor, with its `framework_id` and without the values of its secrets.
@@ -467,6 +478,25 @@ pub struct RunTask {
     /// that launch still takes tasks, since the master has booked no resources for another.
     #[prost(string, optional, tag = "4")]
     pub executor_launch_id: ::core::option::Option<::prost::alloc::string::String>,
+}
+/// Runs all tasks of a group, or none. Sent only to agents with `runs_task_groups`.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RunGroup {
+    /// The framework's current description.
+    #[prost(message, required, tag = "1")]
+    pub framework: crate::mesos::v1::FrameworkInfo,
+    /// The group's executor, which is of type DEFAULT.
+    #[prost(message, required, tag = "2")]
+    pub executor: crate::mesos::v1::ExecutorInfo,
+    /// The tasks, without their `executor`.
+    #[prost(message, repeated, tag = "3")]
+    pub tasks: ::prost::alloc::vec::Vec<crate::mesos::v1::TaskInfo>,
+    /// Id of this launch, unique in the cluster. It also tells apart the groups of one executor.
+    #[prost(string, required, tag = "4")]
+    pub launch_id: ::prost::alloc::string::String,
+    /// The launch that started the executor, as in RunTask.
+    #[prost(string, required, tag = "5")]
+    pub executor_launch_id: ::prost::alloc::string::String,
 }
 /// Kills a task. If the agent does not have the task, the agent responds with TASK_DROPPED.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

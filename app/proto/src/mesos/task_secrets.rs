@@ -58,9 +58,10 @@ impl TaskInfo {
         secret_variables_of(self.command.as_ref())
     }
 
-    /// Whether the task itself has a secret variable or a secret volume. Those of its executor do not count.
+    /// Whether the task itself has a secret variable, a secret volume or credentials for its image. Those of its
+    /// executor do not count.
     pub fn has_secrets(&self) -> bool {
-        self.secret_variables().next().is_some() || has_secret_volume(self.container.as_ref())
+        self.secret_variables().next().is_some() || holds_secret(self.container.as_ref())
     }
 
     /// Ensures that an agent without support for secrets rejects this task if the task has secrets. Such an agent
@@ -68,8 +69,8 @@ impl TaskInfo {
     /// secrets are volumes, this method adds a dummy secret variable. Every agent that runs custom executors supports
     /// secrets, so their tasks need none.
     pub fn require_secret_support(&mut self) {
-        if self.executor.is_none() && self.has_secrets() && self.secret_variables().next().is_none()
-        {
+        let has_files = has_secret_volume(self.container.as_ref());
+        if self.executor.is_none() && has_files && self.secret_variables().next().is_none() {
             let marker =
                 Variable::of_secret("EKIDEN_SECRET_FILES".to_owned(), Secret::of_value("1".into()));
             let command = self.command.get_or_insert_default();
@@ -98,9 +99,9 @@ impl ExecutorInfo {
         secret_variables_of(self.command.as_ref())
     }
 
-    /// Whether the executor has a secret variable or a secret volume.
+    /// Whether the executor has a secret variable, a secret volume or credentials for its image.
     pub fn has_secrets(&self) -> bool {
-        self.secret_variables().next().is_some() || has_secret_volume(self.container.as_ref())
+        self.secret_variables().next().is_some() || holds_secret(self.container.as_ref())
     }
 }
 
@@ -125,6 +126,11 @@ fn secret_variables_of(command: Option<&CommandInfo>) -> impl Iterator<Item = &s
     let environment = command.and_then(|command| command.environment.as_ref());
     let variables = environment.into_iter().flat_map(|environment| &environment.variables);
     variables.filter(|variable| variable.secret.is_some()).map(|variable| variable.name.as_str())
+}
+
+fn holds_secret(container: Option<&ContainerInfo>) -> bool {
+    let image = container.and_then(|it| it.mesos.as_ref()?.image.as_ref()?.docker.as_ref());
+    image.is_some_and(|it| it.config.is_some()) || has_secret_volume(container)
 }
 
 fn has_secret_volume(container: Option<&ContainerInfo>) -> bool {

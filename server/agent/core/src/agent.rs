@@ -16,6 +16,9 @@ mod deadline;
 mod drain;
 mod endings;
 mod errands;
+mod gpus;
+mod group_launch;
+mod groups;
 mod kill;
 mod launch;
 mod leases;
@@ -78,6 +81,7 @@ pub struct Agent {
     completed: BTreeMap<FrameworkId, VecDeque<ContainerName>>,
     /// Frameworks that have been shut down, oldest first. The agent no longer sends status updates for their tasks.
     ended_frameworks: Vec<FrameworkId>,
+    groups: groups::Groups,
     holdings: Holdings,
     errands: errands::Errands,
     leases: leases::Leases,
@@ -139,6 +143,7 @@ impl Agent {
     pub fn apply(&mut self, now: Instant, wall: Timestamp, command: Command) -> Vec<Effect> {
         self.wall = wall;
         let mut effects = self.dispatch(now, command);
+        effects.extend(self.settle_groups(now));
         effects.extend(self.create_waiting_containers());
         effects.extend(self.start_errands(now));
         effects.extend(self.register_if_recovered(now));
@@ -279,8 +284,11 @@ impl Agent {
         selected.map(|executor| executor.name.clone()).collect()
     }
 
+    /// Any change to a default executor or to one of its members has its groups looked at again.
     fn executor_mut(&mut self, name: &ContainerName) -> Option<&mut Executor> {
-        self.executors.get_mut(name).map(Arc::make_mut)
+        let executor = self.executors.get_mut(name).map(Arc::make_mut)?;
+        self.groups.stir(executor);
+        Some(executor)
     }
 
     /// The task that runs directly in a container.

@@ -12,6 +12,11 @@ pub use self::name::{ContainerName, Kind};
 
 use crate::engine_options::EngineOptions;
 
+/// The image of the containers that hold the namespaces of task groups. The agent makes it; no registry has it.
+pub const HOLDER_IMAGE: &str = "localhost/ekiden-holder:1";
+/// The path of the only file in that image.
+pub const HOLDER_PROGRAM: &str = "/ekiden-executor";
+
 /// Everything an engine needs to create one container.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ContainerSpec {
@@ -123,6 +128,35 @@ pub struct ProcessSpec {
     pub volumes: Vec<VolumeMount>,
     /// Resource limits as set by setrlimit(2).
     pub limits: Vec<ProcessLimit>,
+    /// How it differs from a process of the host in other ways.
+    pub surroundings: Surroundings,
+}
+
+/// The namespaces and the terminal of a command. The default is that of the host, without a terminal.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Surroundings {
+    /// The name of the Docker container whose namespaces it enters.
+    pub holder: Option<String>,
+    /// The holder's main process, once the driver has looked it up.
+    pub holder_pid: Option<u32>,
+    /// Whether it enters the holder's network, and takes its host name and name servers.
+    pub joins_network: bool,
+    /// Whose IPC namespace and `/dev/shm` it has.
+    pub ipc: Ipc,
+    /// Whether its streams are a terminal, whose output goes to `stdout`.
+    pub has_terminal: bool,
+}
+
+/// The IPC namespace of a command.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Ipc {
+    /// The host's.
+    #[default]
+    Host,
+    /// The holder's.
+    Holder,
+    /// One of its own, with this many MiB in `/dev/shm`, or else the kernel's default.
+    Private(Option<u32>),
 }
 
 /// Leaves out the settings, because the environment may contain secrets.

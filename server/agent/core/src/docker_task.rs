@@ -64,7 +64,7 @@ pub fn container_spec(
     context: LaunchContext<'_>,
 ) -> Result<ContainerSpec, Unrunnable> {
     let (container, docker) = docker_container(task)?;
-    refuse_unsupported(task, container)?;
+    refuse_unsupported(container)?;
     let network = network(container, docker)?;
     let hostname = container.hostname.clone().filter(|name| !name.is_empty());
     if hostname.is_some() && network == Network::Host {
@@ -98,6 +98,7 @@ pub fn container_spec(
         sandbox: context.sandbox.to_owned(),
         sandbox_mount: context.sandbox_mount.to_owned(),
     };
+    spec.options.has_terminal = container.tty_info.is_some();
     parameters::apply(&mut spec, context, &docker.parameters)?;
     network_dns::add(context.dns, &spec.network, &mut spec.options);
     // Add the agent's own labels last so that the task cannot override them: the agent identifies its containers by
@@ -108,7 +109,7 @@ pub fn container_spec(
     Ok(spec)
 }
 
-fn unsupported<T>(text: impl Into<String>) -> Result<T, Unrunnable> {
+pub(crate) fn unsupported<T>(text: impl Into<String>) -> Result<T, Unrunnable> {
     Err(Unrunnable::Unsupported(text.into()))
 }
 
@@ -117,9 +118,7 @@ fn docker_container(task: &TaskInfo) -> Result<(&ContainerInfo, &DockerInfo), Un
         return unsupported("the task has no DOCKER container");
     };
     if container.r#type != ContainerType::Docker as i32 {
-        return unsupported(
-            "the task has no DOCKER container: images in a container of type MESOS are not supported yet",
-        );
+        return unsupported("the task's container is neither of type DOCKER nor of type MESOS");
     }
     match &container.docker {
         Some(docker) if !docker.image.is_empty() => Ok((container, docker)),
@@ -127,16 +126,16 @@ fn docker_container(task: &TaskInfo) -> Result<(&ContainerInfo, &DockerInfo), Un
     }
 }
 
-fn refuse_unsupported(task: &TaskInfo, container: &ContainerInfo) -> Result<(), Unrunnable> {
+fn refuse_unsupported(container: &ContainerInfo) -> Result<(), Unrunnable> {
     let fields = [
         ("container.linux_info", container.linux_info.is_some()),
         ("container.rlimit_info", container.rlimit_info.is_some()),
-        ("container.tty_info", container.tty_info.is_some()),
         ("container.mesos", container.mesos.is_some()),
-        ("check", task.check.is_some()),
     ];
     match fields.into_iter().find(|(_, is_set)| *is_set) {
-        Some((field, _)) => unsupported(format!("`{field}` of a Docker task is not supported yet")),
+        Some((field, _)) => unsupported(format!(
+            "`{field}` of a Docker task is not supported; use a container of type MESOS"
+        )),
         None => Ok(()),
     }
 }

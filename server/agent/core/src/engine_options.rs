@@ -149,6 +149,24 @@ pub struct EngineOptions {
     pub is_read_only: Option<bool>,
     /// `--oom-kill-disable`.
     pub oom_kill_disable: Option<bool>,
+    /// Further `--network`s, which are connected before the container starts.
+    pub more_networks: Vec<String>,
+    /// A Docker `config.json` that comes before all other credentials.
+    pub credentials: Option<Credentials>,
+    /// Whether what is left open is settled as in the containerizer of Mesos. The user is then looked up on the host
+    /// first, the sandbox is the working directory of an image that has none, and arguments follow the first word of the
+    /// image's command if it has no entry point.
+    pub has_mesos_defaults: bool,
+}
+
+/// The text of a Docker `config.json`.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Credentials(pub String);
+
+impl std::fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("(secret)")
+    }
 }
 
 /// A device of the host.

@@ -7,7 +7,7 @@ use crate::launch::Context;
 
 /// The variables in the order in which they are set; a later one overrides an earlier one of the same name.
 pub(crate) fn of_executor(context: Context<'_>, shutdown_grace: Duration) -> Vec<(String, String)> {
-    let Context { executor, agent, settings, framework } = context;
+    let Context { executor, agent, settings, framework, .. } = context;
     let address = &settings.description.address;
     let endpoint = format!("{}:{}", address.ip.as_deref().unwrap_or(&settings.ip), address.port);
     let is_checkpointed = framework.is_some_and(|it| it.checkpoint.unwrap_or(false));
@@ -15,7 +15,7 @@ pub(crate) fn of_executor(context: Context<'_>, shutdown_grace: Duration) -> Vec
     let mut set = |name: &str, value: &str| all.push((name.to_owned(), value.to_owned()));
     set("LIBPROCESS_PORT", "0");
     set("MESOS_FRAMEWORK_ID", executor.framework.as_str());
-    set("MESOS_EXECUTOR_ID", executor.id.as_str());
+    set("MESOS_EXECUTOR_ID", executor.shown_id().as_str());
     set("MESOS_DIRECTORY", &executor.sandbox);
     set("MESOS_SLAVE_ID", agent.as_str());
     set("MESOS_SLAVE_PID", &format!("slave(1)@{endpoint}"));

@@ -1,10 +1,12 @@
 //! An executor on this agent. It owns a container, a sandbox and tasks.
 //!
 //! A task that brings no executor gets a built-in one with the task's id. Its container runs the task itself, and the
-//! agent writes the task's updates. The container of a [`Custom`] executor runs a program of the framework.
+//! agent writes the task's updates. The container of a [`Custom`] executor runs a program of the framework. For the
+//! default executor of task groups, see [`group`].
 
 mod custom;
 mod demand;
+pub(crate) mod group;
 
 use std::time::Duration;
 
@@ -17,6 +19,8 @@ use serde::{Deserialize, Serialize};
 pub use self::custom::{Custom, Ending, Session};
 pub(crate) use self::custom::{Sizing, program_of};
 pub(crate) use self::demand::Demand;
+pub use self::group::Parent;
+use self::group::Sentence;
 use crate::container::{ContainerName, Kind};
 use crate::task::TaskKey;
 use crate::{docker_task, process_task, wait_status};
@@ -63,6 +67,8 @@ pub struct Executor {
     pub id: ExecutorId,
     /// `None` for a built-in executor.
     pub custom: Option<Custom>,
+    /// Its default executor, if it runs a task of a group.
+    pub parent: Option<Parent>,
     /// Id of its container, which is different in each run.
     pub container: ContainerId,
     /// Name of the container in the engine.
@@ -79,6 +85,10 @@ pub struct Executor {
     pub stop: Option<Duration>,
     /// Whether the agent has restarted and is still waiting for the engine to report the container's state.
     pub is_recovering: bool,
+    /// The numbers of the GPUs that it has to itself while it lives.
+    pub(crate) gpus: Vec<u32>,
+    /// Why it ends with its group, if it does.
+    pub(crate) sentence: Option<Sentence>,
     /// How many tasks it has been given.
     pub(crate) tasks_taken: u64,
     /// Whether the container is being stopped because its task has reached its time limit.
@@ -116,6 +126,9 @@ impl Executor {
             framework,
             id,
             custom: None,
+            parent: None,
+            gpus: Vec::new(),
+            sentence: None,
             container,
             phase: Phase::Pulling,
             tasks: OrdMap::new(),
@@ -166,6 +179,43 @@ impl Executor {
     #[must_use]
     pub fn own_task(&self) -> Option<TaskKey> {
         self.task_keys().next().filter(|_| self.custom.is_none())
+    }
+
+    /// Whether it is the default executor of task groups.
+    #[must_use]
+    pub fn is_default(&self) -> bool {
+        self.custom.as_ref().is_some_and(|it| it.holding.is_some())
+    }
+
+    /// Whether it only holds the network of a lone command.
+    #[must_use]
+    pub fn is_hidden(&self) -> bool {
+        self.is_default() && self.custom.as_ref().is_some_and(|it| it.launch_id.is_empty())
+    }
+
+    /// Whether it is a default executor without a holder, so that no engine knows its name.
+    #[must_use]
+    pub fn has_no_container(&self) -> bool {
+        self.is_default() && self.name.kind() == Kind::Process
+    }
+
+    /// The default executor that frameworks see in its place.
+    #[must_use]
+    pub fn shown_parent(&self) -> Option<&Parent> {
+        self.parent.as_ref().filter(|it| !it.is_hidden)
+    }
+
+    /// The id of its container as messages have it.
+    #[must_use]
+    pub fn container_id(&self) -> v1::ContainerId {
+        let id = |id: &ContainerId, parent| v1::ContainerId { value: id.to_string(), parent };
+        id(&self.container, self.shown_parent().map(|it| Box::new(id(&it.container, None))))
+    }
+
+    /// The id of the executor that its tasks' updates name.
+    #[must_use]
+    pub fn shown_id(&self) -> &ExecutorId {
+        self.shown_parent().map_or(&self.id, |it| &it.id)
     }
 
     /// Its ids as messages have them.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use proto::link::AgentDescription;
+use proto::link::{AgentDescription, RunGroup};
 use proto::mesos::v1::container_info::docker_info::{Network, PortMapping};
 use proto::mesos::v1::container_info::{DockerInfo, Type};
 use proto::mesos::v1::{
@@ -11,6 +11,8 @@ use proto::mesos::v1::{
     FrameworkInfo, Resource, TaskId, TaskInfo, TaskStatus, framework_info, resource, task_status,
     value,
 };
+
+use serde_json::json;
 
 use crate::Settings;
 use crate::container::Kind;
@@ -79,6 +81,54 @@ pub(crate) fn shell_task(id: &str) -> TaskInfo {
             ..CommandInfo::default()
         }),
         ..TaskInfo::default()
+    }
+}
+
+/// A message from its JSON.
+pub(crate) fn parsed<T: serde::de::DeserializeOwned>(json: serde_json::Value) -> T {
+    serde_json::from_value(json).unwrap()
+}
+
+/// A task for a group: with an image of type MESOS, or a command.
+pub(crate) fn member(id: &str, kind: Kind) -> TaskInfo {
+    let image = json!({"type": "DOCKER", "docker": {"name": "nginx"}});
+    let mesos = (kind == Kind::Docker).then(|| json!({"image": image}));
+    TaskInfo {
+        resources: vec![scalar_resource("cpus", 0.1), scalar_resource("mem", 64.0)],
+        container: Some(parsed(json!({"type": "MESOS", "mesos": mesos}))),
+        ..shell_task(id)
+    }
+}
+
+/// The bridge, with the host's port 31000 mapped to port 80.
+pub(crate) fn bridge() -> proto::mesos::v1::NetworkInfo {
+    parsed(
+        json!({"name": "mesos-bridge", "port_mappings": [{"host_port": 31_000, "container_port": 80}]}),
+    )
+}
+
+/// The first group of a default executor, on the bridge or in the host's network.
+pub(crate) fn group(executor: &str, is_bridged: bool, tasks: Vec<TaskInfo>) -> RunGroup {
+    let network_infos = Vec::from_iter(is_bridged.then(bridge));
+    let executor = ExecutorInfo {
+        r#type: Some(proto::mesos::v1::executor_info::Type::Default.into()),
+        executor_id: ExecutorId { value: executor.to_owned() },
+        framework_id: marathon().id,
+        container: Some(ContainerInfo {
+            r#type: Type::Mesos as i32,
+            network_infos,
+            ..Default::default()
+        }),
+        resources: vec![scalar_resource("mem", 32.0), ports(31_000)],
+        ..ExecutorInfo::default()
+    };
+    let launch_id = format!("launch of {}", executor.executor_id.value);
+    RunGroup {
+        framework: marathon(),
+        executor,
+        tasks,
+        executor_launch_id: launch_id.clone(),
+        launch_id,
     }
 }
 
@@ -184,6 +234,8 @@ pub(crate) fn settings() -> Settings {
         limits_cpu: false,
         executor_environment: Vec::new(),
         java_library: None,
+        gpus: Vec::new(),
+        seccomp_folder: None,
         sandbox_mount: "/mnt/mesos/sandbox".to_owned(),
         kill_grace: Duration::from_secs(5),
         registration_timeout: Duration::from_secs(60),

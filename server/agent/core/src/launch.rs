@@ -1,5 +1,6 @@
 //! What the steps of a launch work on, and how it follows from what an executor's container runs.
 
+mod sources;
 mod volumes;
 
 use std::fmt;
@@ -7,14 +8,16 @@ use std::fmt;
 use model::AgentId;
 use proto::mesos::v1::{FrameworkInfo, TaskInfo};
 
+pub(crate) use self::sources::borrowed;
 use crate::container::{ContainerName, ContainerSpec, Kind, Limits, ProcessSpec};
 use crate::docker_task::{self, Unrunnable};
+use crate::engine_options::Gpus;
 use crate::executor::Executor;
 use crate::fetch::FetchItem;
 use crate::holdings::Holdings;
 use crate::secrets::{self, SecretFile};
 use crate::settings::Settings;
-use crate::{check, environment, process_task};
+use crate::{check, environment, image_task, process_task};
 
 /// Docker parameters that would contradict limits that follow the tasks.
 const LIMIT_PARAMETERS: [&str; 7] = [
@@ -52,6 +55,8 @@ pub struct Launch {
     pub secret_files: Vec<SecretFile>,
     /// The folders of the persistent volumes that `spec` mounts.
     pub volumes: Vec<String>,
+    /// Folders to create in the sandbox of its default executor, for any user to write to.
+    pub shared_folders: Vec<String>,
     /// What to run.
     pub spec: Spec,
     /// Whether it runs a custom executor, which gets a token to prove who it is.
@@ -65,6 +70,8 @@ pub enum Spec {
     Docker(Box<ContainerSpec>),
     /// A command without one.
     Process(Box<ProcessSpec>),
+    /// Nothing but the sandbox at this path, for a default executor without a holder. [`Step::Prepare`] is its only step.
+    Sandbox(String),
 }
 
 impl Spec {
@@ -73,6 +80,7 @@ impl Spec {
         let all = match self {
             Self::Docker(spec) => &mut spec.environment,
             Self::Process(spec) => &mut spec.environment,
+            Self::Sandbox(_) => return,
         };
         all.retain(|(known, _)| known != name);
         all.push((name.to_owned(), value));
@@ -92,6 +100,21 @@ impl Spec {
                 (spec.memory_bytes, spec.memory_reservation_bytes) =
                     (memory_bytes, memory_reservation_bytes);
             }
+            Self::Sandbox(_) => {}
+        }
+    }
+
+    /// Hands over the GPUs with these numbers. They take the place of those that a Docker parameter selects.
+    fn set_gpus(&mut self, numbers: &[u32]) {
+        let devices: Vec<_> = numbers.iter().map(u32::to_string).collect();
+        if let Self::Docker(spec) = self {
+            let asked = spec.options.gpus.take().unwrap_or_default();
+            spec.options.gpus = Some(Gpus { count: None, devices, ..asked });
+        } else {
+            self.set_variable("NVIDIA_VISIBLE_DEVICES", devices.join(","));
+            self.set_variable("CUDA_VISIBLE_DEVICES", devices.join(","));
+            // CUDA would otherwise number the devices by their speed.
+            self.set_variable("CUDA_DEVICE_ORDER", "PCI_BUS_ID".to_owned());
         }
     }
 }
@@ -111,6 +134,8 @@ pub(crate) struct Context<'a> {
     pub(crate) settings: &'a Settings,
     /// The executor's framework, if it is known.
     pub(crate) framework: Option<&'a FrameworkInfo>,
+    /// The default executor of a member.
+    pub(crate) parent: Option<&'a Executor>,
 }
 
 impl Launch {
@@ -120,42 +145,37 @@ impl Launch {
         context: Context<'_>,
         holdings: &Holdings,
     ) -> Result<Self, Unrunnable> {
-        let (name, settings) = (context.executor.name.clone(), context.settings);
+        let Context { executor, settings, .. } = context;
+        let name = executor.name.clone();
         check::validate(&program).map_err(Unrunnable::Unsupported)?;
         let folder = format!("{}/{}/{name}", settings.work_dir, secrets::FOLDER);
         let secret_files = secrets::take_files(&mut program, &folder)?;
-        let volumes = volumes::mount(&mut program, holdings, &settings.work_dir)?;
-        let missing = |what: &str, containerizer: &str| {
-            Err(Unrunnable::Unsupported(format!(
-                "the task {what}, and this agent was started without the {containerizer} containerizer \
-                 (--containerizers)"
-            )))
-        };
-        let mut spec = match name.kind() {
-            Kind::Docker if !settings.runs_docker => {
-                return missing("has a DOCKER container", "docker");
-            }
-            Kind::Process if !settings.runs_processes => {
-                return missing("is a command without a container", "mesos");
-            }
-            Kind::Docker => Spec::Docker(Box::new(container_spec(&program, context)?)),
-            Kind::Process => {
-                Spec::Process(Box::new(process_task::process_spec(&program, context)?))
-            }
-        };
+        let (mut volumes, mut shared_folders) = (Vec::new(), Vec::new());
+        if let Some(parent) = context.parent {
+            sources::join(&mut program, parent)?;
+            let listing = format!("{}/tasks/{}", parent.sandbox, executor.id);
+            shared_folders.extend((!parent.is_hidden()).then_some(listing));
+        }
+        if executor.is_default() {
+            program.container.iter().try_for_each(image_task::check_default)?;
+        } else {
+            let folders = sources::resolve(&mut program, context, holdings)?;
+            volumes = volumes::mount(&mut program, holdings, &settings.work_dir)?;
+            volumes.extend(folders.persistent);
+            shared_folders.extend(folders.shared);
+        }
+        let mut spec = spec_of(&program, context)?;
         let fetch = FetchItem::all_of(program.command.as_ref())
             .map_err(|invalid| Unrunnable::Unsupported(invalid.to_string()))?;
-        if let Some(custom) = &context.executor.custom {
+        let custom = executor.custom.as_ref().filter(|_| !executor.is_default());
+        if let Some(custom) = custom {
             spec.set_limits(custom.demand.limits(settings.limits_cpu));
         }
-        Ok(Self {
-            name,
-            fetch,
-            secret_files,
-            volumes,
-            spec,
-            needs_token: context.executor.custom.is_some(),
-        })
+        if !executor.gpus.is_empty() {
+            spec.set_gpus(&executor.gpus);
+        }
+        let needs_token = custom.is_some();
+        Ok(Self { name, fetch, secret_files, volumes, shared_folders, spec, needs_token })
     }
 
     /// Absolute path of the sandbox.
@@ -164,6 +184,7 @@ impl Launch {
         match &self.spec {
             Spec::Docker(spec) => &spec.sandbox,
             Spec::Process(spec) => &spec.sandbox,
+            Spec::Sandbox(path) => path,
         }
     }
 
@@ -173,17 +194,47 @@ impl Launch {
     }
 }
 
+fn spec_of(program: &TaskInfo, context: Context<'_>) -> Result<Spec, Unrunnable> {
+    let Context { executor, settings, .. } = context;
+    let missing = |what: &str, containerizer: &str| {
+        Err(Unrunnable::Unsupported(format!(
+            "the task {what}, and this agent was started without the {containerizer} containerizer \
+             (--containerizers)"
+        )))
+    };
+    match executor.name.kind() {
+        _ if executor.has_no_container() => {
+            process_task::refuse_unsupported(program)?;
+            Ok(Spec::Sandbox(executor.sandbox.clone()))
+        }
+        Kind::Docker if settings.runs_docker => {
+            Ok(Spec::Docker(Box::new(container_spec(program, context)?)))
+        }
+        Kind::Docker if executor.is_default() => missing("needs a namespace of its own", "docker"),
+        Kind::Docker if image_task::image_of(program).is_some() => {
+            missing("has an image", "docker")
+        }
+        Kind::Docker => missing("has a DOCKER container", "docker"),
+        Kind::Process if settings.runs_processes => {
+            Ok(Spec::Process(Box::new(process_task::process_spec(program, context)?)))
+        }
+        Kind::Process => missing("is a command without a container", "mesos"),
+    }
+}
+
 fn container_spec(program: &TaskInfo, context: Context<'_>) -> Result<ContainerSpec, Unrunnable> {
     let Context { executor, agent, settings, .. } = context;
+    let role = match &executor.custom {
+        Some(_) if executor.is_default() => "ekiden.holder",
+        Some(_) => "ekiden.executor",
+        None => "ekiden.task",
+    };
     let labels = [
         ("ekiden.cluster", settings.cluster.as_str()),
         ("ekiden.agent-dir", settings.directory_id.as_str()),
         ("ekiden.agent", agent.as_str()),
         ("ekiden.framework", executor.framework.as_str()),
-        (
-            if executor.custom.is_some() { "ekiden.executor" } else { "ekiden.task" },
-            executor.id.as_str(),
-        ),
+        (role, executor.id.as_str()),
     ];
     let surroundings = docker_task::LaunchContext {
         container_name: executor.name.as_str(),
@@ -194,8 +245,19 @@ fn container_spec(program: &TaskInfo, context: Context<'_>) -> Result<ContainerS
         limits_cpu: settings.limits_cpu,
         dns: &settings.container_dns,
     };
-    let mut spec = docker_task::container_spec(program, surroundings)?;
-    let Some(custom) = &executor.custom else { return Ok(spec) };
+    let image = image_task::image_of(program);
+    let mut spec = match image {
+        _ if executor.is_default() => {
+            return image_task::holder_spec(program, context, surroundings);
+        }
+        Some(image) => image_task::container_spec(program, image, context, surroundings)?,
+        None => docker_task::container_spec(program, surroundings)?,
+    };
+    let Some(custom) = &executor.custom else {
+        let inherited = image.map(|_| environment::of_executor(context, settings.kill_grace));
+        spec.environment.splice(..0, inherited.unwrap_or_default());
+        return Ok(spec);
+    };
     let docker = program.container.iter().flat_map(|container| &container.docker);
     let mut parameters = docker.flat_map(|docker| &docker.parameters);
     if let Some(fixed) = parameters.find(|it| LIMIT_PARAMETERS.contains(&it.key.as_str())) {

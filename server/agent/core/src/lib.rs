@@ -26,7 +26,9 @@ pub mod fetch;
 #[cfg(test)]
 mod fixtures;
 pub mod holdings;
+mod image_task;
 mod launch;
+mod linux_info;
 mod network_dns;
 mod process_task;
 mod record;
@@ -42,7 +44,7 @@ mod wait_status;
 pub use crate::agent::Agent;
 pub use crate::command::{Command, ConnectionId, LaunchFailure, Timer};
 pub use crate::effect::Effect;
-pub use crate::executor::{Custom, End, Ending, Executor, Phase, Session};
+pub use crate::executor::{Custom, End, Ending, Executor, Parent, Phase, Session};
 pub use crate::executor_api::{CallRefusal, ExecutorCall};
 pub use crate::launch::{Launch, Spec, Step};
 pub use crate::network_dns::{DnsNetwork, NetworkDns};

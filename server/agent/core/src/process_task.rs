@@ -15,14 +15,14 @@ use proto::mesos::v1::container_info::Type as ContainerType;
 use proto::mesos::v1::r_limit_info::{RLimit, r_limit};
 use proto::mesos::v1::task_status::Reason;
 use proto::mesos::v1::{
-    CommandInfo, ContainerInfo, Resource, TaskInfo, TaskResourceLimitation, value,
+    CommandInfo, ContainerInfo, NetworkInfo, Resource, TaskInfo, TaskResourceLimitation, value,
 };
 
 use crate::container::{ProcessExit, ProcessLimit, ProcessSpec};
-use crate::docker_task::Unrunnable;
+use crate::docker_task::{Unrunnable, unsupported};
 use crate::launch::Context;
 use crate::task::{StatusChange, grace};
-use crate::{environment, secrets};
+use crate::{environment, linux_info, secrets};
 
 /// The executor's allowance: resources that Mesos adds to a command task's request to cover its executor.
 ///
@@ -88,32 +88,37 @@ pub(crate) fn process_spec(
         max_processes: context.settings.max_processes,
         volumes: volumes::bound(task.container.as_ref())?,
         limits: limits.collect::<Result<_, _>>()?,
+        surroundings: linux_info::surroundings(task.container.as_ref(), context)?,
     };
     refuse_nul(&spec)?;
     Ok(spec)
 }
 
-fn unsupported<T>(text: impl Into<String>) -> Result<T, Unrunnable> {
-    Err(Unrunnable::Unsupported(text.into()))
-}
-
-fn refuse_unsupported(task: &TaskInfo) -> Result<(), Unrunnable> {
+pub(crate) fn refuse_unsupported(task: &TaskInfo) -> Result<(), Unrunnable> {
     let empty = ContainerInfo::default();
     let container = task.container.as_ref().unwrap_or(&empty);
+    if container.docker.is_some() {
+        return unsupported("`container.docker` needs a container of type DOCKER");
+    }
     let fields = [
         ("container.hostname", container.hostname.as_ref().is_some_and(|name| !name.is_empty())),
-        ("container.docker", container.docker.is_some()),
-        (
-            "container.network_infos",
-            container.network_infos.iter().any(|info| *info != Default::default()),
-        ),
-        ("container.linux_info", container.linux_info.is_some()),
-        ("container.tty_info", container.tty_info.is_some()),
+        ("container.network_infos", container.network_infos.iter().any(|it| !is_host_network(it))),
     ];
     match fields.into_iter().find(|(_, is_set)| *is_set) {
-        Some((field, _)) => unsupported(format!("`{field}` of a command is not supported yet")),
+        Some((field, _)) => unsupported(format!(
+            "`{field}` of a command is not supported here; it needs an image, or a task with a named network"
+        )),
         None => Ok(()),
     }
+}
+
+/// Whether a network asks for nothing that the host's lacks.
+fn is_host_network(network: &NetworkInfo) -> bool {
+    let has_address = network.ip_addresses.iter().any(|it| it.ip_address.is_some());
+    matches!(network.name(), "" | "host")
+        && network.port_mappings.is_empty()
+        && network.groups.is_empty()
+        && !has_address
 }
 
 /// Arguments and variables are passed as NUL-terminated strings, so they cannot contain a NUL.
@@ -145,7 +150,7 @@ fn program(command: &CommandInfo) -> Result<(String, Vec<String>), Unrunnable> {
     Ok((program, arguments))
 }
 
-fn user(command: &CommandInfo, context: Context<'_>) -> Option<String> {
+pub(crate) fn user(command: &CommandInfo, context: Context<'_>) -> Option<String> {
     let framework_user = || context.framework.map(|framework| framework.user.clone());
     let user = command.user.clone().filter(|user| !user.is_empty()).or_else(framework_user);
     user.filter(|user| context.settings.switches_user && !user.is_empty())
@@ -200,7 +205,7 @@ fn allocation_role(task: &TaskInfo) -> &str {
 }
 
 /// Translates a limit such as `RLMT_NOFILE`.
-fn limit(given: &RLimit) -> Result<ProcessLimit, Unrunnable> {
+pub(crate) fn limit(given: &RLimit) -> Result<ProcessLimit, Unrunnable> {
     let kind = given.r#type.and_then(|number| r_limit::Type::try_from(number).ok());
     let name = kind.and_then(|kind| kind.as_str_name().strip_prefix("RLMT_").map(str::to_owned));
     let Some(name) = name else {

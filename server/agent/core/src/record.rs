@@ -12,7 +12,8 @@ use proto::mesos::v1;
 use serde::{Deserialize, Serialize};
 
 use crate::container::ContainerName;
-use crate::executor::{End, Ending};
+use crate::executor::group::Sentence;
+use crate::executor::{End, Ending, Parent};
 use crate::holdings::{Change, Folder};
 use crate::task::TaskKey;
 
@@ -179,6 +180,44 @@ pub enum Entry {
         folder: Folder,
         /// Which of the two.
         is_leased: bool,
+    },
+    /// The agent has accepted a default executor. The records about it from then on are those of a custom one.
+    DefaultTaken {
+        /// Framework of the executor.
+        framework: FrameworkId,
+        /// Id of the master's launch request that started it.
+        launch_id: String,
+        /// `mesos.v1.ExecutorInfo`.
+        info: Proto,
+        /// Id assigned to its container.
+        container: ContainerId,
+        /// Whether that container is real.
+        has_holder: bool,
+    },
+    /// The agent has accepted tasks of a group. They are in one record, so that it recovers all of them or none.
+    MembersTaken {
+        /// Framework of the tasks.
+        framework: FrameworkId,
+        /// Id of the master's launch request for the group.
+        launch_id: String,
+        /// Their executor.
+        parent: Parent,
+        /// Each `mesos.v1.TaskInfo`, with the id assigned to its container.
+        members: Vec<(Proto, ContainerId)>,
+    },
+    /// A task is to end with its group.
+    Sentenced {
+        /// Its container.
+        name: ContainerName,
+        /// Why.
+        sentence: Sentence,
+    },
+    /// A container has these GPUs until it ends.
+    GpusAssigned {
+        /// The container.
+        name: ContainerName,
+        /// Their numbers.
+        gpus: Vec<u32>,
     },
 }
 

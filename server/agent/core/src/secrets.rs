@@ -12,6 +12,7 @@ use proto::mesos::v1::{Secret, TaskInfo};
 use serde_json::Value;
 
 use crate::docker_task::Unrunnable;
+use crate::engine_options::Credentials;
 
 /// The folder in the work directory that holds secret files. Each container has a subfolder, named after the container.
 pub const FOLDER: &str = "secrets";
@@ -67,6 +68,15 @@ pub(crate) fn value_of(variable: &Variable) -> Result<String, Unrunnable> {
         Unrunnable::Unsupported(format!(
             "the secret of {what} must be UTF-8 text without a NUL; use a volume for binary data"
         ))
+    })
+}
+
+/// The registry credentials in the `config` of an image.
+pub(crate) fn credentials(config: &Secret) -> Result<Credentials, Unrunnable> {
+    let text = String::from_utf8(data(Some(config), "the image's `config`")?.into());
+    text.map(Credentials).map_err(|_| {
+        let text = "the secret of the image's `config` must be the text of a Docker `config.json`";
+        Unrunnable::Unsupported(text.to_owned())
     })
 }
 

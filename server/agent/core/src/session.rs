@@ -53,8 +53,10 @@ pub enum InvalidSession {
     /// The id is not nested.
     #[error("'container_id.parent' must name the container of a running task")]
     NoParent,
-    /// The id is nested more than once.
-    #[error("'container_id.parent' must name the container of a task, which has no parent itself")]
+    /// The id is nested in something that is nested more than once itself.
+    #[error(
+        "'container_id.parent' must name the container of a task, not one that is nested in it"
+    )]
     TooDeep,
     /// A part of the id is malformed.
     #[error("'{0}' is invalid: {1}")]
@@ -93,10 +95,11 @@ impl SessionId {
     /// Reads a nested container id.
     ///
     /// # Errors
-    /// If it is malformed, or not nested exactly once.
+    /// If it is malformed, or not nested directly in the container of a task.
     pub fn parse(id: &v1::ContainerId) -> Result<Self, InvalidSession> {
         let parent = id.parent.as_ref().ok_or(InvalidSession::NoParent)?;
-        if parent.parent.is_some() {
+        // The container of a task in a group has a parent, which a client may give or leave out.
+        if parent.parent.as_ref().is_some_and(|group| group.parent.is_some()) {
             return Err(InvalidSession::TooDeep);
         }
         let parse = |field, text: &str| {

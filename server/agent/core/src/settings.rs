@@ -40,6 +40,10 @@ pub struct Settings {
     pub java_library: Option<String>,
     /// Name servers for Docker containers, per network. They are added to the name servers that a task specifies.
     pub container_dns: Vec<NetworkDns>,
+    /// The numbers of the GPUs that tasks may get.
+    pub gpus: Vec<u32>,
+    /// The folder of the seccomp profiles that images of type MESOS may name.
+    pub seccomp_folder: Option<String>,
     /// Path of the sandbox inside a container.
     pub sandbox_mount: String,
     /// The executor shutdown grace period: the time between the stop signal and the forced kill, unless the kill

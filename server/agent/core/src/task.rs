@@ -84,7 +84,8 @@ impl Task {
             name: self.info.name.clone(),
             task_id: self.info.task_id.clone(),
             framework_id: v1::FrameworkId { value: self.key.framework.to_string() },
-            executor_id: custom.map(|info| info.executor_id.clone()),
+            executor_id: (custom.is_some() || executor.shown_parent().is_some())
+                .then(|| v1::ExecutorId { value: executor.shown_id().to_string() }),
             agent_id: v1::AgentId { value: agent.to_string() },
             state: self.state.number(),
             resources: self.info.resources.clone(),

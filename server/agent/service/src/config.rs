@@ -41,6 +41,10 @@ pub struct AgentConfig {
     pub work_dir: PathBuf,
     /// Resources specified by the operator. The agent detects all other resources.
     pub resources: Resources,
+    /// The numbers of the GPUs to offer; detected if absent.
+    pub gpus: Option<Vec<u32>>,
+    /// Folder of the seccomp profiles that images of type MESOS may name.
+    pub seccomp_folder: Option<PathBuf>,
     /// Attributes of the machine.
     pub attributes: Attributes,
     /// Region and zone of the machine.
@@ -126,6 +130,10 @@ pub struct Commands {
 }
 
 impl AgentConfig {
+    pub(crate) fn runs_commands(&self) -> bool {
+        self.commands.is_enabled || self.engine == Engine::NoOp
+    }
+
     /// `slave(1)@<ip>:<port>`.
     pub(crate) fn pid(&self) -> String {
         format!("{}@{}:{}", web::libprocess::AGENT, self.advertised_ip, self.port)

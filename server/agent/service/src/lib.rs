@@ -22,6 +22,7 @@ mod libprocess;
 mod line_times;
 mod link;
 mod machine;
+mod nested_output;
 mod prober;
 mod reconfiguration;
 mod sampling;
@@ -140,9 +141,10 @@ async fn recover_and_start(
     let (activity, recovery_start) = (Activity::default(), tokio::time::Instant::now());
     let mut work_dir = WorkDir::open(&config)?;
     let records = work_dir.read_journal(&config).await?;
-    let resources = machine::resources(&config.resources, work_dir.path())?;
+    let gpus = machine::gpus(&config.resources, config.gpus.as_deref(), Path::new("/dev"))?;
+    let resources = machine::resources(&config.resources, &gpus, work_dir.path())?;
     work_dir.offer(Offered::new(&resources, &config.attributes));
-    let settings = settings(&config, &work_dir, &resources);
+    let settings = settings(&config, &work_dir, &resources, gpus);
     let core = Agent::recover(settings, rand::random(), records).map_err(|source| {
         StartError::Unreadable { path: work_dir.journal().display().to_string(), source }
     })?;
@@ -288,7 +290,12 @@ async fn recover_and_start(
     Ok(Service { router: http::router(api), shutdown_reason })
 }
 
-fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resources) -> Settings {
+fn settings(
+    config: &AgentConfig,
+    work_dir: &WorkDir,
+    resources: &model::Resources,
+    gpus: Vec<u32>,
+) -> Settings {
     Settings {
         description: machine::description(config, resources),
         ip: config.ip.to_string(),
@@ -297,7 +304,9 @@ fn settings(config: &AgentConfig, work_dir: &WorkDir, resources: &model::Resourc
         directory_id: work_dir.identity().to_owned(),
         nonce: Bytes::copy_from_slice(work_dir.nonce()),
         runs_docker: config.engine != Engine::None,
-        runs_processes: config.commands.is_enabled || config.engine == Engine::NoOp,
+        runs_processes: config.runs_commands(),
+        gpus,
+        seccomp_folder: config.seccomp_folder.as_ref().map(|it| it.display().to_string()),
         switches_user: config.commands.switch_user && rustix::process::geteuid().is_root(),
         limits_cpu: config.limits_cpu,
         max_processes: config.commands.max_processes,

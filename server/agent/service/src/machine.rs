@@ -8,7 +8,7 @@ use proto::link::AgentDescription;
 use proto::mesos::v1::{self, agent_info};
 use web::build_info::MESOS_VERSION;
 
-use super::config::AgentConfig;
+use super::config::{AgentConfig, Engine};
 
 /// The ports to offer if none are given.
 const PORTS: (u64, u64) = (31_000, 32_000);
@@ -26,13 +26,48 @@ pub enum Error {
         #[source]
         source: std::io::Error,
     },
+    #[error("--resources has {0} `gpus`, but only whole GPUs can be offered")]
+    PartOfGpu(Scalar),
+    #[error(
+        "--resources has {offered} `gpus`, but --nvidia_gpu_devices lists {listed}; make the numbers equal"
+    )]
+    Gpus { offered: usize, listed: usize },
+}
+
+/// The numbers of the GPUs to offer: those `listed`, or else the first as many as are specified, or else all that have a
+/// file in `devices`. The numbers are those of `nvidia-smi`, which counts from 0 whatever the files are called.
+pub(crate) fn gpus(
+    specified: &Resources,
+    listed: Option<&[u32]>,
+    devices: &Path,
+) -> Result<Vec<u32>, Error> {
+    let thousandths = specified.gpus().thousandths();
+    let offered = usize::try_from(thousandths / 1_000).ok().filter(|_| thousandths % 1_000 == 0);
+    let offered = offered.ok_or(Error::PartOfGpu(specified.gpus()))?;
+    let is_gpu = |entry: &std::fs::DirEntry| {
+        let name = entry.file_name();
+        name.to_str()
+            .and_then(|it| it.strip_prefix("nvidia"))
+            .is_some_and(|it| it.parse::<u32>().is_ok())
+    };
+    let count = match listed {
+        Some(listed) if offered == 0 || offered == listed.len() => return Ok(listed.to_vec()),
+        Some(listed) => return Err(Error::Gpus { offered, listed: listed.len() }),
+        None if offered > 0 => offered,
+        None => std::fs::read_dir(devices).into_iter().flatten().flatten().filter(is_gpu).count(),
+    };
+    Ok((0..).take(count).collect())
 }
 
 /// The resources to offer: those that the operator specified, plus auto-detected values for the rest.
 ///
 /// Compat: as in Mesos, some resources are left for the operating system: 1 GB of memory and 5 GB of disk. If the
 /// machine has less than 2 GB of memory or 10 GB of disk, half of that resource is left instead.
-pub(crate) fn resources(specified: &Resources, work_dir: &Path) -> Result<Resources, Error> {
+pub(crate) fn resources(
+    specified: &Resources,
+    gpus: &[u32],
+    work_dir: &Path,
+) -> Result<Resources, Error> {
     let mut all = specified.clone();
     if !specified.has("cpus") {
         let cpus = std::thread::available_parallelism()
@@ -53,6 +88,9 @@ pub(crate) fn resources(specified: &Resources, work_dir: &Path) -> Result<Resour
             "disk",
             mebibytes(minus_reserve(space.f_blocks * space.f_frsize / MIB, 5_120)),
         );
+    }
+    if !specified.has("gpus") {
+        all = all.with_scalar("gpus", Scalar::from_units(u32::try_from(gpus.len()).unwrap_or(0)));
     }
     if !specified.has("ports") {
         all = all.with_ports(Ranges::from_pairs([PORTS]));
@@ -96,6 +134,9 @@ pub(crate) fn description(config: &AgentConfig, resources: &Resources) -> AgentD
         },
         version: MESOS_VERSION.to_owned(),
         runs_executors: Some(true),
+        runs_task_groups: Some(true),
+        lacks_docker: Some(config.engine == Engine::None),
+        lacks_commands: Some(!config.runs_commands()),
         capabilities: vec![
             capability(agent_info::capability::Type::MultiRole),
             capability(agent_info::capability::Type::HierarchicalRole),
@@ -115,14 +156,29 @@ mod tests {
     use super::*;
 
     #[test]
+    fn gpus_are_listed_counted_or_found() {
+        let devices = tempfile::TempDir::new().unwrap();
+        for name in ["nvidia0", "nvidia3", "nvidiactl", "nvidia-uvm"] {
+            std::fs::write(devices.path().join(name), "").unwrap();
+        }
+        let gpus = |text, listed| gpus(&Resources::parse(text).unwrap(), listed, devices.path());
+        assert_eq!(gpus("", None).unwrap(), [0, 1]);
+        assert_eq!(gpus("gpus:1", None).unwrap(), [0]);
+        assert_eq!(gpus("gpus:1", Some(&[4])).unwrap(), [4]);
+        assert!(gpus("gpus:2", Some(&[4])).is_err() && gpus("gpus:0.5", None).is_err());
+        let offered = resources(&Resources::new(), &[0, 1], Path::new("/")).unwrap();
+        assert_eq!(offered.gpus(), Scalar::from_units(2));
+    }
+
+    #[test]
     fn specified_resources_are_offered_and_the_rest_are_detected() {
         let specified = Resources::parse("cpus:3;ports:[4000-4001]").unwrap();
-        let all = resources(&specified, Path::new("/")).unwrap();
+        let all = resources(&specified, &[], Path::new("/")).unwrap();
         assert_eq!(all.cpus(), Scalar::from_units(3));
         assert_eq!(all.ports().len(), 2);
         assert!(all.mem() > Scalar::ZERO && all.disk() > Scalar::ZERO);
         let reserved = Resources::parse("cpus(web):1;mem:512").unwrap();
-        let all = resources(&reserved, Path::new("/")).unwrap();
+        let all = resources(&reserved, &[], Path::new("/")).unwrap();
         assert_eq!(all.cpus(), Scalar::from_units(1), "a reserved amount counts as given");
     }
 

@@ -138,6 +138,21 @@ impl Sessions {
         lock(&self.table).find(id).cloned()
     }
 
+    /// Forgets a session that has ended, so that its id is free again.
+    pub(crate) fn forget(&self, id: &SessionId) {
+        lock(&self.table).ended.retain(|entry| entry.id != *id);
+    }
+
+    /// Whether a session still has its place: its program runs, or its output is being sent.
+    pub(crate) fn is_open(&self, id: &SessionId) -> bool {
+        lock(&self.table).open.contains_key(id)
+    }
+
+    /// Runs `work`, which takes the place of a session's client, until it or the agent's process ends.
+    pub(crate) fn detach(&self, work: impl Future<Output = ()> + Send + 'static) {
+        self.tracker.spawn_on(self.stop.clone().run_until_cancelled_owned(work), &self.runtime);
+    }
+
     /// The sessions whose programs run.
     pub(crate) fn running(&self) -> Vec<SessionId> {
         let table = lock(&self.table);

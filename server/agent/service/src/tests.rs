@@ -7,6 +7,7 @@ mod docker;
 mod executors;
 mod files;
 mod full_disk;
+mod groups;
 mod libprocess;
 mod lines;
 mod many_tasks;
@@ -91,6 +92,8 @@ pub(super) fn config(folder: &TempDir, master: &Master, engine: Engine) -> Agent
         resources: Resources::parse("cpus:4;mem:1024;disk:1000;ports:[31000-31999]").unwrap(),
         attributes: Attributes::parse("rack:r1").unwrap(),
         domain: None,
+        gpus: Some(Vec::new()),
+        seccomp_folder: None,
         reconfiguration: Policy::Any,
         engine,
         commands: Commands { is_enabled: true, switch_user: true, ..Commands::default() },

@@ -22,6 +22,7 @@ use std::io::{ErrorKind, Write};
 use std::net::IpAddr;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 use agent_core::{Entry, Record};
 use host::durable;
@@ -259,6 +260,22 @@ pub(crate) fn create_sandbox(sandbox: &Path) -> Result<(), Error> {
         (Some(runs), Some(container)) => point_latest(runs, container),
         _ => Ok(()),
     }
+}
+
+/// Creates a folder in the sandbox of a default executor, for members that may run as any user. It appears with its
+/// permissions, and those of an existing one are the members' business.
+pub(crate) fn create_shared_folder(folder: &Path) -> Result<(), Error> {
+    // The members of a group all get here at once.
+    static CREATING: Mutex<()> = Mutex::new(());
+    let _alone = CREATING.lock().unwrap_or_else(PoisonError::into_inner);
+    if fs::symlink_metadata(folder).is_ok_and(|found| found.is_dir()) {
+        return Ok(());
+    }
+    let new = folder.with_file_name(".new folder");
+    fs::create_dir_all(&new)
+        .and_then(|()| host::private::set_mode(&new, 0o777))
+        .and_then(|()| fs::rename(&new, folder))
+        .map_err(failed("create", folder))
 }
 
 /// Changes the owner of a sandbox and of its output files.

@@ -175,7 +175,10 @@ impl Allocator {
         let Some(demand) = &holder.demand else { return false };
         // Compat: agents with GPUs are offered only to frameworks that have declared their use of GPUs
         // (--filter_gpu_resources).
-        if !demand.abilities.gpus && !account.ledger.total().gpus().is_zero() {
+        if self.settings.filters_gpus
+            && !demand.abilities.gpus
+            && !account.ledger.total().gpus().is_zero()
+        {
             return false;
         }
         let offered = self.offerable(&holder.share, demand, account);

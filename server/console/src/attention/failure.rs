@@ -55,6 +55,10 @@ fn of_failure(message: &str, limit: Option<f64>) -> Cause {
     if launch.is_some() {
         return Cause::LaunchFailed;
     }
+    // The exit status of such a task only says that the agent has stopped it.
+    if message.contains("The container that held the task's network has ended") {
+        return Cause::Failed;
+    }
     let clause = message.split([':', ';']).next().unwrap_or_default();
     if let Some((_, signal)) = clause.split_once(" terminated with signal ") {
         return Cause::Signal { signal: signal.to_owned() };

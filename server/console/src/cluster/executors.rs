@@ -20,9 +20,9 @@ use super::ordered;
 use super::rows::{amount, row_with_offers, sum, task_row};
 use crate::lists::page_of;
 
-/// The id of a task's executor. A built-in executor has the id of its task.
+/// The id under which a task has its sandbox. That is the id of its custom executor, or else its own, even in a group.
 pub(super) fn id_of(task: &Task) -> &str {
-    task.executor_id().filter(|id| !id.is_empty()).unwrap_or(task.id.as_str())
+    task.executor_id().filter(|id| !id.is_empty() && !task.is_member()).unwrap_or(task.id.as_str())
 }
 
 /// The framework with this id, even if it has ended.
@@ -90,7 +90,8 @@ pub(super) fn executor(
         it.executor_id == *id && it.agent_id == *agent && it.framework_id == *framework_id
     });
     let framework = framework_named(snapshot, framework_id);
-    let is_own = |task: &&Task| task.agent.as_str() == agent && id_of(task) == id;
+    let is_named = |task: &Task| id_of(task) == id || task.executor_id() == Some(id.as_str());
+    let is_own = |task: &&Task| task.agent.as_str() == agent && is_named(task);
     let live: Vec<&Task> = framework.into_iter().flat_map(live_tasks).filter(is_own).collect();
     let unreachable = framework.into_iter().flat_map(|it| it.unreachable_tasks.values());
     let tasks = live.iter().copied().chain(unreachable.map(AsRef::as_ref).filter(is_own));

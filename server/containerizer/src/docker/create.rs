@@ -248,6 +248,20 @@ mod tests {
         assert_eq!(host_config.storage_opt.unwrap()["size"], "1G");
     }
 
+    /// Source: the Docker Engine API, `HostConfig.DeviceRequests`. No engine with a GPU is at hand.
+    #[test]
+    fn assigned_gpus_are_requested_by_their_ids() {
+        let mut spec = nginx();
+        let devices = vec!["0".to_owned(), "2".to_owned()];
+        spec.options.gpus =
+            Some(agent_core::engine_options::Gpus { devices, ..Default::default() });
+        let requests = serde_json::json!(body(&spec).host_config.unwrap().device_requests);
+        assert_eq!(
+            requests,
+            serde_json::json!([{"DeviceIDs": ["0", "2"], "Capabilities": [["gpu"]]}])
+        );
+    }
+
     #[test]
     fn a_sandbox_path_with_a_colon_is_mounted_whole() {
         let mounts = body(&nginx()).host_config.unwrap().mounts.unwrap();

@@ -1,9 +1,10 @@
 //! Finds the credentials for a registry in Docker's configuration files.
 //!
 //! The first source that has an entry for the image's registry wins. The sources are, in order:
-//! 1. `.docker/config.json` and `.dockercfg` in the task's sandbox (fetched through the task's URIs, as in Mesos)
-//! 2. `--docker_config`
-//! 3. the agent user's `.docker/config.json`
+//! 1. the `config` of a MESOS image
+//! 2. `.docker/config.json` and `.dockercfg` in the task's sandbox (fetched through the task's URIs, as in Mesos)
+//! 3. `--docker_config`
+//! 4. the agent user's `.docker/config.json`
 //!
 //! Credential helpers (`credsStore`, `credHelpers`) are run only if the agent's own configuration names them. Without
 //! this rule, a task could choose a program to run as the agent.
@@ -92,15 +93,31 @@ struct Header<'a> {
     registrytoken: Option<&'a str>,
 }
 
-/// Looks for credentials for the registry of `image`.
+/// Looks for credentials for the registry of an image.
 ///
 /// # Errors
 /// When a file exists but cannot be read or parsed.
-pub(super) async fn find(
-    image: &str,
-    sandbox: &Path,
+pub(super) async fn of_pull(
+    pull: &crate::Pull<'_>,
     files: &CredentialFiles,
 ) -> Result<Found, String> {
+    let mut notes = Vec::new();
+    if let Some(text) = pull.credentials {
+        let config = Config {
+            source: "image.docker.config".to_owned(),
+            text: text.to_owned(),
+            is_own: false,
+        };
+        if let Some(header) = config.find(registry(pull.image), &mut notes).await? {
+            return Ok(Found { header: Some(header), note: None });
+        }
+    }
+    let found = find(pull.image, pull.sandbox, files).await?;
+    Ok(Found { note: found.note.or(notes.pop().filter(|_| found.header.is_none())), ..found })
+}
+
+/// Looks in the files.
+async fn find(image: &str, sandbox: &Path, files: &CredentialFiles) -> Result<Found, String> {
     let registry = registry(image);
     let mut notes = Vec::new();
     let sources = [
@@ -289,6 +306,20 @@ mod tests {
     async fn find_in_text(text: &str, registry: &str) -> Result<Option<String>, String> {
         let (source, text) = ("/x/config.json".to_owned(), text.to_owned());
         Config { source, text, is_own: true }.find(registry, &mut Vec::new()).await
+    }
+
+    #[tokio::test]
+    async fn the_config_of_an_image_comes_before_the_agents_own() {
+        let config = |user| {
+            format!(r#"{{"auths": {{"quay.io": {{"username": "{user}", "password": "p"}}}}}}"#)
+        };
+        let (text, files) =
+            (config("task"), CredentialFiles { given: Some(config("agent")), own: None });
+        let pull = crate::Pull {
+            credentials: Some(&text),
+            ..crate::Pull::quiet("quay.io/a", false, Path::new("/none"))
+        };
+        assert_eq!(decoded(of_pull(&pull, &files).await.unwrap().header)["username"], "task");
     }
 
     #[test]

@@ -113,6 +113,16 @@ struct DescribedNetworks {
     networks: Option<BTreeMap<String, DescribedEndpoint>>,
 }
 
+impl DescribedNetworks {
+    fn addresses(self) -> Vec<String> {
+        let endpoints = self.networks.unwrap_or_default().into_values();
+        endpoints
+            .flat_map(|it| [it.ip_address, it.ipv6_address])
+            .filter(|it| !it.is_empty())
+            .collect()
+    }
+}
+
 #[derive(Debug, Default, Deserialize)]
 struct DescribedEndpoint {
     #[serde(default, rename = "IPAddress")]
@@ -124,14 +134,7 @@ struct DescribedEndpoint {
 impl Docker {
     pub(super) async fn inspect_container(&self, name: &str) -> Result<Inspection, Error> {
         let (json, described) = self.describe(name).await?;
-        let addresses = described
-            .network_settings
-            .networks
-            .unwrap_or_default()
-            .into_values()
-            .flat_map(|endpoint| [endpoint.ip_address, endpoint.ipv6_address])
-            .filter(|address| !address.is_empty())
-            .collect();
+        let addresses = described.network_settings.addresses();
         Ok(Inspection { json: format!("[{}]", json.trim()), addresses })
     }
 
@@ -154,6 +157,15 @@ impl Docker {
         let (_, described) = self.describe(name).await?;
         let is_own = described.host_config.network_mode != "host" && described.state.pid != 0;
         Ok(is_own.then_some(described.state.pid))
+    }
+
+    /// The addresses of a container, or of the one whose network it shares.
+    pub(super) async fn addresses(&self, name: &str) -> Result<Vec<String>, Error> {
+        let (_, described) = self.describe(name).await?;
+        match described.host_config.network_mode.strip_prefix("container:") {
+            Some(holder) => Ok(self.inspect_container(holder).await?.addresses),
+            None => Ok(described.network_settings.addresses()),
+        }
     }
 
     /// Reads the details needed to start a container that may have been created before the agent restarted.

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use agent_core::container::HOLDER_IMAGE;
 use bytes::Bytes;
 use http::{HeaderValue, Method, StatusCode};
 use http_body_util::BodyExt;
@@ -19,13 +20,16 @@ use crate::{Error, Pull, PullOutcome};
 impl Docker {
     pub(super) async fn pull_image(&self, pull: &Pull<'_>) -> Result<PullOutcome, Error> {
         let image = pull.image;
+        if image == HOLDER_IMAGE {
+            return self.provide_holder_image().await.map(|()| PullOutcome::Nothing);
+        }
         let local = self.platform_of(image).await?;
         if !pull.force && local.as_ref().is_some_and(|local| fits(local, pull.platform)) {
             return Ok(PullOutcome::Nothing);
         }
         tracing::info!(image, "pulling image `{image}`");
         let failed = |message: String| Error::Pull { image: image.to_owned(), message };
-        let found = credentials::find(image, pull.sandbox, &self.config.credentials).await;
+        let found = credentials::of_pull(pull, &self.config.credentials).await;
         let found = found.map_err(failed)?;
         let pulled = self.pull_with(pull, found.header).await;
         match (pulled, found.note) {
@@ -71,7 +75,7 @@ impl Docker {
     }
 
     /// The system, architecture and variant of an image; `None` if the engine does not have it.
-    async fn platform_of(&self, image: &str) -> Result<Option<[String; 3]>, Error> {
+    pub(super) async fn platform_of(&self, image: &str) -> Result<Option<[String; 3]>, Error> {
         let operation = format!("look up image `{image}`");
         let (name, tag) = with_tag(image);
         let reference = tag.map_or_else(|| name.to_owned(), |tag| format!("{name}:{tag}"));

@@ -70,6 +70,21 @@ impl Docker {
         }
     }
 
+    /// Connects a created container to its further networks. Before API 1.44, a creation takes only one.
+    pub(super) async fn connect_networks(&self, spec: &ContainerSpec) -> Result<(), Error> {
+        for network in &spec.options.more_networks {
+            let operation = format!("connect container `{}` to network `{network}`", spec.name);
+            let path = format!("/networks/{}/connect", encoded(network));
+            let body = serde_json::json!({"Container": spec.name}).to_string();
+            let (status, answer) =
+                self.send_versioned(&operation, Method::POST, &path, body.into()).await?;
+            if !status.is_success() && !String::from_utf8_lossy(&answer).contains("already") {
+                return Err(self.refused(&operation, status, &answer));
+            }
+        }
+        Ok(())
+    }
+
     async fn try_to_create(&self, spec: &ContainerSpec) -> Result<(), Error> {
         let operation = format!("create container `{}`", spec.name);
         let version = self.api(&operation, self.config.call_timeout).await?;

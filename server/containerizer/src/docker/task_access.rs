@@ -12,7 +12,7 @@ use futures_util::{FutureExt, StreamExt};
 use super::hung::ExecGuard;
 use super::{Backoff, Docker, unknown_container};
 use crate::task_access::{TaskAccess, TaskNetwork};
-use crate::{Containerizer, Error, Session};
+use crate::{Error, Session};
 
 impl TaskAccess for Docker {
     fn run<'a>(
@@ -34,7 +34,7 @@ impl TaskAccess for Docker {
 
     fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {
         async move {
-            let addresses = self.inspect(name).await?.addresses;
+            let addresses = self.addresses(name).await?;
             let pid = self.process(name).await?;
             let namespace = pid.map(|pid| PathBuf::from(format!("/proc/{pid}/ns/net")));
             Ok(TaskNetwork { namespace, addresses })

@@ -8,7 +8,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 /// The program that `build.rs` has built.
-const PROGRAM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/ekiden-executor"));
+pub(crate) const PROGRAM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/ekiden-executor"));
 
 /// The executor's file name, which includes a checksum to tell versions apart.
 const NAME: &str = concat!("ekiden-executor-", env!("EKIDEN_EXECUTOR_SUM"));

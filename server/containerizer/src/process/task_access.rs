@@ -3,8 +3,8 @@
 //!
 //! The extra command runs under the executor binary, which is connected to the agent by a socket. The executor kills the
 //! extra command's process tree when the task ends or when the agent closes the socket. The socket is closed, for
-//! example, when the caller drops the future that awaits the command. HTTP and TCP checks connect through the host's
-//! network, because all command tasks use that network.
+//! example, when the caller drops the future that awaits the command. HTTP and TCP checks connect in the host's
+//! network, or in that of the command's holder.
 
 use std::io;
 use std::net::Shutdown;
@@ -22,7 +22,7 @@ use tokio::process::{ChildStdout, Command};
 
 use super::Process;
 use super::task_folder::State;
-use crate::task_access::TaskAccess;
+use crate::task_access::{TaskAccess, TaskNetwork};
 use crate::{Error, Session, WaitStatus};
 
 impl TaskAccess for Process {
@@ -54,6 +54,16 @@ impl TaskAccess for Process {
         spec: &'a SessionSpec,
     ) -> BoxFuture<'a, Result<Session, Error>> {
         self.open_session(name, spec).boxed()
+    }
+
+    fn network<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TaskNetwork, Error>> {
+        let folder = self.0.folder(name);
+        self.blocking(move |_| {
+            let holder = folder.network_holder().map_err(Error::io("read", folder.path()))?;
+            let namespace = holder.map(|pid| format!("/proc/{pid}/ns/net").into());
+            Ok(TaskNetwork { namespace, addresses: Vec::new() })
+        })
+        .boxed()
     }
 }
 

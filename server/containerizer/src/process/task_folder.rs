@@ -100,6 +100,13 @@ impl TaskFolder {
         }
     }
 
+    /// The process whose network the command has entered; `None` in the host's network.
+    pub(super) fn network_holder(&self) -> io::Result<Option<u32>> {
+        let spec = self.read(file::SPEC)?.and_then(|bytes| Spec::from_bytes(&bytes).ok());
+        let spec = spec.filter(|it| it.namespaces.iter().any(|name| name == "net"));
+        Ok(spec.and_then(|it| it.holder).map(|(pid, _)| pid))
+    }
+
     fn exit(&self) -> io::Result<Option<ProcessExit>> {
         let Some(bytes) = self.read(file::EXIT)? else { return Ok(None) };
         let Some(exit_report) = self.ok_or_warn(file::EXIT, ExitReport::from_bytes(&bytes)) else {

@@ -52,6 +52,7 @@ impl World {
             max_processes: None,
             volumes: Vec::new(),
             limits: Vec::new(),
+            surroundings: Default::default(),
         }
     }
 

@@ -67,6 +67,7 @@ pub(crate) fn description(port: i32, total: &str) -> AgentDescription {
         address: pb::Address { hostname: Some("node".into()), ip: Some("10.0.0.21".into()), port },
         version: "1.11.0".into(),
         runs_executors: Some(true),
+        runs_task_groups: Some(true),
         ..AgentDescription::default()
     }
 }
@@ -272,6 +273,7 @@ impl TestMaster {
         self.requests += 1;
         let rules = crate::Rules {
             no_executors: model::formats::EXECUTORS.require(self.level).err(),
+            no_groups: model::formats::PODS.require(self.level).err(),
             no_operations: model::formats::RESERVATIONS.require(self.level).err(),
             ..crate::Rules::default()
         };

@@ -18,8 +18,8 @@ use model::v1::ReservedBy;
 use model::{
     AgentId, ExecutorId, FrameworkId, Instant, OfferId, Resources, Role, TaskId, Timestamp,
 };
-use proto::mesos::v1::FrameworkInfo;
 use proto::mesos::v1::framework_info::capability;
+use proto::mesos::v1::{AgentInfo, FrameworkInfo, MasterInfo};
 use wire::mesos::{MOVES_TASKS_LABEL, PROGRESS_LABEL};
 
 use crate::command::StreamId;
@@ -60,6 +60,8 @@ pub struct Capabilities {
     pub reservation_refinement: bool,
     /// It can use shared volumes.
     pub shared_resources: bool,
+    /// It accepts offers of agents in other regions than the master's.
+    pub region_aware: bool,
 }
 
 impl Capabilities {
@@ -75,6 +77,7 @@ impl Capabilities {
             gpu_resources: has(capability::Type::GpuResources),
             reservation_refinement: has(capability::Type::ReservationRefinement),
             shared_resources: has(capability::Type::SharedResources),
+            region_aware: has(capability::Type::RegionAware),
         }
     }
 
@@ -146,6 +149,14 @@ impl Framework {
     /// Returns the roles in which it may hold resources.
     pub fn roles(&self) -> Vec<Role> {
         roles_of(&self.info)
+    }
+
+    /// Whether it takes offers of `agent` in `role` from `master`, as far as its constraints and regions go.
+    pub(crate) fn wants(&self, role: &Role, agent: &AgentInfo, master: &MasterInfo) -> bool {
+        let [own, other] = [&master.domain, &agent.domain]
+            .map(|domain| Some(&domain.as_ref()?.fault_domain.as_ref()?.region.name));
+        let is_remote = own.zip(other).is_some_and(|(own, other)| own != other);
+        (self.capabilities.region_aware || !is_remote) && self.constraints.allow(role, agent)
     }
 
     /// Looks up a custom executor.

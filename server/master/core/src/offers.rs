@@ -8,6 +8,7 @@ mod accept;
 mod allocate;
 mod decline;
 mod launch;
+mod launch_group;
 #[cfg(test)]
 mod tests;
 

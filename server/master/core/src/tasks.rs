@@ -133,6 +133,13 @@ impl Task {
         self.description.executor_id.as_ref().map(|id| id.value.as_str())
     }
 
+    /// Whether its agent has reported it as a task of a group. Such a task has a container and a sandbox of its own, under
+    /// its own id.
+    pub fn is_member(&self) -> bool {
+        let containers = self.statuses.iter().flat_map(|it| &it.container_status);
+        containers.flat_map(|it| &it.container_id).any(|id| id.parent.is_some())
+    }
+
     /// Returns its role and resources, unless it has ended.
     pub fn held(&self) -> Option<(&Role, &Resources)> {
         (!self.state.is_terminal()).then_some((&self.role, &self.resources))

@@ -40,8 +40,8 @@ pub struct MasterConfig {
     pub backups_fail: Arc<AtomicBool>,
     /// The memory that event streams may take.
     pub stream_budget: Budget,
-    /// The settings of the master's core that come from flags. Within these settings, `MasterInfo` and the epoch are
-    /// replaced each time this master becomes the leader.
+    /// The settings of the master's core that come from flags. Within these settings, the epoch and all of `MasterInfo`
+    /// but its domain are replaced each time this master becomes the leader.
     pub core: master_core::Config,
 }
 
@@ -98,6 +98,7 @@ impl MasterConfig {
                 capability(master_info::capability::Type::AgentDraining),
                 capability(master_info::capability::Type::QuotaV2),
             ],
+            domain: self.core.master.domain.clone(),
             ..MasterInfo::default()
         }
     }

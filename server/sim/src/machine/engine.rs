@@ -43,6 +43,7 @@ impl Container {
     pub(crate) fn running_tasks(&self) -> Vec<TaskId> {
         match &self.program {
             _ if !self.is_running() => Vec::new(),
+            None if self.spec.labels.contains_key("ekiden.holder") => Vec::new(),
             Some(program) => program.tasks.iter().cloned().collect(),
             None => vec![self.task()],
         }

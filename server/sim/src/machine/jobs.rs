@@ -84,7 +84,9 @@ impl Job {
             Self::Launch(Step::Prepare | Step::Pull, _) => EngineCall::Pull,
             Self::Launch(Step::Create, launch) => match &launch.spec {
                 Spec::Docker(spec) => EngineCall::Create(spec.clone()),
-                Spec::Process(_) => unreachable!("the simulated agents run only containers"),
+                Spec::Process(_) | Spec::Sandbox(_) => {
+                    unreachable!("the simulated agents run only containers")
+                }
             },
             Self::Launch(Step::Start, launch) => EngineCall::Start(launch.name.to_string()),
             Self::Describe(name) => EngineCall::Inspect(name.to_string()),

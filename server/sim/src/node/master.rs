@@ -221,6 +221,7 @@ impl World {
 fn summarize_frame(frame: &MasterFrame) -> String {
     match &frame.body {
         Some(Body::RunTask(message)) => format!("run {}", message.task.task_id.value),
+        Some(Body::RunGroup(it)) => format!("run a group on {}", it.executor.executor_id.value),
         Some(Body::KillTask(message)) => format!("kill {}", message.task_id.value),
         Some(Body::AcknowledgeUpdate(ack)) => {
             format!("acknowledged {} {:?}", ack.task_id.value, ack.uuid.first())

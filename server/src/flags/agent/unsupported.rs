@@ -11,8 +11,7 @@ const NO_PORT_MAPPING: &[&str] =
     &["it configures the isolator `network/port_mapping`, which is not available"];
 const NO_NETWORK_PORTS: &[&str] =
     &["it configures the isolator `network/ports`, which is not available"];
-const NO_CNI: &[&str] =
-    &["containers use the networks of the Docker Engine, and commands use the host network"];
+const NO_CNI: &[&str] = &["the networks of containers and commands are those of the Docker Engine"];
 const NO_PERF: &[&str] =
     &["it configures the isolator `cgroups/perf_event`, which is not available"];
 const NO_NET_CLS: &[&str] =
@@ -132,7 +131,6 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("network_link_speed", NO_PORT_MAPPING),
     Flag::ignored("network_rate_statistics_interval", NO_PORT_MAPPING),
     Flag::ignored("network_rate_statistics_window", NO_PORT_MAPPING),
-    Flag::ignored("nvidia_gpu_devices", &["a Docker task requests GPUs with the parameter `gpus`"]),
     Flag::ignored("oversubscribed_resources_interval", NO_OVERSUBSCRIPTION),
     Flag::ignored("perf_duration", NO_PERF),
     Flag::ignored("perf_events", NO_PERF),
@@ -146,7 +144,6 @@ pub(in crate::flags) const UNSUPPORTED: &[Flag] = &[
     Flag::ignored("resource_provider_config_dir", &["the agent offers only the resources of this machine; see `--resources`"]),
     Flag::ignored("revocable_cpu_low_priority", NO_OVERSUBSCRIPTION).switch("true"),
     Flag::ignored("runtime_dir", &["all files are kept in `--work_dir`"]),
-    Flag::refused("seccomp_config_dir", NO_SECCOMP),
     Flag::refused("seccomp_profile_name", NO_SECCOMP),
     Flag::refused("secret_resolver", &["a module for secrets cannot be loaded; store them with `ekiden secret`, and remove this flag"]),
     Flag::ignored("strict", &["the agent never starts with damaged records"]).switch("true"),

@@ -46,13 +46,14 @@ const PACKAGES: [(&str, &str); 10] = [
 ];
 
 /// Large fields that are rarely set. They are boxed, so that the messages with these fields stay cheap to move.
-const BOXED: [&str; 9] = [
+const BOXED: [&str; 10] = [
     ".mesos.v1.TaskInfo.executor",
     ".mesos.v1.TaskInfo.health_check",
     ".mesos.v1.TaskInfo.check",
     ".mesos.v1.ContainerInfo.linux_info",
     ".mesos.v1.Volume.source",
     ".ekiden.link.v1.MasterFrame.body.run_task",
+    ".ekiden.link.v1.MasterFrame.body.run_group",
     ".ekiden.link.v1.MasterFrame.body.apply_operation",
     ".mesos.v1.master.Call.grow_volume",
     ".mesos.v1.master.Call.shrink_volume",

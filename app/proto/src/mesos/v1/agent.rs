@@ -97,6 +97,34 @@ pub struct Call {
         with = "crate::json::Optional::<crate::json::Object<_>>"
     )]
     pub attach_container_input: ::core::option::Option<call::AttachContainerInput>,
+    #[prost(message, optional, tag = "13")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub launch_container: ::core::option::Option<call::LaunchContainer>,
+    #[prost(message, optional, tag = "6")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub launch_nested_container: ::core::option::Option<call::LaunchNestedContainerSession>,
+    #[prost(message, optional, tag = "16")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub remove_container: ::core::option::Option<call::RemoveContainer>,
+    #[prost(message, optional, tag = "12")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        with = "crate::json::Optional::<crate::json::Object<_>>"
+    )]
+    pub remove_nested_container: ::core::option::Option<call::RemoveContainer>,
 }
 /// Nested message and enum types in `Call`.
 pub mod call {
@@ -221,6 +249,51 @@ pub mod call {
             with = "crate::json::Optional::<crate::json::Object<_>>"
         )]
         pub container: ::core::option::Option<super::super::ContainerInfo>,
+    }
+    /// Runs a program inside another container until it ends or is killed.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct LaunchContainer {
+        #[prost(message, required, tag = "1")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub container_id: super::super::ContainerId,
+        #[prost(message, optional, tag = "2")]
+        #[serde(
+            default,
+            skip_serializing_if = "Option::is_none",
+            with = "crate::json::Optional::<crate::json::Object<_>>"
+        )]
+        pub command: ::core::option::Option<super::super::CommandInfo>,
+        #[prost(message, repeated, tag = "3")]
+        #[serde(
+            default,
+            skip_serializing_if = "Vec::is_empty",
+            with = "crate::json::Repeated::<crate::json::Object<_>>"
+        )]
+        pub resources: ::prost::alloc::vec::Vec<super::super::Resource>,
+        #[prost(message, optional, tag = "4")]
+        #[serde(
+            default,
+            skip_serializing_if = "Option::is_none",
+            with = "crate::json::Optional::<crate::json::Object<_>>"
+        )]
+        pub container: ::core::option::Option<super::super::ContainerInfo>,
+        #[prost(btree_map = "string, message", tag = "5")]
+        #[serde(
+            default,
+            skip_serializing_if = "std::collections::BTreeMap::is_empty",
+            with = "crate::json::Mapped::<crate::json::Object<_>>"
+        )]
+        pub limits: ::prost::alloc::collections::BTreeMap<
+            ::prost::alloc::string::String,
+            super::super::value::Scalar,
+        >,
+    }
+    /// Removes what a nested container has left behind.
+    #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]
+    pub struct RemoveContainer {
+        #[prost(message, required, tag = "1")]
+        #[serde(with = "crate::json::Required::<crate::json::Object<_>>")]
+        pub container_id: super::super::ContainerId,
     }
     /// One record in the stream of a container's input. The first names the container.
     #[derive(serde::Serialize, serde::Deserialize, Clone, PartialEq, ::prost::Message)]

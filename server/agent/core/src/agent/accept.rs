@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use model::{AgentId, ContainerId, ExecutorId, FrameworkId, Instant, TaskId, TaskState};
 use proto::link::RunTask;
+use proto::mesos::v1;
 use proto::mesos::v1::framework_info::capability::Type as Capability;
 use proto::mesos::v1::task_status::Reason;
 use proto::mesos::v1::{ExecutorInfo, FrameworkInfo, TaskInfo};
@@ -11,7 +12,9 @@ use proto::mesos::v1::{ExecutorInfo, FrameworkInfo, TaskInfo};
 use crate::Agent;
 use crate::container::ContainerName;
 use crate::effect::Effect;
+use crate::executor::group::has_own_network;
 use crate::executor::{Custom, Demand, Executor, program_of};
+use crate::process_task::is_command;
 use crate::record::{Entry, Proto};
 use crate::task::{StatusChange, Task, TaskKey};
 use crate::update_stream::UpdateStream;
@@ -35,13 +38,21 @@ impl Agent {
         let (key, host) = match checked {
             Ok(checked) => checked,
             Err(answer) => {
-                return answer.into_iter().chain(self.report_unstarted(request)).collect();
+                let is_first = request.executor_launch_id.as_ref() == Some(&request.launch_id);
+                let ids = request.framework.id.zip(request.task.executor.map(|it| it.executor_id));
+                let end = ids
+                    .filter(|_| is_first)
+                    .and_then(|ids| self.report_unstarted(ids, request.launch_id));
+                return answer.into_iter().chain(end).collect();
             }
         };
         let RunTask { framework, task, launch_id, .. } = request;
         let mut effects = Vec::from_iter(self.take_framework(&key.framework, framework));
         let framework = key.framework.clone();
         match host {
+            Host::BuiltIn if is_command(&task) && has_own_network(task.container.as_ref()) => {
+                effects.extend(self.run_with_holder(now, &agent, launch_id, (key, task)));
+            }
             Host::BuiltIn => {
                 let (container, info) = (self.new_container_id(), task.without_secret_values());
                 effects.push(Self::journal(Entry::Taken {
@@ -98,25 +109,37 @@ impl Agent {
                     let text = "The task has a persistent volume that its running executor was not started with; start a new executor for it";
                     return Err(invalid(text.to_owned()).into());
                 }
+                if !self.has_gpus_for(name, &request.task.resources) {
+                    let text = "The task needs more GPUs than its running executor has left; start a new executor for it";
+                    return Err(invalid(text.to_owned()).into());
+                }
                 Ok(Host::Running(name.clone()))
             }
-            Some(_) | None => {
-                let is_partition_aware =
-                    self.has_capability(&key.framework, Capability::PartitionAware);
-                let state = if is_partition_aware { TaskState::Dropped } else { TaskState::Lost };
-                let text = format!("Executor '{id}' is terminating or has terminated");
-                Err(StatusChange::from_agent(state, Reason::ExecutorTerminated, text).into())
-            }
+            Some(_) | None => Err(self.executor_is_gone(&key.framework, &id).into()),
         }
     }
 
+    /// The update of a task that has come too late for its executor.
+    pub(super) fn executor_is_gone(
+        &self,
+        framework: &FrameworkId,
+        id: &ExecutorId,
+    ) -> StatusChange {
+        let is_partition_aware = self.has_capability(framework, Capability::PartitionAware);
+        let state = if is_partition_aware { TaskState::Dropped } else { TaskState::Lost };
+        let text = format!("Executor '{id}' is terminating or has terminated");
+        StatusChange::from_agent(state, Reason::ExecutorTerminated, text)
+    }
+
     /// Reports the end of the executor that a refused request was to start, since the master has booked it.
-    fn report_unstarted(&mut self, request: RunTask) -> Option<Effect> {
-        let ids = (request.framework.id?, request.task.executor?.executor_id);
+    pub(super) fn report_unstarted(
+        &mut self,
+        ids: (v1::FrameworkId, v1::ExecutorId),
+        launch_id: String,
+    ) -> Option<Effect> {
         let running = self.custom_named(&ids.0, &ids.1).and_then(|name| self.custom(&name));
-        let is_unstarted = request.executor_launch_id.as_ref() == Some(&request.launch_id)
-            && running.is_none_or(|custom| custom.launch_id != request.launch_id);
-        is_unstarted.then(|| self.report_end(ids, request.launch_id, None))?
+        let is_unstarted = running.is_none_or(|custom| custom.launch_id != launch_id);
+        is_unstarted.then(|| self.report_end(ids, launch_id, None))?
     }
 
     /// Returns the key of a task that the agent can take, or else the answer to the request.
@@ -136,29 +159,46 @@ impl Agent {
                 return Err(self.update_about(framework, task, change));
             }
         };
-        if let Some(known) = self.tasks.get(&key)
-            && (!known.is_complete() || known.launch_id == request.launch_id)
-        {
+        if self.has_task(&key, &request.launch_id) {
             return Err(self.repeat_status(now, &key));
         }
-        let refusal = if self.shutdown_reason.is_some() {
+        match self.reason_to_refuse(agent) {
+            Some(refusal) => Err(self.update_unknown_task(&key, refusal)),
+            None => Ok(key),
+        }
+    }
+
+    /// Whether a request names a task that is still there, or that an earlier copy of the request has started.
+    pub(super) fn has_task(&self, key: &TaskKey, launch_id: &str) -> bool {
+        self.tasks.get(key).is_some_and(|it| !it.is_complete() || it.launch_id == launch_id)
+    }
+
+    /// The update for any new task, while the agent takes none.
+    pub(super) fn reason_to_refuse(&self, agent: &AgentId) -> Option<StatusChange> {
+        if self.shutdown_reason.is_some() {
             let text = "The agent is shutting down";
-            StatusChange::from_agent(TaskState::Dropped, Reason::AgentRestarted, text)
-        } else if self.is_disk_full {
-            // Compat: report TASK_FAILED rather than TASK_DROPPED, because Marathon would relaunch a dropped task
-            // without any back-off.
+            return Some(StatusChange::from_agent(
+                TaskState::Dropped,
+                Reason::AgentRestarted,
+                text,
+            ));
+        }
+        // Compat: report TASK_FAILED rather than TASK_DROPPED, because Marathon would relaunch a dropped task without
+        // any back-off.
+        self.is_disk_full.then(|| {
             let text = format!(
                 "Failed to launch container: the disk of agent {agent} is full (work directory {}); free some space to launch tasks here again",
                 self.settings.work_dir
             );
             StatusChange::from_agent(TaskState::Failed, Reason::ContainerLaunchFailed, text)
-        } else {
-            return Ok(key);
-        };
-        Err(self.update_unknown_task(&key, refusal))
+        })
     }
 
-    fn take_framework(&mut self, id: &FrameworkId, info: FrameworkInfo) -> Option<Effect> {
+    pub(super) fn take_framework(
+        &mut self,
+        id: &FrameworkId,
+        info: FrameworkInfo,
+    ) -> Option<Effect> {
         // Compat: accept the task even if its framework was shut down earlier. A newly elected master does not know
         // about the shutdown, so it may let that framework launch tasks again.
         let was_shut_down = self.ended_frameworks.contains(id);
@@ -171,7 +211,7 @@ impl Agent {
         })
     }
 
-    fn new_container_id(&mut self) -> ContainerId {
+    pub(super) fn new_container_id(&mut self) -> ContainerId {
         ContainerId::generate(format_args!("{}", self.uuids.next_text()))
     }
 
@@ -262,7 +302,7 @@ impl Agent {
     }
 
     /// Handles a launch request for an already known task by reporting the task's current state.
-    fn repeat_status(&mut self, now: Instant, key: &TaskKey) -> Vec<Effect> {
+    pub(super) fn repeat_status(&mut self, now: Instant, key: &TaskKey) -> Vec<Effect> {
         let Some(task) = self.tasks.get(key) else {
             return Vec::new();
         };

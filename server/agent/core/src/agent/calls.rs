@@ -50,7 +50,8 @@ impl Agent {
         if call.proof.as_ref().is_some_and(|proof| name.is_some_and(|name| name != proof)) {
             return Err(CallRefusal::ForeignToken);
         }
-        let Some((name, custom)) = name.and_then(|name| Some((name, self.custom(name)?))) else {
+        let found = name.and_then(|name| Some((name, self.custom(name)?)));
+        let Some((name, custom)) = found.filter(|(_, it)| it.holding.is_none()) else {
             let is_known = self.frameworks.contains_key(&call.framework);
             return Err(if is_known {
                 CallRefusal::UnknownExecutor
@@ -173,7 +174,7 @@ impl Agent {
         if task.updates.bytes() >= MAX_BACKLOG && !update.state.is_terminal() {
             return Err(CallRefusal::Backlog(update.task));
         }
-        let own = container_status(executor.container.to_string(), vec![self.settings.ip.clone()]);
+        let own = container_status(executor.container_id(), vec![self.settings.ip.clone()]);
         let mut reported = update.status.container_status.clone().unwrap_or_default();
         reported.container_id = own.container_id;
         if reported.network_infos.is_empty() {

@@ -60,7 +60,7 @@ impl Agent {
         executor.tasks.remove(&task.number);
         executor.completed_tasks.retain(|completed| *completed != key.task);
         if executor.is_complete() && executor.completed_tasks.is_empty() {
-            self.executors.remove(&task.executor);
+            self.forget_executor(&task.executor);
             if let Some(completed) = self.completed.get_mut(&key.framework) {
                 completed.retain(|name| *name != task.executor);
             }
@@ -68,7 +68,9 @@ impl Agent {
     }
 
     fn forget_executor(&mut self, name: &ContainerName) {
-        for key in self.executors.remove(name).iter().flat_map(|executor| executor.task_keys()) {
+        let Some(executor) = self.executors.remove(name) else { return };
+        self.groups.forget(&executor);
+        for key in executor.task_keys() {
             self.tasks.remove(&key);
         }
     }

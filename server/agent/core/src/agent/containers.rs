@@ -6,6 +6,7 @@ use model::{Instant, TaskState};
 use proto::mesos::v1;
 use proto::mesos::v1::task_status::Reason;
 
+use super::groups::sentenced;
 use crate::container::{ContainerName, Exit, Inspection};
 use crate::effect::Effect;
 use crate::executor::Phase;
@@ -23,6 +24,9 @@ impl Agent {
         self.launches.finish(name);
         let Some(executor) = self.live_mut(name) else { return Vec::new() };
         executor.enter(Phase::Running);
+        if let Some(holding) = executor.custom.as_mut().and_then(|it| it.holding.as_mut()) {
+            holding.addresses.clone_from(&inspection.addresses);
+        }
         let is_stopped = executor.stop.is_some();
         let started =
             executor.custom.as_ref().map(|_| Entry::ExecutorStarted { name: name.clone() });
@@ -44,10 +48,12 @@ impl Agent {
     pub(super) fn supervise(&mut self, now: Instant, name: &ContainerName) -> Vec<Effect> {
         let Some(executor) = self.live_mut(name) else { return Vec::new() };
         executor.is_recovering = false;
-        let mut effects =
-            vec![Effect::Watch { name: name.clone(), sandbox: executor.sandbox.clone() }];
+        let watch = Effect::Watch { name: name.clone(), sandbox: executor.sandbox.clone() };
+        let mut effects = Vec::from_iter((!executor.has_no_container()).then_some(watch));
         if executor.stop.is_some() {
             effects.extend(self.stop_running(now, name));
+        } else if executor.is_default() {
+            // `settle_groups` does the rest.
         } else if executor.custom.is_some() {
             effects.extend(self.pursue_ending(now, name));
             effects.extend(self.await_subscription(now, name));
@@ -106,9 +112,12 @@ impl Agent {
         self.counts.ended_executors += 1;
         self.counts.launch_failures +=
             u64::from(change.reason == Some(Reason::ContainerLaunchFailed));
-        match self.custom(name) {
-            Some(_) => self.custom_ended(now, name, change),
-            None => self.update_own_task(now, name, change),
+        let Some(executor) = self.live(name) else { return Vec::new() };
+        match (&executor.custom, &executor.sentence) {
+            _ if executor.is_default() => self.holder_ended(now, name, change),
+            (Some(_), _) => self.custom_ended(now, name, change),
+            (None, Some(sentence)) => self.update_own_task(now, name, sentenced(change, sentence)),
+            (None, None) => self.update_own_task(now, name, change),
         }
     }
 }

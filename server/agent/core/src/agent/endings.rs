@@ -71,6 +71,8 @@ impl Agent {
             return Vec::new();
         };
         match custom.ending {
+            // A default executor ends after its members.
+            Some(_) if executor.is_default() => Vec::new(),
             None => Vec::new(),
             Some(Ending::Shutdown)
                 if executor.phase == Phase::Running || executor.is_recovering =>
@@ -105,7 +107,8 @@ impl Agent {
         let message = cause.message.clone().unwrap_or_default();
         tracing::info!(container.name = %name, "executor {executor} has ended: {}", message.lines().next().unwrap_or_default());
         let end = End::of(self.wall, cause.reason, &message);
-        let (ids, launch_id) = (executor.ids(), custom.launch_id.clone());
+        let (ids, launch_id, is_hidden) =
+            (executor.ids(), custom.launch_id.clone(), executor.is_hidden());
         let mut effects = Vec::from_iter(custom.stream().map(Effect::CloseStream));
         let is_partition_aware =
             self.has_capability(&executor.framework, Capability::PartitionAware);
@@ -120,7 +123,9 @@ impl Agent {
         }
         effects.push(Self::journal(Entry::ExecutorEnded { name: name.clone(), end }));
         self.record_end(name, end);
-        effects.extend(self.report_end(ids, launch_id, end.wait_status));
+        if !is_hidden {
+            effects.extend(self.report_end(ids, launch_id, end.wait_status));
+        }
         effects
     }
 

@@ -10,6 +10,7 @@ use proto::mesos::v1;
 use proto::mesos::v1::framework_info::capability::Type as Capability;
 use proto::mesos::v1::task_status::Reason;
 
+use super::groups::ended_well;
 use crate::Agent;
 use crate::command::Timer;
 use crate::container::ContainerName;
@@ -55,10 +56,20 @@ impl Agent {
         if self.custom(&name).is_some() {
             return self.forward_kill(now, key, grace);
         }
-        let grace = grace.or_else(|| task.requested_grace());
+        self.stop_with_own_grace(now, &name, grace)
+    }
+
+    /// Like [`Self::kill`], for the task that runs directly in a container.
+    pub(super) fn stop_with_own_grace(
+        &mut self,
+        now: Instant,
+        name: &ContainerName,
+        grace: Option<Duration>,
+    ) -> Vec<Effect> {
+        let grace = grace.or_else(|| self.own_task(name)?.requested_grace());
         self.stop_own_task(
             now,
-            &name,
+            name,
             grace.unwrap_or_else(|| self.settings.kill_grace_of(name.kind())),
         )
     }
@@ -68,7 +79,7 @@ impl Agent {
     /// Compat: a task with a kill policy gets exactly the policy's grace period, whether it is a Docker task or a
     /// command task. Mesos adds two seconds to that period, but the extra time is for the executor's own shutdown, not
     /// for the task.
-    fn shutdown_grace(&self, name: &ContainerName) -> Duration {
+    pub(super) fn shutdown_grace(&self, name: &ContainerName) -> Duration {
         let requested = self.own_task(name).and_then(|task| task.requested_grace());
         requested.unwrap_or_else(|| self.settings.shutdown_grace_of(name.kind()))
     }
@@ -123,6 +134,9 @@ impl Agent {
         let Some((executor, grace)) = self.live(name).and_then(|it| Some((it, it.stop?))) else {
             return Vec::new();
         };
+        if executor.has_no_container() {
+            return [self.end_executor(now, name, ended_well()), self.exit_if_empty()].concat();
+        }
         // Compat: do not send TASK_KILLING for a task that has reached its time limit, because nobody requested that
         // kill.
         let sends_update = !executor.is_timed_out

@@ -16,7 +16,7 @@ use crate::container::{ContainerName, Inspection, Kind};
 use crate::docker_task::Unrunnable;
 use crate::effect::Effect;
 use crate::executor::{Phase, Sizing};
-use crate::launch::{Context, Launch, Step};
+use crate::launch::{Context, Launch, Spec, Step, borrowed};
 use crate::task::StatusChange;
 
 /// How many containers of one kind are created and started at the same time. The engine only handles a few at a time
@@ -39,6 +39,8 @@ struct Launching {
     launch: Arc<Launch>,
     /// The step under way; `None` while the launch waits for its turn to create the container.
     step: Option<Step>,
+    /// Whether it waits for the rest of its group, before it waits for its turn.
+    is_held: bool,
     pulls: u32,
 }
 
@@ -56,6 +58,10 @@ impl Launches {
         launching.step = Some(step);
         launching.pulls += u32::from(step == Step::Pull);
         Some(Effect::Launch(step, Arc::clone(&launching.launch)))
+    }
+
+    pub(super) fn is_held(&self, name: &ContainerName) -> bool {
+        self.all.get(name).is_some_and(|it| it.is_held)
     }
 
     fn end_turn(&mut self, name: &ContainerName) {
@@ -91,7 +97,7 @@ impl Agent {
         mut program: TaskInfo,
     ) -> Vec<Effect> {
         let limits_cpu = self.settings.limits_cpu;
-        if let Some(custom) = self.custom_mut(name) {
+        if let Some(custom) = self.custom_mut(name).filter(|it| it.holding.is_none()) {
             custom.sizing =
                 Sizing::Set { limits: custom.demand.limits(limits_cpu), is_shrink_planned: false };
             // The container may publish the ports, and mount the volumes, of the tasks that it starts with.
@@ -99,18 +105,32 @@ impl Agent {
                 .resources
                 .extend(self.live_tasks(name).iter().flat_map(|task| task.info.resources.clone()));
         }
-        let (Some(executor), Some(agent)) = (self.live(name), &self.id) else { return Vec::new() };
+        let mut effects = match self.assign_gpus(name, &program.resources) {
+            Ok(assignment) => Vec::from_iter(assignment),
+            Err(shortage) => return self.end_executor(now, name, *shortage),
+        };
+        let (Some(executor), Some(agent)) = (self.live(name), &self.id) else { return effects };
         let framework = self.frameworks.get(&executor.framework).map(Arc::as_ref);
-        let context = Context { executor, agent, settings: &self.settings, framework };
-        let resources = program.resources.clone();
+        let parent = executor.parent.as_ref().and_then(|it| self.live(&it.name));
+        let context = Context { executor, agent, settings: &self.settings, framework, parent };
+        // The volumes of a default executor are claimed by the members that mount them.
+        let mut resources =
+            if executor.is_default() { Vec::new() } else { program.resources.clone() };
+        if let Some(parent) = parent {
+            resources.extend(borrowed(&program, parent));
+            self.share_memory(parent, &mut program);
+        }
         let launch = match Launch::of(program, context, &self.holdings) {
             Ok(launch) => Arc::new(launch),
             Err(refusal) => return self.end_executor(now, name, refused(&refusal)),
         };
         match self.mount(now, name, &resources) {
             Ok(claim) => {
-                self.launches.all.insert(name.clone(), Launching { launch, step: None, pulls: 0 });
-                claim.into_iter().chain(self.launches.take_step(name, Step::Prepare)).collect()
+                let launching = Launching { launch, step: None, is_held: false, pulls: 0 };
+                self.launches.all.insert(name.clone(), launching);
+                effects
+                    .extend(claim.into_iter().chain(self.launches.take_step(name, Step::Prepare)));
+                effects
             }
             Err(conflict) => self.end_executor(now, name, *conflict),
         }
@@ -138,12 +158,49 @@ impl Agent {
             Step::Prepare if launching.launch.pulls() => {
                 Vec::from_iter(self.launches.take_step(name, Step::Pull))
             }
-            Step::Prepare | Step::Pull => self.wait_for_turn(now, name),
+            Step::Prepare if matches!(launching.launch.spec, Spec::Sandbox(_)) => {
+                self.container_launched(now, name, Inspection::default())
+            }
+            Step::Prepare | Step::Pull if executor.parent.is_some() => {
+                self.hold_member(name);
+                Vec::new()
+            }
+            Step::Prepare | Step::Pull => self.wait_for_turn(now, name, Vec::new()),
             Step::Create => Vec::from_iter(self.launches.take_step(name, Step::Start)),
         }
     }
 
-    fn wait_for_turn(&mut self, now: Instant, name: &ContainerName) -> Vec<Effect> {
+    fn hold_member(&mut self, name: &ContainerName) {
+        if let Some((launching, member)) =
+            self.launches.all.get_mut(name).zip(self.executors.get(name))
+        {
+            (launching.step, launching.is_held) = (None, true);
+            self.groups.stir(member);
+        }
+    }
+
+    /// Lets a member that is held go on, in a group with these addresses.
+    pub(super) fn release_member(
+        &mut self,
+        now: Instant,
+        name: &ContainerName,
+        addresses: &[String],
+    ) -> Vec<Effect> {
+        let Some(launching) = self.launches.all.get_mut(name).filter(|it| it.is_held) else {
+            return Vec::new();
+        };
+        launching.is_held = false;
+        let address = addresses.first().unwrap_or(&self.settings.ip).clone();
+        Arc::make_mut(&mut launching.launch).spec.set_variable("MESOS_CONTAINER_IP", address);
+        self.wait_for_turn(now, name, addresses.to_vec())
+    }
+
+    fn wait_for_turn(
+        &mut self,
+        now: Instant,
+        name: &ContainerName,
+        addresses: Vec<String>,
+    ) -> Vec<Effect> {
         if let Some(launching) = self.launches.all.get_mut(name) {
             launching.step = None;
         }
@@ -152,7 +209,8 @@ impl Agent {
             return Vec::new();
         };
         executor.enter(Phase::Starting);
-        self.update_own_task(now, name, StatusChange::from_executor(TaskState::Starting))
+        let change = StatusChange { addresses, ..StatusChange::from_executor(TaskState::Starting) };
+        self.update_own_task(now, name, change)
     }
 
     pub(super) fn create_waiting_containers(&mut self) -> Vec<Effect> {

@@ -63,16 +63,19 @@ impl Agent {
         let Some(executor) = self.live_mut(name) else { return Vec::new() };
         let failed = |message: &str| LaunchFailure::Failed(message.to_owned());
         let failure = match (state, executor.phase == Phase::Running) {
+            (_, true) if executor.has_no_container() => return self.supervise(now, name),
             (Some(FoundState::Exited), _) => {
                 return vec![Effect::Watch {
                     name: name.clone(),
                     sandbox: executor.sandbox.clone(),
                 }];
             }
-            (Some(FoundState::Running), true) => return self.supervise(now, name),
+            (Some(FoundState::Running), true) if !executor.is_default() => {
+                return self.supervise(now, name);
+            }
             // The container is running, but the previous agent process did not record the container's start in the
-            // journal. Inspect the container to complete the launch.
-            (Some(FoundState::Running), false) => return vec![Effect::Describe(name.clone())],
+            // journal. Inspect the container to complete the launch. A holder is inspected in any case, for its addresses.
+            (Some(FoundState::Running), _) => return vec![Effect::Describe(name.clone())],
             (Some(FoundState::Created) | None, true) => {
                 return self.container_ended(now, name, &Exit::Vanished);
             }

@@ -263,7 +263,8 @@ impl Agent {
     }
 
     fn held_executors(&self) -> Vec<HeldExecutor> {
-        let live = self.custom_names.values().filter_map(|name| self.custom(name));
+        let live = self.custom_names.values().filter_map(|name| self.live(name));
+        let live = live.filter(|it| !it.is_hidden()).filter_map(|it| it.custom.as_ref());
         live.map(|it| HeldExecutor {
             info: v1::ExecutorInfo::clone(&it.info),
             launch_id: it.launch_id.clone(),
@@ -400,6 +401,7 @@ impl Agent {
                 self.send(agent_frame::Body::Pong(pong)).into_iter().collect()
             }
             Some(master_frame::Body::RunTask(request)) => self.run_task(now, *request),
+            Some(master_frame::Body::RunGroup(request)) => self.run_group(now, *request),
             Some(master_frame::Body::KillTask(request)) => self.kill_task(now, &request),
             Some(master_frame::Body::AcknowledgeUpdate(ack)) => self.acknowledge_update(now, &ack),
             Some(master_frame::Body::UpdateFramework(update)) => {

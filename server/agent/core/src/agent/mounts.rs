@@ -28,12 +28,13 @@ impl Agent {
         resources: &[Resource],
     ) -> Result<Vec<Effect>, Box<StatusChange>> {
         let exclusive = self.folders_of(resources.iter().filter(|it| it.shared.is_none()));
+        let parent_of = |name| self.executors.get(name)?.parent.as_ref();
+        let is_sibling = |other| parent_of(name).is_some_and(|it| parent_of(other) == Some(it));
         for folder in &exclusive {
-            if let Some((other, _)) = self
-                .holdings
-                .mounts
-                .iter()
-                .find(|(other, all)| *other != name && all.contains(folder))
+            if let Some((other, _)) =
+                self.holdings.mounts.iter().find(|(other, all)| {
+                    *other != name && all.contains(folder) && !is_sibling(*other)
+                })
             {
                 let text = format!(
                     "Container {other} has not ended yet, and may be using the task's persistent volume; launch the task again afterwards"

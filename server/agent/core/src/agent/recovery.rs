@@ -8,11 +8,12 @@ use imbl::OrdMap;
 use model::{AgentId, ContainerId, Epoch, ExecutorId, FrameworkId, Instant, TaskId, Timestamp};
 use proto::mesos::v1;
 
+use super::group_launch::default_taken;
 use super::{Agent, Link};
 use crate::command::Timer;
 use crate::container::{ContainerName, Kind};
 use crate::effect::Effect;
-use crate::executor::{Custom, Executor, Phase, Session};
+use crate::executor::{Custom, Executor, Parent, Phase, Session};
 use crate::record::{Entry, Proto, Record, UnreadableRecord};
 use crate::settings::Settings;
 use crate::task::{Task, TaskKey, grace, policy};
@@ -57,6 +58,7 @@ impl Agent {
             tasks: OrdMap::new(),
             completed: BTreeMap::new(),
             ended_frameworks: Vec::new(),
+            groups: Default::default(),
             holdings: Default::default(),
             errands: Default::default(),
             leases: Default::default(),
@@ -85,11 +87,16 @@ impl Agent {
 
     /// Marks what the journal cannot know about a live executor.
     fn doubt(&mut self, name: &ContainerName) {
+        let has_members = self.members(name).next().is_some();
         let Some(executor) = self.executor_mut(name) else { return };
         (executor.is_recovering, executor.container_may_exist) = (true, true);
         let Some(custom) = &mut executor.custom else { return };
         let key = (executor.framework.clone(), executor.id.clone());
-        if executor.phase != Phase::Running && executor.tasks_taken == 0 {
+        if executor.phase != Phase::Running
+            && executor.tasks_taken == 0
+            && !has_members
+            && custom.ending.is_none()
+        {
             // The journal breaks off between the executor and its first task, so the launch never began.
             self.executors.remove(name);
             self.custom_names.remove(&key);
@@ -172,12 +179,12 @@ impl Agent {
         let mut entries = Vec::new();
         for task in executor.task_keys().filter_map(|key| self.tasks.get(&key)) {
             let TaskKey { framework, task: id } = task.key.clone();
-            entries.push(Entry::Taken {
-                framework: framework.clone(),
-                launch_id: task.launch_id.clone(),
-                info: Proto::of(&*task.info),
-                container: executor.container.clone(),
-            });
+            entries.push(taken(executor, task));
+            entries.extend(gpus_of(executor));
+            let sentence = executor.sentence.clone();
+            entries.extend(
+                sentence.map(|sentence| Entry::Sentenced { name: executor.name.clone(), sentence }),
+            );
             entries.extend(updates_of(task));
             entries
                 .extend(executor.is_timed_out.then_some(Entry::OutOfTime { framework, task: id }));
@@ -188,12 +195,13 @@ impl Agent {
 
     fn checkpoint_of_custom(&self, executor: &Executor, custom: &Custom) -> Vec<Entry> {
         let name = || executor.name.clone();
-        let mut entries = vec![Entry::ExecutorTaken {
+        let mut entries = vec![default_taken(executor).unwrap_or_else(|| Entry::ExecutorTaken {
             framework: executor.framework.clone(),
             launch_id: custom.launch_id.clone(),
             info: Proto::of(&*custom.info),
             container: executor.container.clone(),
-        }];
+        })];
+        entries.extend(gpus_of(executor));
         entries.extend(
             (executor.phase == Phase::Running).then(|| Entry::ExecutorStarted { name: name() }),
         );
@@ -217,6 +225,7 @@ impl Agent {
         self.frameworks.clear();
         self.executors.clear();
         self.custom_names.clear();
+        self.groups = Default::default();
         self.tasks.clear();
         self.launches = Default::default();
         self.checks.end_all();
@@ -243,27 +252,27 @@ impl Agent {
                 self.replay_acknowledged(framework, task, &uuid)
             }
             Entry::KillOrdered { framework, task, grace_ms } => {
-                if let Some(executor) = self.executor_of(&TaskKey { framework, task }) {
-                    executor.stop = Some(Duration::from_millis(grace_ms));
-                }
+                let stop = Some(Duration::from_millis(grace_ms));
+                self.executor_of(framework, task).into_iter().for_each(|it| it.stop = stop);
             }
             Entry::OutOfTime { framework, task } => {
-                if let Some(executor) = self.executor_of(&TaskKey { framework, task }) {
-                    executor.is_timed_out = true;
-                }
+                self.executor_of(framework, task).into_iter().for_each(|it| it.is_timed_out = true);
             }
             Entry::FrameworkEnded { framework } => self.forget_updates(&framework),
             Entry::Left => self.reset_state(),
             Entry::Booted { boot } => self.replay_booted(boot),
             Entry::ExecutorTaken { framework, launch_id, info, container } => {
-                self.replay_executor(framework, Custom::new(info.read()?, launch_id), container)?;
+                self.replay_executor(
+                    framework,
+                    Custom::new(info.read()?, launch_id),
+                    container,
+                    None,
+                )?;
             }
             Entry::TaskQueued { name, launch_id, info } => {
                 self.replay_queued(&name, launch_id, info.read()?)?
             }
-            Entry::ExecutorStarted { name } => {
-                self.live_mut(&name).into_iter().for_each(|it| it.enter(Phase::Running))
-            }
+            Entry::ExecutorStarted { name } => self.change(&name, |it| it.enter(Phase::Running)),
             Entry::KillForwarded { framework, task, grace_ms } => {
                 if let Some(task) = self.task_mut(&TaskKey { framework, task }) {
                     task.kill = Some(policy(grace_ms.map(Duration::from_millis)));
@@ -281,6 +290,17 @@ impl Agent {
                 drop(self.leases.insert(folder, Default::default()))
             }
             Entry::Leased { folder, is_leased: false } => drop(self.release(folder)),
+            Entry::DefaultTaken { framework, launch_id, info, container, has_holder } => {
+                let custom = Custom::new(info.read()?, launch_id);
+                self.replay_executor(framework, custom, container, Some(has_holder))?;
+            }
+            Entry::MembersTaken { framework, launch_id, parent, members } => {
+                self.replay_members(&framework, &launch_id, &parent, members)?;
+            }
+            Entry::Sentenced { name, sentence } => {
+                self.change(&name, |it| it.sentence = Some(sentence))
+            }
+            Entry::GpusAssigned { name, gpus } => self.change(&name, |it| it.gpus = gpus),
         }
         Ok(())
     }
@@ -294,17 +314,22 @@ impl Agent {
         }
     }
 
+    /// `has_holder` is set for a default executor.
     fn replay_executor(
         &mut self,
         framework: FrameworkId,
         custom: Custom,
         container: ContainerId,
+        has_holder: Option<bool>,
     ) -> Result<(), UnreadableRecord> {
         let ids = self.id.clone().zip(ExecutorId::named(&custom.info.executor_id.value));
         let (agent, id) = ids.ok_or_else(|| {
             UnreadableRecord("an executor lacks a valid id or its agent".to_owned())
         })?;
-        self.add_custom(&agent, (framework, id), custom, container);
+        match has_holder {
+            Some(it) => self.add_default(&agent, (framework, id), custom, container, it),
+            None => self.add_custom(&agent, (framework, id), custom, container),
+        };
         Ok(())
     }
 
@@ -325,8 +350,29 @@ impl Agent {
         Ok(())
     }
 
-    fn executor_of(&mut self, key: &TaskKey) -> Option<&mut Executor> {
-        let name = self.tasks.get(key)?.executor.clone();
+    fn change(&mut self, name: &ContainerName, change: impl FnOnce(&mut Executor)) {
+        if let Some(executor) = self.live_mut(name) {
+            change(executor);
+        }
+    }
+
+    fn replay_members(
+        &mut self,
+        framework: &FrameworkId,
+        launch_id: &str,
+        parent: &Parent,
+        members: Vec<(Proto, ContainerId)>,
+    ) -> Result<(), UnreadableRecord> {
+        for (info, container) in members {
+            let name =
+                self.replay_taken(framework.clone(), launch_id.to_owned(), &info, container)?;
+            self.join_group(&name, parent.clone());
+        }
+        Ok(())
+    }
+
+    fn executor_of(&mut self, framework: FrameworkId, task: TaskId) -> Option<&mut Executor> {
+        let name = self.tasks.get(&TaskKey { framework, task })?.executor.clone();
         self.executor_mut(&name)
     }
 
@@ -351,7 +397,7 @@ impl Agent {
         launch_id: String,
         info: &Proto,
         container: ContainerId,
-    ) -> Result<(), UnreadableRecord> {
+    ) -> Result<ContainerName, UnreadableRecord> {
         let info: v1::TaskInfo = info.read()?;
         let Some(agent) = self.id.clone() else {
             return Err(UnreadableRecord(
@@ -360,8 +406,7 @@ impl Agent {
         };
         let task = TaskId::named(&info.task_id.value)
             .ok_or_else(|| UnreadableRecord("a task has an invalid id".to_owned()))?;
-        self.add_built_in(&agent, TaskKey { framework, task }, launch_id, info, container);
-        Ok(())
+        Ok(self.add_built_in(&agent, TaskKey { framework, task }, launch_id, info, container))
     }
 
     fn replay_acknowledged(&mut self, framework: FrameworkId, task: TaskId, uuid: &[u8]) {
@@ -370,6 +415,23 @@ impl Agent {
             self.complete_task(&key);
         }
     }
+}
+
+/// The journal entry that adds a built-in executor with its task.
+fn taken(executor: &Executor, task: &Task) -> Entry {
+    let (framework, launch_id) = (executor.framework.clone(), task.launch_id.clone());
+    let (info, container) = (Proto::of(&*task.info), executor.container.clone());
+    match executor.parent.clone() {
+        Some(parent) => {
+            Entry::MembersTaken { framework, launch_id, parent, members: vec![(info, container)] }
+        }
+        None => Entry::Taken { framework, launch_id, info, container },
+    }
+}
+
+fn gpus_of(executor: &Executor) -> Option<Entry> {
+    let (name, gpus) = (executor.name.clone(), executor.gpus.clone());
+    (!gpus.is_empty()).then_some(Entry::GpusAssigned { name, gpus })
 }
 
 /// The journal entries that rebuild the updates of a task. Acknowledged updates are listed before pending updates, and

@@ -7,6 +7,8 @@ mod cost;
 mod crashing;
 mod custom;
 mod errands;
+mod gpus;
+mod groups;
 mod harness;
 mod time_limits;
 

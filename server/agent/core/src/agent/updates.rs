@@ -139,12 +139,11 @@ impl Agent {
             data: change.data,
             agent_id: self.id.as_ref().map(|id| v1::AgentId { value: id.to_string() }),
             executor_id: Some(v1::ExecutorId {
-                value: executor.map_or(task, |it| it.id.as_str()).to_owned(),
+                value: executor.map_or(task, |it| it.shown_id().as_str()).to_owned(),
             }),
             timestamp: Some(self.wall.as_secs_f64()),
             uuid: Some(Bytes::copy_from_slice(&self.uuids.next())),
-            container_status: executor
-                .map(|it| container_status(it.container.to_string(), addresses)),
+            container_status: executor.map(|it| container_status(it.container_id(), addresses)),
             limitation: change.limitation,
             healthy: change.healthy,
             check_status: change.check_status,
@@ -265,7 +264,10 @@ fn framework_id(key: &TaskKey) -> v1::FrameworkId {
     v1::FrameworkId { value: key.framework.to_string() }
 }
 
-pub(super) fn container_status(container: String, addresses: Vec<String>) -> v1::ContainerStatus {
+pub(super) fn container_status(
+    container: v1::ContainerId,
+    addresses: Vec<String>,
+) -> v1::ContainerStatus {
     let ip_addresses = addresses
         .into_iter()
         .map(|address| {
@@ -281,7 +283,7 @@ pub(super) fn container_status(container: String, addresses: Vec<String>) -> v1:
         })
         .collect();
     v1::ContainerStatus {
-        container_id: Some(v1::ContainerId { value: container, parent: None }),
+        container_id: Some(container),
         network_infos: vec![v1::NetworkInfo { ip_addresses, ..v1::NetworkInfo::default() }],
         ..v1::ContainerStatus::default()
     }

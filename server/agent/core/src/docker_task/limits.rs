@@ -1,7 +1,7 @@
 //! Derives a Docker container's resource limits from the task's `resources` and `limits`.
 //!
 //! `cpus` sets a relative CPU weight; a hard CPU quota applies only if the agent's settings or the task ask for one.
-//! `mem` is a hard limit. Disk space is not limited, and GPUs are not assigned.
+//! `mem` is a hard limit. Disk space is not limited.
 //!
 //! Source: apache/mesos: src/docker/docker.cpp (`Docker::RunOptions::create`).
 

@@ -9,6 +9,7 @@ use proto::mesos::{ENFORCE_KILLS_LABEL, v1};
 use serde::{Deserialize, Serialize};
 
 use super::demand::Demand;
+use super::group::Holding;
 use crate::container::Limits;
 
 /// What the agent knows of a custom executor, besides its container.
@@ -16,7 +17,7 @@ use crate::container::Limits;
 pub struct Custom {
     /// Its description, without the values of secrets.
     pub info: Arc<v1::ExecutorInfo>,
-    /// The launch that started it. The master tells its runs apart by this id.
+    /// The launch that started it. The master tells its runs apart by this id. It is empty for a hidden executor.
     pub launch_id: String,
     /// Whether it receives events.
     pub session: Session,
@@ -31,6 +32,8 @@ pub struct Custom {
     /// What it and its live tasks ask for.
     pub(crate) demand: Demand,
     pub(crate) sizing: Sizing,
+    /// `None` unless it is a default executor, which has no program that could subscribe or take tasks.
+    pub(crate) holding: Option<Holding>,
 }
 
 /// The state of an executor's event stream.
@@ -70,6 +73,7 @@ impl Custom {
     pub(crate) fn new(info: v1::ExecutorInfo, launch_id: String) -> Self {
         Self {
             demand: Demand::of(&info.resources, &Default::default()),
+            holding: (info.r#type() == v1::executor_info::Type::Default).then(Holding::default),
             info: Arc::new(info),
             launch_id,
             session: Session::New,

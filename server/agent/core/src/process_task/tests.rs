@@ -11,7 +11,10 @@ fn spec_with(task: &TaskInfo, settings: &Settings) -> Result<ProcessSpec, Unrunn
     let (agent, framework) = ("S5".into(), marathon());
     let executor = Executor::new("", &agent, "F".into(), id, "c".into(), task);
     let executor = &Executor { sandbox: "/sandbox".to_owned(), ..executor };
-    process_spec(task, Context { executor, agent: &agent, settings, framework: Some(&framework) })
+    process_spec(
+        task,
+        Context { executor, agent: &agent, settings, framework: Some(&framework), parent: None },
+    )
 }
 
 fn spec(task: &TaskInfo) -> ProcessSpec {

@@ -7,9 +7,10 @@ use std::path::Path;
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use agent_core::container::{ContainerName, ContainerSpec, Kind};
+use agent_core::container::{ContainerName, ContainerSpec, Kind, ProcessSpec};
 use agent_core::{Command, Launch, LaunchFailure, Spec, Step};
 use containerizer::{Error, Owner, Pull, PullOutcome};
+use futures_util::future::OptionFuture;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
@@ -77,12 +78,13 @@ impl Containers {
                     .map_err(|text| LaunchFailure::Failed(self.note_failure(launch, text)));
             }
             (Step::Pull, Spec::Docker(spec)) => self.pull(&launch.name, spec).await,
-            (Step::Pull, Spec::Process(_)) => Ok(()),
+            (Step::Pull, Spec::Process(_) | Spec::Sandbox(_)) => Ok(()),
             (Step::Create, _) => {
                 secret_files::write(&launch.secret_files).await?;
                 match self.spec_with_token(launch).await.map_err(LaunchFailure::Failed)?.as_ref() {
                     Spec::Docker(spec) => engine.create(spec).await,
-                    Spec::Process(spec) => engine.create_process(spec).await,
+                    Spec::Process(spec) => self.create_process(spec).await,
+                    Spec::Sandbox(_) => Ok(()),
                 }
             }
             (Step::Start, _) => {
@@ -101,6 +103,14 @@ impl Containers {
                 LaunchFailure::NoResponse(message)
             }
         })
+    }
+
+    async fn create_process(&self, spec: &ProcessSpec) -> Result<(), Error> {
+        let mut spec = spec.clone();
+        if let Some(holder) = spec.surroundings.holder.clone() {
+            self.engines.of(Kind::Docker).admit(&holder, &mut spec).await?;
+        }
+        self.engines.of(Kind::Process).create_process(&spec).await
     }
 
     async fn spec_with_token<'a>(&self, launch: &'a Launch) -> Result<Cow<'a, Spec>, String> {
@@ -124,10 +134,13 @@ impl Containers {
             Spec::Process(spec) => {
                 (spec.user.as_deref().filter(|_| !launch.fetch.is_empty()), false)
             }
+            Spec::Sandbox(_) => (None, false),
         };
-        let owner = match user {
-            Some(user) => Some(work_dir::ids(user).await.map_err(text)?),
-            None => None,
+        let may_be_of_image =
+            matches!(&launch.spec, Spec::Docker(it) if it.options.has_mesos_defaults);
+        let owner = match OptionFuture::from(user.map(work_dir::ids)).await {
+            Some(Err(work_dir::Error::NoUser(_))) if may_be_of_image => None,
+            found => found.transpose().map_err(text)?,
         };
         let sandbox = Path::new(launch.sandbox()).to_owned();
         let created = tokio::task::spawn_blocking(move || {
@@ -143,6 +156,10 @@ impl Containers {
                     .map_err(|error| format!("could not create the volume `{folder}`: {error}"))
             };
             tokio::task::spawn_blocking(create).await.map_err(text)??;
+        }
+        for folder in launch.shared_folders.clone() {
+            let create = move || work_dir::create_shared_folder(Path::new(&folder));
+            tokio::task::spawn_blocking(create).await.map_err(text)?.map_err(text)?;
         }
         if launch.fetch.is_empty() {
             return Ok(());
@@ -184,6 +201,7 @@ impl Containers {
             force: spec.force_pull,
             platform: spec.options.platform.as_deref(),
             sandbox: Path::new(&spec.sandbox),
+            credentials: spec.options.credentials.as_ref().map(|it| it.0.as_str()),
             progress: &progress,
         };
         let start = tokio::time::Instant::now();

@@ -19,7 +19,7 @@ use web::auth::policy::{Action, Forbidden, SessionTarget};
 use web::files;
 use web::query::Query;
 
-use super::Endpoint;
+use super::{Endpoint, served};
 
 /// Permissions needed to see a task in the agent's state, which nests tasks under their executor and framework.
 const STATE: &[Action] = &[Action::ViewFramework, Action::ViewExecutor, Action::ViewTask];
@@ -94,9 +94,10 @@ pub(super) fn check_call(
         Type::ReadFile => {
             call.read_file.iter().try_for_each(|it| check_file(caller, &it.path, &all))?
         }
-        Type::WaitContainer => {
-            let id = call.wait_container.as_ref().map(|it| &it.container_id);
-            check_container(caller, Action::WaitContainer, id, &all)?;
+        Type::WaitContainer | Type::WaitNestedContainer => {
+            for it in call.wait_container.iter().chain(&call.wait_nested_container) {
+                check_container(caller, Action::WaitContainer, Some(&it.container_id), &all)?;
+            }
         }
         Type::AttachContainerOutput => {
             let id = call.attach_container_output.as_ref().map(|it| &it.container_id);
@@ -109,16 +110,15 @@ pub(super) fn check_call(
         Type::GetContainers => return Ok(listing(&[Action::ViewContainer])),
         // Their handlers check these, once they have found the session or its task.
         Type::LaunchNestedContainerSession
+        | Type::LaunchNestedContainer
+        | Type::LaunchContainer
+        | Type::RemoveNestedContainer
+        | Type::RemoveContainer
         | Type::AttachContainerInput
-        | Type::WaitNestedContainer
         | Type::KillNestedContainer
         | Type::KillContainer => {}
         // These are not supported.
         Type::Unknown
-        | Type::LaunchNestedContainer
-        | Type::RemoveNestedContainer
-        | Type::LaunchContainer
-        | Type::RemoveContainer
         | Type::AddResourceProviderConfig
         | Type::UpdateResourceProviderConfig
         | Type::RemoveResourceProviderConfig
@@ -178,11 +178,16 @@ pub(super) fn session_target(
     // A later task of a custom executor has had no say in its mounts.
     let task = all.tasks_of(executor).next().filter(|_| executor.custom.is_none());
     let resources = task.map_or(&[][..], |it| &it.info.resources);
+    let plain = ContainerInfo::default();
+    let parent = executor.shown_parent().and_then(|it| all.executors.get(&it.name));
+    let group = parent.map(|it| program_of(it, all).1.unwrap_or(&plain));
     SessionTarget {
         task: task_of(executor).to_owned(),
         task_user: user(Action::OpenSessionIn, executor, all).map(str::to_owned),
         user: spec.user.as_deref().map(|user| acl_name(user).to_owned()),
-        host_access: host_access(DockerSettings::of(command, container, resources).as_ref()),
+        host_access: host_access(
+            DockerSettings::of_member(command, container, resources, group).as_ref(),
+        ),
     }
 }
 
@@ -204,7 +209,8 @@ fn program_of<'a>(
 }
 
 fn check_file(caller: &Caller, path: &str, all: &Snapshot) -> Result<(), Forbidden> {
-    caller.check_sandboxes(path, |sandbox| {
+    let redirected = served::in_member(all, path);
+    caller.check_sandboxes(redirected.as_deref().unwrap_or(path), |sandbox| {
         // The sandbox may belong to a forgotten run of the executor, which may have run as a different user. In that
         // case, the user is unknown.
         let runs = all.executors.values().filter(|it| {

@@ -1,6 +1,7 @@
 //! `POST /api/v1`: the agent's operator API, in JSON or protobuf.
 
 mod input;
+mod nested;
 mod output;
 mod process_io;
 mod sessions;
@@ -13,7 +14,8 @@ use std::time::Duration;
 use agent_core::Snapshot;
 use axum::extract::Request;
 use axum::http::StatusCode;
-use axum::response::{IntoResponse as _, Response};
+use axum::response::{IntoResponse, Response};
+use proto::mesos::v1::ContainerId;
 use proto::mesos::v1::agent::call::Type;
 use proto::mesos::v1::agent::{self, Call, response};
 use web::auth::Caller;
@@ -42,8 +44,8 @@ pub(super) async fn answer(
         Type::AttachContainerOutput => {
             let id =
                 required(call.attach_container_output, "attach_container_output")?.container_id;
-            if id.parent.is_some() {
-                let text = "the output of a session goes only to the client that has opened it";
+            if id.parent.is_some() && waiting::executor_of(snapshot, &id).is_none() {
+                let text = "the output of a session goes only to the client that has opened it, and that of another nested container to `containers` in its parent's sandbox";
                 return Err(Rejection::new(StatusCode::BAD_REQUEST, text));
             }
             let watch = waiting::Watch::new(api, snapshot, &id)?;
@@ -54,6 +56,12 @@ pub(super) async fn answer(
                 required(call.launch_nested_container_session, "launch_nested_container_session")?;
             Box::pin(sessions::launch(api, snapshot, &head, arguments)).await
         }
+        Type::LaunchContainer
+        | Type::LaunchNestedContainer
+        | Type::RemoveContainer
+        | Type::RemoveNestedContainer => Box::pin(nested::answer(api, snapshot, &head, kind, call))
+            .await
+            .map(IntoResponse::into_response),
         Type::AttachContainerInput => {
             let text =
                 "Expecting 'Content-Type' to be 'application/recordio' for ATTACH_CONTAINER_INPUT";
@@ -65,7 +73,7 @@ pub(super) async fn answer(
                 _ => call.kill_nested_container,
             };
             let arguments = required(arguments, &kind.as_str_name().to_lowercase())?;
-            sessions::kill(api, &head, kind, arguments)
+            sessions::kill(api, snapshot, &head, kind, arguments)
                 .await
                 .map(|()| StatusCode::OK.into_response())
         }
@@ -135,18 +143,30 @@ async fn read(
         Type::GetResourceProviders => reply.get_resource_providers = Some(Default::default()),
         Type::WaitContainer => {
             let id = required(call.wait_container, "wait_container")?.container_id;
-            reply.wait_container = Some(match id.parent {
-                Some(_) => sessions::wait(api, caller, &id).await?,
-                None => waiting::Watch::new(api, snapshot, &id)?.end().await?,
-            });
+            reply.wait_container = Some(wait(api, snapshot, caller, &id).await?);
         }
         Type::WaitNestedContainer => {
             let id = required(call.wait_nested_container, "wait_nested_container")?.container_id;
-            reply.wait_nested_container = Some(sessions::wait(api, caller, &id).await?);
+            reply.wait_nested_container = Some(match id.parent {
+                Some(_) => wait(api, snapshot, caller, &id).await?,
+                None => sessions::wait(api, caller, &id).await?,
+            });
         }
         _ => return Err(unsupported(kind)),
     }
     Ok(reply)
+}
+
+async fn wait(
+    api: &Api,
+    snapshot: &Snapshot,
+    caller: &Caller,
+    id: &ContainerId,
+) -> Result<response::WaitContainer, Rejection> {
+    if id.parent.is_some() && waiting::executor_of(snapshot, id).is_none() {
+        return sessions::wait(api, caller, id).await;
+    }
+    waiting::Watch::new(api, snapshot, id)?.end().await
 }
 
 fn required<T>(member: Option<T>, name: &str) -> Result<T, Rejection> {
@@ -155,14 +175,11 @@ fn required<T>(member: Option<T>, name: &str) -> Result<T, Rejection> {
 
 fn unsupported(kind: Type) -> Rejection {
     let reason = match kind {
-        Type::LaunchNestedContainer | Type::RemoveNestedContainer => {
-            "the only nested containers are sessions, which need no removal; see LAUNCH_NESTED_CONTAINER_SESSION"
-        }
         Type::KillContainer | Type::KillNestedContainer => {
             "kill tasks through their framework; the id of a session needs its 'parent'"
         }
         Type::LaunchContainer | Type::RemoveContainer => {
-            "every container belongs to a task; launch and kill tasks through their framework"
+            "every container belongs to a task; launch and kill tasks through their framework, or give the id a 'parent'"
         }
         Type::AttachContainerInput => "only sessions have an input, and tasks do not",
         Type::AddResourceProviderConfig

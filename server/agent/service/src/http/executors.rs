@@ -1,5 +1,7 @@
 //! What all views say about an executor: its description, and the resources that it holds.
 
+use std::collections::BTreeMap;
+
 use agent_core::{Executor, Phase, Snapshot, Task};
 use model::v1::{resources_from_v1, resources_to_v1};
 use model::{Quantity, Resources, Scalar};
@@ -36,6 +38,19 @@ pub(super) fn info(snapshot: &Snapshot, executor: &Executor) -> v1::ExecutorInfo
         discovery: task.and_then(|task| task.discovery.clone()),
         ..v1::ExecutorInfo::default()
     }
+}
+
+/// The executors that frameworks know, each with the members that are shown as its tasks. A member whose default
+/// executor has been forgotten, or may not be seen, stands for itself.
+pub(super) fn shown(snapshot: &Snapshot) -> Vec<(&Executor, Vec<&Executor>)> {
+    let mut all: BTreeMap<_, (&Executor, Vec<&Executor>)> = BTreeMap::new();
+    for executor in snapshot.executors.values().filter(|it| !it.is_hidden()) {
+        let parent = executor.shown_parent().and_then(|it| snapshot.executors.get(&it.name));
+        let owner = parent.unwrap_or(executor);
+        let (_, members) = all.entry(&owner.name).or_insert((owner, Vec::new()));
+        members.extend(parent.map(|_| &**executor));
+    }
+    all.into_values().collect()
 }
 
 /// What the master has booked for an executor and its live tasks.

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use agent_core::Snapshot;
+use agent_core::{Snapshot, TaskKey};
+use model::{FrameworkId, TaskId};
 use web::files::{Limits, Sandboxes, Source};
 
 use super::Api;
@@ -14,6 +15,10 @@ const LOG: &str = "/slave/log";
 impl Source for Api {
     fn file(&self, path: &str) -> Option<String> {
         log_file(self).filter(|_| path == LOG)
+    }
+
+    fn redirect(&self, path: &str) -> Option<String> {
+        in_member(&self.snapshot(), path)
     }
 
     fn sandboxes(&self) -> Option<(PathBuf, Option<String>)> {
@@ -30,6 +35,21 @@ impl Sandboxes for Api {
         // The snapshot channel closes when the driver ends.
         self.snapshot.has_changed().is_err()
     }
+}
+
+/// Where a path below `tasks/<task id>` in the sandbox of a default executor leads: into that task's own sandbox.
+pub(super) fn in_member(snapshot: &Snapshot, path: &str) -> Option<String> {
+    let parts: Vec<&str> = Path::new(path).iter().filter_map(|part| part.to_str()).collect();
+    (0..parts.len()).find_map(|at| {
+        let ["frameworks", framework, "executors", executor, "runs", run, "tasks", task, rest @ ..] = &parts[at..] else {
+            return None;
+        };
+        let key = TaskKey { framework: FrameworkId::named(framework)?, task: TaskId::named(task)? };
+        let member = snapshot.executors.get(&snapshot.tasks.get(&key)?.executor)?;
+        let parent = member.shown_parent().filter(|it| it.id.as_str() == *executor)?;
+        let is_run = *run == "latest" || *run == parent.container.as_str();
+        is_run.then(|| format!("{}/{}", member.sandbox, rest.join("/")))
+    })
 }
 
 /// `/files/debug`: for the log and for each known sandbox, maps the served path to the path on disk.

@@ -109,12 +109,14 @@ fn framework(snapshot: &Snapshot, id: &FrameworkId, info: &v1::FrameworkInfo) ->
     let multi_role = info.capabilities.iter().any(|capability| {
         capability.r#type == Some(v1::framework_info::capability::Type::MultiRole as i32)
     });
-    let mut own: Vec<_> = snapshot.executors.values().filter(|it| it.framework == *id).collect();
-    own.sort_by_key(|executor| &executor.id);
-    let executors = own.iter().filter(|it| it.is_live()).map(|it| executor(snapshot, it)).collect();
-    own.retain(|executor| !executor.is_live());
-    own.sort_by_key(|executor| executor.end().map(|end| end.at));
-    let completed_executors = own.iter().map(|it| executor(snapshot, it)).collect();
+    let mut own = executors::shown(snapshot);
+    own.retain(|(executor, _)| executor.framework == *id);
+    own.sort_by_key(|(executor, _)| &executor.id);
+    let view = |(it, members): &(&Executor, Vec<&Executor>)| executor(snapshot, it, members);
+    let executors = own.iter().filter(|(it, _)| it.is_live()).map(view).collect();
+    own.retain(|(executor, _)| !executor.is_live());
+    own.sort_by_key(|(executor, _)| executor.end().map(|end| end.at));
+    let completed_executors = own.iter().map(view).collect();
     AgentFramework {
         id: id.to_string(),
         name: info.name.clone(),
@@ -134,9 +136,11 @@ fn role_of(info: &v1::FrameworkInfo) -> &str {
     info.role.as_deref().unwrap_or("*")
 }
 
-fn executor(snapshot: &Snapshot, executor: &Executor) -> AgentExecutor {
+fn executor(snapshot: &Snapshot, executor: &Executor, members: &[&Executor]) -> AgentExecutor {
     let info = executors::info(snapshot, executor);
-    let mut held = executors::allocated(snapshot, executor);
+    let all = || members.iter().copied().chain([executor]);
+    let tasks = || all().flat_map(|it| snapshot.tasks_of(it).map(move |task| (it, task)));
+    let mut held = sum(all().map(|it| executors::allocated(snapshot, it)));
     if executor.custom.is_none() {
         held = sum([held, resources_from_v1(&info.resources).unwrap_or_default()].into_iter());
     }
@@ -147,12 +151,12 @@ fn executor(snapshot: &Snapshot, executor: &Executor) -> AgentExecutor {
         container: executor.container.to_string(),
         directory: executor.sandbox.clone(),
         resources: summary_of(&held),
-        role: snapshot.tasks_of(executor).last().and_then(|task| role(&task.info)),
+        role: tasks().last().and_then(|(_, task)| role(&task.info)),
         labels: labels(info.labels.as_ref()),
         discovery: info.discovery.and_then(|discovery| serde_json::to_value(discovery).ok()),
         ..AgentExecutor::default()
     };
-    for task in snapshot.tasks_of(executor) {
+    for (executor, task) in tasks() {
         if task.state.is_terminal() {
             view.completed_tasks.push(task_view(snapshot, task));
         } else if is_queued(executor, task) {
@@ -191,9 +195,9 @@ fn task_view(snapshot: &Snapshot, task: &Task) -> v0::Task {
 
 /// The id of the task's executor; as in Mesos, it is empty for a built-in one.
 fn custom_id(snapshot: &Snapshot, task: &Task) -> String {
-    let custom =
-        snapshot.executors.get(&task.executor).filter(|executor| executor.custom.is_some());
-    custom.map(|executor| executor.id.to_string()).unwrap_or_default()
+    let executor = snapshot.executors.get(&task.executor);
+    let custom = executor.filter(|it| it.custom.is_some() || it.shown_parent().is_some());
+    custom.map(|executor| executor.shown_id().to_string()).unwrap_or_default()
 }
 
 fn queued(snapshot: &Snapshot, task: &Task) -> QueuedTask {
@@ -215,10 +219,7 @@ fn queued(snapshot: &Snapshot, task: &Task) -> QueuedTask {
 
 fn status(status: &v1::TaskStatus) -> TaskStatus {
     let container_status = status.container_status.as_ref().map(|container| ContainerStatus {
-        container_id: container
-            .container_id
-            .as_ref()
-            .map(|id| ContainerId { value: id.value.clone(), parent: None }),
+        container_id: container.container_id.as_ref().map(container_id),
         network_infos: container.network_infos.iter().map(network_info).collect(),
         cgroup_info: None,
     });
@@ -231,6 +232,13 @@ fn status(status: &v1::TaskStatus) -> TaskStatus {
         labels: labels(status.labels.as_ref()),
         container_status,
         healthy: status.healthy,
+    }
+}
+
+fn container_id(id: &v1::ContainerId) -> ContainerId {
+    ContainerId {
+        value: id.value.clone(),
+        parent: id.parent.as_deref().map(container_id).map(Box::new),
     }
 }
 

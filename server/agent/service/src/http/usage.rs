@@ -62,7 +62,9 @@ pub(super) async fn sample(api: &Api) -> Arc<Sample> {
 }
 
 pub(crate) fn running(snapshot: &Snapshot) -> impl Iterator<Item = &Executor> {
-    snapshot.live_executors().filter(|executor| executor.phase == Phase::Running)
+    snapshot
+        .live_executors()
+        .filter(|executor| executor.phase == Phase::Running && !executor.is_hidden())
 }
 
 impl Sample {
@@ -151,7 +153,7 @@ pub(super) fn containers_v1(
     for executor in running(snapshot) {
         let named = |container_id| get_containers::Container {
             framework_id: Some(v1::FrameworkId { value: executor.framework.to_string() }),
-            executor_id: Some(v1::ExecutorId { value: executor.id.to_string() }),
+            executor_id: Some(v1::ExecutorId { value: executor.shown_id().to_string() }),
             executor_name: info(snapshot, executor).name,
             container_id,
             container_status: None,
@@ -160,7 +162,7 @@ pub(super) fn containers_v1(
         containers.push(get_containers::Container {
             container_status: sample.status(snapshot, executor),
             resource_statistics: sample.statistics(snapshot, executor),
-            ..named(v1::ContainerId { value: executor.container.to_string(), parent: None })
+            ..named(executor.container_id())
         });
         let nested = sessions.iter().filter(|id| id.parent == executor.container);
         containers.extend(nested.map(|id| named(id.to_v1())));

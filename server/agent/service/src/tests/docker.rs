@@ -61,12 +61,12 @@ impl Drop for Image {
     }
 }
 
-fn docker(arguments: &[&str]) -> String {
+pub(super) fn docker(arguments: &[&str]) -> String {
     let output = Command::new("docker").args(arguments).stderr(Stdio::null()).output().unwrap();
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-fn page(port: u16) -> Option<String> {
+pub(super) fn page(port: u16) -> Option<String> {
     let mut stream = std::net::TcpStream::connect(("127.0.0.91", port)).ok()?;
     stream.set_read_timeout(Some(TIMEOUT)).ok()?;
     stream.write_all(b"GET /index.html HTTP/1.0\r\n\r\n").ok()?;
@@ -77,7 +77,7 @@ fn page(port: u16) -> Option<String> {
 
 /// Returns a free port among the 200 ports that start at `base`. The search begins at an offset derived from the
 /// process id, so that concurrent test runs are unlikely to pick the same port.
-fn free_port(base: u32) -> u32 {
+pub(super) fn free_port(base: u32) -> u32 {
     let is_free = |port: &u32| {
         std::net::TcpListener::bind(("127.0.0.91", u16::try_from(*port).unwrap())).is_ok()
     };
@@ -85,7 +85,7 @@ fn free_port(base: u32) -> u32 {
     ports.find(is_free).expect("all ports are in use")
 }
 
-async fn until(what: &str, is_met: impl Fn() -> bool) {
+pub(super) async fn until(what: &str, is_met: impl Fn() -> bool) {
     let met = async {
         while !is_met() {
             tokio::time::sleep(Duration::from_millis(50)).await;

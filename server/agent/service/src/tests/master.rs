@@ -116,6 +116,21 @@ impl Connection {
         self.send(run_task(task)).await;
     }
 
+    /// Sends the first group of a default executor.
+    pub(super) async fn run_group(&mut self, executor: v1::ExecutorInfo, tasks: Vec<v1::TaskInfo>) {
+        let master_frame::Body::RunTask(run) = run_task(tasks[0].clone()) else { unreachable!() };
+        let RunTask { framework, launch_id, .. } = *run;
+        let executor = v1::ExecutorInfo { framework_id: Some(framework_id()), ..executor };
+        let group = proto::link::RunGroup {
+            framework,
+            executor,
+            tasks,
+            executor_launch_id: launch_id.clone(),
+            launch_id,
+        };
+        self.send(master_frame::Body::RunGroup(group.into())).await;
+    }
+
     pub(super) async fn kill(&mut self, task: &str) {
         let task_id = v1::TaskId { value: task.to_owned() };
         self.send(master_frame::Body::KillTask(KillTask {
@@ -138,6 +153,10 @@ impl Connection {
         let agent_frame::Body::UpdateStatus(UpdateStatus { status, .. }) = self.next().await else {
             panic!("no update")
         };
+        self.acknowledge(status).await
+    }
+
+    pub(super) async fn acknowledge(&mut self, status: v1::TaskStatus) -> v1::TaskStatus {
         let acknowledgement = AcknowledgeUpdate {
             framework_id: framework_id(),
             task_id: status.task_id.clone(),

@@ -49,7 +49,7 @@ async fn every_endpoint_and_call_enforces_its_role_and_its_acl() {
         (log.as_str(), true, &[Action::AccessLog]),
         ("/logging/toggle?level=1", true, &[Action::GetEndpoint, Action::SetLogLevel]),
         ("SET_LOGGING_LEVEL", true, &[Action::SetLogLevel]),
-        ("LAUNCH_CONTAINER PRUNE_IMAGES", true, &[]),
+        ("PRUNE_IMAGES", true, &[]),
     ];
     for &(targets, is_for_operators, needs) in table {
         for (caller, is_refused) in matrix(is_for_operators, needs) {

@@ -233,3 +233,30 @@ async fn a_program_or_user_that_does_not_exist_is_named_in_the_refusal() {
         world.stop().await;
     }
 }
+
+#[tokio::test]
+async fn a_nested_container_is_launched_awaited_killed_and_removed() {
+    for (kind, word) in KINDS.into_iter().zip(["CONTAINER", "NESTED_CONTAINER"]) {
+        let world = World::with(kind).await;
+        let (client, id) = (world.client(), json!({"value": "job", "parent": world.container}));
+        let status = async |verb: &str, arguments| {
+            client.call(&format!("{verb}_{word}"), arguments).await.status()
+        };
+        let launch = || json!({"container_id": id, "command": {"value": "cat; echo $MESOS_TASK; exec sleep 999"}});
+        assert_eq!(
+            [status("LAUNCH", launch()).await, status("LAUNCH", launch()).await],
+            [200, 202]
+        );
+        let stdout = world.sandbox().join("containers/job/stdout");
+        until("its output", || std::fs::read_to_string(&stdout).unwrap() == "one\n").await;
+        let remove = || status("REMOVE", json!({"container_id": id}));
+        assert_eq!(remove().await, 500);
+        assert_eq!(client.kill(&id, None).await.0, 200);
+        assert_eq!(client.wait(&id).await["state"], "TASK_FAILED");
+        assert_eq!([remove().await, remove().await], [200, 404]);
+        assert!(!stdout.exists());
+        assert_eq!(world.reports()[0], (json!(format!("LAUNCH_{word}")), json!(null)));
+        assert_eq!(world.reports()[3], (json!(format!("REMOVE_{word}")), json!(200)));
+        world.stop().await;
+    }
+}

@@ -54,6 +54,7 @@ fn limits_are_set_for_the_controllers_that_the_unified_hierarchy_has() {
         max_processes: Some(7),
         volumes: Vec::new(),
         limits: Vec::new(),
+        surroundings: Default::default(),
     };
     let created = cgroups.make(&spec).unwrap();
     let folder = created.folders[0].clone();

@@ -168,24 +168,23 @@ impl Master {
     fn operate(&mut self, accepted: &mut Accepted, operation: pb::offer::Operation, rules: &Rules) {
         let r#type = operation::Type::try_from(operation.r#type.unwrap_or_default());
         match r#type {
-            Ok(operation::Type::Launch) => {
+            Ok(kind @ (operation::Type::Launch | operation::Type::LaunchGroup)) => {
                 if operation.id.is_some() {
-                    self.refuse_operation(
-                        &accepted.framework,
-                        &operation,
-                        "LAUNCH has no feedback of its own; follow the updates of its tasks",
+                    let text = format!(
+                        "{} has no feedback of its own; follow the updates of its tasks",
+                        kind.as_str_name()
+                    );
+                    self.refuse_operation(&accepted.framework, &operation, &text);
+                }
+                if kind == operation::Type::LaunchGroup {
+                    return self.launch_group(
+                        accepted,
+                        operation.launch_group.unwrap_or_default(),
+                        rules,
                     );
                 }
                 for task in operation.launch.unwrap_or_default().task_infos {
                     self.launch(accepted, task, rules);
-                }
-            }
-            Ok(operation::Type::LaunchGroup) => {
-                for task in tasks_of(&operation) {
-                    let message = "Task groups are not supported";
-                    let error =
-                        MasterStatus::new(TaskState::Error, Reason::TaskGroupInvalid, message);
-                    self.reject_launch(&accepted.framework, task, error);
                 }
             }
             Ok(_) => {

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use allocator::{Grant, Share};
+use model::lacks::{self, Lack};
 use model::{AgentId, FrameworkId, OfferId};
+use proto::link::AgentDescription;
 use proto::mesos::v1 as pb;
 
 use crate::agents::Agent;
@@ -20,11 +22,11 @@ impl Master {
     pub(crate) fn allocate(&mut self) {
         self.counters.allocation_runs += 1;
         let mut events: BTreeMap<FrameworkId, Vec<pb::Offer>> = BTreeMap::new();
-        let (frameworks, agents) = (&self.frameworks, &self.agents);
+        let (frameworks, agents, master) = (&self.frameworks, &self.agents, &self.config.master);
         let is_wanted = |share: &Share, agent: &AgentId| {
             let framework = frameworks.get(&share.framework);
             framework.zip(agents.get(agent)).is_some_and(|(framework, agent)| {
-                framework.constraints.allow(&share.role, agent.info())
+                framework.wants(&share.role, agent.info(), master)
             })
         };
         for grant in self.allocator.allocate_where(self.now, is_wanted) {
@@ -82,6 +84,22 @@ impl Master {
     }
 }
 
+/// The attribute that tells frameworks what an agent cannot run; `None` if it can run everything.
+fn lacks_of(agent: &AgentDescription) -> Option<pb::Attribute> {
+    let all = [
+        (Lack::Docker, agent.lacks_docker()),
+        (Lack::Commands, agent.lacks_commands()),
+        (Lack::TaskGroups, !agent.runs_task_groups()),
+    ];
+    let value = Lack::text(all.into_iter().filter_map(|(lack, applies)| applies.then_some(lack)))?;
+    Some(pb::Attribute {
+        name: lacks::ATTRIBUTE.to_owned(),
+        r#type: pb::value::Type::Text.into(),
+        text: Some(pb::value::Text { value }),
+        ..pb::Attribute::default()
+    })
+}
+
 pub(crate) fn message(offer: &Offer, framework: &Framework, agent: &Agent) -> pb::Offer {
     let form = framework.form(&offer.role);
     let own = agent.executors.iter().filter(|(owner, _)| *owner == framework.id);
@@ -93,7 +111,13 @@ pub(crate) fn message(offer: &Offer, framework: &Framework, agent: &Agent) -> pb
         hostname: agent.hostname().to_owned(),
         url: Some(agent.url()),
         resources: write_resources(&offer.resources, form),
-        attributes: agent.info().attributes.clone(),
+        attributes: agent
+            .info()
+            .attributes
+            .iter()
+            .cloned()
+            .chain(lacks_of(&agent.description))
+            .collect(),
         executor_ids: executors.map(|executor| executor.info.executor_id.clone()).collect(),
         domain: agent.info().domain.clone(),
         allocation_info: form

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use model::users::launch_users;
-use model::{FrameworkId, TaskState};
+use model::{FrameworkId, Resources, TaskState};
 use proto::link::{RunTask, master_frame};
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::TaskInfo;
@@ -34,29 +34,37 @@ impl Master {
             }
         };
         let framework = (*framework.info).clone();
-        let Some(link) = self.book_launch(accepted, &valid) else {
+        let Some(link) = self.book_launch(accepted, &valid.total) else {
             let message = "Agent disconnected";
             let dropped = MasterStatus::new(TaskState::Dropped, Reason::AgentDisconnected, message);
             return self.reject_launch(&accepted.framework, &info, dropped);
         };
         info.require_secret_support();
-        let launch_id = format!("{}-L{}", self.config.master.id, self.id_counters.launches);
-        self.id_counters.launches += 1;
+        let launch_id = self.next_launch_id();
         let executor_launch_id = self.record_launch(accepted, &info, valid, &launch_id);
         let run = RunTask { framework, task: info, launch_id, executor_launch_id };
         self.send_frame(link, master_frame::Body::RunTask(run.into()));
     }
 
-    /// Moves the task's resources from offered to used, and returns the link to send the task on.
-    fn book_launch(&mut self, accepted: &mut Accepted, valid: &ValidTask) -> Option<LinkId> {
+    pub(super) fn next_launch_id(&mut self) -> String {
+        let id = format!("{}-L{}", self.config.master.id, self.id_counters.launches);
+        self.id_counters.launches += 1;
+        id
+    }
+
+    /// Moves the resources of a launch from offered to used, and returns the link to send it on.
+    pub(super) fn book_launch(
+        &mut self,
+        accepted: &mut Accepted,
+        total: &Resources,
+    ) -> Option<LinkId> {
         let (share, agent) = (accepted.share(), &accepted.agent);
         let link = self.agents.link(agent)?;
-        let remaining = accepted.remaining.checked_sub(&valid.total.exclusive())?;
-        if !self.book(agent, |it| it.launch(&share, agent, &valid.total)) {
+        let remaining = accepted.remaining.checked_sub(&total.exclusive())?;
+        if !self.book(agent, |it| it.launch(&share, agent, total)) {
             return None;
         }
         accepted.remaining = remaining;
-        self.agents.get_mut(agent)?.tasks.insert((share.framework, valid.id.clone()));
         Some(link)
     }
 
@@ -98,7 +106,7 @@ impl Master {
     }
 
     /// Adds the task and its new executor. Returns the launch that started the task's custom executor, if it has one.
-    fn record_launch(
+    pub(super) fn record_launch(
         &mut self,
         accepted: &Accepted,
         info: &TaskInfo,
@@ -121,6 +129,9 @@ impl Master {
         let redacted = info.without_secret_values();
         let task = Task::launched(id.clone(), &redacted, framework, agent, role, resources);
         self.join_executor(&task);
+        if let Some(agent) = self.agents.get_mut(agent) {
+            agent.tasks.insert((framework.clone(), id.clone()));
+        }
         if let Some(framework) = self.frameworks.get_mut(framework) {
             framework.tasks.insert(id.clone(), Arc::new(task));
         }
@@ -151,11 +162,15 @@ impl Master {
 }
 
 /// Adds what a framework may leave out: the role of the resources, and the framework of the executor.
-fn fill_in(info: &mut TaskInfo, accepted: &Accepted) {
+pub(super) fn fill_in(info: &mut TaskInfo, accepted: &Accepted) {
     allocate_to(&mut info.resources, &accepted.role);
     if let Some(executor) = &mut info.executor {
-        allocate_to(&mut executor.resources, &accepted.role);
-        let own = || pb::FrameworkId { value: accepted.framework.to_string() };
-        executor.framework_id.get_or_insert_with(own);
+        fill_in_executor(executor, accepted);
     }
+}
+
+pub(super) fn fill_in_executor(executor: &mut pb::ExecutorInfo, accepted: &Accepted) {
+    allocate_to(&mut executor.resources, &accepted.role);
+    let own = || pb::FrameworkId { value: accepted.framework.to_string() };
+    executor.framework_id.get_or_insert_with(own);
 }

@@ -114,6 +114,19 @@ pub(super) fn of_task(
     if task.container.as_ref().is_some_and(|it| it.r#type() == container_info::Type::Docker) {
         return Err(InvalidExecutor::DockerTask);
     }
+    if info.r#type.is_some() && info.r#type() != executor_info::Type::Custom {
+        return Err(InvalidExecutor::Type);
+    }
+    find(id, info, framework, agent)
+}
+
+/// Finds a custom or default executor, or finds that it is new.
+pub(super) fn find(
+    id: ExecutorId,
+    info: &ExecutorInfo,
+    framework: &Framework,
+    agent: &AgentId,
+) -> Result<RunBy, InvalidExecutor> {
     let running = framework.executor(agent, &id);
     // This is the usual case, and it needs neither a copy nor the checks that the first task has passed.
     if let Some(running) = running.filter(|running| *running.info == *info) {
@@ -136,12 +149,11 @@ fn check(info: &ExecutorInfo, framework: &FrameworkId) -> Result<Resources, Inva
         let (named, expected) = (named.value.clone(), framework.clone());
         return Err(InvalidExecutor::Framework { named, expected });
     }
-    if info.r#type.is_some() && info.r#type() != executor_info::Type::Custom {
-        return Err(InvalidExecutor::Type);
+    if info.r#type() != executor_info::Type::Default {
+        let command = info.command.as_ref().ok_or(InvalidExecutor::NoCommand)?;
+        check_environment(command)
+            .map_err(|(name, problem)| InvalidExecutor::Environment(name, problem))?;
     }
-    let command = info.command.as_ref().ok_or(InvalidExecutor::NoCommand)?;
-    check_environment(command)
-        .map_err(|(name, problem)| InvalidExecutor::Environment(name, problem))?;
     if let Some(container) = &info.container {
         check_container(container).map_err(InvalidExecutor::Container)?;
     }

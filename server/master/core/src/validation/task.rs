@@ -58,6 +58,9 @@ pub(crate) enum InvalidTask {
     /// A resource is invalid.
     #[error("Task uses invalid resources: {0}")]
     Resources(#[from] InvalidResource),
+    /// The task or its executor asks for a part of a GPU.
+    #[error("Task uses invalid resources: The 'gpus' resource must be an unsigned integer")]
+    PartOfGpu,
     /// The task has no resources.
     #[error("Task uses no resources")]
     NoResources,
@@ -136,6 +139,7 @@ pub(crate) fn task(
         return Err(InvalidTask::NoResources);
     }
     check_limits(info, &requested)?;
+    check_gpus(&requested)?;
     if !available.contains(&requested) {
         // An offer can have thousands of volumes and labelled reservations, which would bury the reason.
         let available = available.filter(|kind| kind.is_fungible() || requested.has_kind(kind));
@@ -143,7 +147,12 @@ pub(crate) fn task(
     }
     let run_by = executor::of_task(info, framework, agent)?;
     let total = run_by.total(&requested, available)?;
+    check_gpus(&total)?;
     Ok(ValidTask { id, resources: requested, run_by, total })
+}
+
+pub(super) fn check_gpus(resources: &Resources) -> Result<(), InvalidTask> {
+    (resources.gpus().thousandths() % 1_000 == 0).then_some(()).ok_or(InvalidTask::PartOfGpu)
 }
 
 fn check_command(info: &TaskInfo) -> Result<(), InvalidTask> {

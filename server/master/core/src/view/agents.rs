@@ -40,7 +40,7 @@ fn info(id: &str, description: &AgentDescription) -> v0::SlaveInfo {
         hostname: description.info.hostname.clone(),
         port: u16::try_from(description.address.port).unwrap_or_default(),
         attributes: attributes(description),
-        domain: domain(description),
+        domain: domain(description.info.domain.as_ref()),
     }
 }
 
@@ -55,8 +55,8 @@ fn attributes(description: &AgentDescription) -> BTreeMap<String, Value> {
     attributes.iter().map(|(name, attribute)| (name.to_owned(), value(attribute))).collect()
 }
 
-fn domain(description: &AgentDescription) -> Option<v0::Domain> {
-    let fault = description.info.domain.as_ref()?.fault_domain.as_ref()?;
+pub(super) fn domain(domain: Option<&proto::mesos::v1::DomainInfo>) -> Option<v0::Domain> {
+    let fault = domain?.fault_domain.as_ref()?;
     Some(v0::Domain {
         fault_domain: Some(v0::FaultDomain {
             region: v0::Named { name: fault.region.name.clone() },

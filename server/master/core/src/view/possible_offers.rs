@@ -16,8 +16,10 @@ pub fn possible_offers(snapshot: &Snapshot, framework: &Framework, role: &Role) 
         let drain = snapshot.switches.drain(&agent.id).filter(|drain| !drain.is_drained);
         let drain =
             drain.map(|it| pb::Unavailability { start: time_info(it.started_at), duration: None });
-        let is_wanted = framework.constraints.allow(role, agent.info())
-            && (framework.capabilities.gpu_resources || agent.ledger.total().gpus().is_zero());
+        let takes_gpus =
+            framework.capabilities.gpu_resources || !snapshot.config.allocator.filters_gpus;
+        let is_wanted = framework.wants(role, agent.info(), &snapshot.config.master)
+            && (takes_gpus || agent.ledger.total().gpus().is_zero());
         if drain.is_none() && !(is_wanted && snapshot.is_offerable(agent)) {
             return None;
         }

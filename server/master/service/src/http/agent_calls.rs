@@ -62,6 +62,10 @@ async fn checked(head: &Parts, body: Body) -> Result<Body, Rejection> {
     let bytes = web::read(body, MAX_AGENT_CALL).await?.clone();
     match media.decode::<Call>(&bytes)?.r#type() {
         Type::LaunchNestedContainerSession
+        | Type::LaunchContainer
+        | Type::LaunchNestedContainer
+        | Type::RemoveContainer
+        | Type::RemoveNestedContainer
         | Type::AttachContainerInput
         | Type::WaitContainer
         | Type::WaitNestedContainer

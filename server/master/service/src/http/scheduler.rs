@@ -18,7 +18,7 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use driver::Busy;
 use master_core::{Command, Refusal, Reply, Rules, Snapshot, StreamId, validation};
-use model::formats::{EXECUTORS, RESERVATIONS};
+use model::formats::{EXECUTORS, PODS, RESERVATIONS};
 use proto::mesos::v1::scheduler::{self, Call, Event, call, event};
 use web::auth::Caller;
 use web::operator::transport::{self, Media, Rejection};
@@ -106,6 +106,7 @@ pub(super) async fn submit(
 ) -> Result<Reply, Busy> {
     let rules = Rules {
         no_executors: shared.features.require(EXECUTORS).err(),
+        no_groups: shared.features.require(PODS).err(),
         no_operations: shared.features.require(RESERVATIONS).err(),
         ..acls::rules(caller, &call, &leading.snapshot())
     };

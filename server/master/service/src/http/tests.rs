@@ -247,6 +247,7 @@ impl TestService {
             version: "1.11.0".to_owned(),
             capabilities,
             runs_executors: Some(true),
+            runs_task_groups: Some(true),
             ..link::AgentDescription::default()
         };
         let register = link::Register {

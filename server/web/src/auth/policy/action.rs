@@ -50,6 +50,9 @@ actions! {
     WaitContainer: "wait_nested_containers" on "users",
     OpenSessionIn: "launch_nested_container_sessions_under_parent_with_user" on "users",
     OpenSessionAs: "launch_nested_container_sessions_as_user" on "users",
+    LaunchNestedIn: "launch_nested_containers_under_parent_with_user" on "users",
+    LaunchNestedAs: "launch_nested_containers_as_user" on "users",
+    RemoveNested: "remove_nested_containers" on "users",
     AttachContainerInput: "attach_containers_input" on "users",
     KillContainer: "kill_nested_containers" on "users",
     AccessSandbox: "access_sandboxes" on "users",
@@ -73,9 +76,6 @@ actions! {
 /// Mesos actions that are not implemented here. ACL rules for them are accepted, but have no effect.
 pub(super) const UNAVAILABLE: &[&str] = &[
     "remove_quotas",
-    "launch_nested_containers_as_user",
-    "launch_nested_containers_under_parent_with_user",
-    "remove_nested_containers",
     "launch_standalone_containers",
     "kill_standalone_containers",
     "wait_standalone_containers",
@@ -115,6 +115,9 @@ impl Action {
                 | Self::WaitContainer
                 | Self::OpenSessionIn
                 | Self::OpenSessionAs
+                | Self::LaunchNestedIn
+                | Self::LaunchNestedAs
+                | Self::RemoveNested
                 | Self::AttachContainerInput
                 | Self::KillContainer
                 | Self::AccessSandbox

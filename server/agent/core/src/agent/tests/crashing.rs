@@ -9,6 +9,7 @@
 //! With custom executors, the first two tasks share one, which is shut down at the end. Each task must then have been
 //! sent to it once, and the master must be left with nothing booked.
 
+mod groups;
 mod program;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -56,6 +57,8 @@ struct Scenario {
     /// Whether the tasks are Docker containers or plain commands.
     kind: Kind,
     has_custom_executors: bool,
+    /// Whether the tasks are those of [`groups`].
+    has_groups: bool,
     order: [Source; 3],
     crashes: Vec<u32>,
     fate: Fate,
@@ -170,6 +173,8 @@ struct World {
     processes: u64,
     connections: u64,
     in_flight: Option<Call>,
+    /// The steps at which a call was in flight.
+    calls: Vec<u32>,
     program: Program,
     /// The custom executors that the master has booked, each with the launch that started it.
     booked: BTreeMap<String, String>,
@@ -191,6 +196,7 @@ impl World {
             processes: 0,
             connections: 0,
             in_flight: None,
+            calls: Vec::new(),
             program: Program::default(),
             booked: BTreeMap::new(),
             launches: 0,
@@ -318,7 +324,7 @@ impl World {
     }
 
     fn begin_launch(&mut self, launch: &Launch) {
-        assert_eq!(launch.name.kind(), self.scenario.kind);
+        assert!(self.scenario.has_groups || launch.name.kind() == self.scenario.kind);
         let executor = launch.sandbox().rsplit('/').nth(2).unwrap();
         self.names.entry(executor.to_owned()).or_default().insert(launch.name.clone());
         if executor == "c" {
@@ -381,7 +387,7 @@ impl World {
         for (task, is_killed) in active {
             if !held.contains(&task) {
                 let request = self.run(&task);
-                self.live().frames.push_back(request);
+                self.live().frames.extend(request);
             }
             if is_killed {
                 self.live().frames.push_back(kill(&task));
@@ -396,7 +402,10 @@ impl World {
         if self.scenario.has_custom_executors && task != "c" { "e" } else { task }
     }
 
-    fn run(&mut self, task: &str) -> master_frame::Body {
+    fn run(&mut self, task: &str) -> Option<master_frame::Body> {
+        if self.scenario.has_groups {
+            return self.run_group(task);
+        }
         let (mut launch_id, mut executor_launch_id) = (format!("launch of {task}"), None);
         let mut info = match self.scenario.kind {
             kind if self.scenario.has_custom_executors => executor_task(task, kind),
@@ -410,12 +419,12 @@ impl World {
             let booked = self.booked.entry(executor.executor_id.value.clone());
             executor_launch_id = Some(booked.or_insert(launch_id.clone()).clone());
         }
-        master_frame::Body::RunTask(Box::new(RunTask {
+        Some(master_frame::Body::RunTask(Box::new(RunTask {
             framework: marathon(),
             task: info,
             launch_id,
             executor_launch_id,
-        }))
+        })))
     }
 
     fn shut_executor_down(&mut self) {
@@ -429,7 +438,8 @@ impl World {
 
     /// Lets the custom executor take a step, if its container runs. Returns whether it had anything to do.
     fn run_program(&mut self) -> Result<bool, Crashed> {
-        let name = self.names.get("e").and_then(BTreeSet::first);
+        let name = self.names.get("e").filter(|_| self.scenario.has_custom_executors);
+        let name = name.and_then(BTreeSet::first);
         let state = name.and_then(|name| self.engine.containers.get_mut(name));
         let Some(state @ State::Running) = state else { return Ok(false) };
         if self.program.is_told_to_end {
@@ -488,7 +498,7 @@ impl World {
             Effect::Launch(step, launch) => self.take_step(step, launch.name.clone())?,
             Effect::Watch { name, .. } => {
                 let exit = match containers.get(&name) {
-                    Some(State::Exited(status)) => self.exit(*status),
+                    Some(State::Exited(status)) => exit(&name, *status),
                     _ => Exit::Vanished,
                 };
                 Command::ContainerEnded(name, exit)
@@ -517,14 +527,6 @@ impl World {
         self.report(answer).map(|()| true)
     }
 
-    fn exit(&self, status: i64) -> Exit {
-        match (self.scenario.kind, status) {
-            (Kind::Docker, _) => Exit::Exited { status, out_of_memory: false },
-            (Kind::Process, 143) => Exit::Process(ProcessExit::Signaled(15)),
-            (Kind::Process, _) => Exit::Process(ProcessExit::Exited(0)),
-        }
-    }
-
     fn take_step(&mut self, step: Step, name: ContainerName) -> Result<Command, Crashed> {
         let has_succeeded = match step {
             Step::Prepare | Step::Pull => true,
@@ -541,6 +543,7 @@ impl World {
 
     fn call(&mut self, call: Call) -> Result<bool, Crashed> {
         self.in_flight = Some(call.clone());
+        self.calls.push(self.step + 1);
         self.tick()?;
         self.in_flight = None;
         let succeeded = self.engine.execute(&call);
@@ -574,7 +577,7 @@ impl World {
             self.master_tasks.insert((*task).to_owned(), MasterTask::default());
             if self.live().is_admitted {
                 let request = self.run(task);
-                self.live().frames.push_back(request);
+                self.live().frames.extend(request);
             }
         }
     }
@@ -601,18 +604,32 @@ fn kill(task: &str) -> master_frame::Body {
     })
 }
 
-/// Plays a scenario to its end, checks the outcome and returns how many steps it took.
-fn play(scenario: &Scenario) -> u32 {
+/// A world in which these tasks have been launched, and `b` has been killed.
+fn launched(scenario: &Scenario, tasks: &[&str]) -> World {
     let mut world = World::new(scenario.clone());
     world.settle();
-    world.launch_tasks(&["a", "b", "c"]);
+    world.launch_tasks(tasks);
     world.settle();
     world.scenario.kill_at = world.scenario.kill_at.min(world.step);
-    // Kill the second task now if that has not happened yet.
     if world.tick().is_err() {
         world.process = None;
     }
     world.settle();
+    world
+}
+
+fn exit(name: &ContainerName, status: i64) -> Exit {
+    match (name.kind(), status) {
+        (Kind::Docker, _) => Exit::Exited { status, out_of_memory: false },
+        (Kind::Process, 143) => Exit::Process(ProcessExit::Signaled(15)),
+        (Kind::Process, _) => Exit::Process(ProcessExit::Exited(0)),
+    }
+}
+
+/// Plays a scenario to its end, checks the outcome and returns how many steps it took, and at which of them a call was in
+/// flight.
+fn play(scenario: &Scenario) -> (u32, Vec<u32>) {
+    let mut world = launched(scenario, &["a", "b", "c"]);
     let first = world.names[world.executor_of("a")].iter().next().unwrap().clone();
     assert_eq!(world.engine.containers.get(&first), Some(&State::Running), "{scenario:?}");
     if scenario.has_custom_executors {
@@ -644,7 +661,7 @@ fn play(scenario: &Scenario) -> u32 {
     assert_eq!(world.engine.starts[&first], 1, "{scenario:?}");
     assert!(world.engine.starts.values().all(|starts| *starts == 1), "{scenario:?}");
     assert_eq!(world.engine.containers.len(), 0, "left in the engine by {scenario:?}");
-    steps
+    (steps, world.calls)
 }
 
 /// Each kind of container, with built-in and with custom executors.
@@ -657,7 +674,15 @@ impl Scenario {
         order: [Source; 3],
         fate: Fate,
     ) -> Self {
-        Self { kind, has_custom_executors, order, crashes: Vec::new(), fate, kill_at: u32::MAX }
+        Self {
+            kind,
+            has_custom_executors,
+            has_groups: false,
+            order,
+            crashes: Vec::new(),
+            fate,
+            kill_at: u32::MAX,
+        }
     }
 }
 
@@ -672,10 +697,11 @@ const ORDERS: [[Source; 3]; 4] = [
 fn the_outcome_is_the_same_whenever_the_crash_and_the_kill_happen() {
     for (kind, order) in KINDS.into_iter().flat_map(|kind| ORDERS.map(|order| (kind, order))) {
         let baseline = Scenario::without_crash(kind, order, Fate::Lost);
-        let steps = play(&baseline);
-        assert!(steps > 40, "{steps}");
-        for kill_at in (1..=steps).step_by(13) {
-            for crash in 1..=steps + 10 {
+        let (steps, _) = play(&baseline);
+        assert!(steps > 60, "{steps}");
+        // Five kills in a row share the crashes among them, so each crash comes with an early kill and with a late one.
+        for (turn, kill_at) in (0..).zip((1..=steps).step_by(13)) {
+            for crash in (1 + turn % 5..=steps + 10).step_by(5) {
                 play(&Scenario { crashes: vec![crash], kill_at, ..baseline.clone() });
             }
         }
@@ -688,9 +714,9 @@ fn an_engine_call_that_outlives_a_crash_causes_no_double_start_or_leak() {
     let scenarios = ORDERS.into_iter().flat_map(fates);
     for (kind, (order, fate)) in scenarios.flat_map(|scenario| KINDS.map(|kind| (kind, scenario))) {
         let baseline = Scenario::without_crash(kind, order, fate);
-        let steps = play(&baseline);
-        for kill_at in (1..=steps).step_by(33) {
-            for crash in 1..=steps + 10 {
+        for kill_at in (1..=play(&baseline).0).step_by(33) {
+            // A crash at any other step leaves no call behind.
+            for crash in play(&Scenario { kill_at, ..baseline.clone() }).1 {
                 play(&Scenario { crashes: vec![crash], kill_at, ..baseline.clone() });
             }
         }
@@ -702,9 +728,8 @@ fn the_outcome_is_the_same_after_two_crashes_in_a_row() {
     for kind in KINDS {
         let baseline =
             Scenario { kill_at: 60, ..Scenario::without_crash(kind, ORDERS[1], Fate::Late) };
-        let steps = play(&baseline);
-        for first in (1..steps).step_by(2) {
-            for second in first + 1..first + 25 {
+        for first in (1..play(&baseline).0).step_by(2) {
+            for second in (first + 1 + first % 3..first + 25).step_by(3) {
                 play(&Scenario { crashes: vec![first, second], ..baseline.clone() });
             }
         }

@@ -18,12 +18,12 @@ fn disk() -> Vec<v1::Resource> {
     op::reserved(&Resources::parse(DISK).unwrap(), "db", None)
 }
 
-fn volume() -> v1::Resource {
+pub(super) fn volume() -> v1::Resource {
     as_volume(disk().remove(0), "one", "data")
 }
 
 impl Harness {
-    fn with_volume() -> Self {
+    pub(super) fn with_volume() -> Self {
         let mut settings = settings();
         settings.description.info.resources =
             resources_to_v1(&Resources::parse(DISK).unwrap(), None);
@@ -51,7 +51,7 @@ impl Harness {
         self.run_info(task)
     }
 
-    fn is_taken(&mut self) -> bool {
+    pub(super) fn is_taken(&mut self) -> bool {
         let task = shell_task(&format!("probe{}", self.journal.len()));
         updates(&self.run_on(task, volume()))
             .iter()

@@ -37,36 +37,65 @@ pub(super) async fn launch(
     call: LaunchNestedContainerSession,
 ) -> Result<Response, Rejection> {
     let encoding = Encoding::accepted(&head.headers)?;
-    let id = SessionId::parse(&call.container_id).map_err(invalid)?;
-    let spec = SessionSpec::parse(&call.command.unwrap_or_default(), call.container.as_ref())
-        .map_err(invalid)?;
-    let executor = snapshot.executors.values().find(|it| it.container == id.parent);
-    let executor = executor.ok_or_else(|| {
-        let cure = "'container_id.parent' is in the task's status, under 'container_status'";
-        Rejection::new(
-            StatusCode::NOT_FOUND,
-            format!("Container {} cannot be found; {cure}", id.parent),
-        )
-    })?;
-    let target = access::session_target(executor, &spec, snapshot);
-    let call = session_call(api, head, Type::LaunchNestedContainerSession, &target);
-    let (caller, revocation) = (Caller::of(&head.extensions), Revocation::of(&head.extensions));
-    let request =
-        Request { id, container: executor.name.clone(), spec, target, caller, revocation };
-    // Ask the master last, so that its entry in the audit trail tells what the client gets.
-    if let Err(refusal) = check_launch(api, &request, executor, snapshot) {
-        return call.audited(Err(refusal)).await;
-    }
-    call.admit().await?;
-    let attached = match api.shared.sessions.open(request).await {
-        Ok(attached) => attached,
-        Err(refusal) => return call.audited(Err(rejection(&refusal, &call.target.task))).await,
-    };
+    let (request, executor) = request(snapshot, head, call)?;
+    let call = session_call(api, head, Type::LaunchNestedContainerSession, &request.target);
+    let attached = open(api, snapshot, &call, request, executor).await?;
     let mut heartbeats = interval(HEARTBEAT);
     heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let records = Records { attached, has_output: true, heartbeats, media: encoding.media };
     let response = encoding.response(stream::try_unfold(records, Records::advance));
     Ok((Extension(HeedsRevocation), response).into_response())
+}
+
+/// Reads what a client wants to run, and finds the executor in whose container that is.
+pub(super) fn request<'a>(
+    snapshot: &'a Snapshot,
+    head: &Parts,
+    call: LaunchNestedContainerSession,
+) -> Result<(Request, &'a Executor), Rejection> {
+    let id = SessionId::parse(&call.container_id).map_err(invalid)?;
+    let spec = SessionSpec::parse(&call.command.unwrap_or_default(), call.container.as_ref())
+        .map_err(invalid)?;
+    let executor = parent_of(snapshot, &id)?;
+    let target = access::session_target(executor, &spec, snapshot);
+    let (caller, revocation) = (Caller::of(&head.extensions), Revocation::of(&head.extensions));
+    Ok((
+        Request { id, container: executor.name.clone(), spec, target, caller, revocation },
+        executor,
+    ))
+}
+
+pub(super) fn parent_of<'a>(
+    snapshot: &'a Snapshot,
+    id: &SessionId,
+) -> Result<&'a Executor, Rejection> {
+    let executor = snapshot.executors.values().find(|it| it.container == id.parent);
+    executor.map(AsRef::as_ref).ok_or_else(|| {
+        let cure = "'container_id.parent' is in the task's status, under 'container_status'";
+        Rejection::new(
+            StatusCode::NOT_FOUND,
+            format!("Container {} cannot be found; {cure}", id.parent),
+        )
+    })
+}
+
+/// Starts the program, with the consent of a master.
+pub(super) async fn open(
+    api: &Api,
+    snapshot: &Snapshot,
+    call: &SessionCall<'_>,
+    request: Request,
+    executor: &Executor,
+) -> Result<Attached, Rejection> {
+    // Ask the master last, so that its entry in the audit trail tells what the client gets.
+    if let Err(refusal) = check_launch(api, &request, executor, snapshot) {
+        return call.audited(Err(refusal)).await;
+    }
+    call.admit().await?;
+    match api.shared.sessions.open(request).await {
+        Ok(attached) => Ok(attached),
+        Err(refusal) => call.audited(Err(rejection(&refusal, &call.target.task))).await,
+    }
 }
 
 fn check_launch(
@@ -77,6 +106,10 @@ fn check_launch(
 ) -> Result<(), Rejection> {
     let Request { spec, target, caller, .. } = request;
     caller.check_opening(target)?;
+    if executor.is_default() {
+        let text = "nothing can run in a default executor itself; name the container of one of its tasks as the parent";
+        return Err(Rejection::new(StatusCode::BAD_REQUEST, text));
+    }
     if executor.phase != Phase::Running {
         return Err(not_running(&target.task));
     }
@@ -90,7 +123,7 @@ fn check_launch(
     api.shared.sessions.check_room(request).map_err(|refusal| rejection(&refusal, &target.task))
 }
 
-fn session_call<'a>(
+pub(super) fn session_call<'a>(
     api: &'a Api,
     request: &'a Parts,
     kind: Type,
@@ -167,12 +200,13 @@ pub(super) async fn wait(
 /// KILL_CONTAINER and KILL_NESTED_CONTAINER.
 pub(super) async fn kill(
     api: &Api,
+    snapshot: &Snapshot,
     head: &Parts,
     kind: Type,
     KillContainer { container_id, signal }: KillContainer,
 ) -> Result<(), Rejection> {
     let caller = Caller::of(&head.extensions);
-    if container_id.parent.is_none() {
+    if container_id.parent.is_none() || waiting::executor_of(snapshot, &container_id).is_some() {
         caller.check_operator()?;
         return Err(unsupported(kind));
     }
@@ -180,14 +214,20 @@ pub(super) async fn kill(
         Rejection::new(StatusCode::BAD_REQUEST, "'signal' must be a number from 1 to 31")
     })?;
     let entry = find(api, &container_id)?;
-    // The master's consent keeps anonymous callers from opening sessions, but a signal does not wait for it.
-    let is_operator = caller.identity != Identity::Anonymous && caller.check_operator().is_ok();
-    let may_kill = entry.owner == caller.identity || is_operator;
     let checked = caller.check_session(Action::KillContainer, &entry.target);
-    let checked = checked.and(may_kill.then_some(()).ok_or(Forbidden::ForeignSession));
+    let checked = checked.and(check_owner(&caller, Some(&entry)));
     session_call(api, head, kind, &entry.target).audited(checked.map_err(Rejection::from)).await?;
     let Some(handles) = entry.handles().await else { return Ok(()) };
     handles.control.signal(signal).await.map_err(|error| failure(&error))
+}
+
+/// Checks that the caller has started the program, or is an operator.
+///
+/// The master's consent keeps anonymous callers from opening sessions, but the later calls do not wait for it.
+pub(super) fn check_owner(caller: &Caller, entry: Option<&Entry>) -> Result<(), Forbidden> {
+    let is_operator = caller.identity != Identity::Anonymous && caller.check_operator().is_ok();
+    let is_owner = entry.is_some_and(|it| it.owner == caller.identity);
+    (is_owner || is_operator).then_some(()).ok_or(Forbidden::ForeignSession)
 }
 
 pub(super) fn find(api: &Api, id: &v1::ContainerId) -> Result<Arc<Entry>, Rejection> {

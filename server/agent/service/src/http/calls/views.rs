@@ -10,7 +10,7 @@ use proto::mesos::v1::agent::response::{
 };
 use web::build_info::Build;
 
-use crate::http::executors::{info, is_queued};
+use crate::http::executors::{info, is_queued, shown};
 
 pub(super) fn flags(flags: &BTreeMap<String, String>) -> GetFlags {
     let flags = flags
@@ -75,7 +75,7 @@ pub(super) fn tasks(snapshot: &Snapshot) -> GetTasks {
 
 pub(super) fn executors(snapshot: &Snapshot) -> GetExecutors {
     let mut all = GetExecutors::default();
-    for executor in snapshot.executors.values() {
+    for (executor, _) in shown(snapshot) {
         let list =
             if executor.is_live() { &mut all.executors } else { &mut all.completed_executors };
         list.push(get_executors::Executor { executor_info: info(snapshot, executor) });

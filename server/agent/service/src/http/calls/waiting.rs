@@ -26,9 +26,7 @@ impl Watch {
         snapshot: &Snapshot,
         id: &v1::ContainerId,
     ) -> Result<Self, Rejection> {
-        let executor = snapshot.executors.values().find(|it| it.container.as_str() == id.value);
-        let executor =
-            executor.filter(|_| id.parent.is_none()).ok_or_else(|| not_found(&id.value))?;
+        let executor = executor_of(snapshot, id).ok_or_else(|| not_found(&id.value))?;
         Ok(Self {
             executor: Arc::clone(executor),
             snapshots: api.snapshot.clone(),
@@ -65,6 +63,15 @@ impl Watch {
             message: last.message,
         })
     }
+}
+
+/// The executor whose container has this id. That of a task in a group may be given with its parent or without.
+pub(super) fn executor_of<'a>(
+    snapshot: &'a Snapshot,
+    id: &v1::ContainerId,
+) -> Option<&'a Arc<Executor>> {
+    let executor = snapshot.executors.values().find(|it| it.container.as_str() == id.value);
+    executor.filter(|it| id.parent.is_none() || it.container_id() == *id)
 }
 
 /// Takes a place among the clients that follow a container.

@@ -170,7 +170,7 @@ async fn the_running_task_of_a_stored_legacy_journal_keeps_its_container_and_san
         (tempfile::TempDir::new().unwrap(), crate::tests::Master::listen().await);
     let config = crate::tests::config(&folder, &master, crate::Engine::Docker);
     let work_dir = crate::WorkDir::open(&config).unwrap();
-    let settings = crate::settings(&config, &work_dir, &config.resources);
+    let settings = crate::settings(&config, &work_dir, &config.resources, Vec::new());
     let settings = agent_core::Settings { description: Default::default(), ..settings };
     let mut agent =
         agent_core::Agent::recover(settings, [1, 2], decode(LEGACY_JOURNAL).unwrap().records)

@@ -54,7 +54,7 @@ pub(super) struct World {
     pub(super) connection: Connection,
     pub(super) task: &'static str,
     pub(super) admissions: Arc<Mutex<Admissions>>,
-    container: Value,
+    pub(super) container: Value,
     config: AgentConfig,
     master: Master,
     _image: Option<Image>,
@@ -203,7 +203,7 @@ impl Client {
         tokio::time::timeout(TIMEOUT, self.router.clone().oneshot(request)).await.unwrap().unwrap()
     }
 
-    async fn call(&self, name: &str, arguments: Value) -> Response {
+    pub(super) async fn call(&self, name: &str, arguments: Value) -> Response {
         let call: Call = from_value(json!({"type": name, name.to_lowercase(): arguments})).unwrap();
         let body = match self.media {
             Media::Json => serde_json::to_vec(&call).unwrap(),

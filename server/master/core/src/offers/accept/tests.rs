@@ -22,6 +22,7 @@ fn run_tasks(effects: &[Effect]) -> Vec<&proto::link::RunTask> {
             | master_frame::Body::Ping(_)
             | master_frame::Body::ApplyOperation(_)
             | master_frame::Body::AcknowledgeOperation(_)
+            | master_frame::Body::RunGroup(_)
             | master_frame::Body::KillTask(_)
             | master_frame::Body::AcknowledgeUpdate(_)
             | master_frame::Body::UpdateFramework(_)

@@ -75,8 +75,10 @@ pub(super) fn rules(caller: &Caller, call: &Call, snapshot: &Snapshot) -> Rules 
     };
     let subject = subject(caller, &framework.info);
     let launches = accept.operations.iter().flat_map(|operation| &operation.launch);
+    let groups = accept.operations.iter().flat_map(|operation| &operation.launch_group);
     let users = launches
         .flat_map(|launch| &launch.task_infos)
+        .chain(groups.flat_map(|group| &group.task_group.tasks))
         .flat_map(|task| launch_users(task, &framework.info))
         .filter(|&user| subject.check(Action::RunTask, Some(user)).is_ok());
     let forbidden = conversions.filter_map(|(place, it)| {

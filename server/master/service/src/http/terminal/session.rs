@@ -91,8 +91,13 @@ impl Agent<'_> {
         let state = whole(accepted(self.relay.state(self.id).await).await?).await?;
         let state: AgentState = serde_json::from_slice(&state).map_err(broken)?;
         let mut executors = state.frameworks.into_iter().flat_map(|it| it.executors);
-        let executor = executors.find(|it| it.tasks.iter().any(|it| it.id == task));
-        executor.map(|it| it.container).ok_or_else(|| {
+        let container = executors.find_map(|executor| {
+            let task = executor.tasks.into_iter().find(|it| it.id == task)?;
+            // The task of a group has a container of its own, nested in its executor's.
+            let own = task.statuses.into_iter().find_map(|it| it.container_status?.container_id);
+            Some(own.map_or(executor.container, |it| it.value))
+        });
+        container.ok_or_else(|| {
             let text = format!("`{task}` does not run on the agent `{}`; see /v2/tasks", self.id);
             End::new(Reason::NotRunning, text)
         })

@@ -24,6 +24,7 @@ fn an_executor_finds_its_agent_and_its_ids_in_its_environment() {
         let (variables, memory) = match launch.spec.clone() {
             Spec::Docker(spec) => (spec.environment, u64::try_from(spec.memory_bytes).ok()),
             Spec::Process(spec) => (spec.environment, spec.memory_bytes),
+            Spec::Sandbox(_) => unreachable!("a custom executor has a container"),
         };
         assert_eq!(memory, Some(164 << 20));
         let variables: BTreeMap<_, _> = variables.into_iter().collect();
