@@ -74,13 +74,14 @@ pub(super) fn ActionDialogs(
     let action = Memo::new(move |_| {
         let subject = subject.get();
         let facts = untrack(|| facts.run(subject.clone()));
+        let is_pod = facts.is_pod;
         let action =
             search.with(|query| Action::from_query(query.trim_start_matches('?'), facts))?;
-        (is_allowed && !subject.is_empty()).then_some((action, subject))
+        (is_allowed && !subject.is_empty()).then_some((action, subject, is_pod))
     });
     move || {
-        let (action, subject) = action.get()?;
-        let props = ActionDialogProps { action, subject, close: modal.closing(), preview };
+        let (action, subject, is_pod) = action.get()?;
+        let props = ActionDialogProps { action, subject, is_pod, close: modal.closing(), preview };
         Some(lazy_dialog!(dialogs, ActionDialog(props: ActionDialogProps)))
     }
 }
@@ -90,6 +91,7 @@ fn ActionDialog(
     action: Action,
     /// Id of the app or the deployment.
     subject: String,
+    is_pod: bool,
     close: Callback<()>,
     preview: Signal<Option<RollbackPreview>>,
 ) -> impl IntoView {
@@ -108,7 +110,7 @@ fn ActionDialog(
     let change = {
         let (action, subject) = (action.clone(), subject.clone());
         Memo::new(move |_| {
-            let change = typed.with(|typed| action.change(&subject, typed));
+            let change = typed.with(|typed| action.change(&subject, is_pod, typed));
             change.filter(|_| !is_rollback || allows(preview))
         })
     };
@@ -128,7 +130,7 @@ fn ActionDialog(
             leptos::task::spawn_local(async move {
                 let notification = done(&change);
                 let folder = match &change {
-                    Change::Destroy { app } => Some(urls::group(parent_of(app))),
+                    Change::Destroy { app, .. } => Some(urls::group(parent_of(app))),
                     _ => None,
                 };
                 let result = send(change, force).await;
@@ -157,7 +159,7 @@ fn ActionDialog(
         let (action, subject, origin) = (action.clone(), subject.clone(), boot.origin);
         Signal::derive(move || {
             let previewed = change.get().or_else(|| match action {
-                Action::Destroy => Some(Change::Destroy { app: subject.clone() }),
+                Action::Destroy => Some(Change::Destroy { app: subject.clone(), is_pod }),
                 _ => None,
             });
             previewed.map(|change| curl(&origin, &change)).unwrap_or_default()
@@ -179,6 +181,7 @@ fn ActionDialog(
     let has_script = RwSignal::new(false);
     Effect::new(move |_| has_script.set(true));
     let mut fields = vec![("subject".to_owned(), subject.clone())];
+    fields.extend(is_pod.then(|| ("pod".to_owned(), subject.clone())));
     if let Action::Kill { tasks, .. } = &action {
         fields.extend(tasks.iter().map(|task| ("task".to_owned(), task.clone())));
     }

@@ -206,6 +206,7 @@ pub(super) fn facts_of(detail: Memo<AppDetail>) -> Callback<String, Facts> {
             let deployment =
                 detail.deployment.clone().filter(|it| it.id == subject).unwrap_or_default();
             Facts {
+                is_pod: detail.row.is_pod,
                 instances: detail.row.tally.wanted,
                 apps: deployment.apps,
                 created: deployment.created,

@@ -1,12 +1,12 @@
 //! The definition of an app, on its "Configuration" tab.
 
-use console_data::{AppDetail, shortened};
+use console_data::{AppDetail, Definition, shortened};
 use kit::boot::{Boot, Lang};
 use kit::components::{CopyButton, Icon, Modal, TimeAgo};
 use kit::format;
 use kit::viewer::ForDeployers;
 use leptos::prelude::*;
-use wire::hidden::{is_secret, masked};
+use wire::hidden::is_secret;
 use wire::marathon::{App, HealthCheck};
 
 use super::new::text as json;
@@ -14,8 +14,9 @@ use super::secrets::MoveToSecret;
 use super::urls::{self, Tab};
 use crate::api::secrets::MOVE;
 use crate::i18n::history::HistoryWords;
-use crate::i18n::{AppWords, FormWords, SecretWords, phrases};
+use crate::i18n::{AppWords, FormWords, InstanceWords, PodWords, SecretWords, phrases};
 use crate::json_editor::JsonLines;
+use crate::pod::{self, Facts};
 
 /// Constraints such as "hostname:UNIQUE", one per line.
 fn constraints(app: &App) -> String {
@@ -80,7 +81,7 @@ fn health_check(check: &HealthCheck) -> String {
 }
 
 /// A definition's settings as label-value pairs, in the same order as in the original Marathon console.
-fn facts(lang: Lang, app: &App) -> Vec<(&'static str, String)> {
+fn facts(lang: Lang, app: &App) -> Facts {
     let (words, form) = (AppWords::of(lang), FormWords::of(lang));
     let container = app.container.as_ref();
     let image = container
@@ -122,6 +123,31 @@ fn facts(lang: Lang, app: &App) -> Vec<(&'static str, String)> {
     ]
 }
 
+/// The settings that few apps have, if `app` has them.
+fn rare_facts(lang: Lang, app: &App) -> Facts {
+    let (words, json) = (PodWords::of(lang), serde_json::to_value(app).unwrap_or_default());
+    let (container, docker) = (&json["container"], &json["container"]["docker"]);
+    let login =
+        &json["secrets"][docker["pullConfig"]["secret"].as_str().unwrap_or_default()]["source"];
+    let all = [
+        (InstanceWords::of(lang).role, &json["role"], json["role"] != "*"),
+        (words.gpus, &json["gpus"], json["gpus"].as_f64() > Some(0.0)),
+        (
+            words.containerizer,
+            &container["type"],
+            container["type"] == "MESOS" && docker.is_object(),
+        ),
+        (words.pull_secret, login, true),
+        ("linuxInfo", &container["linuxInfo"], true),
+        ("tty", &json["tty"], true),
+    ];
+    let set = all.into_iter().filter(|(_, value, is_rare)| *is_rare && !value.is_null());
+    set.map(|(label, value, _)| {
+        (label, value.as_str().map_or_else(|| value.to_string(), str::to_owned))
+    })
+    .collect()
+}
+
 /// The "Configuration" tab.
 #[component]
 pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
@@ -132,12 +158,16 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
     let (lang, real) = (Boot::here().lang, Memo::new(move |_| current.get().definition));
     let is_revealed = RwSignal::new(false);
     let shown = Memo::new(move |_| {
-        real.with(|app| if is_revealed.get() { app.clone() } else { masked(app, app) })
+        real.with(|it| if is_revealed.get() { it.clone() } else { it.masked(it) })
     });
     let (text, copied) =
         (Signal::derive(move || shown.with(json)), Signal::derive(move || real.with(json)));
     let list = move || {
-        let facts = shown.with(|app| facts(lang, app)).into_iter().map(|(name, value)| {
+        let facts = shown.with(|it| match it {
+            Definition::App(app) => [facts(lang, app), rare_facts(lang, app)].concat(),
+            Definition::Pod(pod) => pod::of_pod(lang, pod),
+        });
+        let facts = facts.into_iter().map(|(name, value)| {
             let value = match value.as_str() {
                 "" => view! { <span class="muted">{words.unspecified}</span> }.into_any(),
                 _ => value.into_any(),
@@ -146,6 +176,17 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
         });
         facts.collect_view()
     };
+    let containers = move || {
+        shown.with(|it| match it {
+            Definition::App(_) => None,
+            Definition::Pod(pod) => Some(pod::containers(pod, true)),
+        })
+    };
+    // Only the variables of an app can be moved into secrets.
+    let app = Memo::new(move |_| match real.get() {
+        Definition::App(app) => *app,
+        Definition::Pod(_) => App::default(),
+    });
     let has_older = Memo::new(move |_| detail.with(|detail| detail.versions.len() > 1));
     let history =
         move || detail.with(|it| format!("{}?kind=changes", urls::tab(&it.row.id, Tab::History)));
@@ -165,7 +206,8 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
                     <ForDeployers><a class="btn sm" href=move || modal.href("edit", "") data-noscroll="" data-testid="btn-edit"><Icon name="edit"/>{FormWords::here().edit}</a></ForDeployers>
                 </div>
                 <dl class="facts panel-body" data-testid="configuration">{list}</dl>
-                <ForDeployers><Hidden app=real is_revealed=is_revealed/></ForDeployers>
+                {containers}
+                <ForDeployers><Hidden definition=real app=app is_revealed=is_revealed/></ForDeployers>
                 <div class="panel-foot">{older}</div>
             </section>
             <section class="panel">
@@ -177,13 +219,17 @@ pub(super) fn Configuration(detail: Memo<AppDetail>) -> impl IntoView {
                 <div class="code" tabindex="0" role="group" aria-label="JSON" data-testid="definition"><JsonLines text=text/></div>
             </section>
         </div>
-        <ForDeployers><MoveToSecret app=real/></ForDeployers>
+        <ForDeployers><MoveToSecret app=app/></ForDeployers>
     }
 }
 
 /// Offers to show the values that look like passwords, and to move each into a secret.
 #[component]
-fn Hidden(app: Memo<App>, is_revealed: RwSignal<bool>) -> impl IntoView {
+fn Hidden(
+    definition: Memo<Definition>,
+    app: Memo<App>,
+    is_revealed: RwSignal<bool>,
+) -> impl IntoView {
     let (words, modal) = (SecretWords::here(), Modal::here());
     let link = move |name: String| {
         let variable = name.clone();
@@ -193,7 +239,7 @@ fn Hidden(app: Memo<App>, is_revealed: RwSignal<bool>) -> impl IntoView {
     let label = move || if is_revealed.get() { words.hide } else { words.reveal };
     move || {
         let app = app.get();
-        (masked(&app, &app) != app).then(|| {
+        definition.with(|it| it.masked(it) != *it).then(|| {
             let plain = app.env.into_iter().filter(|(name, value)| value.is_string() && is_secret(name));
             view! {
                 <p class="row panel-body scripted hidden-values">

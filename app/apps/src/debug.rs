@@ -27,7 +27,7 @@ pub(super) fn Debug(detail: Memo<AppDetail>) -> impl IntoView {
                 <section class="panel" data-testid="explain"><Sentence item=item detail=detail/></section>
                 <div class="exp">
                     <div class="lcol"><Funnel item=item/><Changes detail=detail/><Failure detail=detail/></div>
-                    <section class="panel"><Agents item=item/><WhatHelps detail=detail/></section>
+                    <section class="panel"><Agents item=item detail=detail/><WhatHelps detail=detail/></section>
                 </div>
             }
             .into_any()
@@ -116,13 +116,10 @@ fn Funnel(item: Memo<QueueItem>) -> impl IntoView {
 
 /// Compares each agent's latest offer with what one instance needs.
 #[component]
-fn Agents(item: Memo<QueueItem>) -> impl IntoView {
+fn Agents(item: Memo<QueueItem>, detail: Memo<AppDetail>) -> impl IntoView {
     let words = AppWords::here();
     let lang = Boot::here().lang;
-    let needs = Memo::new(move |_| {
-        let [cpus, mem, _] = item.with(crate::waiting::needs);
-        (cpus, mem)
-    });
+    let needs = Memo::new(move |_| detail.with(|it| (it.each.cpus, it.each.mem)));
     let enough = |is_enough: bool, text: String| {
         let tone = if is_enough { Tone::OK } else { Tone::DANGER };
         view! { <span class=format!("status {}", tone.class)><Icon name=tone.icon/><span class:tx=is_enough>{text}</span></span> }

@@ -1,5 +1,5 @@
-//! The dialog for editing an app definition, as a form or as JSON. Changes to existing apps are reviewed before they
-//! are sent.
+//! The dialog for editing an app definition, as a form or as JSON. Changes to existing apps, and new pods, are
+//! reviewed before they are sent.
 //!
 //! The same component creates and edits apps. It sends a single request to Marathon's public API.
 
@@ -10,11 +10,10 @@ mod outcome;
 mod rejection;
 mod summary_panel;
 
-use console_data::Review;
+use console_data::{Definition, Review};
 use kit::boot::Boot;
-use kit::components::{CopyButton, Dialog, Toasts, focus_on, keep_unsaved};
+use kit::components::{CopyButton, Dialog, Icon, Toasts, focus_on, keep_unsaved};
 use leptos::prelude::*;
-use wire::marathon::App;
 
 use super::actions::announce;
 use super::fit::WhereItFits;
@@ -24,7 +23,7 @@ use super::review::ReviewPanel;
 use crate::api::{Change, Outcome, curl};
 use crate::i18n::definition::phrases;
 use crate::i18n::phrases::Done;
-use crate::i18n::{AppWords, FormWords};
+use crate::i18n::{AppWords, FormWords, PodWords};
 use crate::json;
 use crate::json_editor::{JsonEditor, Note};
 use draft::Draft;
@@ -37,7 +36,7 @@ use summary_panel::SummaryPanel;
 #[derive(Debug, Clone)]
 pub(super) struct Running {
     /// The definition when the dialog was opened.
-    pub(super) now: App,
+    pub(super) now: Definition,
     pub(super) start: Start,
     /// Number of running instances.
     pub(super) instances: u32,
@@ -51,9 +50,9 @@ pub(super) enum Start {
     /// On the form.
     Editing,
     /// On the review of an earlier version.
-    Restoring(App),
+    Restoring(Definition),
     /// On the review of a proposed fix.
-    Fixing(App),
+    Fixing(Definition),
 }
 
 /// The app that is being edited.
@@ -101,13 +100,19 @@ pub(super) fn Editor(
         Subject::New => (Purpose::Create, None, None, 0),
         Subject::Running(running) => {
             let Running { now, start, instances, latest } = *running;
-            let existing = ExistingApp { id: now.id.clone(), text: text(&now), latest };
+            let existing = ExistingApp {
+                id: now.id().to_owned(),
+                is_pod: now.is_pod(),
+                text: text(&now),
+                latest,
+            };
             let (purpose, after) = match start {
                 Start::Editing => (Purpose::Edit, None),
                 Start::Restoring(after) => (Purpose::Apply, Some(after)),
                 Start::Fixing(after) => (Purpose::Edit, Some(after)),
             };
-            let reviewed = after.map(|after| Review { before: now, after, ..Review::default() });
+            let reviewed =
+                after.map(|after| Review { before: Some(now), after, ..Review::default() });
             (purpose, Some(existing), reviewed, instances)
         }
     };
@@ -134,7 +139,7 @@ pub(super) fn Editor(
     });
     let submit = move |event: leptos::ev::SubmitEvent| {
         event.prevent_default();
-        editing.submit(words, on_sent);
+        editing.submit(lang, on_sent);
     };
     let form_state = FormState {
         form: draft.form,
@@ -165,12 +170,16 @@ pub(super) fn Editor(
         editing.change().filter(|_| !draft.is_broken()).into_iter().collect()
     });
     let switch = move || view! { <Switch draft=draft is_hidden=is_reviewing/> };
+    let only_json = move || {
+        (draft.is_pod.get() && !is_reviewing.get()).then(|| view! { <p class="strip" data-testid="only-json"><Icon name="info"/><span>{PodWords::here().only_json}</span></p> })
+    };
     // Without JavaScript the editor cannot handle input, so it is hidden. A review only shows a diff, and stays visible.
     let takes_input = !opens_on_review;
     view! {
         <Dialog title=purpose.title(words).to_owned() size="wide" on_close=request_close head=switch>
             <form class="dialog-form" method="post" action="/ui/do/create" novalidate on:submit=submit>
                 {super::deployer::limits()}
+                {only_json}
                 <Problems editing=editing issues=form_state.issues/>
                 <UnknownMembers definition=draft.definition/>
                 <NoScriptFallback is_new=purpose == Purpose::Create definition=draft.definition command=command/>
@@ -196,12 +205,15 @@ fn Foot(
     let is_reviewing = Memo::new(move |_| editing.reviewed.with(Option::is_some));
     let label = move || match (purpose, is_reviewing.get()) {
         _ if editing.is_locked() => words.deploy_forced,
-        (Purpose::Create, _) => words.create_app,
+        (Purpose::Create, true) => PodWords::here().create,
+        (Purpose::Create, false) if editing.draft.is_pod.get() => PodWords::here().review,
+        (Purpose::Create, false) => words.create_app,
         (Purpose::Edit | Purpose::Apply, true) => words.deploy,
         (Purpose::Edit | Purpose::Apply, false) => words.review,
     };
     let test_id = move || {
-        let sends = purpose == Purpose::Create || is_reviewing.get();
+        let sends =
+            (purpose == Purpose::Create && !editing.draft.is_pod.get()) || is_reviewing.get();
         if sends { "btn-submit-app" } else { "btn-review" }
     };
     let back = move || {
@@ -232,7 +244,7 @@ fn Foot(
     }
 }
 
-/// The switch between form mode and JSON mode. The user cannot leave JSON mode while the JSON is invalid.
+/// The switch between form mode and JSON mode. The user cannot leave JSON mode while the JSON is invalid, or a pod.
 #[component]
 fn Switch(draft: Draft, is_hidden: Memo<bool>) -> impl IntoView {
     let words = FormWords::here();
@@ -243,7 +255,7 @@ fn Switch(draft: Draft, is_hidden: Memo<bool>) -> impl IntoView {
                 type="checkbox"
                 role="switch"
                 data-testid="json-toggle"
-                disabled=move || draft.is_broken()
+                disabled=move || draft.is_broken() || draft.is_pod.get()
                 prop:checked=draft.is_json
                 checked=draft.is_json.get_untracked()
                 on:change=move |event| draft.switch(event_target_checked(&event))

@@ -11,6 +11,8 @@ pub mod instances;
 pub mod logs;
 pub mod overview;
 pub mod phrases;
+pub mod pods;
+pub mod roles;
 pub mod secrets;
 pub mod terminal;
 pub mod timeline;
@@ -20,6 +22,7 @@ pub mod volumes;
 pub use definition::FormWords;
 pub use deployments::DeploymentWords;
 pub use instances::InstanceWords;
+pub use pods::PodWords;
 pub use secrets::SecretWords;
 
 use kit::words;
@@ -85,6 +88,7 @@ words! {
         no_script_action: "JavaScript is off. Run this command instead:", "JavaScript 已关闭，请改为运行以下命令：";
 
         json_label: "Application definition", "应用定义";
+        pod: "Pod", "Pod";
         ports: "Ports", "端口";
         id: "ID", "ID";
         cpus: "CPUs", "CPU 数";

@@ -63,6 +63,15 @@ pub(super) fn Instances(detail: Memo<AppDetail>) -> impl IntoView {
     let instance_words = InstanceWords::here();
     let links = ListLinks::here("");
     let rows = Memo::new(move |_| detail.with(|detail| detail.instances.clone()));
+    // A kill ends all containers of an instance, so only its first row can be selected.
+    let firsts = move || {
+        rows.with(|rows| {
+            rows.iter()
+                .filter(|row| !row.follows)
+                .map(|row| row.task.clone())
+                .collect::<BTreeSet<_>>()
+        })
+    };
     let numbers = Memo::new(move |_| detail.with(|detail| detail.instance_numbers));
     let has_instances = Memo::new(move |_| detail.with(|detail| detail.instance_count > 0));
     let chosen = RwSignal::new(BTreeSet::<String>::new());
@@ -82,13 +91,10 @@ pub(super) fn Instances(detail: Memo<AppDetail>) -> impl IntoView {
     let sorted = move |column: &'static str, label: &'static str| {
         view! { <SortHead links=links column=column label=label default="id"/> }
     };
-    let is_all_selected =
-        move || tasks.with(Vec::len) == rows.with(Vec::len) && has_instances.get();
+    let is_all_selected = move || tasks.with(Vec::len) == firsts().len() && has_instances.get();
     let select_all = move |event| {
         let is_checked = event_target_checked(&event);
-        let all_tasks =
-            rows.with_untracked(|rows| rows.iter().map(|row| row.task.clone()).collect());
-        chosen.set(if is_checked { all_tasks } else { BTreeSet::new() });
+        chosen.set(if is_checked { untrack(firsts) } else { BTreeSet::new() });
     };
     view! {
         <section class="panel">
@@ -209,11 +215,15 @@ fn Pick(row: Memo<InstanceRow>, chosen: RwSignal<BTreeSet<String>>) -> impl Into
             };
         });
     };
+    if row.with_untracked(|row| row.follows) {
+        return view! { <td class="pick"></td> }.into_any();
+    }
     view! {
         <td class="pick">
             <ForDeployers><input type="checkbox" name="task" value=task aria-label=InstanceWords::here().select data-testid="select" prop:checked=is_chosen on:change=choose/></ForDeployers>
         </td>
     }
+    .into_any()
 }
 
 fn terminal_link(row: Memo<InstanceRow>, detail: Memo<AppDetail>) -> impl IntoView {
@@ -225,6 +235,15 @@ fn terminal_link(row: Memo<InstanceRow>, detail: Memo<AppDetail>) -> impl IntoVi
         Some(
             view! { <a class="copy needs-js" href=href aria-label=label title=label data-testid="open-terminal"><Icon name="terminal"/></a> },
         )
+    }
+}
+
+/// In a pod, the container says more than the name that all rows share.
+fn name(task: &str) -> String {
+    if format::container_of(task).is_some() {
+        format::task_tag(task)
+    } else {
+        format::short_task(task)
     }
 }
 
@@ -269,9 +288,9 @@ fn Cells(row: Memo<InstanceRow>, detail: Memo<AppDetail>) -> impl IntoView {
     };
     let page = move || task.with(|task| detail.with(|detail| urls::task(&detail.row.id, task)));
     view! {
-        <td class="head" data-testid="cell-id">
+        <td class="head" class:follows=row.with_untracked(|row| row.follows) data-testid="cell-id">
             <span class="kid" title=task>
-                <a class="name mono" href=page>{move || task.with(|task| format::short_task(task))}</a>
+                <a class="name mono" href=page>{move || task.with(|task| name(task))}</a>
                 {side}
                 {terminal_link(row, detail)}
                 <CopyButton text=task/>

@@ -31,6 +31,7 @@ mod list;
 mod logs;
 mod new;
 mod overview;
+mod pod;
 mod review;
 mod routes;
 mod secrets;

@@ -154,6 +154,7 @@ fn list(live: Live<AppList>) -> impl IntoView {
                         </a>
                     </ForDeployers>
                 </div>
+                {folder::role(live.pick(|list| list.role.clone()))}
                 {attention}
                 {move || (!is_empty.get()).then(|| view! { <StatusChips live=live/> })}
                 <LabelChips labels=live.pick(|list| list.labels.clone())/>
@@ -171,9 +172,11 @@ fn list(live: Live<AppList>) -> impl IntoView {
 #[component]
 fn Dialogs(live: Live<AppList>, rows: Memo<Vec<AppRow>>, selection: Selection) -> impl IntoView {
     let facts = Callback::new(move |app: String| {
-        let wanted = rows
-            .with(|rows| rows.iter().find(|row| row.id == app).map_or(1, |row| row.tally.wanted));
-        Facts { instances: wanted, ..Facts::default() }
+        rows.with(|rows| {
+            let row = rows.iter().find(|row| row.id == app);
+            let (is_pod, instances) = row.map_or((false, 1), |row| (row.is_pod, row.tally.wanted));
+            Facts { is_pod, instances, ..Facts::default() }
+        })
     });
     let groups =
         live.pick(|list| list.folder.iter().chain(&list.groups).cloned().collect::<Vec<_>>());
@@ -182,7 +185,7 @@ fn Dialogs(live: Live<AppList>, rows: Memo<Vec<AppRow>>, selection: Selection) -
     });
     view! {
         <ActionDialogs app=String::new() facts=facts/>
-        <BatchDialogs list=current_query() groups=groups on_accepted=deselect/>
+        <BatchDialogs list=current_query() groups=groups rows=rows on_accepted=deselect/>
     }
 }
 

@@ -1,6 +1,6 @@
 //! Dialogs that create an app, edit one, or restore an earlier version.
 
-use console_data::AppDetail;
+use console_data::{AppDetail, Definition};
 use kit::components::Modal;
 use kit::{lazy_dialog, viewer};
 use leptos::prelude::*;
@@ -8,7 +8,7 @@ use leptos::prelude::*;
 use super::editor::{Editor, Running, Start, Subject};
 use crate::api::batch::is_id;
 use crate::definition::{fixed, template};
-use crate::json;
+use crate::{json, pod};
 
 /// Renders the "New Application" dialog if the URL's `modal` parameter asks for it.
 #[component]
@@ -107,8 +107,11 @@ fn running(
 }
 
 /// A definition as formatted JSON.
-pub(super) fn text(definition: &wire::marathon::App) -> String {
-    let text = serde_json::to_string(definition).unwrap_or_default();
+pub(super) fn text(definition: &Definition) -> String {
+    let text = match definition {
+        Definition::App(app) => serde_json::to_string(app).unwrap_or_default(),
+        Definition::Pod(pod) => pod::ordered(pod),
+    };
     json::pretty(&text).unwrap_or(text)
 }
 

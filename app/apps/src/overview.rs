@@ -13,7 +13,7 @@ pub(super) use self::events::{Event, events_of};
 pub(super) use self::rollout::RolloutPanel;
 use super::addresses::AddressPanel;
 use super::instances::NewestInstances;
-use super::volumes;
+use super::{pod, volumes};
 
 #[component]
 pub(super) fn Overview(detail: Memo<AppDetail>, charts: LiveCharts) -> impl IntoView {
@@ -21,7 +21,7 @@ pub(super) fn Overview(detail: Memo<AppDetail>, charts: LiveCharts) -> impl Into
     view! {
         <div class="overview">
             <div class="column"><UsePanel charts=charts/>{output::panel(detail)}</div>
-            <div class="column"><AddressPanel detail=detail/>{volumes::panel(detail)}{events::panel(detail)}</div>
+            <div class="column"><AddressPanel detail=detail/>{pod::panel(detail)}{volumes::panel(detail)}{events::panel(detail)}</div>
         </div>
         {move || has_instances.get().then(|| view! { <NewestInstances detail=detail/> })}
     }

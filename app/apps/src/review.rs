@@ -5,8 +5,6 @@ use kit::boot::Boot;
 use kit::components::Icon;
 use kit::format;
 use leptos::prelude::*;
-use wire::hidden::masked;
-use wire::marathon::App;
 
 use super::new::text;
 use crate::definition::{Change, Line, changes, lines};
@@ -27,11 +25,12 @@ pub(super) fn ReviewPanel(
     let Review { before, after, running: tasks, strategy } = review;
     let words = FormWords::here();
     let lang = Boot::here().lang;
-    let effect = Effect::between(&before, &after, running);
-    let (before, after) = (masked(&before, &before), masked(&after, &before));
-    let value = |app: &App| serde_json::to_value(app).unwrap_or_default();
-    let all: Vec<Change> = changes(&value(&before), &value(&after));
-    let is_same = all.is_empty();
+    let effect = Effect::between(before.as_ref(), &after, running);
+    let after = after.masked(before.as_ref().unwrap_or(&after));
+    let before = before.map(|it| it.masked(&it));
+    let all: Vec<Change> =
+        before.iter().flat_map(|it| changes(&it.json(), &after.json())).collect();
+    let is_same = all.is_empty() && before.is_some();
     let rest = all.len().saturating_sub(MAX_LISTED);
     let rest = (rest > 0).then(|| format!("+ {rest}"));
     let items = all
@@ -41,7 +40,11 @@ pub(super) fn ReviewPanel(
     let ended = effect.restarted + effect.stopped;
     let is_harmless = ended == 0;
     let ended = (ended > 0).then(|| view! { <Ended tasks=tasks count=ended/> });
-    let compared = diff([words.before, words.after], &text(&before), &text(&after));
+    let compared = diff(
+        [words.before, words.after],
+        &before.as_ref().map(text).unwrap_or_default(),
+        &text(&after),
+    );
     let staging = overview::staging(lang, &strategy.upgrade).filter(|_| effect.restarted > 0);
     view! {
         <div class="review" data-testid="review">

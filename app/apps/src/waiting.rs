@@ -1,6 +1,6 @@
 //! Reads the figures of the "Debug" tab from an entry of the launch queue.
 
-use wire::marathon::{QueueItem, RejectStep, UnusedOfferDetails};
+use wire::marathon::{RejectStep, UnusedOfferDetails};
 
 /// The first requirement that rejected every offer that reached it. An offer reaches a requirement only if it has met
 /// all the earlier requirements.
@@ -12,14 +12,6 @@ pub(super) fn blocking(steps: &[RejectStep]) -> Option<&RejectStep> {
 pub(super) fn offered(offer: &UnusedOfferDetails, resource: &str) -> f64 {
     let named = offer.resources.iter().filter(|entry| entry["name"] == resource);
     named.filter_map(|entry| entry["scalar"].as_f64()).sum()
-}
-
-/// The CPUs, memory and disk that one instance needs, together with its executor.
-pub(super) fn needs(item: &QueueItem) -> [f64; 3] {
-    let Some(app) = &item.app else { return [0.0; 3] };
-    let [cpus, mem, disk] =
-        app.executor_resources.map_or([0.0; 3], |it| [it.cpus, it.mem, it.disk]);
-    [app.cpus + cpus, app.mem + mem, app.disk + disk].map(|sum| (sum * 1e3).round() / 1e3)
 }
 
 #[cfg(test)]

@@ -3,11 +3,13 @@
 
 use serde::{Deserialize, Serialize};
 use wire::attention::{Attention, Cause, Fix, Shortage};
-use wire::marathon::{App, HealthCheckResult, QueueItem, TaskFailure};
+use wire::marathon::{HealthCheckResult, QueueItem, TaskFailure};
 use wire::strategy::Strategy;
 
 use super::addresses::Addresses;
 use super::apps::{AppRow, Trouble};
+use super::cluster::Amount;
+use super::definition::Definition;
 use super::deployments::DeploymentRow;
 use super::history::HistoryQuery;
 use super::list::{ListQuery, PageNumbers, escape, query_pairs};
@@ -119,11 +121,14 @@ impl AppQuery {
     }
 }
 
-/// An instance of an app.
+/// An instance of an app, or one container of a pod's instance.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct InstanceRow {
     /// Task id, `nginx.instance-<uuid>._app.1`.
     pub task: String,
+    /// Whether it is a further container of the instance in the row before.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follows: bool,
     /// Host name of the agent.
     pub host: String,
     /// Id of the agent.
@@ -194,7 +199,7 @@ pub struct VersionRow {
     /// The version in milliseconds since the Unix epoch.
     pub version_ms: u64,
     /// The definition, without runtime fields.
-    pub definition: App,
+    pub definition: Definition,
     /// Names of long labels that `definition` leaves out, because the next newer version has the same values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shared_labels: Vec<String>,
@@ -209,6 +214,15 @@ pub struct TaskDetail {
     pub attempt: u64,
     /// The role whose resources the task uses.
     pub role: String,
+    /// The region of its agent, if that has one.
+    #[serde(default)]
+    pub region: Option<String>,
+    /// The zone of its agent, if that has one.
+    #[serde(default)]
+    pub zone: Option<String>,
+    /// In a pod, the tasks of all containers of this run.
+    #[serde(default)]
+    pub containers: Vec<String>,
     /// The task's own IP addresses, if it has any.
     pub addresses: Vec<String>,
     /// Latest results of the health checks.
@@ -238,7 +252,7 @@ pub struct AppDetail {
     /// The requested part.
     #[serde(default)]
     pub part: AppPart,
-    /// The requested page of instances. Instances without a task are not listed.
+    /// The requested page of instances. Instances without a task are not listed. A pod has a row for each container.
     pub instances: Vec<InstanceRow>,
     /// Position of the requested page in the full instance list.
     #[serde(default)]
@@ -265,8 +279,11 @@ pub struct AppDetail {
     pub last_scaling_ms: u64,
     /// Time of the last change that replaced instances.
     pub last_config_change_ms: u64,
-    /// The app's entry in the launch queue, if instances are waiting.
+    /// The app's entry in the launch queue, if instances are waiting. Its definition is in `versions`.
     pub queue: Option<QueueItem>,
+    /// What one instance takes, together with its executor.
+    #[serde(default)]
+    pub each: Amount,
     /// Why no agent takes the waiting instances, and what would help; `None` unless they wait for a place.
     #[serde(default)]
     pub no_place: Option<(Shortage, Vec<Fix>)>,
@@ -309,9 +326,14 @@ impl AppDetail {
     pub fn share_long_labels(&mut self) {
         for at in (1..self.versions.len()).rev() {
             let [newer, row] = &mut self.versions[at - 1..=at] else { continue };
-            row.definition.labels.retain(|name, value| {
-                let is_shared = value.len() > Self::LONG_LABEL
-                    && newer.definition.labels.get(name) == Some(value);
+            let (Definition::App(newer), Definition::App(app)) =
+                (&newer.definition, &mut row.definition)
+            else {
+                continue;
+            };
+            app.labels.retain(|name, value| {
+                let is_shared =
+                    value.len() > Self::LONG_LABEL && newer.labels.get(name) == Some(value);
                 row.shared_labels.extend(is_shared.then(|| name.clone()));
                 !is_shared
             });
@@ -323,11 +345,14 @@ impl AppDetail {
     pub fn with_all_labels(mut self) -> Self {
         for at in 1..self.versions.len() {
             let [newer, row] = &mut self.versions[at - 1..=at] else { continue };
-            let shared = row
-                .shared_labels
-                .drain(..)
-                .filter_map(|name| newer.definition.labels.get_key_value(&name));
-            row.definition.labels.extend(shared.map(|(name, value)| (name.clone(), value.clone())));
+            let (Definition::App(newer), Definition::App(app)) =
+                (&newer.definition, &mut row.definition)
+            else {
+                continue;
+            };
+            let shared =
+                row.shared_labels.drain(..).filter_map(|name| newer.labels.get_key_value(&name));
+            app.labels.extend(shared.map(|(name, value)| (name.clone(), value.clone())));
         }
         self
     }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use wire::attention::{Attention, Concern};
 
+use super::cluster::QuotaRow;
 use super::deployments::Activity;
 use super::list::{ListQuery, Page, PageNumbers, StateCount, escape, query_pairs, unescape};
 use super::usage::Used;
@@ -332,7 +333,10 @@ pub struct Trouble {
 pub struct AppRow {
     /// Absolute id, such as `/prod/nginx`.
     pub id: String,
-    /// Docker image.
+    /// Whether it is a pod.
+    #[serde(default)]
+    pub is_pod: bool,
+    /// Docker image. For a pod, what each container runs.
     pub image: Option<String>,
     /// Shell command.
     pub cmd: Option<String>,
@@ -409,6 +413,18 @@ pub struct GroupRow {
     pub used: Option<Used>,
 }
 
+/// The role that is named after a top-level group.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct GroupRole {
+    pub name: String,
+    /// Whether whatever is new in the group runs in it.
+    pub is_enforced: bool,
+    /// How many of the group's apps run in it.
+    pub apps: u64,
+    /// The resources for which it has a guarantee or a limit.
+    pub quota: Vec<QuotaRow>,
+}
+
 /// An option of the label filter.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LabelCount {
@@ -452,6 +468,9 @@ pub struct AppList {
     /// Totals for the requested group and all its contents, ignoring filters. `None` if there is no such group.
     #[serde(default)]
     pub folder: Option<GroupRow>,
+    /// The role of the requested group, if that is a top-level one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<GroupRole>,
     /// Subgroups of the requested group. They are listed before the apps and count as rows.
     #[serde(default)]
     pub groups: Vec<GroupRow>,

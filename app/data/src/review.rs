@@ -1,19 +1,20 @@
 //! Previews what an update would do to an app.
 
 use serde::{Deserialize, Serialize};
-use wire::marathon::App;
+
+use super::definition::Definition;
 
 /// `POST /ui/api/v1/app/review?id=`: a dry run of the update in the request body. Returns the app's definition before
 /// and after that update.
 ///
 /// `whole=true` corresponds to `partialUpdate=false` in `PUT /v2/apps/{id}`. An invalid update gets the same error
-/// response as it would from that endpoint.
+/// response as it would from that endpoint. Without `id`, the body is a new app or pod.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Review {
-    /// The current definition, without runtime fields.
-    pub before: App,
+    /// The current definition, without runtime fields; `None` for a new app.
+    pub before: Option<Definition>,
     /// The definition after the update. Service ports that Marathon has yet to assign are 0.
-    pub after: App,
+    pub after: Definition,
     /// All running tasks.
     pub running: Vec<RunningTask>,
     /// The app's strategy, which says how instances are replaced.
@@ -46,13 +47,14 @@ impl Effect {
     /// form that Marathon returns.
     ///
     /// As in the original Marathon, changing anything but the instance count replaces all instances.
-    pub fn between(before: &App, after: &App, running: u32) -> Self {
-        let wanted = after.instances;
-        if *after == (App { instances: wanted, ..before.clone() }) {
+    pub fn between(before: Option<&Definition>, after: &Definition, running: u32) -> Self {
+        let (wanted, rest) = after.without_instances();
+        if let Some((had, _)) = before.map(Definition::without_instances).filter(|it| it.1 == rest)
+        {
             return Self {
                 restarted: 0,
-                started: wanted.saturating_sub(before.instances),
-                stopped: before.instances.saturating_sub(wanted),
+                started: wanted.saturating_sub(had),
+                stopped: had.saturating_sub(wanted),
             };
         }
         Self {
@@ -65,12 +67,21 @@ impl Effect {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+    use wire::marathon::App;
+
     use super::*;
 
     fn effect(before: u32, after: u32, mem: f64, running: u32) -> (u32, u32, u32) {
-        let before = App { instances: before, ..App::default() };
-        let effect =
-            Effect::between(&before, &App { instances: after, mem, ..before.clone() }, running);
+        let app =
+            |instances, mem| Definition::App(Box::new(App { instances, mem, ..App::default() }));
+        let pod = |instances, mem| {
+            Definition::Pod(
+                json!({"containers": [{"mem": mem}], "scaling": {"instances": instances}}),
+            )
+        };
+        let effect = Effect::between(Some(&app(before, 0.0)), &app(after, mem), running);
+        assert_eq!(Effect::between(Some(&pod(before, 0.0)), &pod(after, mem), running), effect);
         (effect.restarted, effect.started, effect.stopped)
     }
 

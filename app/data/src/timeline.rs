@@ -142,7 +142,7 @@ pub struct ChangeRow {
     pub ended_ms: Option<u64>,
     /// The first few changed apps.
     pub apps: Vec<AppChange>,
-    /// The first few groups that were created or removed, or whose dependencies changed.
+    /// The first few groups that were created or removed, or whose settings changed.
     pub groups: Vec<ChangedGroup>,
     /// Number of changed apps and groups that are not listed.
     pub unlisted: u32,
@@ -151,13 +151,16 @@ pub struct ChangeRow {
     pub is_archived: bool,
 }
 
-/// A group that is created or removed, or whose dependencies change.
+/// A group that is created or removed, or whose settings change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangedGroup {
     pub id: String,
     pub kind: ChangeKind,
     /// The group's dependencies before and after the change.
     pub dependencies: (Vec<String>, Vec<String>),
+    /// Its `enforceRole` before and after the change.
+    #[serde(default)]
+    pub enforces_role: (bool, bool),
 }
 
 /// An app's definition before and after a change, as indented JSON. A side is empty if the app does not exist at that

@@ -115,8 +115,8 @@ pub trait ClusterBackend: FilesBackend + UseBackend {
     fn map(&self, query: MapQuery) -> BackendFuture<'_, AgentMap>;
     /// Says what would become of the tasks on agents that go away.
     fn what_if(&self, query: LossQuery) -> BackendFuture<'_, WhatIf>;
-    /// Returns the offers that a framework could get, as protobuf. Marathon makes its forecasts from them.
-    fn possible_offers(&self, framework: String) -> BackendFuture<'_, Vec<u8>>;
+    /// Returns the offers that a framework could get in a role, as protobuf. Marathon makes its forecasts from them.
+    fn possible_offers(&self, framework: String, role: String) -> BackendFuture<'_, Vec<u8>>;
     /// Lists frameworks.
     fn frameworks(&self, query: ListQuery) -> BackendFuture<'_, Frameworks>;
     /// Returns one framework.

@@ -90,14 +90,23 @@ pub fn short_task(id: &str) -> String {
     text
 }
 
-/// What tells a task from the others of its app: "f1a121be", and "f1a121be.2" for the instance's second run.
+/// What tells a task from the others of its app: "f1a121be", and "f1a121be.2" for the instance's second run. In a pod
+/// it has the name of the container: "f1a121be.nginx".
 pub fn task_tag(id: &str) -> String {
     let rest = id.rsplit_once(".instance-").map_or(id, |(_, rest)| rest);
     let start = rest.split(['-', '.']).next().unwrap_or(rest);
-    match rest.rsplit_once("._app.") {
-        Some((_, run)) if run != "1" => format!("{start}.{run}"),
-        _ => start.to_owned(),
-    }
+    let (container, run) = container_and_run(id).unzip();
+    let parts = [Some(start), container.filter(|it| *it != "_app"), run.filter(|it| *it != "1")];
+    parts.into_iter().flatten().collect::<Vec<_>>().join(".")
+}
+
+/// The name of the container that a task of a pod runs.
+pub fn container_of(id: &str) -> Option<&str> {
+    container_and_run(id).map(|(name, _)| name).filter(|name| *name != "_app")
+}
+
+fn container_and_run(id: &str) -> Option<(&str, &str)> {
+    id.rsplit_once(".instance-")?.1.split_once('.')?.1.split_once('.')
 }
 
 /// Shortens `text` to at most `max_chars` characters by removing its middle: "legacy-monolit…red-to-rename".

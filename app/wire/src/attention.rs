@@ -358,6 +358,34 @@ pub enum Shortage {
     },
     /// No agent has resources of a role that the app accepts.
     Role,
+    /// With one more instance, its role would consume more than its quota allows.
+    QuotaLimit {
+        /// The role.
+        role: String,
+        /// The name of the resource, such as `cpus`.
+        resource: String,
+        /// What one instance needs.
+        needed: f64,
+        /// The most that the role gets.
+        limit: f64,
+    },
+    /// The master does not let Marathon use its role.
+    RoleRefused {
+        /// The role.
+        role: String,
+    },
+    /// No agent that is otherwise suitable has enough free GPUs.
+    Gpus,
+    /// The suitable agents have free GPUs, and the app's label keeps it away from those.
+    SparesGpus,
+    /// It needs a Docker engine, and no agent has one.
+    NoDockerEngine,
+    /// It runs a command without an image, and no agent does that.
+    NoMesosContainerizer,
+    /// The agents are too old for pods, images of type MESOS and GPUs.
+    AgentTooOld,
+    /// The agents are in another region than the master, and no constraint names a region.
+    RemoteRegion,
     /// The only suitable agents are being drained, or are due for maintenance.
     Maintenance,
     /// No agent offers anything that the app may use.
@@ -416,6 +444,11 @@ pub enum Fix {
     SeeVolumes {
         /// Its host name.
         host: String,
+    },
+    /// Look at the quota of a role, which an operator can raise.
+    SeeQuota {
+        /// The role.
+        role: String,
     },
     /// Restore a snapshot.
     Restore {

@@ -1,9 +1,9 @@
 //! The one rule by which the values of a definition that look like passwords are hidden, in the API's differences and on
 //! every page of the consoles.
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
-
-use crate::marathon::App;
 
 /// If an environment variable's name contains one of these words, the variable's value is hidden.
 const SECRETS: [&str; 6] = ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "PRIVATE"];
@@ -64,10 +64,10 @@ pub fn is_secret(name: &str) -> bool {
     SECRETS.iter().any(|part| name.contains(part))
 }
 
-/// `app` with its secrets hidden. One that has another value in `other` gets a fourth dot, so that a comparison of the
+/// A definition with its secrets hidden. One that has another value in `other` gets a fourth dot, so that a comparison of the
 /// two still shows that it has changed.
-pub fn masked(app: &App, other: &App) -> App {
-    let [real, other] = [app, other].map(|app| serde_json::to_value(app).unwrap_or_default());
+pub fn masked<T: Serialize + DeserializeOwned + Default>(definition: &T, other: &T) -> T {
+    let [real, other] = [definition, other].map(|it| serde_json::to_value(it).unwrap_or_default());
     let mut shown = without_secrets("", &real);
     mark_changed(&mut shown, &real, &other);
     serde_json::from_value(shown).unwrap_or_default()
@@ -96,6 +96,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::marathon::App;
 
     #[test]
     fn a_changed_password_is_hidden_and_still_differs() {

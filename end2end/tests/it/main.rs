@@ -40,6 +40,7 @@ mod other_machine;
 mod overview;
 mod packages;
 mod placement;
+mod pods_console;
 mod registries;
 mod reservations;
 mod residents;

@@ -282,13 +282,13 @@ async fn end_and_begin_again(browser: &Browser) -> Result<()> {
 }
 
 /// Types a line, and waits for its output and the next prompt.
-async fn run(browser: &Browser, line: &str, output: &str) -> Result<()> {
+pub(crate) async fn run(browser: &Browser, line: &str, output: &str) -> Result<()> {
     browser.keys(&format!("{line}\n")).await?;
     shows(browser, output).await?;
     prompt(browser).await
 }
 
-async fn prompt(browser: &Browser) -> Result<()> {
+pub(crate) async fn prompt(browser: &Browser) -> Result<()> {
     screen(browser, "a prompt", |text| text.trim_end().ends_with(['#', '$'])).await
 }
 

@@ -126,6 +126,7 @@ pub(super) fn cluster_routes() -> Router {
         .route("/tasks", get(tasks))
         .route("/zookeeper", get(znode))
         .route("/roles", get(roles))
+.route(super::roles::ROUTE, get(super::roles::list))
         .route(
             "/maintenance",
             get(|backend: Shared, RawQuery(query): RawQuery| async move {
@@ -166,7 +167,8 @@ fn placement_routes() -> Router {
         }
     };
     let offers = |backend: Shared, RawQuery(query): RawQuery| async move {
-        match backend.possible_offers(value(query.as_deref(), "framework")).await {
+        let [framework, role] = ["framework", "role"].map(|it| value(query.as_deref(), it));
+        match backend.possible_offers(framework, role).await {
             Ok(offers) => ([(CONTENT_TYPE, "application/x-protobuf")], offers).into_response(),
             Err(error) => refusal(&error),
         }

@@ -20,6 +20,7 @@ mod overview;
 mod preview;
 mod records;
 mod review;
+mod roles;
 mod rollout;
 mod rows;
 mod sandbox;
@@ -58,6 +59,7 @@ use super::attention::masters::Masters;
 use super::attention::{About, Peer, Reader, failure};
 use super::files::{Download, DownloadRequest};
 use super::forecast::PossibleOffers;
+use super::roles::{Roles, Standing};
 use super::usage::Usage;
 use super::volume_use::{self, Measure};
 
@@ -120,6 +122,7 @@ pub struct AppsConsole {
     mesos: Option<Peer>,
     offers: Option<PossibleOffers>,
     measures: Option<Peer<Measure>>,
+    standings: Option<Peer<Standing>>,
     forecasts: forecast::Worker,
     edge: Option<Edge>,
     output: output::LastLines,
@@ -148,6 +151,7 @@ impl AppsConsole {
             mesos: None,
             offers: None,
             measures: None,
+            standings: None,
             forecasts: forecast::Worker::default(),
             edge: None,
             output: output::LastLines::default(),
@@ -177,6 +181,7 @@ impl AppsConsole {
         Self {
             offers: Some(PossibleOffers::new(mesos.other.clone())),
             measures: Some(Peer::at(mesos.other.clone(), volume_use::PATH)),
+            standings: Some(Peer::at(mesos.other.clone(), super::roles::PATH)),
             mesos: Some(mesos),
             ..self
         }
@@ -218,8 +223,9 @@ impl AppsConsole {
         let Some(task) = TaskId::named(task) else { return };
         detail.task = self.task(snapshot, app, &task).await;
         let found = snapshot.apps.get(app).zip(snapshot.instance_of_task(&task));
-        let concern =
-            found.and_then(|(app, it)| Diagnosis::new(snapshot, now).of_instance(app, it));
+        let concern = found.and_then(|(app, it)| {
+            Diagnosis::new(snapshot, now, Roles::default()).of_instance(app, it)
+        });
         let concerns = Vec::from_iter(concern);
         detail.attention = Attention { total: concerns.len(), concerns, unanswered: None };
     }
@@ -260,13 +266,15 @@ impl AppsBackend for AppsConsole {
             let (snapshot, now) = self.state()?;
             let mut list = list::apps(&snapshot, now, &query, self.row_use(&snapshot));
             let group = query.group.as_deref().filter(|group| *group != "/");
-            let about =
-                group.and_then(|id| PathId::parse(id).ok()).map_or(About::Cluster, About::Apps);
-            let (attention, ()) = tokio::join!(
+            let group = group.and_then(|id| PathId::parse(id).ok());
+            let about = group.clone().map_or(About::Cluster, About::Apps);
+            let (role, attention, ()) = tokio::join!(
+                async { self.group_role(&snapshot, group.as_ref()?).await },
                 self.attention_in(&snapshot, now, about, Reader::Page),
                 self.diagnose_rows(&snapshot, now, &mut list.page.rows),
             );
             Ok(AppList {
+                role,
                 attention,
                 disk_full,
                 log_problem,
@@ -306,6 +314,10 @@ impl AppsBackend for AppsConsole {
                         self.latest_events(&snapshot, &id, overview::EVENTS),
                         self.last_output(&snapshot, &id)
                     );
+                }
+                AppPart::All | AppPart::Debug if detail.queue.is_some() => {
+                    let diagnosis = self.diagnosis(&snapshot, now, Reader::Page).await;
+                    detail.no_place = snapshot.apps.get(&id).and_then(|it| diagnosis.shortage(it));
                 }
                 AppPart::Logs => {
                     let (events, tasks) = tokio::join!(

@@ -334,8 +334,8 @@ impl ClusterBackend for ClusterConsole {
         Box::pin(self.what_if_lost(query))
     }
 
-    fn possible_offers(&self, framework: String) -> BackendFuture<'_, Vec<u8>> {
-        self.read(|snapshot| what_if::possible_offers(snapshot, &framework))
+    fn possible_offers(&self, framework: String, role: String) -> BackendFuture<'_, Vec<u8>> {
+        self.read(|snapshot| what_if::possible_offers(snapshot, &framework, &role))
     }
 
     fn framework(&self, query: FrameworkQuery) -> BackendFuture<'_, FrameworkDetail> {

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use console_data::{Loss, LossQuery, Unforeseen, escape};
 use marathon_core::offer::Offer;
 use marathon_core::scheduler_api::offer_from_v1;
-use model::{FrameworkId, Scalar};
+use model::{FrameworkId, Role, Scalar};
 use prost::Message as _;
 use proto::mesos::v1;
 use tokio::sync::Mutex;
@@ -40,6 +40,9 @@ pub(crate) struct SupplyMessage {
     /// In thousandths, by the name of the resource.
     #[prost(btree_map = "string, int64", tag = "100")]
     pub(crate) kept_free: BTreeMap<String, i64>,
+    /// The fault domain of the master.
+    #[prost(message, optional, tag = "101")]
+    pub(crate) home: Option<v1::DomainInfo>,
 }
 
 /// The offers, and how much of them the guarantees of other roles keep free.
@@ -52,9 +55,9 @@ pub(crate) struct Supply {
 #[derive(Clone)]
 pub(crate) struct PossibleOffers {
     master: OtherLeader,
-    /// The latest answer, and when its request began. Locked during a request, so that all who come meanwhile share the
+    /// The latest answer, its role, and when its request began. Locked during a request, so that all who come meanwhile share the
     /// next one.
-    latest: Arc<Mutex<Option<(Instant, Answer)>>>,
+    latest: Arc<Mutex<Option<(Instant, Role, Answer)>>>,
 }
 
 impl PossibleOffers {
@@ -63,29 +66,38 @@ impl PossibleOffers {
     }
 
     /// The offers as they are no earlier than now.
-    pub(crate) async fn ask(&self, framework: &FrameworkId) -> Answer {
+    pub(crate) async fn ask(&self, framework: &FrameworkId, role: &Role) -> Answer {
         let asked = Instant::now();
         let answer = async {
             let mut latest = self.latest.lock().await;
-            if let Some((_, answer)) = latest.as_ref().filter(|(began, _)| *began > asked) {
+            if let Some((.., answer)) =
+                latest.as_ref().filter(|(began, of, _)| *began > asked && of == role)
+            {
                 return answer.clone();
             }
-            latest.insert((Instant::now(), self.fetch(framework).await)).1.clone()
+            latest
+                .insert((Instant::now(), role.clone(), self.fetch(framework, role).await))
+                .2
+                .clone()
         };
         timeout(OFFERS_TIMEOUT, answer).await.unwrap_or(Err(Unforeseen::NoAnswer))
     }
 
-    async fn fetch(&self, framework: &FrameworkId) -> Answer {
-        let uri = format!("/ui/api/v1{OFFERS_PATH}?framework={}", escape(framework.as_str()));
+    async fn fetch(&self, framework: &FrameworkId, role: &Role) -> Answer {
+        let uri = format!(
+            "/ui/api/v1{OFFERS_PATH}?framework={}&role={}",
+            escape(framework.as_str()),
+            escape(role.as_str())
+        );
         let body = answer(&self.master, Request::get(uri).body(Bytes::new())).await?;
-        let SupplyMessage { offers, kept_free } =
+        let SupplyMessage { offers, kept_free, home } =
             SupplyMessage::decode(body).map_err(|_| Unforeseen::Unsupported)?;
         let kept_free = kept_free
             .into_iter()
             .filter_map(|(name, amount)| Some((name, Scalar::from_thousandths(amount)?)))
             .collect();
         Ok(Arc::new(Supply {
-            offers: offers.iter().filter_map(|it| offer_from_v1(it, None)).collect(),
+            offers: offers.iter().filter_map(|it| offer_from_v1(it, home.as_ref())).collect(),
             kept_free,
         }))
     }

@@ -54,11 +54,12 @@ impl Fields {
 
     /// The change that the form requests.
     fn change(&self, action: &str, lang: Lang) -> Result<Change, ConsoleError> {
+        let is_pod = self.get("pod") == self.get("subject");
         match action {
             "create" => Ok(Change::Create { definition: self.get("definition").to_owned() }),
-            "scale" => Ok(Change::Scale { app: self.app()?, instances: self.instances()? }),
-            "suspend" => Ok(Change::Scale { app: self.app()?, instances: 0 }),
-            "restart" => Ok(Change::Restart { app: self.app()? }),
+            "scale" => Ok(Change::Scale { app: self.app()?, is_pod, instances: self.instances()? }),
+            "suspend" => Ok(Change::Scale { app: self.app()?, is_pod, instances: 0 }),
+            "restart" => Ok(Change::Restart { app: self.app()?, is_pod }),
             "reset-delay" => Ok(Change::ResetDelay { app: self.app()? }),
             "strategy" => match StrategyForm::from_pairs(&self.0).map(|form| form.parse()) {
                 Some(Ok(strategy)) => Ok(Change::set_strategy(self.app()?, &strategy)),
@@ -70,7 +71,7 @@ impl Fields {
                 let (app, typed) = (self.app()?, self.get("typed").trim());
                 let name = app.rsplit('/').next().unwrap_or_default();
                 if typed == app || typed == name {
-                    Ok(Change::Destroy { app })
+                    Ok(Change::Destroy { app, is_pod })
                 } else {
                     Err(refused(format!("type `{name}` to destroy {app}")))
                 }
@@ -165,7 +166,7 @@ fn refused(message: String) -> ConsoleError {
 fn redirect_target(change: &Change, outcome: &Outcome) -> String {
     match change {
         Change::Scale { app, .. }
-        | Change::Restart { app }
+        | Change::Restart { app, .. }
         | Change::ResetDelay { app }
         | Change::Apply { app, .. }
         | Change::Kill { app, .. } => format!("/ui/apps{app}"),
@@ -173,7 +174,7 @@ fn redirect_target(change: &Change, outcome: &Outcome) -> String {
         Change::CreateGroup { group: id }
         | Change::ScaleGroup { group: id, .. }
         | Change::DestroyGroup { group: id }
-        | Change::Destroy { app: id } => match parent_of(id) {
+        | Change::Destroy { app: id, .. } => match parent_of(id) {
             "/" => "/ui/apps".to_owned(),
             group => format!("/ui/apps?group={group}"),
         },
@@ -391,11 +392,11 @@ mod tests {
         let app = "/prod/web".to_owned();
         assert_eq!(
             change("scale", "subject=%2Fprod%2Fweb&typed=+3+"),
-            Ok(Change::Scale { app: app.clone(), instances: 3 })
+            Ok(Change::Scale { app: app.clone(), is_pod: false, instances: 3 })
         );
         assert_eq!(
             change("restart", "subject=%2Fprod%2Fweb"),
-            Ok(Change::Restart { app: app.clone() })
+            Ok(Change::Restart { app: app.clone(), is_pod: false })
         );
         let tasks = vec!["a.1".to_owned(), "a.2".to_owned()];
         assert_eq!(
@@ -403,7 +404,7 @@ mod tests {
             Ok(Change::Kill { app: "/a".to_owned(), tasks, scales: true })
         );
         for typed in ["web", "%2Fprod%2Fweb"] {
-            let expected = Ok(Change::Destroy { app: app.clone() });
+            let expected = Ok(Change::Destroy { app: app.clone(), is_pod: false });
             assert_eq!(
                 change("destroy", &format!("subject=%2Fprod%2Fweb&typed={typed}")),
                 expected

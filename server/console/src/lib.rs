@@ -24,6 +24,7 @@ mod masters;
 mod other_leader;
 mod pages;
 mod request;
+mod roles;
 #[cfg(test)]
 mod samples;
 mod security;

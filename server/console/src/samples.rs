@@ -326,7 +326,7 @@ impl ClusterBackend for SampleCluster {
         ready(Ok(Default::default()))
     }
 
-    fn possible_offers(&self, _: String) -> BackendFuture<'_, Vec<u8>> {
+    fn possible_offers(&self, _: String, _: String) -> BackendFuture<'_, Vec<u8>> {
         ready(Ok(Vec::new()))
     }
 

@@ -11,6 +11,7 @@ use crate::i18n::{AppWords, InstanceWords, deployments, instances};
 /// The details of an app or deployment that an action dialog needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Facts {
+    pub(crate) is_pod: bool,
     /// Desired number of instances of the app.
     pub(crate) instances: u32,
     /// Apps that the deployment changes.
@@ -130,18 +131,19 @@ impl Action {
     }
 
     /// Builds the change request from the user's input; `None` while the input is incomplete or invalid.
-    pub(super) fn change(&self, subject: &str, typed: &str) -> Option<Change> {
+    pub(super) fn change(&self, subject: &str, is_pod: bool, typed: &str) -> Option<Change> {
         let app = subject.to_owned();
         match self {
             Self::Scale(_) => {
                 let instances = typed.trim().parse().ok()?;
-                Some(Change::Scale { app, instances })
+                Some(Change::Scale { app, is_pod, instances })
             }
-            Self::Suspend => Some(Change::Scale { app, instances: 0 }),
-            Self::Restart => Some(Change::Restart { app }),
+            Self::Suspend => Some(Change::Scale { app, is_pod, instances: 0 }),
+            Self::Restart => Some(Change::Restart { app, is_pod }),
             Self::Destroy => {
                 let name = last_part(subject);
-                (typed.trim() == name || typed.trim() == subject).then_some(Change::Destroy { app })
+                (typed.trim() == name || typed.trim() == subject)
+                    .then_some(Change::Destroy { app, is_pod })
             }
             Self::Rollback { .. } => Some(Change::Rollback { deployment: app }),
             Self::Restore(side, version) => timeline::confirms_restore(subject, typed)
@@ -162,9 +164,9 @@ pub(super) fn last_part(id: &str) -> &str {
 pub(crate) fn done(change: &Change) -> Done {
     match change {
         Change::Create { .. } => Done::Created(String::new()),
-        Change::Scale { app, instances } => Done::Scaled(app.clone(), *instances),
-        Change::Restart { app } => Done::Restarted(app.clone()),
-        Change::Destroy { app } => Done::Destroyed(app.clone()),
+        Change::Scale { app, instances, .. } => Done::Scaled(app.clone(), *instances),
+        Change::Restart { app, .. } => Done::Restarted(app.clone()),
+        Change::Destroy { app, .. } => Done::Destroyed(app.clone()),
         Change::CreateGroup { group } => Done::Created(group.clone()),
         Change::ScaleGroup { group, .. } => Done::GroupScaled(group.clone()),
         Change::DestroyGroup { group } => Done::Destroyed(group.clone()),
@@ -188,16 +190,16 @@ mod tests {
     fn scale_requires_a_whole_number_and_destroy_requires_the_app_name() {
         let scale = Action::Scale(1);
         assert_eq!(
-            scale.change("/a", " 3 "),
-            Some(Change::Scale { app: "/a".to_owned(), instances: 3 })
+            scale.change("/a", false, " 3 "),
+            Some(Change::Scale { app: "/a".to_owned(), is_pod: false, instances: 3 })
         );
         for invalid in ["", "-1", "1.5", "many"] {
-            assert_eq!(scale.change("/a", invalid), None, "{invalid}");
+            assert_eq!(scale.change("/a", false, invalid), None, "{invalid}");
         }
-        let destroyed = Some(Change::Destroy { app: "/prod/web".to_owned() });
-        assert_eq!(Action::Destroy.change("/prod/web", "web"), destroyed);
-        assert_eq!(Action::Destroy.change("/prod/web", "/prod/web"), destroyed);
-        assert_eq!(Action::Destroy.change("/prod/web", "prod"), None);
+        let destroyed = Some(Change::Destroy { app: "/prod/web".to_owned(), is_pod: false });
+        assert_eq!(Action::Destroy.change("/prod/web", false, "web"), destroyed);
+        assert_eq!(Action::Destroy.change("/prod/web", false, "/prod/web"), destroyed);
+        assert_eq!(Action::Destroy.change("/prod/web", false, "prod"), None);
     }
 
     #[test]
@@ -227,7 +229,7 @@ mod tests {
         assert_eq!(killed, Action::Kill { tasks: tasks.clone(), scales_to: None });
         let scaled = Action::from_query("task=a.1&task=a.2&modal=kill-scale", facts()).unwrap();
         assert_eq!(
-            scaled.change("/a", ""),
+            scaled.change("/a", false, ""),
             Some(Change::Kill { app: "/a".to_owned(), tasks, scales: true })
         );
         assert!(scaled.question(Lang::En, "/a").ends_with("scale the application to 1?"));

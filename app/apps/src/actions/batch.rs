@@ -2,7 +2,7 @@
 
 mod parts;
 
-use console_data::{AppsQuery, GroupRow};
+use console_data::{AppRow, AppsQuery, GroupRow};
 use kit::boot::{Boot, Lang};
 use kit::components::{Dialog, FormFields, Modal, Toasts, focus_on};
 use kit::lazy_dialog;
@@ -26,6 +26,8 @@ pub(crate) fn BatchDialogs(
     list: Memo<AppsQuery>,
     /// The group being viewed and its listed subgroups.
     groups: Memo<Vec<GroupRow>>,
+    /// The listed apps and pods.
+    rows: Memo<Vec<AppRow>>,
     /// Called with the id of each app or group whose request was accepted.
     on_accepted: Callback<String>,
 ) -> impl IntoView {
@@ -48,14 +50,22 @@ pub(crate) fn BatchDialogs(
     });
     let finish = Callback::new(move |batch: Batch| {
         // Navigate only if this dialog is still open. The user may have left it while the requests were in flight.
-        if requested.get_untracked().as_ref() == Some(&batch) {
+        if requested
+            .get_untracked()
+            .is_some_and(|it| it.operation == batch.operation && it.subjects == batch.subjects)
+        {
             let options =
                 NavigateOptions { replace: true, scroll: false, ..NavigateOptions::default() };
             navigate(&batch.success_url(list.get_untracked()), options);
         }
     });
     move || {
-        let state = State::new(shown.get()?, on_accepted, finish);
+        let mut batch = shown.get()?;
+        rows.with_untracked(|rows| {
+            let pods = rows.iter().filter(|row| row.is_pod && batch.subjects.contains(&row.id));
+            batch.pods.extend(pods.map(|row| row.id.clone()));
+        });
+        let state = State::new(batch, on_accepted, finish);
         let props = BatchDialogProps { state, list, group, close };
         Some(lazy_dialog!(dialogs, BatchDialog(props: BatchDialogProps)))
     }
@@ -149,6 +159,7 @@ fn BatchDialog(
     let mut fields = vec![("list".to_owned(), list.with_untracked(AppsQuery::to_query))];
     fields
         .extend(state.batch.get_value().subjects.into_iter().map(|id| ("subject".to_owned(), id)));
+    fields.extend(state.batch.get_value().pods.into_iter().map(|id| ("pod".to_owned(), id)));
     let submit = move |event: SubmitEvent| {
         event.prevent_default();
         state.submit();

@@ -1,6 +1,6 @@
 //! Changes to apps and deployments. Each is one request to Marathon's public API, and can be shown as a `curl` command.
 
-use console_data::{Side, escape};
+use console_data::{Side, escape, is_pod_text};
 use kit::api::FailedChange;
 use wire::strategy::Strategy;
 
@@ -11,7 +11,7 @@ use crate::definition::Update;
 /// A change to an app or a deployment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
-    /// Creates an app from the JSON that the user entered.
+    /// Creates an app or a pod from the JSON that the user entered.
     Create {
         /// The definition as JSON.
         definition: String,
@@ -20,6 +20,8 @@ pub enum Change {
     Scale {
         /// Id of the app.
         app: String,
+        /// Whether it is a pod.
+        is_pod: bool,
         /// The new instance count.
         instances: u32,
     },
@@ -27,11 +29,15 @@ pub enum Change {
     Restart {
         /// Id of the app.
         app: String,
+        /// Whether it is a pod.
+        is_pod: bool,
     },
     /// Destroys the app and stops all its instances.
     Destroy {
         /// Id of the app.
         app: String,
+        /// Whether it is a pod.
+        is_pod: bool,
     },
     /// Creates an empty group.
     CreateGroup {
@@ -66,6 +72,8 @@ pub enum Change {
     Apply {
         /// Id of the app.
         app: String,
+        /// Whether it is a pod.
+        is_pod: bool,
         /// The changes.
         update: Update,
     },
@@ -105,13 +113,26 @@ impl Change {
     pub fn request(&self, force: bool) -> (&'static str, String, Option<String>) {
         let (method, path, body) = match self {
             Self::Create { definition } => {
-                ("POST", "/v2/apps".to_owned(), Some(definition.clone()))
+                let path = if is_pod_text(definition.as_bytes()) { "/v2/pods" } else { "/v2/apps" };
+                ("POST", path.to_owned(), Some(definition.clone()))
             }
-            Self::Scale { app, instances } => {
+            Self::Scale { app, is_pod: true, instances } => (
+                "PATCH",
+                format!("/v2/pods{app}"),
+                Some(format!("{{\"scaling\": {{\"instances\": {instances}}}}}")),
+            ),
+            Self::Restart { app, is_pod: true } => {
+                ("POST", format!("/v2/pods{app}::restart"), None)
+            }
+            Self::Destroy { app, is_pod: true } => ("DELETE", format!("/v2/pods{app}"), None),
+            Self::Apply { app, is_pod: true, update } => {
+                ("PUT", format!("/v2/pods{app}"), Some(update.body.clone()))
+            }
+            Self::Scale { app, instances, .. } => {
                 ("PUT", format!("/v2/apps{app}"), Some(format!("{{\"instances\": {instances}}}")))
             }
-            Self::Restart { app } => ("POST", format!("/v2/apps{app}/restart"), None),
-            Self::Destroy { app } => ("DELETE", format!("/v2/apps{app}"), None),
+            Self::Restart { app, .. } => ("POST", format!("/v2/apps{app}/restart"), None),
+            Self::Destroy { app, .. } => ("DELETE", format!("/v2/apps{app}"), None),
             Self::CreateGroup { group } => {
                 let body = serde_json::json!({ "id": group }).to_string();
                 ("POST", "/v2/groups".to_owned(), Some(body))
@@ -124,7 +145,7 @@ impl Change {
             Self::SetStrategy { app, strategy } => {
                 ("PUT", format!("/ekiden/v1/strategies{app}"), Some(strategy.clone()))
             }
-            Self::Apply { app, update } => {
+            Self::Apply { app, update, .. } => {
                 let query = if update.is_whole { "?partialUpdate=false" } else { "" };
                 ("PUT", format!("/v2/apps{app}{query}"), Some(update.body.clone()))
             }
@@ -246,7 +267,7 @@ mod tests {
     use super::*;
 
     fn scale() -> Change {
-        Change::Scale { app: "/prod/nginx".to_owned(), instances: 2 }
+        Change::Scale { app: "/prod/nginx".to_owned(), is_pod: false, instances: 2 }
     }
 
     #[test]
@@ -262,7 +283,7 @@ mod tests {
             curl("", &quoted)
         );
         assert_eq!(
-            curl("", &Change::Restart { app: "/a".to_owned() }),
+            curl("", &Change::Restart { app: "/a".to_owned(), is_pod: false }),
             "curl -X POST /v2/apps/a/restart"
         );
     }
@@ -271,7 +292,7 @@ mod tests {
     fn force_is_added_to_the_query_string_except_for_rollbacks() {
         assert_eq!(scale().request(true).1, "/v2/apps/prod/nginx?force=true");
         let update = Update { body: "{}".to_owned(), is_whole: true };
-        let apply = Change::Apply { app: "/a".to_owned(), update };
+        let apply = Change::Apply { app: "/a".to_owned(), is_pod: false, update };
         assert_eq!(apply.request(true).1, "/v2/apps/a?partialUpdate=false&force=true");
         assert!(curl("", &apply).starts_with("curl -X PUT '/v2/apps/a?partialUpdate=false' "));
         let rollback = Change::Rollback { deployment: "d".to_owned() };

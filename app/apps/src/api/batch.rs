@@ -70,6 +70,8 @@ pub struct Batch {
     pub operation: Operation,
     /// Ids of the apps, or the id of the group.
     pub subjects: BTreeSet<String>,
+    /// Those of them that are pods.
+    pub pods: BTreeSet<String>,
 }
 
 impl Batch {
@@ -85,7 +87,7 @@ impl Batch {
         } else {
             [values("app").next().unwrap_or_else(|| folder.to_owned())].into()
         };
-        (!subjects.is_empty()).then_some(Self { operation, subjects })
+        (!subjects.is_empty()).then_some(Self { operation, subjects, pods: BTreeSet::new() })
     }
 
     /// Id of the target group, for a group operation.
@@ -129,6 +131,7 @@ impl Batch {
         if !is_id(&id) {
             return Err(folders::invalid_id(lang, &id));
         }
+        let is_pod = self.pods.contains(&id);
         Ok(match self.operation {
             Operation::NewGroup => Change::CreateGroup { group: id },
             Operation::ScaleGroup => {
@@ -139,13 +142,13 @@ impl Batch {
             }
             Operation::SuspendGroup => Change::ScaleGroup { group: id, factor: 0.into() },
             Operation::DestroyGroup => Change::DestroyGroup { group: id },
-            Operation::RestartApps => Change::Restart { app: id },
+            Operation::RestartApps => Change::Restart { app: id, is_pod },
             Operation::ScaleApps => {
                 let instances = input.parse().map_err(|_| AppWords::of(lang).scale_invalid)?;
-                Change::Scale { app: id, instances }
+                Change::Scale { app: id, is_pod, instances }
             }
-            Operation::SuspendApps => Change::Scale { app: id, instances: 0 },
-            Operation::DestroyApps => Change::Destroy { app: id },
+            Operation::SuspendApps => Change::Scale { app: id, is_pod, instances: 0 },
+            Operation::DestroyApps => Change::Destroy { app: id, is_pod },
         })
     }
 

@@ -24,7 +24,11 @@ pub fn request(changes: &[Change]) -> Option<Request> {
         Change::ScaleGroup { group, .. } => FitQuery::Group(group.clone()),
         _ => return None,
     };
-    let (_, _, body) = first.request(false);
+    let body = match first {
+        // One body has to serve for apps and pods.
+        Change::Scale { instances, .. } => Some(format!("{{\"instances\": {instances}}}")),
+        _ => first.request(false).2,
+    };
     Some((query, body?))
 }
 

@@ -5,7 +5,8 @@ use kit::api::FailedChange;
 
 use crate::definition::Update;
 
-/// Returns the definition before and after an update, without applying it.
+/// Returns the definition before and after an update, without applying it. With an empty `app`, the update is a new
+/// definition.
 ///
 /// # Errors
 ///

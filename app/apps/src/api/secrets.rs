@@ -85,7 +85,7 @@ pub(crate) fn moved(
         Update { body: json!({"env": env, "secrets": secrets}).to_string(), is_whole: false };
     Ok(vec![
         Change::SetSecret { path, value, restarts: false },
-        Change::Apply { app: app.id.clone(), update },
+        Change::Apply { app: app.id.clone(), is_pod: false, update },
     ])
 }
 

@@ -88,9 +88,7 @@ pub(super) fn Head(detail: Memo<AppDetail>, id: Memo<String>) -> impl IntoView {
 pub(super) fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
     let tally = Memo::new(move |_| detail.with(shown_tally));
     let has_checks = Memo::new(move |_| {
-        detail.with(|it| {
-            it.versions.first().is_some_and(|it| !it.definition.health_checks.is_empty())
-        })
+        detail.with(|it| it.versions.first().is_some_and(|it| it.definition.has_health_checks()))
     });
     let labels = Memo::new(move |_| detail.with(|detail| detail.row.labels.clone()));
     let labels = move || labels.with(|all| kit::components::labels(all));
@@ -99,7 +97,7 @@ pub(super) fn Bar(detail: Memo<AppDetail>) -> impl IntoView {
             <HealthBar tally=tally is_large=true/>
             <span class="row gap-4 cnt">{move || numbers(tally.get(), has_checks.get())}</span>
             <span class="grow"></span>
-            <span class="row">{labels}</span>
+            <span class="row">{move || detail.with(|it| it.row.is_pod).then(|| view! { <span class="badge" data-testid="pod">{AppWords::here().pod}</span> })}{labels}</span>
         </div>
     }
 }

@@ -1,11 +1,45 @@
 //! Applies the fix that "Needs attention" proposes to a definition.
 
-use serde_json::Value;
+use console_data::Definition;
+use serde_json::{Value, json};
 use wire::attention::{Fix, Resource};
 use wire::marathon::App;
 
-/// `app` with `fix` applied; `None` if that is no change of a definition.
-pub fn fixed(app: &App, fix: &Fix) -> Option<App> {
+/// `definition` with `fix` applied; `None` if that is no change of a definition.
+pub fn fixed(definition: &Definition, fix: &Fix) -> Option<Definition> {
+    match definition {
+        Definition::App(app) => fixed_app(app, fix).map(|it| Definition::App(Box::new(it))),
+        Definition::Pod(pod) => fixed_pod(pod.clone(), fix).map(Definition::Pod),
+    }
+}
+
+/// No amount is proposed for a pod, since a fix does not name a container.
+fn fixed_pod(mut pod: Value, fix: &Fix) -> Option<Value> {
+    match fix {
+        Fix::Grow { volume, to } => {
+            let volume = pod
+                .get_mut("volumes")?
+                .as_array_mut()?
+                .iter_mut()
+                .find(|it| it["name"] == **volume)?;
+            *volume.pointer_mut("/persistent/size")? = (*to).into();
+        }
+        Fix::Pin { host } => {
+            let all = pod.pointer_mut("/scheduling/placement/constraints")?.as_array_mut()?;
+            all.push(json!({"fieldName": "hostname", "operator": "IS", "value": host}));
+        }
+        Fix::AnyPort => {
+            let containers = pod.get_mut("containers")?.as_array_mut()?.iter_mut();
+            let endpoints =
+                containers.filter_map(|it| it.get_mut("endpoints")?.as_array_mut()).flatten();
+            endpoints.filter_map(|it| it.get_mut("hostPort")).for_each(|port| *port = 0.into());
+        }
+        _ => return None,
+    }
+    Some(pod)
+}
+
+fn fixed_app(app: &App, fix: &Fix) -> Option<App> {
     let mut json = serde_json::to_value(app).ok()?;
     let name = |resource: &Resource| match resource {
         Resource::Cpus => "cpus",
@@ -45,8 +79,6 @@ pub fn fixed(app: &App, fix: &Fix) -> Option<App> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     fn apply(more: Value, fix: &Fix) -> Value {
@@ -64,6 +96,16 @@ mod tests {
             (&limited["mem"], limited["resourceLimits"]["mem"].as_f64()),
             (&json!(32.0), Some(256.0))
         );
+    }
+
+    #[test]
+    fn any_port_frees_the_host_ports_of_every_container() {
+        let pod = |port| {
+            Definition::Pod(
+                json!({"containers": [{}, {"endpoints": [{"hostPort": port}, {"containerPort": 80}]}]}),
+            )
+        };
+        assert_eq!(fixed(&pod(80), &Fix::AnyPort), Some(pod(0)));
     }
 
     #[test]

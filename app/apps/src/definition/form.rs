@@ -8,7 +8,7 @@ use super::network;
 use super::problem::{Problem, problem};
 use super::secrets::{self, FILE, KIND, SOURCE, TARGET};
 use super::volumes;
-use crate::json::{parse, remove, set};
+use crate::json::{parse, remove, set, value_at};
 
 /// A field of the form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -244,15 +244,15 @@ impl Form {
         let is_container_new = self.secret_files().len() != read.secret_files().len()
             || differs(Field::Image)
             || now != before;
-        if is_container_new { self.with_type(out) } else { out }
+        if is_container_new { self.with_type(out, keeps_mesos(text)) } else { out }
     }
 
     /// Sets the container type based on the image and volumes.
     ///
     /// If there is no image, the Docker options are removed. If that leaves the container empty, it is removed too.
-    fn with_type(&self, text: String) -> String {
+    fn with_type(&self, text: String, keeps_mesos: bool) -> String {
         let changed = if !self.value(Field::Image).is_empty() {
-            set(&text, &["container", "type"], "\"DOCKER\"")
+            set(&text, &["container", "type"], if keeps_mesos { "\"MESOS\"" } else { "\"DOCKER\"" })
         } else if !self.volume_entries().is_empty()
             || !self.secret_files().is_empty()
             || has_hidden_members(&text)
@@ -388,6 +388,15 @@ impl Form {
             && rows.iter().filter(|row| row.cells[0] == text).count() > 1;
         is_duplicate.then_some(Problem::Duplicate)
     }
+}
+
+/// Whether the type MESOS is meant, and does not only follow from the lack of an image.
+fn keeps_mesos(text: &str) -> bool {
+    let has = |keys: &[&str]| {
+        value_at(text, keys).is_some_and(|it| it.is_object() || it.as_f64() > Some(0.0))
+    };
+    value_at(text, &["container", "type"]).is_some_and(|it| it == "MESOS")
+        && (has(&["container", "docker"]) || has(&["container", "linuxInfo"]) || has(&["gpus"]))
 }
 
 /// Whether the container has members that the form does not show.

@@ -37,11 +37,36 @@ const TOMCAT: &str = r#"{
 }
 "#;
 
+const POD: &str = r#"{
+  "id": "site",
+  "scaling": { "kind": "fixed", "instances": 1 },
+  "containers": [
+    {
+      "name": "web",
+      "image": { "kind": "DOCKER", "id": "docker.io/nginx" },
+      "resources": { "cpus": 0.2, "mem": 32 },
+      "endpoints": [{ "name": "http", "containerPort": 80, "hostPort": 0 }],
+      "volumeMounts": [{ "name": "pages", "mountPath": "/usr/share/nginx/html" }]
+    },
+    {
+      "name": "clock",
+      "image": { "kind": "DOCKER", "id": "docker.io/busybox" },
+      "exec": { "command": { "shell": "while date | tee /pages/index.html; do sleep 5; done" } },
+      "resources": { "cpus": 0.1, "mem": 32 },
+      "volumeMounts": [{ "name": "pages", "mountPath": "/pages" }]
+    }
+  ],
+  "volumes": [{ "name": "pages" }],
+  "networks": [{ "mode": "container/bridge" }]
+}
+"#;
+
 /// Returns the named template, or a minimal definition if the name is unknown.
 pub fn template(name: &str) -> &'static str {
     match name {
         "nginx" => NGINX,
         "tomcat" => TOMCAT,
+        "pod" => POD,
         _ => BLANK,
     }
 }

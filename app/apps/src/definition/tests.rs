@@ -388,3 +388,36 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_form_keeps_a_mesos_container_and_what_it_does_not_show() {
+    let text = r#"{"id": "a", "role": "shop", "gpus": 1, "tty": true, "secrets": {"r": {"source": "/r"}}, "container":
+        {"type": "MESOS", "linuxInfo": {"seccomp": {"unconfined": true}}, "docker": {"image": "old", "pullConfig": {"secret": "r"}}}}"#;
+    let mut form = Form::read(text).unwrap();
+    form.put(Place::Field(Field::Image), "new".to_owned());
+    assert_eq!(form.write(text), text.replace("old", "new"));
+}
+
+#[test]
+fn a_pod_is_sent_whole_with_what_others_have_changed() {
+    let pod = |user: &str, instances: u32| {
+        format!(
+            r#"{{"id": "/p", "user": "{user}", "containers": [], "scaling": {{"instances": {instances}}}}}"#
+        )
+    };
+    let sent = update(&pod("a", 1), &pod("a", 5), &pod("b", 1)).unwrap();
+    let body: serde_json::Value = serde_json::from_str(&sent.body).unwrap();
+    assert_eq!(
+        (sent.is_whole, body),
+        (true, serde_json::json!({"user": "b", "containers": [], "scaling": {"instances": 5}}))
+    );
+    assert_eq!(update(&pod("a", 1), &pod("a", 5), &pod("a", 1)), None);
+}
+
+#[test]
+fn the_members_of_an_app_are_unknown_in_a_pod() {
+    assert_eq!(unknown(template("pod")), []);
+    let found = unknown(r#"{"instances": 2, "containers": [{"resources": {"memory": 1}}]}"#);
+    let found: Vec<_> = found.iter().map(|it| (&*it.path, it.meant)).collect();
+    assert_eq!(found, [("instances", None), ("containers.resources.memory", Some("mem"))]);
+}

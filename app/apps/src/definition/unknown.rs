@@ -20,20 +20,27 @@ pub struct Unknown {
 pub fn unknown(text: &str) -> Vec<Unknown> {
     let mut found = Vec::new();
     if let Some(root) = parse(text) {
-        collect("", &root, &mut found);
+        let members_at =
+            if root.member("containers").is_some() { pod_members_at } else { members_at };
+        collect("", &root, members_at, &mut found);
     }
     found
 }
 
-fn collect(prefix: &str, node: &Node, found: &mut Vec<Unknown>) {
+type MembersAt = fn(&str) -> Option<&'static [&'static str]>;
+
+fn collect(prefix: &str, node: &Node, members_at: MembersAt, found: &mut Vec<Unknown>) {
     let Some(known) = members_at(prefix) else { return };
-    node.items().iter().for_each(|item| collect(prefix, item, found));
+    node.items().iter().for_each(|item| collect(prefix, item, members_at, found));
     for member in node.members() {
         let (name, path) = (member.key.as_str(), format!("{prefix}{}", member.key));
         if known.contains(&name) {
-            collect(&format!("{path}."), &member.value, found);
+            collect(&format!("{path}."), &member.value, members_at, found);
         // A definition that was copied from an answer also has the members that describe its state.
-        } else if !(prefix.is_empty() && names::<m::App>().contains(&name)) {
+        } else if !(prefix.is_empty()
+            && !known.contains(&"containers")
+            && names::<m::App>().contains(&name))
+        {
             let meant =
                 known.iter().filter_map(|known| Some((distance(name, known)?, *known))).min();
             found.push(Unknown { path, meant: meant.map(|(_, known)| known) });
@@ -63,6 +70,26 @@ fn members_at(prefix: &str) -> Option<&'static [&'static str]> {
         "readinessChecks." => names::<m::PostedReadinessCheck>(),
         "unreachableStrategy." => names::<m::UnreachableWindow>(),
         "upgradeStrategy." => names::<m::PostedUpgradeStrategy>(),
+        _ => return None,
+    })
+}
+
+fn pod_members_at(prefix: &str) -> Option<&'static [&'static str]> {
+    Some(match prefix {
+        "" => names::<m::Pod>(),
+        "containers." => names::<m::PodContainer>(),
+        "containers.artifacts." => names::<m::PostedFetch>(),
+        "containers.endpoints." => names::<m::PodEndpoint>(),
+        "containers.exec." => names::<m::PodExec>(),
+        "containers.healthCheck." | "containers.check." => names::<m::PodCheck>(),
+        "containers.image." => names::<m::PodImage>(),
+        "containers.resources." | "executorResources." => names::<m::PodResources>(),
+        "containers.volumeMounts." => names::<m::PodVolumeMount>(),
+        "networks." => names::<m::PostedNetwork>(),
+        "scaling." => names::<m::PodScaling>(),
+        "scheduling." => names::<m::PodScheduling>(),
+        "scheduling.placement." => names::<m::PodPlacement>(),
+        "volumes." => names::<m::PodVolume>(),
         _ => return None,
     })
 }

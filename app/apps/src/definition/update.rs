@@ -37,6 +37,8 @@ pub fn update(original: &str, latest: &str, edited: &str) -> Option<Update> {
     if members.is_empty() && !is_whole {
         return None;
     }
+    // Marathon takes no part of a pod.
+    let is_whole = is_whole || old.member("containers").is_some();
     if is_whole {
         let untouched = names(&now).into_iter().filter(|key| !differs(key));
         members.extend(untouched.filter_map(|key| member_text(latest, &now, &key)));

@@ -1,5 +1,6 @@
 //! The definition while it is being edited, either in the form or as JSON.
 
+use console_data::is_pod;
 use kit::boot::Lang;
 use leptos::prelude::*;
 use wire::json_text::{self, Mistake};
@@ -20,6 +21,8 @@ pub(super) struct Draft {
     pub(super) is_json: RwSignal<bool>,
     /// The current definition.
     pub(super) definition: Memo<String>,
+    /// Whether it is a pod, or was one when it was last valid JSON.
+    pub(super) is_pod: Memo<bool>,
     /// The syntax error, if the definition is not valid JSON.
     pub(super) mistake: Memo<Option<Mistake>>,
     /// Fields whose errors are shown.
@@ -34,7 +37,8 @@ impl Draft {
     pub(super) fn new(initial: &str, is_json: bool) -> Self {
         let text = RwSignal::new(initial.to_owned());
         let form = RwSignal::new(read(initial));
-        let is_json = RwSignal::new(is_json);
+        let holds_pod = |text: &str| serde_json::from_str(text).ok().map(|json| is_pod(&json));
+        let is_json = RwSignal::new(is_json || holds_pod(initial) == Some(true));
         let definition = Memo::new(move |_| {
             if is_json.get() {
                 // Some editors add an invisible byte order mark.
@@ -44,9 +48,12 @@ impl Draft {
             }
         });
         let mistake = Memo::new(move |_| definition.with(|text| json::problem(text)));
+        let is_pod = Memo::new(move |last: Option<&bool>| {
+            definition.with(|text| holds_pod(text)).or(last.copied()).unwrap_or_default()
+        });
         let form_snapshot = StoredValue::new((String::new(), String::new()));
         let flagged = RwSignal::new(Vec::new());
-        Self { text, form, is_json, definition, mistake, flagged, form_snapshot }
+        Self { text, form, is_json, definition, is_pod, mistake, flagged, form_snapshot }
     }
 
     /// Returns true if the definition is not a valid JSON object.

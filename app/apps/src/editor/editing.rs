@@ -1,4 +1,4 @@
-//! Submits the dialog. Validates the definition first, then shows a review (only for an existing app), and finally
+//! Submits the dialog. Validates the definition first, then shows a review (unless it is a new app), and finally
 //! sends the request.
 
 use console_data::Review;
@@ -12,12 +12,13 @@ use super::rejection::Refused;
 use crate::api::{Change, Outcome, review, send};
 use crate::definition::{Update, is_other_app, update};
 use crate::form::Issue;
-use crate::i18n::FormWords;
+use crate::i18n::{FormWords, PodWords};
 
 /// The existing app that is being changed.
 #[derive(Debug, Clone)]
 pub(super) struct ExistingApp {
     pub(super) id: String,
+    pub(super) is_pod: bool,
     /// The definition when the dialog was opened.
     pub(super) text: String,
     /// The current definition, including changes by others.
@@ -64,7 +65,7 @@ impl Editing {
             let latest = existing.latest.get();
             let latest = latest.as_ref().unwrap_or(&existing.text);
             let update = update(&existing.text, latest, &definition)?;
-            Some(Change::Apply { app: existing.id.clone(), update })
+            Some(Change::Apply { app: existing.id.clone(), is_pod: existing.is_pod, update })
         })
     }
 
@@ -99,7 +100,8 @@ impl Editing {
     }
 
     /// Advances to the review, or sends the request. Calls `on_sent` on success.
-    pub(super) fn submit(self, words: &'static FormWords, on_sent: Callback<(Change, Outcome)>) {
+    pub(super) fn submit(self, lang: Lang, on_sent: Callback<(Change, Outcome)>) {
+        let words = FormWords::of(lang);
         if self.is_busy.get_untracked() || untrack(|| self.draft.is_broken()) {
             return;
         }
@@ -114,11 +116,18 @@ impl Editing {
         if is_other {
             return self.refuse(definition, Refused::at("/id", words.other_id));
         }
+        let (is_pod, is_reviewed) =
+            (self.draft.is_pod.get_untracked(), self.reviewed.with_untracked(Option::is_some));
         match untrack(|| self.change()) {
+            Some(Change::Apply { is_pod: false, .. }) if is_pod => {
+                self.refuse(definition, Refused::at("/containers", PodWords::of(lang).other_kind))
+            }
+            // A pod has no form that would show what its defaults are.
+            Some(Change::Create { definition: body }) if is_pod && !is_reviewed => {
+                self.request_review(definition, String::new(), Update { body, is_whole: true });
+            }
             None => self.refuse(definition, Refused::at("/", words.nothing_differs)),
-            Some(Change::Apply { app, update })
-                if self.reviewed.with_untracked(Option::is_none) =>
-            {
+            Some(Change::Apply { app, update, .. }) if !is_reviewed => {
                 self.request_review(definition, app, update);
             }
             Some(change) => self.send(definition, change, on_sent),
@@ -128,7 +137,7 @@ impl Editing {
     /// Skips the editor and asks the server for the review (the preview of the change). Used when an earlier version is
     /// being restored. The browser cannot compute the review, because only Marathon knows which instances will restart.
     pub(super) fn review_immediately(self) {
-        if let Some(Change::Apply { app, update }) = self.change() {
+        if let Some(Change::Apply { app, update, .. }) = self.change() {
             self.request_review(self.draft.definition.get_untracked(), app, update);
         }
     }

@@ -1,11 +1,14 @@
 //! The "What will run" summary, shown next to the JSON editor.
 
+use console_data::is_pod;
 use kit::boot::Boot;
 use kit::components::Icon;
 use leptos::prelude::*;
+use serde_json::Value;
 
 use crate::definition::summary;
 use crate::i18n::{FormWords, phrases};
+use crate::pod;
 
 /// Renders a summary of the app definition. While the definition's JSON is invalid, the panel keeps showing the last
 /// valid summary.
@@ -52,7 +55,15 @@ pub(super) fn SummaryPanel(definition: Memo<String>) -> impl IntoView {
             {ports}
         }
     };
-    view! { <aside class="aside sum" aria-label=words.will_run>{facts}</aside> }
+    let pod = Memo::new(move |last: Option<&Option<Value>>| {
+        let json = definition.with(|text| serde_json::from_str(text).ok());
+        json.map_or_else(|| last.cloned().flatten(), |json| Some(json).filter(is_pod))
+    });
+    let content = move || match pod.get() {
+        Some(pod) => view! { <h3>{words.will_run}</h3>{pod::containers(&pod, false)} }.into_any(),
+        None => facts().into_any(),
+    };
+    view! { <aside class="aside sum" aria-label=words.will_run>{content}</aside> }
 }
 
 #[cfg(all(test, feature = "ssr"))]

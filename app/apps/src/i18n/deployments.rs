@@ -58,7 +58,7 @@ pub fn change(lang: Lang, change: &AppChange) -> String {
 /// JSON. A missing value is shown as "–".
 pub fn field(lang: Lang, field: &FieldChange) -> String {
     let amount = match field.path.as_str() {
-        "instances" => Some(("instances", "实例数", "")),
+        "instances" | "scaling.instances" => Some(("instances", "实例数", "")),
         "cpus" => Some(("CPUs", "CPU", "")),
         "mem" => Some(("memory", "内存", " MiB")),
         "disk" => Some(("disk", "磁盘", " MiB")),

@@ -24,6 +24,8 @@ words! {
         endpoints: "Endpoints", "访问地址";
         addresses: "IP Addresses", "IP 地址";
         role: "Role", "角色";
+        region: "Region", "区域";
+        zone: "Zone", "可用区";
         staged_at: "Staged", "开始准备";
         started_at: "Started", "开始运行";
         ended_at: "Ended", "结束";

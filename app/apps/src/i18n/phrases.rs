@@ -300,6 +300,10 @@ pub fn reject_reason(lang: Lang, reason: &str) -> String {
         "InsufficientMemory" => ("too little memory", "内存不足"),
         "InsufficientDisk" => ("too little disk", "磁盘不足"),
         "InsufficientGpus" => ("too few GPUs", "GPU 不足"),
+        "NoDockerEngine" => ("it has no Docker engine", "没有 Docker 引擎"),
+        "NoMesosContainerizer" => ("it runs only images", "只能运行镜像"),
+        "AgentTooOld" => ("its version is too old", "版本过旧"),
+        "RemoteRegion" => ("it is in another region", "位于其他区域"),
         "InsufficientPorts" => ("lacks the ports", "没有所需的端口"),
         "DeclinedScarceResources" => {
             ("its scarce resources are kept for tasks that need them", "稀缺资源需保留")

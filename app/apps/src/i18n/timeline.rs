@@ -96,16 +96,17 @@ pub fn rollback_reason(lang: Lang, reason: &str) -> String {
 
 /// Describes a change to a group: "group created", "dependencies [] → [/db]".
 pub fn group(lang: Lang, group: &ChangedGroup) -> String {
-    match (lang, group.kind) {
-        (Lang::En, ChangeKind::Created) => "group created".to_owned(),
-        (Lang::En, ChangeKind::Removed) => "group removed".to_owned(),
-        (Lang::ZhCn, ChangeKind::Created) => "新建应用组".to_owned(),
-        (Lang::ZhCn, ChangeKind::Removed) => "移除应用组".to_owned(),
-        (_, ChangeKind::Changed | ChangeKind::Restarted) => {
-            let (before, after) = &group.dependencies;
-            format!("dependencies [{}] → [{}]", before.join(", "), after.join(", "))
-        }
-    }
+    let ((before, after), (was, is)) = (&group.dependencies, group.enforces_role);
+    let what = match (lang, group.kind) {
+        (Lang::En, ChangeKind::Created) => Some("group created".to_owned()),
+        (Lang::En, ChangeKind::Removed) => Some("group removed".to_owned()),
+        (Lang::ZhCn, ChangeKind::Created) => Some("新建应用组".to_owned()),
+        (Lang::ZhCn, ChangeKind::Removed) => Some("移除应用组".to_owned()),
+        (_, ChangeKind::Changed | ChangeKind::Restarted) => (before != after)
+            .then(|| format!("dependencies [{}] → [{}]", before.join(", "), after.join(", "))),
+    };
+    let role = (was != is).then(|| format!("enforceRole {was} → {is}"));
+    what.into_iter().chain(role).collect::<Vec<_>>().join(", ")
 }
 
 /// Whether a rollback of `scope` is confirmed. That of everything needs the word for it, in either language.

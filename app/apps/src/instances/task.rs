@@ -17,9 +17,9 @@ use super::super::actions::ActionDialogs;
 use super::super::app::{crumbs, facts_of};
 use super::super::urls::{self, Tab};
 use super::endpoints;
-use crate::i18n::InstanceWords;
 use crate::i18n::logs::LogWords;
 use crate::i18n::terminal::TerminalWords;
+use crate::i18n::{InstanceWords, PodWords};
 use crate::terminal;
 
 /// The page of a task.
@@ -65,10 +65,12 @@ pub(crate) fn TaskPage(detail: Memo<AppDetail>, charts: LiveCharts) -> impl Into
         false => view! { {move || view! { <Details app=app task=task.get() attention=attention/> }}<UsePanel charts=charts/> }.into_any(),
     }
     };
-    let content = move || match is_known.get() {
-        true => view! { {move || head(&app.get(), task.get())}{tabs(app, name, is_terminal)}{tab} }
+    let content = move || {
+        match is_known.get() {
+        true => view! { {move || head(&app.get(), task.get())}{containers(app, task, is_terminal)}{tabs(app, name, is_terminal)}{tab} }
             .into_any(),
         false => view! { <UnknownTask app=app name=name/> }.into_any(),
+    }
     };
     view! {
         <PageTitle text=move || name.with(|name| format::short_task(name))/>
@@ -135,6 +137,30 @@ fn head(app: &str, task: TaskDetail) -> AnyView {
     .into_any()
 }
 
+/// Links to the same tab of each container of a pod's instance.
+fn containers(app: Memo<String>, task: Memo<TaskDetail>, is_terminal: Memo<bool>) -> impl IntoView {
+    let label = PodWords::here().containers;
+    let all = Memo::new(move |_| task.with(|task| task.containers.clone()));
+    let link = move |id: String| {
+        let (name, own) = (format::container_of(&id).map(str::to_owned), id.clone());
+        let href = move || {
+            if is_terminal.get() {
+                urls::terminal(&app.get(), &id)
+            } else {
+                urls::task(&app.get(), &id)
+            }
+        };
+        let current = move || task.with(|task| task.row.task == own).then_some("true");
+        view! { <a class="btn sm" href=href aria-current=current data-noscroll="">{name}</a> }
+    };
+    move || {
+        let all = Some(all.get()).filter(|all| !all.is_empty())?;
+        Some(
+            view! { <nav class="row containers" aria-label=label data-testid="task-containers"><span class="muted">{label}</span>{all.into_iter().map(link).collect_view()}</nav> },
+        )
+    }
+}
+
 fn tabs(app: Memo<String>, task: Memo<String>, is_terminal: Memo<bool>) -> AnyView {
     let words = TerminalWords::here();
     let href = move |url: fn(&str, &str) -> String| move || url(&app.get(), &task.get());
@@ -196,6 +222,8 @@ fn Details(app: Memo<String>, task: TaskDetail, attention: Memo<Attention>) -> i
                 {fact(words.state, "state", text(&kit::i18n::task_state(kit::boot::Boot::here().lang, &row.state)))}
                 {fact(words.health, "health", health)}
                 {fact(words.host, "host", text(&row.host))}
+                {task.region.map(|it| fact(words.region, "region", text(&it)))}
+                {task.zone.map(|it| fact(words.zone, "zone", text(&it)))}
                 {fact(words.endpoints, "endpoints", ports)}
                 {fact(words.addresses, "addresses", text(&task.addresses.join(", ")))}
                 {fact(words.role, "role", text(&task.role))}

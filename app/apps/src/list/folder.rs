@@ -1,6 +1,6 @@
-//! Action buttons and menus for groups, and the notice shown when the app list is empty.
+//! Action buttons and menus for groups, the role of a group, and the notice shown when the app list is empty.
 
-use console_data::GroupRow;
+use console_data::{GroupRole, GroupRow};
 use kit::boot::Boot;
 use kit::components::{Icon, Modal};
 use kit::viewer;
@@ -10,7 +10,7 @@ use super::super::urls;
 use super::{current_query, menu_id};
 use crate::api::batch::Operation;
 use crate::i18n::folders::FolderWords;
-use crate::i18n::{AppWords, phrases};
+use crate::i18n::{AppWords, phrases, roles};
 
 /// URL of the change history for a group, including its subgroups.
 fn changes(group: &str) -> String {
@@ -47,6 +47,18 @@ pub(super) fn FolderButtons(folder: Memo<Option<GroupRow>>) -> impl IntoView {
         {history}
         {create}
         {menu}
+    }
+}
+
+/// The role of a top-level group, and its quota.
+pub(super) fn role(role: Memo<Option<GroupRole>>) -> impl IntoView {
+    let lang = Boot::here().lang;
+    move || {
+        let role = role.get()?;
+        let quota = role.quota.iter().map(|row| roles::quota(lang, row));
+        let text =
+            [roles::role(lang, &role)].into_iter().chain(quota).collect::<Vec<_>>().join("\n");
+        Some(view! { <p class="group-role lines" data-testid="group-role">{text}</p> })
     }
 }
 

@@ -148,6 +148,7 @@ fn Cells(row: Memo<AppRow>, id_prefix: Memo<String>, selection: Selection) -> im
                 <ForDeployers><Checkbox id=id selection=selection/></ForDeployers>
                 <span>
                     <a class="name" href=move || id.with(|id| urls::app(id)) title=id>{name}</a>
+                    {move || row.with(|row| row.is_pod).then(|| view! { " "<span class="badge" data-testid="pod">{words.pod}</span> })}
                     {labels}
                     <Cause row=row usual=image_or_command/>
                 </span>

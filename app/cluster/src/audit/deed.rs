@@ -11,6 +11,12 @@ const ROUTES: &[(&str, &str)] = &[
     ("PUT /v2/apps*", "UPDATE_APP"),
     ("PATCH /v2/apps*", "UPDATE_APP"),
     ("DELETE /v2/apps*", "DELETE_APP"),
+    ("POST /v2/pods", "CREATE_APP"),
+    ("POST /v2/pods*::restart", "RESTART_APP"),
+    ("DELETE /v2/pods*::instances", "KILL_TASKS"),
+    ("PUT /v2/pods*", "UPDATE_APP"),
+    ("PATCH /v2/pods*", "UPDATE_APP"),
+    ("DELETE /v2/pods*", "DELETE_APP"),
     ("POST /v2/groups*", "CREATE_GROUP"),
     ("PUT /v2/groups*", "UPDATE_GROUP"),
     ("DELETE /v2/groups*", "DELETE_GROUP"),
@@ -83,6 +89,7 @@ fn route(request: &str) -> Option<(&'static str, Option<String>)> {
     let line = unescape(request.split('?').next()?).replace("//", "/");
     // The kill of one task reads like that of all.
     let line = match line.rsplit_once('/') {
+        Some((instances, _)) if instances.ends_with("::instances") => instances,
         Some((tasks, _)) if tasks.ends_with("/tasks") && line.starts_with("DELETE /v2/apps/") => {
             tasks
         }

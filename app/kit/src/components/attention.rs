@@ -196,7 +196,7 @@ pub fn fix_button(subject: &Subject, fix: &Fix, class: &'static str) -> Option<A
     let boot = Boot::here();
     let is_allowed = match (fix, subject) {
         (Fix::SeeChange { .. } | Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. }, _) => true,
-        (Fix::AddAgent, _) => viewer::may_operate(),
+        (Fix::AddAgent | Fix::SeeQuota { .. }, _) => viewer::may_operate(),
         (_, Subject::App { id, .. }) => viewer::may_deploy(id),
         (Fix::Move { .. }, _) => viewer::may_deploy_any(),
         _ => viewer::may_operate(),

@@ -1,11 +1,14 @@
 //! The sentences for what needs attention.
 
 mod fixes;
+mod shortages;
 pub mod volumes;
 
 use wire::attention::{Cause, Concern, Fix, Leader, Resource, Shortage, Subject};
 
 pub use self::fixes::{effect, label};
+pub(super) use self::shortages::lacking;
+pub use self::shortages::{named_amount, shortage};
 use super::phrases::duration;
 use crate::boot::Lang;
 use crate::format::{self, mebibytes};
@@ -394,91 +397,18 @@ fn attempts(lang: Lang, concern: &Concern, now_ms: u64) -> String {
         return String::new();
     };
     let attempt = task.attempt;
+    let container =
+        format::container_of(&task.id).map(|it| say!(lang, "Container {it}. ", "容器 {it}。"));
+    let container = container.unwrap_or_default();
     let so_far = say!(
         lang,
-        "Attempt {attempt}; {running} of {wanted} running.",
-        "第 {attempt} 次启动；运行中 {running} / {wanted}。"
+        "{container}Attempt {attempt}; {running} of {wanted} running.",
+        "{container}第 {attempt} 次启动；运行中 {running} / {wanted}。"
     );
     match task.next_attempt_ms.filter(|at| *at > now_ms).map(|at| roughly(lang, at - now_ms)) {
         Some(left) => say!(lang, "{so_far} Next attempt in {left}.", "{so_far}{left}后再次尝试。"),
         None => so_far,
     }
-}
-
-/// Why no agent takes an instance.
-pub fn shortage(lang: Lang, why: &Shortage) -> String {
-    match why {
-        Shortage::TooLittle { resource, needed, most, host, also } => {
-            let (needed, most) = (amount(lang, *resource, *needed), amount(lang, *resource, *most));
-            let (of, also) = lacking(lang, *resource, also);
-            say!(
-                lang,
-                "It needs {needed}{of}. The most that is free is {most}, on {host}.{also}",
-                "需要 {needed}{of}，而空闲最多的 {host} 只有 {most}。{also}"
-            )
-        }
-        Shortage::PortOutside { port, offered: (low, high) } => {
-            say!(
-                lang,
-                "Port {port} is outside {low}–{high}.",
-                "端口 {port} 不在 {low}–{high} 范围内。"
-            )
-        }
-        Shortage::PortTaken { port } => {
-            say!(
-                lang,
-                "Port {port} is in use on every available agent.",
-                "端口 {port} 在每个可用节点上都已被占用。"
-            )
-        }
-        Shortage::KeptVolumes { host, size } => volumes::kept(lang, host, *size),
-        Shortage::WithData { host, why } => volumes::with_data(lang, host, why.as_deref()),
-        Shortage::NoDisk => say!(
-            lang,
-            "No free disk has the type and size that its volumes need.",
-            "没有类型和大小都符合其卷要求的空闲磁盘。"
-        ),
-        Shortage::Ports => say!(lang, "Too few ports are free.", "空闲端口不足。"),
-        Shortage::OnEveryHost => {
-            say!(
-                lang,
-                "Every available agent already runs one (hostname:UNIQUE).",
-                "每个可用节点上都已有一个实例（hostname:UNIQUE）。"
-            )
-        }
-        Shortage::Constraints { constraints } => {
-            let all = constraints.join(", ");
-            say!(lang, "No available agent meets {all}.", "没有满足 {all} 的可用节点。")
-        }
-        Shortage::Role => {
-            say!(lang, "No agent has resources of its role.", "没有节点提供其角色的资源。")
-        }
-        Shortage::Maintenance => {
-            say!(
-                lang,
-                "The agents that fit are due for maintenance.",
-                "符合条件的节点即将进行维护。"
-            )
-        }
-        Shortage::NoOffer => {
-            say!(lang, "No agent has anything to offer.", "没有节点能提供资源。")
-        }
-    }
-}
-
-/// What follows the amount that is needed, and the sentences about `others` that are short too.
-pub(super) fn lacking(lang: Lang, resource: Resource, others: &[Resource]) -> (String, String) {
-    let of = match resource {
-        Resource::Cpus => String::new(),
-        Resource::Mem => say!(lang, " of memory", " 内存"),
-        Resource::Disk => say!(lang, " of disk", " 磁盘"),
-    };
-    let also = others.iter().map(|other| match other {
-        Resource::Cpus => say!(lang, " CPUs are short too.", "CPU 也不足。"),
-        Resource::Mem => say!(lang, " Memory is short too.", "内存也不足。"),
-        Resource::Disk => say!(lang, " Disk is short too.", "磁盘也不足。"),
-    });
-    (of, also.collect())
 }
 
 /// "12 more"

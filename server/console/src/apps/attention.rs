@@ -7,7 +7,7 @@ use model::{AppId, Instant};
 use wire::attention::{Attention, Concern, Leader, Subject};
 
 use super::{AppsConsole, task_files};
-use crate::attention::apps::{Diagnosis, latest_failure};
+use crate::attention::apps::latest_failure;
 use crate::attention::{About, Diagnose, Reader, Request, failure, hide_output};
 
 /// For so many failed tasks of a list, the last lines are read.
@@ -42,7 +42,7 @@ impl AppsConsole {
         about: &About,
         reader: Reader,
     ) -> Vec<Concern> {
-        let diagnosis = Diagnosis::new(snapshot, now);
+        let diagnosis = self.diagnosis(snapshot, now, reader).await;
         let measured = self.volume_use(snapshot, reader).await;
         let of_app = |app| {
             let data =
@@ -78,7 +78,7 @@ impl AppsConsole {
         now: Instant,
         rows: &mut [AppRow],
     ) {
-        let diagnosis = Diagnosis::new(snapshot, now);
+        let diagnosis = self.diagnosis(snapshot, now, Reader::Page).await;
         for row in rows.iter_mut() {
             let app = AppId::parse(&row.id).ok().and_then(|id| snapshot.apps.get(&id));
             row.concern = app.and_then(|app| diagnosis.of_app(app).into_iter().next());
@@ -102,7 +102,7 @@ impl AppsConsole {
         now: Instant,
         rows: &mut [DeploymentRow],
     ) {
-        let diagnosis = Diagnosis::new(snapshot, now);
+        let diagnosis = self.diagnosis(snapshot, now, Reader::Page).await;
         for row in rows.iter_mut() {
             let step = (row.current_step as usize).checked_sub(1).and_then(|at| row.steps.get(at));
             let ids = step.into_iter().flatten().filter_map(|it| AppId::parse(&it.app).ok());

@@ -189,10 +189,10 @@ async fn ended(
 
 fn steps_of(record: &DeploymentRecord) -> Vec<Vec<(String, String)>> {
     let steps: Vec<DeploymentStep> = serde_json::from_str(&record.steps).unwrap_or_default();
-    steps
-        .into_iter()
-        .map(|step| step.actions.into_iter().map(|it| (it.action, it.app)).collect())
-        .collect()
+    // The pages have one word for each action, whether it is on an app or on a pod.
+    let pair =
+        |it: &wire::marathon::Action| (it.action.replace("Pod", "Application"), it.id().to_owned());
+    steps.iter().map(|step| step.actions.iter().map(pair).collect()).collect()
 }
 
 /// If the deployment has a change record, overrides fields of `row` (which comes from the history) with that record's
@@ -229,7 +229,11 @@ pub(super) async fn archived(
     };
     let mut row = ended_row(snapshot, history, record, scope).await?;
     let has_only = |kind| !row.changes.is_empty() && row.changes.iter().all(|it| it.kind == kind);
-    let only_counts = row.changes.iter().flat_map(|it| &it.fields).all(|it| it.path == "instances");
+    let only_counts = row
+        .changes
+        .iter()
+        .flat_map(|it| &it.fields)
+        .all(|it| matches!(&*it.path, "instances" | "scaling.instances"));
     let operation = match row.actions.as_slice() {
         _ if has_only(ChangeKind::Created) => Operation::Create,
         _ if has_only(ChangeKind::Removed) => Operation::Delete,
@@ -266,19 +270,18 @@ async fn ended_row(
 ) -> Result<EndedDeployment, ReadError> {
     let mut apps: Vec<String> = serde_json::from_str(&record.apps).unwrap_or_default();
     apps.retain(|app| AppId::parse(app).is_ok_and(|app| app.is_within(scope)));
-    let steps: Vec<DeploymentStep> = serde_json::from_str(&record.steps).unwrap_or_default();
-    let all_actions: Vec<_> = steps.into_iter().flat_map(|step| step.actions).collect();
+    let all_actions = steps_of(&record).concat();
     let mut actions: Vec<String> = Vec::new();
-    for action in &all_actions {
-        if !actions.contains(&action.action) {
-            actions.push(action.action.clone());
+    for (action, _) in &all_actions {
+        if !actions.contains(action) {
+            actions.push(action.clone());
         }
     }
     let mut changes = Vec::new();
     for app in apps.iter().take(MAX_CHANGED_APPS) {
         let (before, after) = definitions(snapshot, history, app, record.version_ms).await?;
         let has = |kind: ActionKind| {
-            all_actions.iter().any(|action| action.app == *app && action.action == kind.name())
+            all_actions.iter().any(|(action, id)| id == app && action == kind.name())
         };
         // Use the deployment's steps to tell whether the application was created or removed. We cannot infer this from
         // a missing `before` or `after` definition, because the definition may simply have expired from the history.

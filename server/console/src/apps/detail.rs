@@ -1,14 +1,14 @@
 //! Details of one application, limited to the requested part of its page.
 
-use console_data::{AppDetail, AppPart, AppQuery, ListQuery, Page, VersionRow};
+use console_data::{AppDetail, AppPart, AppQuery, ListQuery, VersionRow};
 use marathon_core::{DeploymentId, Snapshot, render};
 use model::{AppId, Instant};
+use wire::marathon::QueueItem;
 
 use super::deployments::deployment_row;
-use super::rows::{app_row, millis};
+use super::rows::{app_row, definition, each, millis};
 use super::usage::RowUse;
 use super::{instances, preview};
-use crate::attention::apps::Diagnosis;
 
 /// How many instances the overview lists.
 const NEWEST_INSTANCES: u32 = 5;
@@ -23,7 +23,7 @@ pub(super) fn app(
 ) -> Option<AppDetail> {
     let wants = |part| query.part == AppPart::All || query.part == part;
     let app = snapshot.apps.get(id)?;
-    let instances = match query.part {
+    let (instance_numbers, instances) = match query.part {
         // Scripts that request neither a part nor a page get every instance.
         AppPart::All if query.instances == ListQuery::default() => {
             instances::all(snapshot, app, uses)
@@ -43,7 +43,7 @@ pub(super) fn app(
         | AppPart::Configuration
         | AppPart::Strategy
         | AppPart::Debug
-        | AppPart::Task(_) => Page::default(),
+        | AppPart::Task(_) => Default::default(),
     };
     let lists_versions =
         wants(AppPart::Configuration) || matches!(query.part, AppPart::History | AppPart::Strategy);
@@ -56,8 +56,8 @@ pub(super) fn app(
         part: query.part.clone(),
         instance_count: snapshot.instances_of(id).filter(|instance| instance.run.is_some()).count()
             as u64,
-        instance_numbers: instances.numbers(),
-        instances: instances.rows,
+        instance_numbers,
+        instances,
         addresses: None,
         volumes: Vec::new(),
         strategy: snapshot.strategy_of(id).json().clone(),
@@ -68,15 +68,21 @@ pub(super) fn app(
             .map(|versioned| VersionRow {
                 version: versioned.version.to_rfc3339_millis(),
                 version_ms: millis(versioned.version),
-                definition: render::definition(&versioned.spec),
+                definition: definition(&versioned.spec),
                 shared_labels: Vec::new(),
             })
             .collect(),
         timeline: Default::default(),
         last_scaling_ms: millis(app.definition.info.last_scaling_at),
         last_config_change_ms: millis(app.definition.info.last_config_change_at),
-        queue: entry.map(|entry| render::queue_item(entry, app, now, true)),
-        no_place: entry.and_then(|_| Diagnosis::new(snapshot, now).shortage(app)),
+        // The copy of the definition would show its passwords to everybody.
+        queue: entry.map(|entry| QueueItem {
+            app: None,
+            pod: None,
+            ..render::queue_item(entry, app, now, true)
+        }),
+        each: each(&app.definition.spec),
+        no_place: None,
         attention: Default::default(),
         waiting_since_ms: entry.map(|entry| millis(entry.since)),
         last_failure: render::app_with_status(snapshot, app, failure).last_task_failure,
@@ -97,6 +103,6 @@ pub(super) fn app(
 pub(super) fn hide_secrets(versions: &mut [VersionRow]) {
     let Some(current) = versions.first().map(|row| row.definition.clone()) else { return };
     for row in versions {
-        row.definition = wire::hidden::masked(&row.definition, &current);
+        row.definition = row.definition.masked(&current);
     }
 }

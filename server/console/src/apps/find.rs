@@ -39,14 +39,15 @@ impl Find for AppsConsole {
 
 fn instances(snapshot: &Snapshot, query: &FindQuery) -> (Vec<TaskMatch>, usize) {
     let instances = snapshot.instances.values().flat_map(|it| it.values());
-    let tasks = instances.filter_map(|it| Some((&it.app, it.run.as_ref()?)));
-    let (tasks, more) = best(query, tasks, |pattern, (app, task)| {
-        pattern.of_task(task.lead().as_str(), app.as_str())
+    let runs = instances.filter_map(|it| Some((&it.app, it.run.as_ref()?)));
+    let tasks = runs.flat_map(|(app, run)| run.tasks.iter().map(move |task| (app, run, task)));
+    let (tasks, more) = best(query, tasks, |pattern, (app, _, task)| {
+        pattern.of_task(task.id.as_str(), app.as_str())
     });
-    let tasks = tasks.into_iter().map(|(_, task)| TaskMatch {
-        id: task.lead().to_string(),
-        host: task.host.to_string(),
-        has_ended: task.state().is_terminal(),
+    let tasks = tasks.into_iter().map(|(_, run, task)| TaskMatch {
+        id: task.id.to_string(),
+        host: run.host.to_string(),
+        has_ended: task.state.is_some_and(|state| state.is_terminal()),
         ..TaskMatch::default()
     });
     (tasks.collect(), more)

@@ -6,20 +6,25 @@ use std::collections::BTreeSet;
 
 use console_data::{
     Amount, AppFit, BeyondRole, Fate, Fit, FitQuery, Landing, Loss, LossQuery, Outlook, Unforeseen,
+    is_pod_text,
 };
 use kit::backend::ConsoleError;
 use marathon_core::access::Forbidden;
 use marathon_core::command::GroupChange;
 use marathon_core::effect::Refusal;
 use marathon_core::forecast::{self, Leaving, MAX_ATTEMPTS, Room, TooLarge};
-use marathon_core::run_spec::{InvalidDefinition, RunSpec, name_networks, read};
+use marathon_core::run_spec::{InvalidDefinition, RunSpec, read};
 use marathon_core::{Settings, Snapshot};
-use model::{AgentId, AppId, PathId};
+use model::{AgentId, AppId, PathId, Role};
 use serde::Deserialize;
+use serde_json::{Map, Value};
+use wire::attention::Shortage;
 use wire::marathon::{ErrorBody, PostedApp};
 
+use super::rows::{count, each};
 use super::{AppsConsole, review};
-use crate::attention::shortage;
+use crate::attention::{Reader, shortage};
+use crate::roles::{Roles, counted_role};
 
 pub(super) use self::worker::Worker;
 
@@ -42,7 +47,7 @@ impl AppsConsole {
             Err(refusal) => return Ok(Fit { refusal: Some(refusal), ..Fit::default() }),
         };
         let is_new = *query == FitQuery::New;
-        let draft = is_new.then(|| read(body).ok()).flatten();
+        let draft = (is_new && !is_pod_text(body)).then(|| read(body).ok()).flatten();
         if let Some(beyond) =
             specs.iter().find_map(|it| self.beyond_role(&snapshot, it, draft.as_ref()))
         {
@@ -53,11 +58,17 @@ impl AppsConsole {
         } else {
             None
         };
-        let forecast = self.forecast(move |state, room| {
+        // One pass of matching has the offers of one role, so a change in several is tried in Marathon's own.
+        let role = specs
+            .first()
+            .and_then(counted_role)
+            .filter(|role| specs.iter().all(|it| counted_role(it) == Some(role)))
+            .cloned();
+        let forecast = self.forecast(role, move |state, room, roles| {
             // Whatever its id is so far, a new app has no instances.
             let nothing = Snapshot::default();
             let state = if is_new { &nothing } else { state };
-            Ok(summary(forecast::fit(state, room, &specs)?, room.open().count()))
+            Ok(summary(forecast::fit(state, room, &specs)?, room.open().count(), roles))
         });
         let fit =
             forecast.await?.unwrap_or_else(|why| Fit { unforeseen: Some(why), ..Fit::default() });
@@ -77,7 +88,9 @@ impl AppsConsole {
             return None;
         };
         match why {
-            Forbidden::HostAccess(_, setting) if spec.workload().image().is_some() => {
+            Forbidden::HostAccess(_, setting)
+                if spec.workloads().iter().all(|it| it.image().is_some()) =>
+            {
                 Some(BeyondRole::HostAccess { setting })
             }
             Forbidden::HostAccess(..) => draft
@@ -92,7 +105,7 @@ impl AppsConsole {
     pub(super) async fn forecast_loss(&self, query: &LossQuery) -> Result<Loss, ConsoleError> {
         let agents = query.agents.iter().filter_map(|id| AgentId::named(id)).collect();
         let leaving = if query.is_drain { Leaving::Drained } else { Leaving::Lost };
-        let forecast = self.forecast(move |state, room| {
+        let forecast = self.forecast(None, move |state, room, _| {
             let fates = forecast::loss(state, room, &agents, leaving)?.into_iter();
             let fates = fates.map(|it| fate(state, &it, &agents, leaving));
             let framework = state.framework.as_ref().map(ToString::to_string);
@@ -101,14 +114,16 @@ impl AppsConsole {
         Ok(forecast.await?.unwrap_or_else(|why| Loss { unforeseen: Some(why), ..Loss::default() }))
     }
 
-    /// Runs `work` on the room that the cluster has now.
+    /// Runs `work` on the room that the cluster has now for `role`, or else for Marathon's own.
     async fn forecast<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&Snapshot, Room<'_>) -> Result<T, TooLarge> + Send + 'static,
+        role: Option<Role>,
+        work: impl FnOnce(&Snapshot, Room<'_>, &Roles) -> Result<T, TooLarge> + Send + 'static,
     ) -> Result<Result<T, Unforeseen>, ConsoleError> {
         let framework = self.marathon.snapshot().and_then(|it| it.framework.clone());
+        let role = role.unwrap_or_else(|| self.marathon.settings().role);
         let offers = match self.offers.as_ref().zip(framework) {
-            Some((offers, framework)) => offers.ask(&framework).await,
+            Some((offers, framework)) => offers.ask(&framework, &role).await,
             None => Err(Unforeseen::NoAnswer),
         };
         let (snapshot, now) = self.state()?;
@@ -116,6 +131,7 @@ impl AppsConsole {
             Ok(supply) => supply,
             Err(why) => return Ok(Err(why)),
         };
+        let roles = self.roles(Reader::Script).await;
         let (maintenance_lead, wall) =
             (self.marathon.settings().maintenance_lead, snapshot.wall(now));
         let forecast = self.forecasts.run(move || {
@@ -126,7 +142,10 @@ impl AppsConsole {
                 wall,
                 attempts: MAX_ATTEMPTS,
             };
-            work(&snapshot, room).map_err(|TooLarge| Unforeseen::TooLarge)
+            let free = |name: &str| room.open().map(|it| it.resources.scalar(name).to_f64()).sum();
+            let kept_free = &roles.withheld(&role, room.kept_free, free);
+            work(&snapshot, Room { kept_free, ..room }, &roles)
+                .map_err(|TooLarge| Unforeseen::TooLarge)
         });
         forecast.await
     }
@@ -140,7 +159,9 @@ fn proposed(
     body: &[u8],
 ) -> Result<Vec<RunSpec>, ErrorBody> {
     match query {
-        FitQuery::New => new_app(settings, body).map(|it| vec![it]).map_err(|it| it.body()),
+        FitQuery::New => {
+            new_app(snapshot, settings, body).map(|it| vec![it]).map_err(|it| it.body())
+        }
         FitQuery::Apps { ids, .. } if ids.len() > 1 && body.len() > MAX_SHARED_BYTES => {
             let message = format!(
                 "an update of several apps may have {MAX_SHARED_BYTES} bytes, but this has {}; ask about one app at a time",
@@ -162,14 +183,18 @@ fn proposed(
 }
 
 /// A definition that is still being written may lack what does not matter to its placement.
-fn new_app(settings: &Settings, body: &[u8]) -> Result<RunSpec, InvalidDefinition> {
-    let mut posted: PostedApp = read(body)?;
-    if let Some(name) = &settings.default_network_name {
-        name_networks(&mut posted, name);
-    }
-    posted.id = posted.id.filter(|id| is_app_id(id)).or_else(|| Some("/new".to_owned()));
-    RunSpec::parse(posted.clone()).or_else(|invalid| {
-        RunSpec::parse(PostedApp { cmd: Some("true".to_owned()), ..posted }).map_err(|_| invalid)
+fn new_app(
+    snapshot: &Snapshot,
+    settings: &Settings,
+    body: &[u8],
+) -> Result<RunSpec, InvalidDefinition> {
+    let named =
+        |id: Option<String>| id.filter(|id| is_app_id(id)).or_else(|| Some("/new".to_owned()));
+    let parse = |body: &[u8]| review::whole(snapshot, settings, body, is_pod_text(body), named);
+    parse(body).or_else(|invalid| {
+        let Ok(mut members) = read::<Map<String, Value>>(body) else { return Err(invalid) };
+        members.insert("cmd".to_owned(), "true".into());
+        parse(Value::Object(members).to_string().as_bytes()).map_err(|_| invalid)
     })
 }
 
@@ -195,9 +220,17 @@ fn scaled_group(snapshot: &Snapshot, id: &str, body: &[u8]) -> Result<Vec<RunSpe
     Ok(apps.into_iter().filter_map(|app| Some(app.intent.target?.spec.clone())).collect())
 }
 
-fn summary(fits: Vec<forecast::Fit>, agents: usize) -> Fit {
+fn summary(fits: Vec<forecast::Fit>, agents: usize, roles: &Roles) -> Fit {
+    let explained = |fit: &forecast::Fit| {
+        let mut shown = outlook(&fit.outlook, MAX_LANDINGS);
+        let limit = || roles.limit(&fit.outlook.definition.spec, count(fit.outlook.placed() + 1));
+        if matches!(shown.why, Some(Shortage::TooLittle { .. } | Shortage::Gpus)) {
+            shown.why = limit().or(shown.why);
+        }
+        shown
+    };
     let app = |fit: forecast::Fit| AppFit {
-        outlook: outlook(&fit.outlook, MAX_LANDINGS),
+        outlook: explained(&fit),
         is_upgrade: fit.is_upgrade,
         is_blocked_by_old: fit.is_blocked_by_old,
         is_down: fit.is_down,
@@ -242,7 +275,7 @@ pub(super) fn fate(
 
 fn outlook(outlook: &forecast::Outlook, max_landings: usize) -> Outlook {
     let (spec, placed) = (&outlook.definition.spec, outlook.placed());
-    let [cpus, mem, disk] = spec.footprint().map(model::Scalar::to_f64);
+    let each = each(spec);
     let landing = |it: &forecast::Landing| Landing {
         agent: it.agent.to_string(),
         host: it.host.to_string(),
@@ -250,7 +283,7 @@ fn outlook(outlook: &forecast::Outlook, max_landings: usize) -> Outlook {
     };
     Outlook {
         app: spec.id().to_string(),
-        each: Amount { cpus, gpus: 0.0, mem, disk: disk + spec.volume_size().to_f64() },
+        each: Amount { disk: each.disk + spec.volume_size().to_f64(), ..each },
         needed: outlook.needed as u64,
         placed: placed as u64,
         agents: outlook.landings.len() as u64,

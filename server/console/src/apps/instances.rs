@@ -1,28 +1,37 @@
 //! Instances of an application, page by page, and details of single runs.
 
 use std::cmp::Ordering;
+use std::ops::Range;
 
-use console_data::{CheckRow, InstanceRow, ListQuery, Page, TaskDetail, Used};
+use console_data::{CheckRow, InstanceRow, ListQuery, Page, PageNumbers, TaskDetail, Used};
 use marathon_core::health::CheckResult;
 use marathon_core::instance::Instance;
 use marathon_core::snapshot::{App, TaskFailure};
 use marathon_core::{Snapshot, render};
-use model::TaskId;
-use model::identity::instance_of;
+use model::identity::{container_of, instance_of};
+use model::{TaskId, TaskState};
 use store::TaskRecord;
 
 use super::rows::{count, millis};
 use super::trouble::{failing_check, from_failure};
-use super::usage::RowUse;
+use super::usage::{RowUse, series_of};
 use crate::attention::apps::cause_of;
 use crate::lists::{Listed, page_of};
 
-impl Listed for InstanceRow {
+/// An instance. Lists are filtered, sorted and paged by instances, so that the containers of a pod stay together.
+struct Entry {
+    whole: InstanceRow,
+    /// Empty for an app.
+    containers: Vec<InstanceRow>,
+}
+
+impl Listed for Entry {
     const DEFAULT_COLUMN: &'static str = "id";
     const STATES: &'static [&'static str] = &[];
 
     fn texts(&self) -> Vec<&str> {
-        vec![&self.task, &self.host, &self.state, &self.version]
+        let rows = self.containers.iter().chain([&self.whole]);
+        rows.flat_map(|it| [&*it.task, &it.host, &it.state, &it.version]).collect()
     }
 
     fn state(&self) -> &str {
@@ -30,23 +39,24 @@ impl Listed for InstanceRow {
     }
 
     fn compare(&self, other: &Self, column: &str) -> Ordering {
-        let updated = |row: &Self| row.started_ms.unwrap_or(row.staged_ms);
+        let (one, other) = (&self.whole, &other.whole);
+        let updated = |row: &InstanceRow| row.started_ms.unwrap_or(row.staged_ms);
         match column {
-            "id" => self.task.cmp(&other.task),
-            "host" => self.host.cmp(&other.host),
-            "health" => self.healthy.cmp(&other.healthy),
-            "status" => self.condition.cmp(&other.condition),
-            "version" => self.version_ms.cmp(&other.version_ms),
-            "updated" => updated(self).cmp(&updated(other)),
+            "id" => one.task.cmp(&other.task),
+            "host" => one.host.cmp(&other.host),
+            "health" => one.healthy.cmp(&other.healthy),
+            "status" => one.condition.cmp(&other.condition),
+            "version" => one.version_ms.cmp(&other.version_ms),
+            "updated" => updated(one).cmp(&updated(other)),
             _ if Used::COLUMNS.contains(&column) => {
-                Used::compare(self.used.as_ref(), other.used.as_ref(), column)
+                Used::compare(one.used.as_ref(), other.used.as_ref(), column)
             }
             _ => Ordering::Equal,
         }
     }
 
     fn key(&self) -> &str {
-        &self.task
+        &self.whole.task
     }
 }
 
@@ -56,40 +66,114 @@ pub(super) fn page(
     app: &App,
     query: &ListQuery,
     uses: RowUse<'_>,
-) -> Page<InstanceRow> {
-    page_of(all(snapshot, app, uses).rows, query)
+) -> (PageNumbers, Vec<InstanceRow>) {
+    rows(page_of(entries(snapshot, app, uses), query))
 }
 
 /// All instances of an application, on one page.
-pub(super) fn all(snapshot: &Snapshot, app: &App, uses: RowUse<'_>) -> Page<InstanceRow> {
-    let instances = snapshot.instances_of(app.definition.spec.id());
-    let rows = instances.filter_map(|instance| instance_row(snapshot, instance));
-    let rows: Vec<_> =
-        rows.map(|row| InstanceRow { used: uses.of_task(&row.task), ..row }).collect();
-    let (total, size) = (rows.len() as u64, count(rows.len()));
-    Page { rows, total, matching: total, page: 1, size, states: Vec::new() }
+pub(super) fn all(
+    snapshot: &Snapshot,
+    app: &App,
+    uses: RowUse<'_>,
+) -> (PageNumbers, Vec<InstanceRow>) {
+    let all = entries(snapshot, app, uses);
+    let (total, size) = (all.len() as u64, count(all.len()));
+    rows(Page { rows: all, total, matching: total, page: 1, size, states: Vec::new() })
+}
+
+fn rows(page: Page<Entry>) -> (PageNumbers, Vec<InstanceRow>) {
+    let shown = |it: Entry| if it.containers.is_empty() { vec![it.whole] } else { it.containers };
+    (page.numbers(), page.rows.into_iter().flat_map(shown).collect())
+}
+
+fn entries(snapshot: &Snapshot, app: &App, uses: RowUse<'_>) -> Vec<Entry> {
+    let entry = |instance: &Instance| {
+        let whole = instance_row(snapshot, instance)?;
+        let containers = container_rows(snapshot, instance, &whole)
+            .map(|(row, _)| InstanceRow { used: uses.of_task(&row.task), ..row })
+            .collect();
+        Some(Entry {
+            whole: InstanceRow { used: uses.of_task(series_of(instance)?), ..whole },
+            containers,
+        })
+    };
+    snapshot.instances_of(app.definition.spec.id()).filter_map(|it| entry(it)).collect()
 }
 
 /// Row of an instance; `None` if it never had a task.
 fn instance_row(snapshot: &Snapshot, instance: &Instance) -> Option<InstanceRow> {
-    let task = instance.run.as_ref()?;
+    let run = instance.run.as_ref()?;
     Some(InstanceRow {
-        task: task.lead().to_string(),
-        host: task.host.to_string(),
-        agent: task.agent.to_string(),
-        ports: if instance.condition.is_active() { task.ports.clone() } else { Vec::new() },
-        state: instance.task_state().map_or("TASK_STAGING", model::TaskState::name).to_owned(),
+        task: run.lead().to_string(),
+        follows: false,
+        host: run.host.to_string(),
+        agent: run.agent.to_string(),
+        ports: if instance.condition.is_active() { run.ports.clone() } else { Vec::new() },
+        state: run.state().name().to_owned(),
         condition: instance.condition.name().to_owned(),
-        draining: snapshot.draining.contains(task.lead()),
+        draining: snapshot.draining.contains(run.lead()),
         healthy: instance.healthy.filter(|_| !instance.checks.are_excused()),
-        check: instance.checks.check_result.map(check_row),
+        check: run.tasks[0].check.map(check_row),
         version: instance.version.to_rfc3339_millis(),
         version_ms: millis(instance.version),
-        staged_ms: millis(task.staged_at),
-        started_ms: task.started_at.map(millis),
-        news: task.tasks[0].staging_progress().map(str::to_owned),
-        sick: failing_check(instance).and_then(|health| health.last_failure_cause.clone()),
+        staged_ms: millis(run.staged_at),
+        started_ms: run.started_at.map(millis),
+        news: run.tasks[0].staging_progress().map(str::to_owned),
+        sick: failing_check(instance).and_then(|(_, health)| health.last_failure_cause.clone()),
         used: None,
+    })
+}
+
+/// The row of each container of a pod's instance, and which health checks are its own. Nothing for an app.
+fn container_rows<'a>(
+    snapshot: &'a Snapshot,
+    instance: &'a Instance,
+    whole: &'a InstanceRow,
+) -> impl Iterator<Item = (InstanceRow, Range<usize>)> {
+    let workloads = snapshot.definition_of(instance).map_or(&[][..], |it| it.spec.workloads());
+    let tasks =
+        instance.run.iter().flat_map(|run| &run.tasks).filter(|it| container_of(&it.id).is_some());
+    tasks.enumerate().map(move |(at, task)| {
+        let is_live = !task.condition.is_terminal();
+        let (ports, checks) = workloads
+            .get(at)
+            .map(|it| (it.ports.clone(), it.health_checks.clone()))
+            .unwrap_or_default();
+        let ports =
+            whole.ports.get(ports).into_iter().flatten().filter(|port| is_live && **port != 0);
+        let result = instance
+            .checks
+            .results
+            .get(checks.clone())
+            .and_then(|it| it.first())
+            .filter(|_| is_live);
+        let healthy = result.and_then(|result| match result {
+            Some(health) => {
+                (health.is_alive || health.last_failure.is_some()).then_some(health.is_alive)
+            }
+            // A new leader knows only the health of the whole instance.
+            None => instance.healthy.filter(|it| *it),
+        });
+        let failing = result.and_then(Option::as_ref).filter(|_| healthy == Some(false));
+        let condition = if is_live && instance.condition.is_unreachable() {
+            instance.condition
+        } else {
+            task.condition
+        };
+        let row = InstanceRow {
+            task: task.id.to_string(),
+            follows: at > 0,
+            ports: ports.copied().collect(),
+            state: task.state.unwrap_or(TaskState::Staging).name().to_owned(),
+            condition: condition.name().to_owned(),
+            draining: whole.draining && is_live,
+            healthy,
+            check: task.check.map(check_row),
+            news: task.staging_progress().map(str::to_owned),
+            sick: failing.and_then(|it| it.last_failure_cause.clone()),
+            ..whole.clone()
+        };
+        (row, checks)
     })
 }
 
@@ -104,8 +188,18 @@ fn check_row(result: CheckResult) -> CheckRow {
 /// Details of the current or latest run of an instance that still exists.
 pub(super) fn present(snapshot: &Snapshot, app: &App, task: &TaskId) -> Option<TaskDetail> {
     let instance = snapshot.instance_of_task(task)?;
-    let shown = render::task(instance)?;
-    let has_ended = !instance.condition.is_active();
+    let (mut shown, run) = (render::task(instance)?, instance.run.as_ref()?);
+    let mut row = instance_row(snapshot, instance)?;
+    let mut ended = (!instance.condition.is_active()).then_some(instance.since);
+    let container =
+        container_rows(snapshot, instance, &row).find(|(it, _)| it.task == task.as_str());
+    if let Some(((own, checks), state)) = container.zip(run.task(task)) {
+        let known = |end: usize| instance.checks.results.iter().take(end).flatten().count();
+        shown.health_check_results =
+            shown.health_check_results.drain(known(checks.start)..known(checks.end)).collect();
+        (row, ended) = (own, state.condition.is_terminal().then_some(state.since).or(ended));
+    }
+    let containers = run.tasks.iter().filter(|it| container_of(&it.id).is_some());
     let is_own = |failure: &&std::sync::Arc<TaskFailure>| {
         instance_of(&failure.task).is_some_and(|(id, _)| id == instance.id)
     };
@@ -117,12 +211,15 @@ pub(super) fn present(snapshot: &Snapshot, app: &App, task: &TaskId) -> Option<T
         failure => (None, failure.map(|failure| from_failure(failure))),
     };
     Some(TaskDetail {
-        row: instance_row(snapshot, instance)?,
+        row,
         attempt: instance.incarnation,
         role: shown.role,
+        region: shown.region,
+        zone: shown.zone,
+        containers: containers.map(|it| it.id.to_string()).collect(),
         addresses: shown.ip_addresses.into_iter().map(|address| address.ip_address).collect(),
         checks: shown.health_check_results,
-        ended_ms: has_ended.then(|| millis(instance.since)),
+        ended_ms: ended.map(millis),
         message: own,
         output: None,
         earlier,

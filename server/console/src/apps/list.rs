@@ -47,14 +47,17 @@ impl<'a> Entry<'a> {
         }
     }
 
-    /// Whether `needle` occurs in the id, the image, the command or a label. `needle` must be in lower case.
+    /// Whether `needle` occurs in the id, a label, or the name, image or command of a container. `needle` must be in lower case.
     fn mentions(&self, needle: &str) -> bool {
         let has = |text: &str| text.to_lowercase().contains(needle);
         let spec = &self.app.definition.spec;
         needle.is_empty()
             || has(self.id)
-            || spec.workload().image().is_some_and(|docker| has(&docker.image))
-            || command(spec).is_some_and(|command| has(&command))
+            || spec.workloads().iter().any(|it| {
+                it.name.as_deref().is_some_and(has)
+                    || it.image().is_some_and(|docker| has(&docker.image))
+                    || command(it).is_some_and(|command| has(&command))
+            })
             || self.labels(usize::MAX).any(|label| has(&label))
     }
 

@@ -14,6 +14,9 @@ use super::{AppsConsole, incidents, task_files, timeline};
 /// How many events the overview has, and how many the logs show between their lines.
 pub(super) const EVENTS: usize = 5;
 pub(super) const EVENTS_AMONG_LINES: usize = 30;
+/// For so many containers of a pod, it has the last lines.
+const CONTAINERS: usize = 4;
+
 /// The page that people open first does not wait longer for the disk.
 const HISTORY_TIMEOUT: Duration = Duration::from_millis(150);
 
@@ -49,12 +52,18 @@ impl AppsConsole {
             let readable = side.filter(|it| !it.condition.is_unreachable()).map(|it| &**it);
             let launched =
                 |it: &&Instance| it.run.as_ref().map(|task| (it.is_wanted(), task.staged_at));
-            let task = readable.max_by_key(launched)?.run.as_ref()?.lead();
-            let output = LastOutput { task: task.to_string(), is_new, lines: None };
-            Some((output, task_files::place(snapshot, task)?))
+            let tasks = readable
+                .max_by_key(launched)
+                .and_then(|it| it.run.as_ref())
+                .into_iter()
+                .flat_map(|it| &it.tasks);
+            tasks.take(CONTAINERS).filter_map(move |task| {
+                let output = LastOutput { task: task.id.to_string(), is_new, lines: None };
+                Some((output, task_files::place(snapshot, &task.id)?))
+            })
         };
         let (mut outputs, places): (Vec<_>, Vec<_>) =
-            [true, false].into_iter().filter_map(newest).unzip();
+            [true, false].into_iter().flat_map(newest).unzip();
         for output in &outputs {
             self.caller.check_task(Action::AccessSandbox, &output.task, None).ok()?;
         }

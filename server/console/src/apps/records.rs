@@ -132,6 +132,9 @@ pub(super) fn changed_group(id: &PathId, group: &Transition<Group>) -> ChangedGr
         id: id.to_string(),
         kind,
         dependencies: (names(&group.before), names(&group.after)),
+        enforces_role: [&group.before, &group.after]
+            .map(|it| it.as_ref().is_some_and(|it| it.enforces_role))
+            .into(),
     }
 }
 

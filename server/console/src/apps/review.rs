@@ -2,15 +2,20 @@
 
 use std::iter;
 
-use console_data::{Review, RunningTask};
+use console_data::{Review, RunningTask, is_pod_text};
+use marathon_core::roles::Defaults;
 use marathon_core::run_spec::{InvalidDefinition, RunSpec, name_networks, read};
-use marathon_core::{Settings, Snapshot, render};
+use marathon_core::{Settings, Snapshot};
 use model::{AppId, TaskState};
-use wire::marathon::{ErrorBody, PostedApp};
+use serde_json::Value;
+use wire::marathon::{ErrorBody, Pod, PostedApp};
+
+use super::rows::definition;
 
 /// Returns the definitions before and after `update`, or the status and body of Marathon's error.
 ///
-/// This is a dry run of `PUT /v2/apps/{id}`: it stops just before changing state.
+/// This is a dry run of the request that changes `id`, or without one creates something: it stops just before changing
+/// state.
 pub(super) fn review(
     snapshot: &Snapshot,
     settings: &Settings,
@@ -18,6 +23,17 @@ pub(super) fn review(
     update: &[u8],
     is_whole: bool,
 ) -> Result<Review, (u16, ErrorBody)> {
+    if id.is_empty() {
+        let spec = whole(snapshot, settings, update, is_pod_text(update), |id| id)
+            .map_err(|it| (it.status(), it.body()))?;
+        if let Some(taken) = snapshot.apps.get(spec.id()) {
+            return Err((
+                409,
+                ErrorBody { message: taken.definition.spec.other_kind(), ..ErrorBody::default() },
+            ));
+        }
+        return Ok(Review { after: definition(&spec), ..Review::default() });
+    }
     let (before, after) = updated(snapshot, settings, id, update, is_whole)?;
     let tasks = snapshot.instances_of(before.id()).filter_map(|instance| {
         let task = instance.run.as_ref()?;
@@ -26,8 +42,8 @@ pub(super) fn review(
             .then(|| RunningTask { task: task.lead().to_string(), host: task.host.to_string() })
     });
     Ok(Review {
-        before: render::definition(before),
-        after: render::definition(&after),
+        before: Some(definition(before)),
+        after: definition(&after),
         running: tasks.collect(),
         strategy: snapshot.strategy_of(before.id()).json().clone(),
     })
@@ -51,6 +67,45 @@ pub(super) fn updated<'a>(
     Ok((before, after.map_err(|refusal| (refusal.status(), refusal.body()))?))
 }
 
+/// Parses a whole definition as Marathon does, under the id that `rename` makes of its own.
+pub(super) fn whole(
+    snapshot: &Snapshot,
+    settings: &Settings,
+    body: &[u8],
+    is_pod: bool,
+    rename: impl FnOnce(Option<String>) -> Option<String>,
+) -> Result<RunSpec, InvalidDefinition> {
+    if is_pod {
+        let mut pod: Pod = read(body)?;
+        pod.id = rename(pod.id);
+        defaults(snapshot, settings).fill_in_pod(&mut pod);
+        return RunSpec::parse_pod(pod);
+    }
+    let mut app: PostedApp = read(body)?;
+    app.id = rename(app.id);
+    defaults(snapshot, settings).fill_in(&mut app);
+    RunSpec::parse(app)
+}
+
+fn defaults<'a>(snapshot: &'a Snapshot, settings: &'a Settings) -> Defaults<'a> {
+    Defaults { tree: &snapshot.tree, network: settings.default_network_name.as_deref() }
+}
+
+/// The only partial update of a pod. It is written as for an app, so that one body can scale both kinds.
+fn scaled(before: &RunSpec, update: &[u8]) -> Result<RunSpec, InvalidDefinition> {
+    let update: serde_json::Map<String, Value> = read(update)?;
+    let instances = update.get("instances").and_then(Value::as_i64).filter(|_| update.len() == 1);
+    let instances = instances.ok_or_else(|| {
+        InvalidDefinition::rule(
+            "/",
+            "a part of a pod can only be {\"instances\": N}; send the whole pod with whole=true",
+        )
+    })?;
+    let mut pod = marathon_core::run_spec::render::pod_definition(before).unwrap_or_default();
+    pod.scaling.get_or_insert_default().instances = Some(instances);
+    RunSpec::parse_pod(pod)
+}
+
 fn merged(
     snapshot: &Snapshot,
     before: &RunSpec,
@@ -58,13 +113,13 @@ fn merged(
     update: &[u8],
     is_whole: bool,
 ) -> Result<RunSpec, InvalidDefinition> {
-    let mut update: PostedApp = read(update)?;
-    if let Some(name) = &settings.default_network_name {
-        name_networks(&mut update, name);
-    }
     let after = if is_whole {
-        RunSpec::parse(PostedApp { id: Some(before.id().to_string()), ..update })?
+        whole(snapshot, settings, update, before.is_pod(), |_| Some(before.id().to_string()))?
+    } else if before.is_pod() {
+        scaled(before, update)?
     } else {
+        let mut update: PostedApp = read(update)?;
+        settings.default_network_name.iter().for_each(|name| name_networks(&mut update, name));
         before.merged(update)?
     };
     if !before.keeps_volumes_in(&after, |name| snapshot.largest_volume(before.id(), name)) {
@@ -144,7 +199,7 @@ mod tests {
             assert_eq!(step.action, action, "{update}");
             let hosts: Vec<&str> = review.running.iter().map(|task| task.host.as_str()).collect();
             assert_eq!(hosts, ["host-S0"]);
-            let effect = Effect::between(&review.before, &review.after, 1);
+            let effect = Effect::between(review.before.as_ref(), &review.after, 1);
             assert_eq!(effect.restarted > 0, action == "RestartApplication", "{update}");
         }
     }

@@ -1,7 +1,5 @@
 //! The upgrade of an app as its page shows it: the stages, and the old and the new instances side by side.
 
-use std::borrow::Cow;
-
 use console_data::{Cohort, PlannedStage, Rollout, Used, shortened};
 use marathon_core::Snapshot;
 use marathon_core::change::Kind;
@@ -12,8 +10,8 @@ use marathon_core::strategy::{Phase, StagedUpgrade};
 use model::{AppId, Instant};
 use wire::consumers::{Traffic, UpgradeTraffic};
 
-use super::rows::{command, count};
-use super::usage::RowUse;
+use super::rows::{command, count, image};
+use super::usage::{RowUse, series_of};
 use super::{AppsConsole, records, waits};
 
 impl AppsConsole {
@@ -83,17 +81,17 @@ fn percent(upgrade: &StagedUpgrade, now: Instant) -> u64 {
 
 fn cohort(spec: &RunSpec, instances: &[&Instance], uses: RowUse<'_>) -> Cohort {
     let running = instances.iter().filter(|instance| instance.condition == Condition::Running);
-    let tasks: Vec<_> = running.filter_map(|instance| instance.run.as_ref()).collect();
-    let used: Vec<Used> =
-        tasks.iter().filter_map(|task| uses.of_task(task.lead().as_str())).collect();
-    let image =
-        spec.workload().image().map(|it| Cow::from(it.image.as_str())).filter(|it| !it.is_empty());
+    let tasks: Vec<_> = running.clone().filter_map(|instance| instance.run.as_ref()).collect();
+    let used: Vec<Used> = running.filter_map(|it| uses.of_task(series_of(it)?)).collect();
     let endpoint = tasks.iter().find_map(|task| {
         let (host, port) = (&task.host, task.ports.iter().find(|port| **port != 0)?);
         Some(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
     });
     Cohort {
-        runs: image.or_else(|| command(spec)).as_deref().map(shortened),
+        runs: image(spec)
+            .or_else(|| command(spec.workload()).map(String::from))
+            .as_deref()
+            .map(shortened),
         instances: count(instances.len()),
         healthy: count(instances.iter().filter(|instance| instance.is_healthy()).count()),
         has_health_checks: !spec.health_checks().is_empty(),

@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
-use console_data::{AppRow, AppStatus, Endpoint, Tally, shortened};
+use console_data::{Amount, AppRow, AppStatus, Definition, Endpoint, Tally, shortened};
 use marathon_core::instance::Condition;
-use marathon_core::run_spec::{Command, RunSpec};
+use marathon_core::run_spec::{Command, RunSpec, Workload, render};
 use marathon_core::snapshot::{App, Snapshot};
 use model::{AppId, Instant};
 
@@ -71,8 +71,9 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     let [cpus, mem, _] = spec.footprint().map(|amount| amount.to_f64() * instance_count);
     AppRow {
         id: spec.id().to_string(),
-        image: spec.workload().image().map(|it| it.image.clone()).filter(|image| !image.is_empty()),
-        cmd: command(spec).as_deref().map(shortened),
+        is_pod: spec.is_pod(),
+        image: image(spec),
+        cmd: command(spec.workload()).filter(|_| !spec.is_pod()).as_deref().map(shortened),
         labels: spec
             .labels()
             .iter()
@@ -100,10 +101,37 @@ pub(super) fn app_row(snapshot: &Snapshot, now: Instant, app: &App) -> AppRow {
     }
 }
 
+/// The image of an app, or what each container of a pod runs: "web: nginx · sync: sh run.sh".
+pub(super) fn image(spec: &RunSpec) -> Option<String> {
+    let image = |it: &Workload| it.image().map(|it| it.image.clone()).filter(|it| !it.is_empty());
+    if !spec.is_pod() {
+        return image(spec.workload());
+    }
+    let all = spec.workloads().iter().map(|it| {
+        let runs = image(it).or_else(|| command(it).as_deref().map(shortened));
+        format!("{}: {}", it.name.as_deref().unwrap_or_default(), runs.unwrap_or_default())
+    });
+    Some(shortened(&all.collect::<Vec<_>>().join(" · ")))
+}
+
+pub(super) fn definition(spec: &RunSpec) -> Definition {
+    if spec.is_pod() {
+        Definition::Pod(render::json(spec))
+    } else {
+        Definition::App(Box::new(render::definition(spec)))
+    }
+}
+
+/// What one instance takes, apart from its persistent volumes.
+pub(super) fn each(spec: &RunSpec) -> Amount {
+    let [cpus, mem, disk] = spec.footprint().map(model::Scalar::to_f64);
+    Amount { cpus, gpus: spec.gpus().to_f64(), mem, disk }
+}
+
 /// The shell command, or the arguments that override the image's default command; `None` if the default command is
 /// used.
-pub(super) fn command(spec: &RunSpec) -> Option<Cow<'_, str>> {
-    match &spec.workload().command {
+pub(super) fn command(workload: &Workload) -> Option<Cow<'_, str>> {
+    match &workload.command {
         Command::Shell(shell) => Some(shell.into()),
         Command::Arguments(args) | Command::Program(args) => Some(args.join(" ").into()),
         Command::ImageDefault => None,

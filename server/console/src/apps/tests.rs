@@ -13,6 +13,8 @@ mod lists;
 mod logs;
 mod overview;
 mod placement;
+mod pods;
+mod quotas;
 mod roles;
 mod sign_in;
 mod timeline;
@@ -69,7 +71,12 @@ impl Core {
     }
 
     fn create(&self, definition: &[u8], instances: u32) {
-        let spec = RunSpec::parse(read(definition).unwrap()).unwrap().with_instances(instances);
+        let spec = if console_data::is_pod_text(definition) {
+            RunSpec::parse_pod(read(definition).unwrap())
+        } else {
+            RunSpec::parse(read(definition).unwrap())
+        };
+        let spec = spec.unwrap().with_instances(instances);
         self.apply(Command::ChangeApps(ChangeApps {
             request: RequestId(1),
             changes: vec![AppChange::Create(spec)],
@@ -121,7 +128,9 @@ impl Core {
         });
         let tasks: Vec<TaskId> = launches
             .flatten()
-            .filter_map(|launch| Some(launch.instance.run.as_ref()?.lead().clone()))
+            .filter_map(|launch| launch.instance.run.clone())
+            .flat_map(|run| run.tasks)
+            .map(|task| task.id)
             .collect();
         for task in &tasks {
             self.report_running(agent, task, None);

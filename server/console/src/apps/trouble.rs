@@ -12,6 +12,7 @@ use model::Instant;
 use model::identity::instance_of;
 
 use super::rows::millis;
+use crate::attention::apps::checked_task;
 
 /// How long a failure remains on display after the failed instance is running again, in milliseconds.
 const LINGER_MS: u64 = 5 * 60 * 1_000;
@@ -24,10 +25,11 @@ pub(super) fn trouble(snapshot: &Snapshot, now: Instant, app: &App) -> Option<Tr
     unhealthy(snapshot, app).or_else(|| failed(snapshot, now, app))
 }
 
-/// The failing health check and its cause; `None` while no check has failed.
-pub(super) fn failing_check(instance: &Instance) -> Option<&Health> {
-    let mut known = instance.checks.results.iter().flatten();
-    known.find(|health| !health.is_alive && health.last_failure.is_some())
+/// The first health check that fails, and its number.
+pub(super) fn failing_check(instance: &Instance) -> Option<(usize, &Health)> {
+    let mut known =
+        instance.checks.results.iter().enumerate().filter_map(|(at, it)| Some((at, it.as_ref()?)));
+    known.find(|(_, health)| !health.is_alive && health.last_failure.is_some())
 }
 
 fn unhealthy(snapshot: &Snapshot, app: &App) -> Option<Trouble> {
@@ -35,12 +37,12 @@ fn unhealthy(snapshot: &Snapshot, app: &App) -> Option<Trouble> {
         return None;
     }
     let mut instances = snapshot.instances_of(app.definition.spec.id());
-    let (instance, health) = instances.find_map(|it| Some((it, failing_check(it)?)))?;
+    let (instance, (number, health)) = instances.find_map(|it| Some((it, failing_check(it)?)))?;
     Some(Trouble {
         kind: TroubleKind::Unhealthy,
         message: health.last_failure_cause.clone().unwrap_or_default(),
         output: None,
-        task: instance.run.as_ref()?.lead().to_string(),
+        task: checked_task(snapshot, instance, number)?.to_string(),
         attempt: instance.incarnation,
         at_ms: millis(health.last_failure?),
         over_ms: None,

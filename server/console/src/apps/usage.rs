@@ -3,9 +3,10 @@
 use console_data::{Charts, MarkedEvent, TimelineEntry, UseOf, UseQuery, Used};
 use kit::backend::{BackendFuture, ConsoleError, UseBackend};
 use marathon_core::Snapshot;
+use marathon_core::instance::Instance;
 use marathon_core::run_spec::{Limit, RunSpec};
 use marathon_core::snapshot::App;
-use model::identity::{app_of, instance_of};
+use model::identity::{app_of, container_of, instance_of};
 use model::{AppId, TaskId};
 
 use super::rows::millis;
@@ -29,6 +30,12 @@ impl RowUse<'_> {
         let (usage, framework) = self.0?;
         usage.used(Key::instance(framework, task))
     }
+}
+
+/// The id under which the use of the whole instance is recorded: that of its task, or for a pod its own.
+pub(super) fn series_of(instance: &Instance) -> Option<&str> {
+    let lead = instance.run.as_ref()?.lead();
+    Some(if container_of(lead).is_some() { instance.id.as_str() } else { lead.as_str() })
 }
 
 impl AppsConsole {
@@ -64,7 +71,10 @@ impl UseBackend for AppsConsole {
             let events = entries.into_iter().filter_map(|entry| event(entry, task)).collect();
             let (key, asked) = match task {
                 Some(task) => (Key::instance(framework, task), None),
-                None => (Key::app(framework, spec.id().as_str()), Some(asked(spec))),
+                // The sum of a pod does not tell which container should change.
+                None => {
+                    (Key::app(framework, spec.id().as_str()), (!spec.is_pod()).then(|| asked(spec)))
+                }
             };
             let sides = sides(&snapshot, app, framework).filter(|_| task.is_none());
             let mut charts = usage.charts(Request { query, key, events, asked }).await;
@@ -86,7 +96,7 @@ fn sides(snapshot: &Snapshot, app: &App, framework: &str) -> Option<[Vec<Key>; 2
     for instance in snapshot.instances_of(id) {
         let is_new = instance.version >= app.definition.info.last_config_change_at;
         sides[usize::from(is_new)]
-            .extend(instance.run.as_ref().map(|it| Key::instance(framework, it.lead().as_str())));
+            .extend(series_of(instance).map(|it| Key::instance(framework, it)));
     }
     let [old, new] = sides.each_ref().map(Vec::len);
     (old > 0 && new > 0 && old + new <= MAX_COMPARED).then_some(sides)

@@ -10,13 +10,14 @@ use std::sync::OnceLock;
 use marathon_core::Snapshot;
 use marathon_core::change::{Change, Kind, Outcome};
 use marathon_core::instance::{Goal, Instance};
-use marathon_core::run_spec::{Limit, RunSpec};
+use marathon_core::run_spec::{Limit, Workload};
 use marathon_core::snapshot::{App, TaskFailure};
-use model::identity::instance_of;
-use model::{AppId, Instant, TaskState};
+use model::identity::{container_of, instance_of};
+use model::{AppId, Instant, TaskId, TaskState};
 use wire::attention::{Cause, Concern, Fix, Resource, Severity, Shortage, Subject, Witness};
 
 use super::{failure, millis, shortage};
+use crate::roles::Roles;
 
 /// How long a failure stays listed once its instance runs again. Otherwise it would vanish between two crashes.
 const LINGER_MS: u64 = 5 * 60_000;
@@ -34,10 +35,11 @@ pub(crate) struct Diagnosis<'a> {
     /// For each app whose latest change is an automatic rollback, the change that failed, and why.
     rolled_back: BTreeMap<&'a AppId, (&'a Change, &'a str)>,
     kept: OnceLock<data::Kept<'a>>,
+    roles: Roles,
 }
 
 impl<'a> Diagnosis<'a> {
-    pub(crate) fn new(snapshot: &'a Snapshot, now: Instant) -> Self {
+    pub(crate) fn new(snapshot: &'a Snapshot, now: Instant, roles: Roles) -> Self {
         let mut rolled_back: BTreeMap<&AppId, (&Change, &str)> = BTreeMap::new();
         for change in snapshot.changes.values() {
             if change.kind != Kind::Rollback || change.caller.is_some() {
@@ -53,6 +55,7 @@ impl<'a> Diagnosis<'a> {
             now_ms: millis(snapshot.wall(now)),
             rolled_back,
             kept: OnceLock::new(),
+            roles,
         }
     }
 
@@ -106,6 +109,17 @@ impl<'a> Diagnosis<'a> {
             why = kept;
             fixes.insert(0, fix);
         }
+        let spec = &app.definition.spec;
+        // The master's answer may be older than Marathon's request for the role.
+        let has_asked = self.now_ms >= millis(entry.since) + PLACING_MS;
+        if let Some(refusal) = self.roles.refusal(spec).filter(|_| has_asked) {
+            (why, fixes) = (refusal, vec![Fix::Edit]);
+        } else if let Some(limit) = self.roles.limit(spec, 1) {
+            // The master cuts offers down to the limit, so what they lack says nothing about the agents.
+            why = limit;
+            fixes.retain(|it| matches!(it, Fix::Scale { .. }));
+            fixes.extend([Fix::SeeQuota { role: spec.role().to_string() }, Fix::Edit]);
+        }
         fixes.extend(self.undo(app));
         Some((why, fixes))
     }
@@ -155,7 +169,7 @@ impl<'a> Diagnosis<'a> {
         };
         let mut concern = self.of_failure(app, failure, severity)?;
         let raise = match concern.cause {
-            Cause::OutOfMemory { limit: Some(limit) } => {
+            Cause::OutOfMemory { limit: Some(limit) } if !current.is_pod() => {
                 Some(Fix::Raise { resource: Resource::Mem, to: (2.0 * limit).ceil().max(32.0) })
             }
             _ => None,
@@ -253,15 +267,18 @@ pub(crate) fn latest_failure(app: &App) -> Option<&TaskFailure> {
 /// Why one of the app's tasks failed.
 pub(crate) fn cause_of(snapshot: &Snapshot, app: &App, failure: &TaskFailure) -> Option<Cause> {
     let definition = snapshot.version_of(app.definition.spec.id(), failure.version);
-    let limit = definition.and_then(|it| memory_limit(&it.spec));
+    let mut workloads = definition.into_iter().flat_map(|it| it.spec.workloads());
+    let limit = workloads
+        .find(|it| it.name.as_deref() == container_of(&failure.task))
+        .and_then(memory_limit);
     failure::cause(failure.state.name(), &failure.message, limit)
 }
 
-fn memory_limit(spec: &RunSpec) -> Option<f64> {
-    match spec.workload().resource_limits.and_then(|limits| limits.mem) {
+fn memory_limit(workload: &Workload) -> Option<f64> {
+    match workload.resource_limits.and_then(|limits| limits.mem) {
         Some(Limit::At(limit)) => Some(limit.to_f64()),
         Some(Limit::Unlimited) => None,
-        None => Some(spec.mem().to_f64()),
+        None => Some(workload.mem.to_f64()),
     }
 }
 
@@ -273,7 +290,7 @@ fn unreachable<'a>(app: &App, instances: impl Iterator<Item = &'a Instance>) -> 
     Some(Concern {
         since_ms: Some(millis(first.since)),
         fixes: vec![home.map_or(Fix::Edit, |host| Fix::SeeVolumes { host: host.to_owned() })],
-        task: witness(first),
+        task: first.run.as_ref().and_then(|run| witness(first, run.lead())),
         ..Concern::new(Severity::Critical, subject(app), cause)
     })
 }
@@ -287,10 +304,22 @@ fn subject(app: &App) -> Subject {
     }
 }
 
-fn witness(instance: &Instance) -> Option<Witness> {
-    instance.run.as_ref().map(|task| Witness {
-        id: task.lead().to_string(),
-        host: task.host.to_string(),
+/// The task to which the health check with this number belongs.
+pub(crate) fn checked_task<'a>(
+    snapshot: &Snapshot,
+    instance: &'a Instance,
+    number: usize,
+) -> Option<&'a TaskId> {
+    let mut workloads =
+        snapshot.definition_of(instance).into_iter().flat_map(|it| it.spec.workloads());
+    let at = workloads.position(|it| it.health_checks.contains(&number)).unwrap_or(0);
+    Some(&instance.run.as_ref()?.tasks.get(at)?.id)
+}
+
+fn witness(instance: &Instance, task: &TaskId) -> Option<Witness> {
+    instance.run.as_ref().map(|run| Witness {
+        id: task.to_string(),
+        host: run.host.to_string(),
         attempt: instance.incarnation,
         next_attempt_ms: None,
         output: None,

@@ -58,8 +58,11 @@ pub(crate) fn among<'a>(
     let reason = closest.iter().filter_map(|it| it.reasons.first().copied()).max();
     closest.retain(|it| it.reasons.first().copied() == reason);
     let [cpus, mem, disk] = spec.footprint();
-    let too_little =
-        |resource, needed, own, free| too_little(&closest, resource, needed, own, free);
+    // Only its owner knows which container of a pod can do with less.
+    let too_little = |resource, needed, own, free| {
+        let (why, fix) = too_little(&closest, resource, needed, own, free);
+        (why, if spec.is_pod() { Some(Fix::Edit) } else { fix })
+    };
     match reason {
         Some(RejectReason::InsufficientCpus) => {
             too_little(Resource::Cpus, cpus, spec.cpus(), Resources::cpus)
@@ -79,19 +82,27 @@ pub(crate) fn among<'a>(
             Resources::disk,
         ),
         Some(RejectReason::InsufficientPorts) => ports(spec, &closest),
-        Some(RejectReason::UnfulfilledConstraint) => (constraints(spec), Some(Fix::Edit)),
+        Some(RejectReason::UnfulfilledConstraint) => {
+            // An agent that is the wrong kind of machine has a second reason, which says so.
+            let kinds = closest.iter().map(|it| it.reasons.iter().find_map(|it| wrong_kind(*it)));
+            let kind = kinds.collect::<Option<Vec<_>>>().and_then(|mut all| all.pop());
+            (kind.unwrap_or_else(|| constraints(spec)), Some(Fix::Edit))
+        }
         Some(RejectReason::UnfulfilledRole) => (Shortage::Role, Some(Fix::Edit)),
         Some(RejectReason::AgentMaintenance) => (Shortage::Maintenance, None),
-        Some(
-            RejectReason::NoCorrespondingReservationFound
-            | RejectReason::InsufficientGpus
-            | RejectReason::DeclinedScarceResources
-            | RejectReason::NoDockerEngine
-            | RejectReason::NoMesosContainerizer
-            | RejectReason::AgentTooOld
-            | RejectReason::RemoteRegion,
-        )
-        | None => (Shortage::NoOffer, None),
+        Some(RejectReason::InsufficientGpus) => (Shortage::Gpus, Some(Fix::Edit)),
+        Some(RejectReason::DeclinedScarceResources) => (Shortage::SparesGpus, Some(Fix::Edit)),
+        _ => (Shortage::NoOffer, None),
+    }
+}
+
+fn wrong_kind(reason: RejectReason) -> Option<Shortage> {
+    match reason {
+        RejectReason::NoDockerEngine => Some(Shortage::NoDockerEngine),
+        RejectReason::NoMesosContainerizer => Some(Shortage::NoMesosContainerizer),
+        RejectReason::AgentTooOld => Some(Shortage::AgentTooOld),
+        RejectReason::RemoteRegion => Some(Shortage::RemoteRegion),
+        _ => None,
     }
 }
 
@@ -143,7 +154,7 @@ fn ports(spec: &RunSpec, offers: &[&UnusedOffer]) -> (Shortage, Option<Fix>) {
 }
 
 fn constraints(spec: &RunSpec) -> Shortage {
-    if matches!(spec.constraints(), [only] if only.field == "hostname" && only.operator == Operator::Unique)
+    if matches!(spec.constraints(), [only] if matches!(&*only.field, "hostname" | "@hostname") && only.operator == Operator::Unique)
     {
         return Shortage::OnEveryHost;
     }

@@ -52,22 +52,25 @@ impl ClusterConsole {
     }
 }
 
-/// The offers that a framework could get in the role `*`, which is Marathon's, as protobuf.
+/// The offers that a framework could get in `role`, as protobuf. Earlier versions name no role, and mean `*`.
 pub(super) fn possible_offers(
     snapshot: &Snapshot,
     framework: &str,
+    role: &str,
 ) -> Result<Vec<u8>, ConsoleError> {
     // Not `NotFound`, which is how a master without this route answers.
     let unknown = || ConsoleError::Unavailable {
         reason: format!("framework `{framework}` is not subscribed"),
     };
     let framework = snapshot.frameworks.get(framework).ok_or_else(unknown)?;
-    let offers = view::possible_offers(snapshot, framework, &Role::any());
+    let role = Role::checked(role).unwrap_or_else(|_| Role::any());
+    let offers = view::possible_offers(snapshot, framework, &role);
     let kept_free = view::kept_free(snapshot)
         .into_iter()
         .map(|(name, it)| (name.to_owned(), it.total.thousandths()))
         .collect();
-    Ok(SupplyMessage { offers, kept_free }.encode_to_vec())
+    let home = snapshot.config.master.domain.clone();
+    Ok(SupplyMessage { offers, kept_free, home }.encode_to_vec())
 }
 
 pub(super) fn what_if(snapshot: &Snapshot, query: &LossQuery, loss: Loss) -> WhatIf {

@@ -17,8 +17,10 @@ pub(super) async fn run(
     head: &Parts,
     lang: Lang,
 ) -> Result<String, (StatusCode, Refused)> {
-    let subjects = fields.0.iter().filter(|(key, _)| key == "subject");
-    let batch = Batch { operation, subjects: subjects.map(|(_, id)| id.clone()).collect() };
+    let all = |name: &str| {
+        fields.0.iter().filter(|(key, _)| key == name).map(|(_, id)| id.clone()).collect()
+    };
+    let batch = Batch { operation, subjects: all("subject"), pods: all("pod") };
     let changes = batch
         .changes(lang, fields.get("typed"))
         .map_err(|message| (StatusCode::UNPROCESSABLE_ENTITY, Refused { message, again: None }))?;

@@ -13,14 +13,14 @@ use std::time::Duration;
 
 use host::clock::Clock;
 use imbl::OrdMap;
+use marathon_core::Snapshot;
 use marathon_core::effect::Refusal;
-use marathon_core::run_spec::VersionedRunSpec;
-use marathon_core::{Snapshot, render};
+use marathon_core::run_spec::{VersionedRunSpec, render};
 use marathon_service::Handle;
 use model::{AppId, Timestamp};
 use store::{Caller, DeploymentRecord, History, Outcome, Record, VersionRecord};
 use tracing::{error, warn};
-use wire::marathon::{ApiPost, DeploymentPlan, Event};
+use wire::marathon::{DeploymentPlan, Event};
 
 /// How long a new leader waits for the history file before starting without it.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -102,6 +102,8 @@ async fn newest(history: &History) -> Option<i64> {
 struct Changes {
     versions: Versions,
     callers: BTreeMap<Timestamp, Caller>,
+    /// Who has just changed a pod. That event has no version, so this waits for the deployment that follows it.
+    pod_caller: Option<(String, Caller)>,
     /// The deployments whose start has been recorded. Each of their steps is announced with the whole plan again.
     running: BTreeSet<String>,
     /// Definitions waiting to be recorded, oldest first.
@@ -143,7 +145,7 @@ impl Changes {
         Some(Record::Version(Box::new(VersionRecord {
             version_ms: changed_at.as_millis(),
             app_id: app.to_string(),
-            definition: json(&render::app(&definition)),
+            definition: json(&render::versioned_json(&definition)),
             caller: caller.unwrap_or_default(),
             recorded_ms: now.as_millis(),
         })))
@@ -169,16 +171,12 @@ impl Changes {
 
     /// Remembers which client requested a change. Some app versions from that change may already have been recorded
     /// without the client's details. Those versions are queued to be recorded again.
-    fn note_caller(&mut self, post: &ApiPost) {
-        let version = post.app_definition.version.as_deref();
+    fn note_caller(&mut self, version: Option<&str>, caller: Caller) {
         let Some(changed_at) = version.and_then(|text| Timestamp::parse(text).ok()) else { return };
         for definition in self.unattributed.remove(&changed_at).unwrap_or_default() {
             self.enqueue(&definition);
         }
-        self.callers.entry(changed_at).or_insert_with(|| Caller {
-            client_ip: Some(post.client_ip.clone()),
-            uri: Some(post.uri.clone()),
-        });
+        self.callers.entry(changed_at).or_insert(caller);
         while self.callers.len() > MAX_CALLERS {
             self.callers.pop_first();
         }
@@ -187,12 +185,29 @@ impl Changes {
     /// Handles an event; returns the record that it adds, if any.
     fn event(&mut self, event: &Event, now: Timestamp) -> Option<Record> {
         let at = |text: &str| Timestamp::parse(text).ok();
+        let caller = |ip: &str, uri: &str| Caller {
+            client_ip: Some(ip.to_owned()),
+            uri: Some(uri.to_owned()),
+        };
         match event {
             Event::ApiPost(post) => {
-                self.note_caller(post);
+                self.note_caller(
+                    post.app_definition.version.as_deref(),
+                    caller(&post.client_ip, &post.uri),
+                );
+                None
+            }
+            Event::PodCreated(it) | Event::PodUpdated(it) | Event::PodDeleted(it) => {
+                self.pod_caller = Some((it.pod_id.clone(), caller(&it.client_ip, &it.uri)));
                 None
             }
             Event::DeploymentInfo(info) if self.running.insert(info.plan.id.clone()) => {
+                let mut actions = info.plan.steps.iter().flat_map(|step| &step.actions);
+                if let Some((_, caller)) =
+                    self.pod_caller.take().filter(|(pod, _)| actions.any(|it| it.pod == *pod))
+                {
+                    self.note_caller(Some(&info.plan.version), caller);
+                }
                 self.deployment(&info.plan, Outcome::Running, None, None, now)
             }
             Event::DeploymentSuccess(done) => {
@@ -226,12 +241,8 @@ impl Changes {
             return None;
         }
         let changed_at = Timestamp::parse(&plan.version).ok()?;
-        let apps: BTreeSet<&str> = plan
-            .steps
-            .iter()
-            .flat_map(|step| &step.actions)
-            .map(|action| action.app.as_str())
-            .collect();
+        let apps: BTreeSet<&str> =
+            plan.steps.iter().flat_map(|step| &step.actions).map(|action| action.id()).collect();
         Some(Record::Deployment(Box::new(DeploymentRecord {
             version_ms: changed_at.as_millis(),
             deployment_id: plan.id.clone(),
@@ -263,7 +274,7 @@ fn json(value: &impl serde::Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use wire::marathon::{DeploymentInfo, DeploymentStep, DeploymentSuccess};
+    use wire::marathon::{Action, DeploymentInfo, DeploymentStep, DeploymentSuccess, PodChanged};
 
     use super::*;
 
@@ -279,5 +290,38 @@ mod tests {
         let recorded = [&step, &step, &step, &end].map(|it| changes.event(it, now).is_some());
         assert_eq!(recorded, [true, false, false, true]);
         assert!(changes.running.is_empty());
+    }
+
+    #[test]
+    fn a_pod_is_recorded_as_a_pod_with_whoever_changed_it() {
+        let (now, mut changes) = (Timestamp::from_millis(1), Changes::default());
+        let pod = br#"{"id": "/p", "containers": [{"name": "a", "exec": {"command": {"shell": "x"}}, "resources": {"cpus": 1, "mem": 32}}]}"#;
+        let spec =
+            marathon_core::run_spec::RunSpec::parse_pod(serde_json::from_slice(pod).unwrap());
+        changes.enqueue(&Arc::new(VersionedRunSpec::new(spec.unwrap(), now)));
+        changes.event(
+            &Event::PodCreated(PodChanged {
+                client_ip: "10.0.0.1".to_owned(),
+                pod_id: "/p".to_owned(),
+                ..Default::default()
+            }),
+            now,
+        );
+        let step =
+            DeploymentStep { actions: vec![Action { pod: "/p".to_owned(), ..Action::default() }] };
+        let plan =
+            DeploymentPlan { id: "d".to_owned(), steps: [step].into(), version: now.to_string() };
+        let started = changes
+            .event(&Event::DeploymentInfo(DeploymentInfo { plan, ..Default::default() }), now);
+        let (Some(Record::Deployment(started)), Some(Record::Version(version))) =
+            (started, changes.next_version(now))
+        else {
+            panic!("a record is missing")
+        };
+        assert_eq!(
+            (&*started.apps, version.caller.client_ip.as_deref()),
+            (r#"["/p"]"#, Some("10.0.0.1"))
+        );
+        assert!(version.definition.contains(r#""containers":[{"#), "{}", version.definition);
     }
 }

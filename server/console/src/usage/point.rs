@@ -19,7 +19,7 @@ impl Key {
         Self::of(&["agent", agent])
     }
 
-    /// A task of Marathon, whatever its executor is called.
+    /// A task of Marathon, whatever its executor is called, or a whole instance of a pod.
     pub(crate) fn instance(framework: &str, task: &str) -> Self {
         Self::of(&["instance", framework, task])
     }
@@ -122,6 +122,16 @@ impl Point {
     /// Adds what another subject used at the same time.
     pub(super) fn add(&mut self, other: &Self) {
         self.combine(other, u64::saturating_add, u64::saturating_add);
+    }
+
+    /// Adds another container of the same pod. Both see the traffic of all.
+    pub(super) fn add_in_same_network(&mut self, other: &Self) {
+        let mut widest = self.clone();
+        widest.widen(other);
+        self.add(other);
+        for metric in [Metric::Received, Metric::Sent] {
+            self.used[metric as usize] = widest.span(metric).map(|it| Span { low: it.high, ..it });
+        }
     }
 
     /// Takes in another subject at the same time, as far as it is quieter or busier.

@@ -265,3 +265,28 @@ async fn the_cluster_console_shows_use_only_to_those_who_see_the_tasks() {
     assert_eq!((agents[0].id.as_str(), agents[1].used.as_ref()), ("m-S0", None));
     assert!(restricted.agents(by_use).await.unwrap().rows.iter().all(|it| it.used.is_none()));
 }
+
+#[tokio::test]
+async fn the_containers_of_a_pod_add_up_to_their_instance_but_share_its_traffic() {
+    let bench = Bench::new();
+    let part = |task, millicpus| ContainerUse {
+        traffic: Some(Traffic { received: 7, sent: 0 }),
+        ..container("F", task, millicpus, 1)
+    };
+    bench
+        .step(vec![
+            part("web.instance-1.a.1", 100),
+            part("web.instance-1.b.1", 200),
+            part("web.instance-2.a.1", 50),
+        ])
+        .await;
+    for (key, cpus, received) in [
+        (Key::instance("F", "web.instance-1.b.1"), 0.2, 7.0),
+        (Key::instance("F", "web.instance-1"), 0.3, 7.0),
+        (Key::app("F", "/web"), 0.3, 7.0),
+        (Key::app_total("F", "/web"), 0.35, 14.0),
+    ] {
+        let charts = bench.charts(key, UsePeriod::Hour).await;
+        assert_eq!((charts.cpus.now, charts.received.now), (Some(cpus), Some(received)));
+    }
+}

@@ -68,6 +68,7 @@ impl Link {
                 ConsoleKind::Apps,
                 &format!("/volumes?q={}&state=kept", escape(host)),
             )),
+            Fix::SeeQuota { role } => Self::of_subject(boot, &Subject::Role { name: role.clone() }),
             Fix::AddAgent => Some(Self::to(boot, ConsoleKind::Cluster, "/agents")),
             Fix::Run { .. } => None,
         }

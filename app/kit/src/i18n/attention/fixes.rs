@@ -23,6 +23,7 @@ pub fn label(lang: Lang, fix: &Fix) -> String {
         }
         Fix::Pin { host } => say!(lang, "Pin to {host}…", "固定到 {host}…"),
         Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } => say!(lang, "See volumes", "查看卷"),
+        Fix::SeeQuota { .. } => say!(lang, "See the quota", "查看配额"),
         Fix::Restore { .. } => say!(lang, "Restore…", "恢复…"),
         Fix::Move { .. } => say!(lang, "Move…", "迁移…"),
         Fix::AnyPort => say!(lang, "Use any port…", "使用任意端口…"),
@@ -72,6 +73,11 @@ pub fn effect(lang: Lang, fix: &Fix) -> String {
             lang,
             "Decide what becomes of the volumes on {host}.",
             "决定如何处理 {host} 上的卷。"
+        ),
+        Fix::SeeQuota { role } => say!(
+            lang,
+            "Have an operator raise the limit of {role}. Nothing restarts.",
+            "请运维人员提高 {role} 的配额上限，不会重启任何实例。"
         ),
         _ => label(lang, fix),
     }

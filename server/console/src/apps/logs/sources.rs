@@ -153,13 +153,17 @@ fn known(snapshot: &Snapshot, app: &App, since_ms: i64) -> Vec<(Source, LogTaskL
         let life = LogTaskLife::Ended { at_ms: millis(it.timestamp), state, cause };
         Some((Source { place, task: it.task.to_string(), host: it.host.clone() }, life))
     });
-    let running = snapshot.instances_of(app.definition.spec.id()).filter_map(|instance| {
-        let has_ended = instance.task_state().is_some_and(|state| state.is_terminal());
-        let task = instance.run.as_ref().filter(|_| !has_ended)?;
-        let place = task_files::place(snapshot, task.lead())?;
+    let runs = snapshot
+        .instances_of(app.definition.spec.id())
+        .filter_map(|it| Some((it, it.run.as_ref()?)));
+    let tasks =
+        runs.flat_map(|(instance, run)| run.tasks.iter().map(move |task| (instance, run, task)));
+    let running = tasks.filter_map(|(instance, run, task)| {
+        let has_ended = task.state.is_some_and(|state| state.is_terminal());
+        let place = task_files::place(snapshot, &task.id).filter(|_| !has_ended)?;
         let is_new = instance.version >= app.definition.info.last_config_change_at;
         let life = if is_new { LogTaskLife::New } else { LogTaskLife::Old };
-        Some((Source { place, task: task.lead().to_string(), host: task.host.to_string() }, life))
+        Some((Source { place, task: task.id.to_string(), host: run.host.to_string() }, life))
     });
     ended.chain(running).collect()
 }

@@ -48,5 +48,8 @@ async fn a_long_label_is_short_in_lists_and_whole_in_the_definition() {
     let detail: AppDetail =
         json(&get(core.router(), "/ui/api/v1/app?id=/a&show=configuration", &[]).await.body);
     let versions = detail.with_all_labels().versions;
-    assert_eq!(versions.iter().filter(|row| row.definition.labels["big"] == label).count(), 3);
+    assert_eq!(
+        versions.iter().filter(|row| row.definition.json()["labels"]["big"] == label).count(),
+        3
+    );
 }

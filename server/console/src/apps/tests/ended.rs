@@ -61,6 +61,22 @@ pub(super) fn deployment(id: &str, version_ms: i64, action: &str, outcome: Outco
 }
 
 #[tokio::test]
+async fn an_ended_deployment_of_a_pod_reads_like_that_of_an_app() {
+    let Record::Deployment(mut record) =
+        deployment("d", NOW_MS - 1, "StartPod", Outcome::Succeeded)
+    else {
+        panic!("not a deployment")
+    };
+    record.steps = record.steps.replace("\"app\"", "\"pod\"");
+    let folder = tempfile::tempdir().unwrap();
+    let (history, _stop) = history(folder.path(), vec![Record::Deployment(record)]).await;
+    let router = router_for(Core::new().console().with_history(history));
+    let list: DeploymentList = json(&get(router, "/ui/api/v1/deployments?id=d", &[]).await.body);
+    assert_eq!(list.ended[0].steps, [[("StartApplication".to_owned(), "/web".to_owned())]]);
+    assert_eq!(list.ended[0].changes[0].kind, console_data::ChangeKind::Created);
+}
+
+#[tokio::test]
 async fn ended_deployments_are_shown_from_the_history() {
     let core = Core::new();
     core.create(&command("/web"), 1);

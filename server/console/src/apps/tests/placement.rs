@@ -49,7 +49,7 @@ fn agent(number: usize) -> AgentDescription {
 }
 
 /// A core that has placed `apps`, one after the other, on so many agents.
-fn marathon(agents: usize, apps: &[Value]) -> Arc<Core> {
+pub(super) fn marathon(agents: usize, apps: &[Value]) -> Arc<Core> {
     let core = Core::new();
     let offer = |number: usize| Offer {
         id: OfferId::generate(format_args!("O{number}")),
@@ -76,7 +76,7 @@ fn marathon(agents: usize, apps: &[Value]) -> Arc<Core> {
 }
 
 /// A master whose agents report what `core` has placed. The first also runs a task of Spark with 100 MiB.
-fn mesos(agents: usize, core: &Core) -> Master {
+pub(super) fn mesos(agents: usize, core: &Core) -> Master {
     let config = master_core::Config::new(
         pb::MasterInfo { id: "m".to_owned(), ..Default::default() },
         Epoch(1),
@@ -133,6 +133,15 @@ impl Consoles {
         apps: &[Value],
         served: fn(Router) -> Router,
     ) -> Self {
+        let core = marathon(agents, apps);
+        Self::serving(&core, &mesos(agents, &core), served).await
+    }
+
+    pub(super) async fn serving(
+        core: &Arc<Core>,
+        master: &Master,
+        served: fn(Router) -> Router,
+    ) -> Self {
         let listen = async |leader| {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = listener.local_addr().unwrap().to_string();
@@ -140,8 +149,7 @@ impl Consoles {
         };
         let (mesos_port, to_mesos) = listen(Leader::Mesos).await;
         let (marathon_port, to_marathon) = listen(Leader::Marathon).await;
-        let core = marathon(agents, apps);
-        let (backend, publish) = console(Some(&mesos(agents, &core)));
+        let (backend, publish) = console(Some(master));
         let cluster = cluster_router(
             Arc::new(backend.with_marathon(to_marathon)),
             ChangeFeed::new().1,
@@ -165,7 +173,7 @@ impl Consoles {
         Self { apps, cluster, ..self }
     }
 
-    async fn fit(&self, query: &str, body: &Value) -> Fit {
+    pub(super) async fn fit(&self, query: &str, body: &Value) -> Fit {
         let request =
             Request::post(format!("/ui/api/v1/fit?{query}")).header("host", "127.0.0.1:8080");
         let response =
