@@ -41,6 +41,7 @@ mod overview;
 mod packages;
 mod placement;
 mod pods;
+mod pods_console;
 mod registries;
 mod reservations;
 mod residents;

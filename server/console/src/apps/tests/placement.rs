@@ -49,7 +49,7 @@ fn agent(number: usize) -> AgentDescription {
 }
 
 /// A core that has placed `apps`, one after the other, on so many agents.
-fn marathon(agents: usize, apps: &[Value]) -> Arc<Core> {
+pub(super) fn marathon(agents: usize, apps: &[Value]) -> Arc<Core> {
     let core = Core::new();
     let offer = |number: usize| Offer {
         id: OfferId::generate(format_args!("O{number}")),
@@ -68,15 +68,15 @@ fn marathon(agents: usize, apps: &[Value]) -> Arc<Core> {
         core.apply(Command::Offers((0..agents).map(offer).collect()));
     }
     for instances in core.snapshot().unwrap().instances.values() {
-        for task in instances.values().filter_map(|it| it.task.as_ref()) {
-            core.report_running(task.agent.as_str(), &task.id, None);
+        for task in instances.values().filter_map(|it| it.run.as_ref()) {
+            core.report_running(task.agent.as_str(), task.lead(), None);
         }
     }
     core
 }
 
 /// A master whose agents report what `core` has placed. The first also runs a task of Spark with 100 MiB.
-fn mesos(agents: usize, core: &Core) -> Master {
+pub(super) fn mesos(agents: usize, core: &Core) -> Master {
     let config = master_core::Config::new(
         pb::MasterInfo { id: "m".to_owned(), ..Default::default() },
         Epoch(1),
@@ -103,8 +103,8 @@ fn mesos(agents: usize, core: &Core) -> Master {
         };
         let instances = state.instances.values().flat_map(|it| it.values());
         let ours = instances.filter_map(|it| {
-            let task = it.task.as_ref().filter(|task| task.agent.as_str() == agent_id.value)?;
-            Some(held("F-0000", task.id.as_str(), state.definition_of(it)?.spec.mem()))
+            let task = it.run.as_ref().filter(|task| task.agent.as_str() == agent_id.value)?;
+            Some(held("F-0000", task.lead().as_str(), state.definition_of(it)?.spec.mem()))
         });
         let spark = (number == 0).then(|| held("F-0001", "0", model::Scalar::from_units(100)));
         let tasks = ours.chain(spark).collect();
@@ -133,6 +133,15 @@ impl Consoles {
         apps: &[Value],
         served: fn(Router) -> Router,
     ) -> Self {
+        let core = marathon(agents, apps);
+        Self::serving(&core, &mesos(agents, &core), served).await
+    }
+
+    pub(super) async fn serving(
+        core: &Arc<Core>,
+        master: &Master,
+        served: fn(Router) -> Router,
+    ) -> Self {
         let listen = async |leader| {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = listener.local_addr().unwrap().to_string();
@@ -140,8 +149,7 @@ impl Consoles {
         };
         let (mesos_port, to_mesos) = listen(Leader::Mesos).await;
         let (marathon_port, to_marathon) = listen(Leader::Marathon).await;
-        let core = marathon(agents, apps);
-        let (backend, publish) = console(Some(&mesos(agents, &core)));
+        let (backend, publish) = console(Some(master));
         let cluster = cluster_router(
             Arc::new(backend.with_marathon(to_marathon)),
             ChangeFeed::new().1,
@@ -165,7 +173,7 @@ impl Consoles {
         Self { apps, cluster, ..self }
     }
 
-    async fn fit(&self, query: &str, body: &Value) -> Fit {
+    pub(super) async fn fit(&self, query: &str, body: &Value) -> Fit {
         let request =
             Request::post(format!("/ui/api/v1/fit?{query}")).header("host", "127.0.0.1:8080");
         let response =
