@@ -79,7 +79,7 @@ fn settings(machine: usize, boot: u64, incarnation: u64) -> Settings {
             runs_executors: Some(true),
             runs_task_groups: Some(true),
             lacks_docker: None,
-            lacks_commands: Some(true),
+            lacks_commands: None,
             boot_id: Some(format!("boot-{machine}-{boot}")),
             incarnation: Some(format!("process-{machine}-{incarnation}")),
         },

@@ -296,12 +296,14 @@ mod tests {
     }
 
     #[test]
-    fn the_id_of_a_session_is_nested_exactly_once() {
+    fn the_id_of_a_session_is_nested_directly_in_that_of_a_task() {
         let parse = |id| SessionId::parse(&from_value(id).unwrap()).map(|it| json!(it.to_v1()));
         let nested = json!({"value": "s", "parent": {"value": "c"}});
         assert_eq!(parse(nested.clone()), Ok(nested.clone()));
         assert_eq!(parse(json!({"value": "s"})), Err(InvalidSession::NoParent));
-        assert_eq!(parse(json!({"value": "t", "parent": nested})), Err(InvalidSession::TooDeep));
+        let in_group = json!({"value": "t", "parent": nested});
+        assert_eq!(parse(in_group.clone()), Ok(json!({"value": "t", "parent": {"value": "s"}})));
+        assert_eq!(parse(json!({"value": "u", "parent": in_group})), Err(InvalidSession::TooDeep));
         let empty = json!({"value": "", "parent": {"value": "c"}});
         assert_eq!(
             parse(empty),

@@ -131,7 +131,7 @@ fn a_port_outside_the_tasks_resources_is_refused_as_in_mesos() {
 fn tasks_that_are_not_docker_containers_are_refused_clearly() {
     let mut task = nginx_task("nginx.1", 31_782);
     task.container.as_mut().unwrap().r#type = ContainerType::Mesos as i32;
-    assert!(refused(&task).starts_with("the task has no DOCKER container"));
+    assert!(refused(&task).contains("neither of type DOCKER nor"));
     task.container = None;
     assert!(refused(&task).starts_with("the task has no DOCKER container"));
 }
@@ -139,8 +139,10 @@ fn tasks_that_are_not_docker_containers_are_refused_clearly() {
 #[test]
 fn unsupported_or_incomplete_fields_are_named_in_the_refusal() {
     let mut task = nginx_task("nginx.1", 31_782);
-    task.check = Some(Default::default());
-    assert!(refused(&task).contains("`check` of a Docker task"));
+    task.container.as_mut().unwrap().tty_info = Some(Default::default());
+    assert!(spec(&task).unwrap().options.has_terminal);
+    task.container.as_mut().unwrap().linux_info = Some(Default::default());
+    assert!(refused(&task).contains("`container.linux_info` of a Docker task"));
     let mut task = nginx_task("nginx.1", 31_782);
     docker(&mut task).network = Some(DockerNetwork::User as i32);
     assert!(refused(&task).ends_with("No network info found in container info"));

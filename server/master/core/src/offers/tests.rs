@@ -240,7 +240,7 @@ fn an_accept_with_duplicate_offers_or_no_offers_launches_nothing() {
 }
 
 #[test]
-fn a_task_group_is_an_error_for_each_of_its_tasks() {
+fn the_resources_of_a_refused_task_group_are_offered_again() {
     let mut cluster = cluster().agent(TOTAL).framework("F");
     let offer = cluster.offer_on("m-S0");
     let tasks = vec![task("a", "cpus:1"), task("b", "cpus:1")];
@@ -259,6 +259,9 @@ fn a_task_group_is_an_error_for_each_of_its_tasks() {
         filters: Some(pb::Filters { refuse_seconds: Some(0.0) }),
     };
     let effects = cluster.call(Call { accept: Some(accept), ..call_of(call::Type::Accept) });
-    assert_eq!(sent_updates(&effects), ["TASK_ERROR: Task groups are not supported"; 2]);
+    assert_eq!(
+        sent_updates(&effects),
+        ["TASK_ERROR: Invalid ExecutorID: the id must not be empty"; 2]
+    );
     assert_eq!(offered(&cluster.wait(1)), resources(TOTAL), "all resources are offered again");
 }

@@ -109,9 +109,14 @@ async fn remove(
     let (executor, entry) = (parent_of(snapshot, &id)?, sessions.find(&id));
     let target = access::session_target(executor, &SessionSpec::default(), snapshot);
     let caller = Caller::of(&head.extensions);
+    let call = session_call(api, head, kind, &target);
     let removal = async {
         caller.check_session(Action::RemoveNested, &target)?;
-        check_owner(&caller, entry.as_deref())?;
+        match &entry {
+            Some(entry) => check_owner(&caller, entry)?,
+            // Its owner is forgotten. Whoever may open a session there could remove the folder anyway.
+            None => call.admit().await?,
+        }
         if entry.as_ref().is_some_and(|it| it.end().now_or_never().is_some()) {
             for _ in (0..LAST_OUTPUT.0).take_while(|_| sessions.is_open(&id)) {
                 tokio::time::sleep(LAST_OUTPUT.1).await;
@@ -133,7 +138,7 @@ async fn remove(
         }
         Ok(StatusCode::OK)
     };
-    session_call(api, head, kind, &target).audited(removal.await).await
+    call.audited(removal.await).await
 }
 
 fn failed(what: &'static str) -> impl FnOnce(io::Error) -> Rejection {

@@ -215,7 +215,7 @@ pub(super) async fn kill(
     })?;
     let entry = find(api, &container_id)?;
     let checked = caller.check_session(Action::KillContainer, &entry.target);
-    let checked = checked.and(check_owner(&caller, Some(&entry)));
+    let checked = checked.and(check_owner(&caller, &entry));
     session_call(api, head, kind, &entry.target).audited(checked.map_err(Rejection::from)).await?;
     let Some(handles) = entry.handles().await else { return Ok(()) };
     handles.control.signal(signal).await.map_err(|error| failure(&error))
@@ -224,9 +224,9 @@ pub(super) async fn kill(
 /// Checks that the caller has started the program, or is an operator.
 ///
 /// The master's consent keeps anonymous callers from opening sessions, but the later calls do not wait for it.
-pub(super) fn check_owner(caller: &Caller, entry: Option<&Entry>) -> Result<(), Forbidden> {
+pub(super) fn check_owner(caller: &Caller, entry: &Entry) -> Result<(), Forbidden> {
     let is_operator = caller.identity != Identity::Anonymous && caller.check_operator().is_ok();
-    let is_owner = entry.is_some_and(|it| it.owner == caller.identity);
+    let is_owner = entry.owner == caller.identity;
     (is_owner || is_operator).then_some(()).ok_or(Forbidden::ForeignSession)
 }
 
