@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::routing::get;
 use axum::{Extension, Router};
 use kit::backend::ConsoleError;
-use marathon_core::residence::{LocalVolume, ROLE};
+use marathon_core::residence::LocalVolume;
 use master_service::MasterHandle;
 use web::auth::Caller;
 use web::auth::policy::Action;
@@ -42,8 +42,10 @@ fn measures(master: &MasterHandle, caller: &Caller) -> Result<Vec<Measure>, Cons
     let Some((snapshot, reports)) = master.use_reports() else { return Ok(Vec::new()) };
     let volumes =
         snapshot.agents.values().filter_map(|it| reports.get(&it.link?)).flat_map(|it| &it.volumes);
-    let mut all: Vec<_> =
-        volumes.filter(|it| it.role == ROLE).map(|it| (it.id.clone(), it.used_kib)).collect();
+    let mut all: Vec<_> = volumes
+        .filter(|it| model::copying::is_role(&it.role))
+        .map(|it| (it.id.clone(), it.used_kib))
+        .collect();
     all.sort_unstable();
     Ok(all)
 }
