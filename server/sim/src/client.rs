@@ -193,6 +193,9 @@ impl World {
             posted["unreachableStrategy"] = json!("disabled");
             posted["upgradeStrategy"]["maximumOverCapacity"] = json!(0);
         }
+        if self.check.has_pods && app.as_str() != "/batch" {
+            return (crate::pods::like(&posted), Some((instances, mark)));
+        }
         let posted = serde_json::from_value(posted).expect("the JSON is an app");
         (RunSpec::parse(posted).expect("the app is valid"), Some((instances, mark)))
     }

@@ -38,6 +38,7 @@ pub(crate) struct Checks {
     pub(crate) copies: Copies,
     pub(crate) epochs: Epochs,
     pub(crate) residents: Option<Residents>,
+    pub(crate) has_pods: bool,
     pub(crate) started: Started,
     pub(crate) terminal: Terminal,
     pub(crate) updates: Updates,

@@ -23,6 +23,7 @@ mod machine;
 mod masters;
 mod network;
 mod node;
+mod pods;
 mod random;
 mod residents;
 mod trace;
@@ -34,6 +35,7 @@ pub use crate::batch::volumes::run_with_volumes;
 pub use crate::bug::Bug;
 pub use crate::copies::{Transfers, run_with_copies};
 pub use crate::drains::run_with_drains;
+pub use crate::pods::run_with_pods;
 pub use crate::residents::run_with_residents;
 pub use crate::world::{Options, Violation};
 

@@ -1,7 +1,7 @@
 //! `sim --seeds A..B` runs many seeds and prints those that fail. `sim --seed N` replays one seed and prints its trace
 //! if it fails. To switch a bug on, put `--bug NAME` before either option. If the first argument is `consensus`, only
 //! the masters are simulated. If it is `zookeeper`, the masters and ZooKeeper clients are simulated. With `copies`, an app's
-//! volumes are copied, moved and restored.
+//! volumes are copied, moved and restored. With `pods`, two of the three apps are pods.
 #![expect(clippy::print_stdout, reason = "a command-line tool prints to stdout")]
 
 use std::process::ExitCode;
@@ -20,6 +20,7 @@ fn main() -> ExitCode {
         ["consensus", rest @ ..] => (sim::consensus::run, rest),
         ["zookeeper", rest @ ..] => (sim::consensus::run_with_clients, rest),
         ["copies", rest @ ..] => (|seed, options| Ok(sim::run_with_copies(seed, options)?.0), rest),
+        ["pods", rest @ ..] => (|seed, options| Ok(sim::run_with_pods(seed, options)?.0), rest),
         args => (sim::run, args),
     };
     let (bug, args) = match args {
@@ -48,7 +49,7 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     let bugs = Bug::ALL.map(|bug| format!("{bug:?}")).join(", ");
     println!(
-        "usage: sim [consensus | zookeeper | copies] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
+        "usage: sim [consensus | zookeeper | copies | pods] [--bug NAME] [--seeds A..B | --seed N]; available bugs: {bugs}"
     );
     ExitCode::FAILURE
 }

@@ -7,6 +7,7 @@ use coordination::Election;
 use marathon_core::Snapshot;
 use marathon_core::instance::{Condition, Goal};
 use model::TaskId;
+use model::identity::instance_of;
 
 use crate::event::ProcessId;
 use crate::world::World;
@@ -49,17 +50,26 @@ impl World {
         let others = self.batch.tasks.iter();
         owned.extend(others.map(|(id, task)| (id.clone(), task.agent.to_string())));
         self.check_containers_settled(&owned)?;
-        self.check_executors_booked()?;
+        let pods = published.apps.values().map(|it| &it.definition.spec).filter(|it| it.is_pod());
+        self.check_executors_booked(pods.map(|it| it.instances() as usize).sum())?;
         self.check_operations_settled()?;
         self.check_residences_settled(published)?;
         self.check_agents_settled()
     }
 
-    /// Checks that the leading master has booked exactly the custom executors that run.
-    fn check_executors_booked(&self) -> Result<(), String> {
+    /// Checks that the leading master has booked exactly the custom executors that run, and one for each of `pods` instances.
+    fn check_executors_booked(&self, pods: usize) -> Result<(), String> {
         let master = self.leading_master().and_then(|node| self.nodes[node].master.as_ref());
         let booked = master.into_iter().flat_map(|master| master.published.executors());
-        let mut booked: Vec<_> = booked.map(|executor| executor.agent.as_str()).collect();
+        let (of_pods, custom): (Vec<_>, Vec<_>) =
+            booked.partition(|it| it.id.as_str().contains("._pod."));
+        if of_pods.len() != pods {
+            return Err(format!(
+                "{} executors are booked for {pods} instances of pods",
+                of_pods.len()
+            ));
+        }
+        let mut booked: Vec<_> = custom.iter().map(|executor| executor.agent.as_str()).collect();
         let containers =
             self.machines.iter().flat_map(|machine| machine.engine.containers.values());
         let running = containers.filter(|it| it.is_running() && it.program.is_some());
@@ -102,11 +112,15 @@ impl World {
                 count += 1;
                 let spec = published.apps.get(app).map(|app| &app.definition.spec);
                 let is_checked = spec.is_some_and(|spec| !spec.health_checks().is_empty());
-                if let Some(run) = instance.run.as_ref().filter(|_| is_checked) {
+                if let Some(run) = instance
+                    .run
+                    .as_ref()
+                    .filter(|it| is_checked && it.tasks[0].condition == Condition::Running)
+                {
                     self.check_healthy(run.lead())?;
                 }
                 if let Some(run) = &instance.run {
-                    owned.insert(run.lead().clone(), run.agent.to_string());
+                    owned.extend(run.live_tasks().map(|it| (it.id.clone(), run.agent.to_string())));
                 }
             }
             if count != desired {
@@ -132,6 +146,15 @@ impl World {
             let containers = &machine.engine.containers;
             for (name, container) in containers {
                 let agent = container.spec.labels.get("ekiden.agent");
+                if let Some(holder) =
+                    container.spec.labels.get("ekiden.holder").filter(|_| container.is_running())
+                {
+                    let run = TaskId::named(holder.trim_start_matches("marathon-"))
+                        .and_then(|it| instance_of(&it));
+                    if !owned.keys().any(|task| instance_of(task) == run) {
+                        return Err(format!("container {name} holds the network of no task"));
+                    }
+                }
                 for task in container.running_tasks() {
                     if owned.get(&task) != agent {
                         return Err(format!(

@@ -28,6 +28,10 @@ impl Started {
         })
     }
 
+    pub(crate) fn tasks(&self) -> impl Iterator<Item = &TaskId> {
+        self.starts.keys()
+    }
+
     /// Records that somebody removed the container of a task without the agent knowing.
     pub(crate) fn removed_manually(&mut self, task: &TaskId) {
         self.starts.remove(task);

@@ -3,7 +3,8 @@
 use std::ops::Range;
 
 use sim::{
-    Options, Report, run, run_with_copies, run_with_drains, run_with_residents, run_with_volumes,
+    Options, Report, run, run_with_copies, run_with_drains, run_with_pods, run_with_residents,
+    run_with_volumes,
 };
 
 fn assert_seeds_pass(seeds: Range<u64>) -> Vec<Report> {
@@ -72,6 +73,14 @@ fn seeds_pass_while_an_app_stays_with_its_volumes() {
         run_with_residents(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}"))
     });
     assert!(returned.sum::<usize>() > 30, "too few instances have come back to their data");
+}
+
+#[test]
+fn seeds_pass_with_pods() {
+    let started = (0..30).map(|seed| {
+        run_with_pods(seed, Options::default()).unwrap_or_else(|failure| panic!("{failure}")).1
+    });
+    assert!(started.sum::<usize>() > 300, "too few tasks of pods have started");
 }
 
 #[test]
