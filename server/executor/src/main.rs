@@ -27,6 +27,7 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 
+use rustix::event::{Timespec, poll};
 use rustix::process::{Signal, WaitOptions, set_parent_process_death_signal, wait};
 
 fn main() -> ExitCode {
@@ -59,7 +60,7 @@ fn main() -> ExitCode {
 fn hold() -> ExitCode {
     loop {
         if wait(WaitOptions::empty()).is_err() {
-            std::thread::sleep(Duration::from_secs(5));
+            let _ = poll(&mut [], Some(&Timespec { tv_sec: 5, tv_nsec: 0 }));
         }
     }
 }

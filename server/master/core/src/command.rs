@@ -46,8 +46,8 @@ pub struct Rules {
     pub forbidden_operations: BTreeMap<usize, String>,
     /// Why custom executors cannot run yet.
     pub no_executors: Option<NotYet>,
-    /// Why task groups cannot run yet.
-    pub no_groups: Option<NotYet>,
+    /// Why task groups cannot run yet. It is boxed, so that commands stay cheap to move.
+    pub no_groups: Option<Box<NotYet>>,
     /// Why reservations and volumes cannot be changed yet.
     pub no_operations: Option<NotYet>,
 }

@@ -273,7 +273,7 @@ impl TestMaster {
         self.requests += 1;
         let rules = crate::Rules {
             no_executors: model::formats::EXECUTORS.require(self.level).err(),
-            no_groups: model::formats::PODS.require(self.level).err(),
+            no_groups: model::formats::PODS.require(self.level).err().map(Box::new),
             no_operations: model::formats::RESERVATIONS.require(self.level).err(),
             ..crate::Rules::default()
         };

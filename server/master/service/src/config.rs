@@ -99,7 +99,6 @@ impl MasterConfig {
                 capability(master_info::capability::Type::QuotaV2),
             ],
             domain: self.core.master.domain.clone(),
-            ..MasterInfo::default()
         }
     }
 

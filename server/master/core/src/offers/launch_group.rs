@@ -86,7 +86,7 @@ impl Master {
             return Err(refuse(Reason::TaskGroupUnauthorized, message));
         }
         let old = self.agents.get(&accepted.agent).filter(|it| !it.description.runs_task_groups());
-        let checked = match (rules.no_groups, old) {
+        let checked = match (rules.no_groups.as_deref().copied(), old) {
             (Some(not_yet), _) => Err(not_yet.into()),
             (None, Some(agent)) => Err(InvalidGroup::OldAgent(agent.hostname().to_owned())),
             (None, None) => {

@@ -106,7 +106,7 @@ pub(super) async fn submit(
 ) -> Result<Reply, Busy> {
     let rules = Rules {
         no_executors: shared.features.require(EXECUTORS).err(),
-        no_groups: shared.features.require(PODS).err(),
+        no_groups: shared.features.require(PODS).err().map(Box::new),
         no_operations: shared.features.require(RESERVATIONS).err(),
         ..acls::rules(caller, &call, &leading.snapshot())
     };

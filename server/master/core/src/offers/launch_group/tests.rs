@@ -53,12 +53,12 @@ fn a_group_goes_out_in_one_frame_and_its_executor_is_booked_once() {
     let second = sent(&launch(&mut cluster, pod(&[task("c", "cpus:1")])));
     assert!(second.executor_launch_id == first.launch_id && second.launch_id != first.launch_id);
     let used = |cluster: &TestMaster| {
-        cluster.get_framework().held().map(|(_, it)| it.cpus().to_f64()).sum::<f64>()
+        cluster.get_framework().held().map(|(_, it)| it.cpus().thousandths()).sum::<i64>()
     };
-    assert_eq!(used(&cluster), 3.0);
+    assert_eq!(used(&cluster), 3_000);
     let end = end_of(&link::HeldExecutor { info: first.executor, launch_id: first.launch_id });
     cluster.frame(crate::LinkId(0), agent_frame::Body::ExecutorEnded(end));
-    assert_eq!(used(&cluster), 2.0);
+    assert_eq!(used(&cluster), 2_000);
 }
 
 #[test]
