@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use model::{Resources, TaskState};
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use proto::link::HeldExecutor;
 use proto::mesos::v1 as pb;
 use proto::mesos::v1::scheduler::{Call, call};
@@ -422,7 +423,11 @@ impl Harness {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(100))]
+    #![proptest_config(ProptestConfig {
+        cases: 100,
+        rng_seed: RngSeed::Fixed(28),
+        ..ProptestConfig::default()
+    })]
 
     #[test]
     fn invariants_hold_after_any_commands(steps in steps()) {

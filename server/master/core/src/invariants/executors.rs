@@ -16,14 +16,28 @@ pub(super) fn run_by(task: pb::TaskInfo, executor: Option<u8>) -> pb::TaskInfo {
 }
 
 impl Harness {
-    /// An executor ends. Its agent reports that if it is connected.
+    /// An executor ends, and its tasks with it. Its agent reports that if it is connected.
     pub(super) fn end_executor(&mut self, n: usize) {
         let all = self.executors.iter();
         let all = all.flat_map(|(agent, held)| (0..held.len()).map(|at| (agent.clone(), at)));
         let Some((agent, at)) = pick(&all.collect::<Vec<_>>(), n) else { return };
-        let ended = end_of(&self.executors.get_mut(&agent).unwrap().remove(at));
-        if let Some(link) = self.cluster.master.agents.link(&agent.parse().unwrap()) {
-            self.cluster.frame(link, agent_frame::Body::ExecutorEnded(ended));
+        let executor = self.executors.get_mut(&agent).unwrap().remove(at);
+        let link = self.cluster.master.agents.link(&agent.parse().unwrap());
+        let is_first = executor.info.framework_id.as_ref().is_some_and(|it| it.value == "m-0000");
+        for (task, state) in self.held.get_mut(&agent).into_iter().flatten() {
+            let is_own = task
+                .executor
+                .as_ref()
+                .is_some_and(|it| it.executor_id == executor.info.executor_id);
+            if is_first && is_own && !state.is_terminal() {
+                *state = TaskState::Failed;
+                if link.is_some() {
+                    self.cluster.update(&agent, &task.task_id.value, *state, 3);
+                }
+            }
+        }
+        if let Some(link) = link {
+            self.cluster.frame(link, agent_frame::Body::ExecutorEnded(end_of(&executor)));
         }
     }
 
