@@ -201,7 +201,7 @@ impl World {
         if let Some(operation) = self.choose_operation(message) {
             return self.batch_accepts(message, operation);
         }
-        let Some(offer) = offer_from_v1(message) else { return };
+        let Some(offer) = offer_from_v1(message, None) else { return };
         let needed = Resources::parse(RESOURCES).unwrap_or_default();
         let resources = offer.resources.pick(&needed);
         let Some(resources) = resources.filter(|_| self.batch.tasks.len() < self.batch.desired)

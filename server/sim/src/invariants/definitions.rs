@@ -12,7 +12,7 @@ use crate::world::World;
 fn app_state(snapshot: &Snapshot, app: &AppId) -> AppState {
     snapshot.apps.get(app).map(|app| {
         let spec = &app.definition.spec;
-        (spec.instances(), spec.env().get("MARK").cloned().unwrap_or_default())
+        (spec.instances(), spec.workload().env.get("MARK").cloned().unwrap_or_default())
     })
 }
 

@@ -248,7 +248,7 @@ fn command_of(event: &v1::scheduler::Event) -> Result<Option<Command>, String> {
             master: "10.0.0.1:5050".to_owned(),
         }),
         Type::Offers => event.offers.as_ref().map(|offers| {
-            Command::Offers(offers.offers.iter().filter_map(offer_from_v1).collect())
+            Command::Offers(offers.offers.iter().filter_map(|it| offer_from_v1(it, None)).collect())
         }),
         Type::Rescind => event.rescind.as_ref().map(|rescind| {
             Command::Rescinded(OfferId::generate(format_args!("{}", rescind.offer_id.value)))

@@ -82,7 +82,10 @@ fn every_refusal_names_the_invalid_field() {
         (json!({"version": EARLIER, "apps": []}), "/version: not allowed in conjunction"),
         (json!({"version": "yesterday"}), "/version: error.pattern"),
         (json!({"pods": [{}]}), "/pods(0)/id: 'id' is undefined"),
-        (json!({"enforceRole": true}), "/enforceRole: enforcing a role is not supported"),
+        (
+            json!({"groups": [{"id": "a", "enforceRole": true}]}),
+            "/groups(0)/enforceRole: enforceRole can only",
+        ),
     ] {
         let refusal = parse(&body).unwrap_err().to_string();
         assert!(refusal.contains(&format!(": {wanted}")), "{body}: {refusal}");

@@ -159,6 +159,7 @@ fn a_pod_starts_after_what_it_depends_on_and_outlives_a_new_list_of_apps() {
     let last = shown["steps"].as_array().unwrap().last().unwrap();
     assert_eq!(last["actions"], json!([{"action": "ScalePod", "pod": "/g/p"}]));
 
+    world.holds_tasks = false;
     world.release();
     world.wait(2);
     world.deploy_group("/g", apps([]));
