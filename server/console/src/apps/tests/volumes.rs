@@ -51,7 +51,8 @@ fn a_volume_needs_attention_from_90_percent_on() {
     let app = snapshot.apps.values().next().unwrap();
     for (mib, to) in [(89, None), (90, Some(200)), (250, Some(400))] {
         let measured = VolumeUse([(volume.id.to_string(), mib * 1_024)].into());
-        let concern = Diagnosis::new(&snapshot, core.now()).full_volume(app, &measured);
+        let diagnosis = Diagnosis::new(&snapshot, core.now(), Default::default());
+        let concern = diagnosis.full_volume(app, &measured);
         let fixes = to.map(|to| vec![Fix::Grow { volume: "data".to_owned(), to }]);
         assert_eq!(concern.map(|it| it.fixes), fixes);
     }
