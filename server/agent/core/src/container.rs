@@ -145,6 +145,8 @@ pub struct Surroundings {
     pub ipc: Ipc,
     /// Whether its streams are a terminal, whose output goes to `stdout`.
     pub has_terminal: bool,
+    /// Docker volumes that the holder has mounted, until the driver has looked up their folders.
+    pub engine_volumes: Vec<VolumeMount>,
 }
 
 /// The IPC namespace of a command.

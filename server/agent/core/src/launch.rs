@@ -157,7 +157,8 @@ impl Launch {
             shared_folders.extend((!parent.is_hidden()).then_some(listing));
         }
         if executor.is_default() {
-            program.container.iter().try_for_each(image_task::check_default)?;
+            let mut given = program.container.iter().filter(|_| !executor.is_hidden());
+            given.try_for_each(image_task::check_default)?;
         } else {
             let folders = sources::resolve(&mut program, context, holdings)?;
             volumes = volumes::mount(&mut program, holdings, &settings.work_dir)?;

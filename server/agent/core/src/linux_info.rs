@@ -168,8 +168,10 @@ pub(crate) fn surroundings(
             "`container.linux_info.{field}` cannot be applied to a command without an image; give the task an image"
         ));
     }
+    let hidden = context.parent.filter(|it| it.is_hidden()).map(|it| it.name.as_str());
     Ok(Surroundings {
-        holder: network.or(ipc.flatten()).map(str::to_owned),
+        holder: network.or(ipc.flatten()).or(hidden).map(str::to_owned),
+        engine_volumes: Vec::new(),
         holder_pid: None,
         joins_network: network.is_some(),
         ipc: match ipc {

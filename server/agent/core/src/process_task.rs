@@ -18,7 +18,7 @@ use proto::mesos::v1::{
     CommandInfo, ContainerInfo, NetworkInfo, Resource, TaskInfo, TaskResourceLimitation, value,
 };
 
-use crate::container::{ProcessExit, ProcessLimit, ProcessSpec};
+use crate::container::{ProcessExit, ProcessLimit, ProcessSpec, Surroundings};
 use crate::docker_task::{Unrunnable, unsupported};
 use crate::launch::Context;
 use crate::task::{StatusChange, grace};
@@ -74,6 +74,11 @@ pub(crate) fn process_spec(
         Some(Bound::AtMost(max_amount)) => Some(mib_to_bytes(max_amount)),
         Some(Bound::Unlimited) => None,
     };
+    let container = task.container.as_ref();
+    let surroundings = Surroundings {
+        engine_volumes: volumes::held(container, context.parent.is_some_and(|it| it.is_hidden()))?,
+        ..linux_info::surroundings(container, context)?
+    };
     let spec = ProcessSpec {
         name: context.executor.name.to_string(),
         program,
@@ -86,9 +91,9 @@ pub(crate) fn process_spec(
         memory_bytes,
         memory_reservation_bytes: Some(memory).filter(|request| Some(*request) != memory_bytes),
         max_processes: context.settings.max_processes,
-        volumes: volumes::bound(task.container.as_ref())?,
+        volumes: volumes::bound(container)?,
         limits: limits.collect::<Result<_, _>>()?,
-        surroundings: linux_info::surroundings(task.container.as_ref(), context)?,
+        surroundings,
     };
     refuse_nul(&spec)?;
     Ok(spec)

@@ -18,6 +18,15 @@ use crate::process::program::PROGRAM;
 struct Files {
     resolv_conf_path: String,
     hosts_path: String,
+    mounts: Vec<Mounted>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Mounted {
+    /// Only volumes have one.
+    name: Option<String>,
+    source: String,
 }
 
 impl Docker {
@@ -58,6 +67,16 @@ impl Docker {
             .map_err(|error| {
                 failed(format!("the engine does not name the files of `{holder}`: {error}"))
             })?;
+        for volume in std::mem::take(&mut spec.surroundings.engine_volumes) {
+            let name = &volume.source;
+            let found = files.mounts.iter().find(|it| it.name.as_ref() == Some(name));
+            let folder = found.filter(|it| !it.source.is_empty()).ok_or_else(|| {
+                failed(format!(
+                    "the driver does not tell where it has mounted the volume `{name}`; give the task an image"
+                ))
+            })?;
+            spec.volumes.push(VolumeMount { source: folder.source.clone(), ..volume });
+        }
         // Source: moby/moby: container/container_unix.go (`ShmResourcePath`).
         let shm =
             Path::new(&files.resolv_conf_path).with_file_name("mounts/shm").display().to_string();

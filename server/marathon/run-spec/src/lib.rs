@@ -259,12 +259,19 @@ impl RunSpec {
     /// Whether it has anything that masters and agents before [`model::formats::PODS`] do not know, apart from a role.
     pub fn needs_task_groups(&self) -> bool {
         let Workload { gpus, has_tty, container, .. } = self.workload();
-        let is_host = matches!(self.networking, Networking::Host { .. });
         let is_new = |it: &Container| {
             it.containerizer == Containerizer::Mesos
-                && (it.docker.is_some() || it.linux != Linux::default() || !is_host)
+                && (self.needs_engine() || it.linux != Linux::default())
         };
         self.is_pod() || *gpus > 0 || *has_tty || container.as_ref().is_some_and(is_new)
+    }
+
+    /// Whether it has an image, a network or a volume that the Docker Engine provides.
+    #[must_use]
+    pub fn needs_engine(&self) -> bool {
+        self.workloads().iter().any(|it| it.image().is_some())
+            || !matches!(self.networking, Networking::Host { .. })
+            || self.external_volumes().next().is_some()
     }
 
     /// The same definition with a different number of instances.

@@ -12,7 +12,7 @@ use proto::mesos::v1::{ExecutorInfo, FrameworkInfo, TaskInfo};
 use crate::Agent;
 use crate::container::ContainerName;
 use crate::effect::Effect;
-use crate::executor::group::has_own_network;
+use crate::executor::group::needs_engine;
 use crate::executor::{Custom, Demand, Executor, program_of};
 use crate::process_task::is_command;
 use crate::record::{Entry, Proto};
@@ -50,7 +50,7 @@ impl Agent {
         let mut effects = Vec::from_iter(self.take_framework(&key.framework, framework));
         let framework = key.framework.clone();
         match host {
-            Host::BuiltIn if is_command(&task) && has_own_network(task.container.as_ref()) => {
+            Host::BuiltIn if is_command(&task) && needs_engine(task.container.as_ref()) => {
                 effects.extend(self.run_with_holder(now, &agent, launch_id, (key, task)));
             }
             Host::BuiltIn => {

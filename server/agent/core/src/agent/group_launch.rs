@@ -1,4 +1,4 @@
-//! Takes the task groups that the master sends, and lone commands that need a holder for their network.
+//! Takes the task groups that the master sends, and lone commands that need a holder.
 
 use std::sync::Arc;
 

@@ -21,7 +21,7 @@ pub struct Parent {
     pub id: ExecutorId,
     /// The id of its container.
     pub container: ContainerId,
-    /// Whether it only holds the network of a lone command. No master or framework knows of such an executor.
+    /// Whether it only holds the network or the Docker volumes of a lone command. No master or framework knows of such an executor.
     pub is_hidden: bool,
 }
 
@@ -49,6 +49,21 @@ pub(crate) fn has_own_network(container: Option<&v1::ContainerInfo>) -> bool {
     networks.any(|it| !matches!(it.name(), "" | "host"))
 }
 
+/// The volumes that Docker's drivers provide, which are mounted only while a container of the engine uses them.
+pub(crate) fn engine_volumes(
+    container: Option<&v1::ContainerInfo>,
+) -> impl Iterator<Item = (&str, &v1::Volume)> {
+    container.into_iter().flat_map(|it| &it.volumes).filter_map(|volume| {
+        let source = volume.source.as_ref().filter(|_| volume.host_path.is_none())?;
+        Some((source.docker_volume.as_ref()?.name.as_str(), volume))
+    })
+}
+
+/// Whether a container without an image needs something that only the engine can provide.
+pub(crate) fn needs_engine(container: Option<&v1::ContainerInfo>) -> bool {
+    has_own_network(container) || engine_volumes(container).next().is_some()
+}
+
 /// Whether a default executor with these first tasks needs a holder.
 pub(crate) fn needs_holder(executor: &v1::ExecutorInfo, tasks: &[v1::TaskInfo]) -> bool {
     let own = Sharing::of(executor.container.as_ref());
@@ -57,15 +72,20 @@ pub(crate) fn needs_holder(executor: &v1::ExecutorInfo, tasks: &[v1::TaskInfo]) 
         (wanted.ipc == Some(true) && own.ipc != Some(true))
             || (wanted.pid == Some(true) && own.pid != Some(true))
     };
-    has_own_network(executor.container.as_ref()) || tasks.iter().any(needs_namespace)
+    needs_engine(executor.container.as_ref()) || tasks.iter().any(needs_namespace)
 }
 
-/// The hidden executor that holds the network of a lone command.
+/// The hidden executor that holds the network and the Docker volumes of a lone command.
 pub(crate) fn holder_of(task: &v1::TaskInfo, id: &ExecutorId) -> v1::ExecutorInfo {
+    let held = |(index, (_, volume)): (usize, (_, &v1::Volume))| v1::Volume {
+        container_path: format!("/volumes/{index}"),
+        ..volume.clone()
+    };
     let container = task.container.as_ref().map(|it| v1::ContainerInfo {
         r#type: it.r#type,
         hostname: it.hostname.clone(),
         network_infos: it.network_infos.clone(),
+        volumes: engine_volumes(Some(it)).enumerate().map(held).collect(),
         ..v1::ContainerInfo::default()
     });
     v1::ExecutorInfo {

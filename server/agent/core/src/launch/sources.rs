@@ -10,6 +10,7 @@ use proto::mesos::v1::{Resource, TaskInfo, container_info, mount_propagation};
 use super::Context;
 use crate::docker_task::{Unrunnable, unsupported};
 use crate::executor::Executor;
+use crate::executor::group::has_own_network;
 use crate::holdings::Holdings;
 
 /// What a default executor's sandbox has besides volumes.
@@ -40,6 +41,9 @@ fn persistent<'a>(parent: &'a Executor, name: &str) -> Option<&'a Resource> {
 /// Takes from a member what its default executor provides.
 pub(super) fn join(program: &mut TaskInfo, parent: &Executor) -> Result<(), Unrunnable> {
     let Some(container) = &mut program.container else { return Ok(()) };
+    if parent.is_hidden() && !has_own_network(Some(container)) {
+        return Ok(());
+    }
     let has_hostname = container.hostname.take().is_some_and(|it| !it.is_empty());
     let has_network = !std::mem::take(&mut container.network_infos).is_empty();
     if (has_hostname || has_network) && !parent.is_hidden() {

@@ -1,4 +1,4 @@
-//! Host path volumes for commands.
+//! The volumes of commands.
 //!
 //! Source: apache/mesos: src/slave/containerizer/mesos/isolators/volume/host_path.cpp.
 
@@ -10,18 +10,33 @@ use proto::mesos::v1::{ContainerInfo, Volume};
 use super::unsupported;
 use crate::container::VolumeMount;
 use crate::docker_task::Unrunnable;
+use crate::executor::group::engine_volumes;
 
-/// The volumes of a command; relative paths are relative to its sandbox.
+/// The host paths of a command; relative paths are relative to its sandbox.
 pub(super) fn bound(container: Option<&ContainerInfo>) -> Result<Vec<VolumeMount>, Unrunnable> {
-    container.into_iter().flat_map(|container| &container.volumes).map(volume).collect()
+    let all = container.into_iter().flat_map(|container| &container.volumes);
+    all.filter(|it| engine_volumes(container).all(|(_, held)| held != *it)).map(volume).collect()
+}
+
+/// The Docker volumes of a command, by their names.
+pub(super) fn held(
+    container: Option<&ContainerInfo>,
+    has_own_holder: bool,
+) -> Result<Vec<VolumeMount>, Unrunnable> {
+    let mount = |(name, volume): (&str, &Volume)| {
+        if !has_own_holder {
+            return unsupported(format!(
+                "the Docker volume `{name}` needs an image, or a task that has no executor"
+            ));
+        }
+        let (source, is_writable) = (name.to_owned(), volume.mode() == Mode::Rw);
+        Ok(VolumeMount { source, target: path(&volume.container_path)?, is_writable })
+    };
+    engine_volumes(container).map(mount).collect()
 }
 
 fn volume(volume: &Volume) -> Result<VolumeMount, Unrunnable> {
     let target = path(&volume.container_path)?;
-    if volume.source.is_some() || volume.image.is_some() {
-        let text = "volumes with a `source` or an `image` are not supported for commands yet";
-        return unsupported(text);
-    }
     let Some(source) = &volume.host_path else {
         return unsupported(format!("volume `{target}` of a command has no `host_path`"));
     };

@@ -95,6 +95,36 @@ async fn an_image_and_a_command_get_their_user_terminal_shared_memory_and_networ
 }
 
 #[tokio::test]
+async fn a_command_and_an_image_see_the_same_docker_volume() {
+    let (image, name) = (Image::busybox("volume"), format!("ekiden-test-{}", std::process::id()));
+    let (folder, master) = (TempDir::new().unwrap(), Master::listen().await);
+    let agent = Running::start(config(&folder, &master, Engine::Docker)).await;
+    let (mut connection, _) = master.admit().await;
+    let source =
+        json!({"type": "DOCKER_VOLUME", "docker_volume": {"name": name, "driver": "local"}});
+    let container =
+        json!({"volumes": [{"mode": "RW", "container_path": "data", "source": source}]});
+    for (id, image, script) in [
+        ("write", None, "echo kept > data/note"),
+        ("read", Some(&image), "[ $(cat data/note) = kept ]"),
+    ] {
+        connection.run(task(id, image, json!({"value": script}), container.clone())).await;
+        let ends = statuses(&mut connection, 1, has_ended).await;
+        assert_eq!(ends[id].state(), TaskState::TaskFinished, "{:?}", ends[id]);
+    }
+    let filter = format!("volume={name}");
+    until("the end of the holder", || {
+        !docker(&["ps", "-a", "--filter", &filter]).contains("holder")
+    })
+    .await;
+    agent.stop().await;
+    for container in docker(&["ps", "-aq", "--filter", &filter]).lines() {
+        docker(&["rm", container]);
+    }
+    docker(&["volume", "rm", &name]);
+}
+
+#[tokio::test]
 async fn a_mixed_group_shares_its_network_and_a_volume_through_a_restart_and_ends_together() {
     let image = Image::busybox("group");
     let (folder, master, port) =

@@ -5,7 +5,7 @@ use model::{Resources, Scalar};
 
 use crate::offer::{Offer, REGION, REMOTE};
 use crate::queue::RejectReason;
-use crate::run_spec::{Networking, RunSpec};
+use crate::run_spec::RunSpec;
 
 /// With this label set to `restricted`, what needs no GPU stays off the agents that have a free one.
 const GPU_LABEL: &str = "GPU_SCHEDULING_BEHAVIOR";
@@ -13,12 +13,11 @@ const GPU_LABEL: &str = "GPU_SCHEDULING_BEHAVIOR";
 /// Why the agent cannot run `spec`, or should not.
 pub(super) fn objection(spec: &RunSpec, offer: &Offer) -> Option<RejectReason> {
     let lacks = |lack: Lack| lack.is_in(&offer.attributes);
-    let images = || spec.workloads().iter().map(|it| it.image().is_some());
-    let has_own_network = !matches!(spec.networking(), Networking::Host { .. });
+    let has_command = || spec.workloads().iter().any(|it| it.image().is_none());
     let names_region = || spec.constraints().iter().any(|it| it.field == REGION);
-    if lacks(Lack::Docker) && (has_own_network || images().any(|has| has)) {
+    if lacks(Lack::Docker) && spec.needs_engine() {
         Some(RejectReason::NoDockerEngine)
-    } else if lacks(Lack::Commands) && images().any(|has| !has) {
+    } else if lacks(Lack::Commands) && has_command() {
         Some(RejectReason::NoMesosContainerizer)
     } else if lacks(Lack::TaskGroups) && spec.needs_task_groups() {
         Some(RejectReason::AgentTooOld)

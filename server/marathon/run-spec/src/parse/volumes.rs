@@ -5,7 +5,7 @@ use std::path::Path;
 
 use wire::marathon::{ExternalVolume, PersistentVolume, PostedApp, PostedContainer, PostedVolume};
 
-use super::container::{has_image, is_docker};
+use super::container::is_docker;
 use super::is_blank;
 use crate::{
     Constraint, Disk, External, Message, Operator, Pattern, Persistent, RunSpec, Storage,
@@ -21,8 +21,6 @@ pub(super) fn parse(container: &PostedContainer, errors: &mut Violations) -> Vec
     let mut volumes = Vec::new();
     for (index, given) in container.volumes.iter().flatten().enumerate() {
         let mut own = Violations::default();
-        let error = "needs an image, since Docker's volume drivers provide it";
-        own.forbid(given.external.is_some() && !has_image(container), "/external", error);
         let error = Message::explained(
             "must be undefined for Docker containers",
             "is up to the driver; pass it as an option such as `dvdi/size`",
