@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::number::whole;
+
 /// `persistent` of a volume.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -12,10 +14,10 @@ pub struct PersistentVolume {
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
     /// In MiB.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub size: Option<i64>,
     /// The largest `mount` disk that may be taken, in MiB.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub max_size: Option<i64>,
     /// The profile of a storage provider; not supported.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -36,7 +38,7 @@ pub struct ExternalVolume {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub provider: Option<String>,
     /// In GiB; not allowed in a Docker container.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "whole", skip_serializing_if = "Option::is_none")]
     pub size: Option<i64>,
     /// `dvdi/driver`, and the options for that driver.
     #[serde(skip_serializing_if = "Option::is_none")]

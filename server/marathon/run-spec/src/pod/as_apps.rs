@@ -1,5 +1,7 @@
 //! Writes the parts of a pod as apps, parses those, and reports their errors at the paths of the pod.
 
+use std::collections::BTreeSet;
+
 use model::AppId;
 use wire::marathon::{
     CheckCommand, Pod, PodCheck, PodContainer, PodEndpoint, PodProbe, PodVolume, PodVolumeMount,
@@ -198,7 +200,10 @@ fn port_mapping(endpoint: &PodEndpoint) -> PostedPortMapping {
         labels,
         network_names,
     } = endpoint.clone();
-    let protocol = protocol.map(|all| all.join(","));
+    // Compat: a pod may name any protocol, such as `http`. All but UDP are carried by TCP.
+    let transport = |name: &String| if name.eq_ignore_ascii_case("udp") { "udp" } else { "tcp" };
+    let protocol = protocol
+        .map(|all| Vec::from_iter(all.iter().map(transport).collect::<BTreeSet<_>>()).join(","));
     PostedPortMapping {
         container_port,
         host_port,

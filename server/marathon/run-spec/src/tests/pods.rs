@@ -24,7 +24,7 @@ fn spec(body: &Value) -> RunSpec {
 }
 
 fn shapes() -> Vec<Value> {
-    let http = json!([{"name": "http", "containerPort": 80, "hostPort": 0, "protocol": ["tcp"], "labels": {"VIP_0": "/site:80"}}]);
+    let http = json!([{"name": "http", "containerPort": 80, "hostPort": 0, "protocol": ["http"], "labels": {"VIP_0": "/site:80"}}]);
     let mount =
         |name: &str, path: &str| json!({"volumeMounts": [{"name": name, "mountPath": path}]});
     let shell = |line: &str| json!({"command": {"shell": line}});
@@ -38,7 +38,7 @@ fn shapes() -> Vec<Value> {
     vec![
         json!({"id": "/sleeper", "containers": [{"name": "nap", "resources": {"cpus": 0.1, "mem": 32.0}, "exec": shell("sleep 60")}]}),
         pod(
-            json!({"endpoints": [{"name": "http", "hostPort": 8080}, {"name": "dns", "protocol": ["udp", "tcp"]}]}),
+            json!({"endpoints": [{"name": "http", "hostPort": 8080, "protocol": ["HTTP", "tcp"]}, {"name": "dns", "protocol": ["udp", "tcp"]}]}),
             json!({"networks": [{"mode": "host"}]}),
         ),
         pod(

@@ -119,3 +119,12 @@ fn a_writable_host_path_is_movable_unless_the_app_is_pinned_or_says_so() {
         assert_eq!(spec(&posted).movable_host_path().is_some(), expected, "{posted}");
     }
 }
+
+#[test]
+fn a_size_may_have_a_decimal_point_and_a_command_may_have_an_external_volume() {
+    let written = app(json!([persistent("data", json!({"size": 10.0}))]));
+    assert_eq!(spec(&written), spec(&app(json!([persistent("data", json!({}))]))));
+    let container = json!({"type": "MESOS", "volumes": [external(json!({}))]});
+    let command = spec(&json!({"id": "/db", "cmd": "true", "container": container}));
+    assert!(command.needs_engine() && command.needs_task_groups());
+}
