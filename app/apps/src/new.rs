@@ -137,7 +137,11 @@ mod tests {
     fn editing_can_start_from_an_older_version() {
         let version = |version: &str, mem| VersionRow {
             version: version.to_owned(),
-            definition: App { id: "/a".to_owned(), mem, ..App::default() },
+            definition: Definition::App(Box::new(App {
+                id: "/a".to_owned(),
+                mem,
+                ..App::default()
+            })),
             ..VersionRow::default()
         };
         let versions = vec![version("2", 64.0), version("1", 32.0)];
@@ -150,7 +154,7 @@ mod tests {
         let (older, running) = initial("1", true).unwrap();
         assert!(older.contains("\"mem\": 32.0"), "{older}");
         let Start::Restoring(restored) = running.start else { panic!("{:?}", running.start) };
-        assert_eq!((running.now.mem, restored.mem), (64.0, 32.0));
+        assert_eq!((text(&running.now), text(&restored)), (now, older));
         assert!(initial("0", true).is_none());
     }
 }

@@ -6,6 +6,7 @@ use axum::Extension;
 use axum::response::Response;
 use console_data::{ListQuery, QuotaRow, RoleList};
 use kit::backend::ClusterBackend;
+use marathon_core::roles::role_of;
 use marathon_core::run_spec::RunSpec;
 use model::{Role, Scalar};
 use serde::{Deserialize, Serialize};
@@ -48,11 +49,6 @@ pub(crate) struct Roles {
     pub(crate) framework: String,
 }
 
-/// The role whose quota `spec` counts toward. What has persistent volumes runs in a role of Marathon's own.
-pub(crate) fn counted_role(spec: &RunSpec) -> Option<&Role> {
-    (!spec.is_resident()).then(|| spec.role())
-}
-
 impl Roles {
     pub(crate) fn quota(&self, role: &Role) -> &[QuotaRow] {
         self.all.iter().find(|it| it.role == role.as_str()).map_or(&[], |it| &it.quota)
@@ -60,17 +56,22 @@ impl Roles {
 
     /// Whether Marathon is subscribed, but not to the role of `spec`.
     pub(crate) fn refusal(&self, spec: &RunSpec) -> Option<Shortage> {
-        let role = counted_role(spec)?.to_string();
+        let role = role_of(spec).to_string();
         let ours = || self.all.iter().filter(|it| it.frameworks.contains(&self.framework));
         (ours().next().is_some() && ours().all(|it| it.role != role))
             .then_some(Shortage::RoleRefused { role })
     }
 
-    /// The limit that has no room for so many more instances.
+    /// The limit that has no room for so many more instances. Reservations for volumes count toward it too.
     pub(crate) fn limit(&self, spec: &RunSpec, instances: u32) -> Option<Shortage> {
         let [cpus, mem, disk] = spec.footprint();
-        let each = [("cpus", cpus), ("mem", mem), ("disk", disk), ("gpus", spec.gpus())];
-        self.quota(counted_role(spec)?).iter().find_map(|row| {
+        let each = [
+            ("cpus", cpus),
+            ("mem", mem),
+            ("disk", disk.saturating_add(spec.volume_size())),
+            ("gpus", spec.gpus()),
+        ];
+        self.quota(spec.role()).iter().find_map(|row| {
             let (_, needed) =
                 each.iter().find(|(name, it)| *name == row.resource && !it.is_zero())?;
             let (needed, limit) = (needed.to_f64(), row.limit?);

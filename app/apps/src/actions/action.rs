@@ -205,7 +205,7 @@ mod tests {
     #[test]
     fn only_rolling_back_everything_needs_a_typed_word() {
         let is_ready = |scope, typed| {
-            Action::Restore(Side::Before, "v".to_owned()).change(scope, typed).is_some()
+            Action::Restore(Side::Before, "v".to_owned()).change(scope, false, typed).is_some()
         };
         assert!(is_ready("/a", "") && is_ready("/", "everything") && is_ready("/", "全部"));
         assert!(!is_ready("/", ""));

@@ -406,10 +406,10 @@ fn a_pod_is_sent_whole_with_what_others_have_changed() {
         )
     };
     let sent = update(&pod("a", 1), &pod("a", 5), &pod("b", 1)).unwrap();
-    let body: serde_json::Value = serde_json::from_str(&sent.body).unwrap();
+    let body: Value = serde_json::from_str(&sent.body).unwrap();
     assert_eq!(
         (sent.is_whole, body),
-        (true, serde_json::json!({"user": "b", "containers": [], "scaling": {"instances": 5}}))
+        (true, json!({"user": "b", "containers": [], "scaling": {"instances": 5}}))
     );
     assert_eq!(update(&pod("a", 1), &pod("a", 5), &pod("a", 1)), None);
 }

@@ -24,7 +24,7 @@ use wire::marathon::{ErrorBody, PostedApp};
 use super::rows::{count, each};
 use super::{AppsConsole, review};
 use crate::attention::{Reader, shortage};
-use crate::roles::{Roles, counted_role};
+use crate::roles::Roles;
 
 pub(super) use self::worker::Worker;
 
@@ -61,8 +61,8 @@ impl AppsConsole {
         // One pass of matching has the offers of one role, so a change in several is tried in Marathon's own.
         let role = specs
             .first()
-            .and_then(counted_role)
-            .filter(|role| specs.iter().all(|it| counted_role(it) == Some(role)))
+            .map(RunSpec::role)
+            .filter(|role| specs.iter().all(|it| it.role() == *role))
             .cloned();
         let forecast = self.forecast(role, move |state, room, roles| {
             // Whatever its id is so far, a new app has no instances.

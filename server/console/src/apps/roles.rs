@@ -9,7 +9,7 @@ use web::auth::policy::Action;
 use super::AppsConsole;
 use crate::attention::Reader;
 use crate::attention::apps::Diagnosis;
-use crate::roles::{Roles, counted_role};
+use crate::roles::Roles;
 
 impl AppsConsole {
     pub(super) async fn roles(&self, reader: Reader) -> Roles {
@@ -40,7 +40,7 @@ impl AppsConsole {
         let (is_enforced, role) =
             (snapshot.tree.group(group)?.enforces_role, role_of_group(group)?);
         let within = snapshot.tree.apps_within(group);
-        let apps = within.filter(|(_, it)| counted_role(&it.spec) == Some(&role)).count() as u64;
+        let apps = within.filter(|(_, it)| *it.spec.role() == role).count() as u64;
         let may = |action| self.caller.check(action, Some(role.as_str())).is_ok();
         let mut quota = Vec::new();
         if may(Action::ViewRole) && may(Action::GetQuota) {

@@ -112,9 +112,11 @@ impl<'a> Diagnosis<'a> {
         let spec = &app.definition.spec;
         // The master's answer may be older than Marathon's request for the role.
         let has_asked = self.now_ms >= millis(entry.since) + PLACING_MS;
+        // What is reserved beside its volumes has been counted already.
+        let has_home = matches!(why, Shortage::WithData { .. });
         if let Some(refusal) = self.roles.refusal(spec).filter(|_| has_asked) {
             (why, fixes) = (refusal, vec![Fix::Edit]);
-        } else if let Some(limit) = self.roles.limit(spec, 1) {
+        } else if let Some(limit) = self.roles.limit(spec, 1).filter(|_| !has_home) {
             // The master cuts offers down to the limit, so what they lack says nothing about the agents.
             why = limit;
             fixes.retain(|it| matches!(it, Fix::Scale { .. }));
