@@ -20,7 +20,7 @@ use web::accepts;
 use self::disk::Folders;
 
 /// The style sheets, in cascade order.
-const STYLES: [&str; 15] = [
+const STYLES: [&str; 16] = [
     include_str!("../../../style/tokens.css"),
     include_str!("../../../style/components.css"),
     include_str!("../../../style/pages.css"),
@@ -31,6 +31,7 @@ const STYLES: [&str; 15] = [
     include_str!("../../../style/attention.css"),
     include_str!("../../../style/use.css"),
     include_str!("../../../style/overview.css"),
+    include_str!("../../../style/pods.css"),
     include_str!("../../../style/logs.css"),
     include_str!("../../../style/terminal.css"),
     include_str!("../../../style/placement.css"),

@@ -161,14 +161,17 @@ async fn a_pod_is_reviewed_as_a_whole_with_errors_at_its_own_paths() {
 async fn a_forecast_counts_all_containers_and_the_executor() {
     let mut pod = site();
     pod["containers"][0]["endpoints"] = json!([]);
-    pod["executorResources"] = json!({"cpus": 0.1, "mem": 200, "disk": 0});
+    pod["executorResources"] = json!({"cpus": 0.1, "mem": 200});
     pod["scaling"] = json!({"instances": 4});
     let fit = Consoles::of(1, &[app("/a", 1, 10)]).await.fit("", &pod).await;
     assert_eq!((fit.needed, fit.placed, fit.apps[0].outlook.each.mem), (4, 3, 280.0));
 
-    pod["instances"] = json!(1);
-    let scaled = Consoles::of(1, &[pod]).await.fit("id=/shop/site", &json!({"instances": 4})).await;
-    assert_eq!((scaled.needed, scaled.placed), (3, 2));
+    pod["instances"] = json!(0);
+    let scaled = Consoles::of(1, &[app("/a", 1, 10), pod])
+        .await
+        .fit("id=/shop/site", &json!({"instances": 4}))
+        .await;
+    assert_eq!((scaled.needed, scaled.placed), (4, 3));
 }
 
 #[tokio::test]
