@@ -14,9 +14,8 @@ pub(super) fn is_fault(error: &str) -> bool {
 fn is_unlucky_refresh(error: &str) -> bool {
     const DATA: &str = "/ui/api/v1/";
     let Some((address, reason)) = error.split_once(" - ") else { return false };
-    [(DATA, 404), (DATA, 503), (wire::logs::PATH, 503)].iter().any(|(path, status)| {
-        address.contains(path) && reason.contains(&format!("status of {status}"))
-    })
+    [DATA, wire::logs::PATH].iter().any(|path| address.contains(path))
+        && ["status of 404", "status of 503"].iter().any(|status| reason.contains(status))
 }
 
 #[cfg(test)]
@@ -31,6 +30,7 @@ mod tests {
             ("/ui/api/v1/use?period=hour", 500, true),
             ("/ui/api/v1/app?id=%2Fnotes", 503, false),
             ("/ekiden/v1/logs?app=%2Fnotes", 503, false),
+            ("/ekiden/v1/logs?app=%2Fnotes", 404, false),
             ("/v2/apps/notes", 503, true),
             ("/ui/assets/app.wasm", 404, true),
             ("/v2/apps/notes", 404, true),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use end2end::cluster::Cluster;
 use end2end::containers::docker;
-use end2end::curl::{delete, get, send};
+use end2end::curl::{curl, delete, get, send};
 use end2end::waiting::until;
 use serde_json::{Value, json};
 
@@ -76,7 +76,8 @@ async fn a_pod_serves_through_an_upgrade_a_killed_container_a_restart_and_a_lost
     send("POST", &cluster.marathon("/v2/groups"), &json!({"id": "shop", "enforceRole": true}))
         .await?
         .expect(201)?;
-    send("PUT", &cluster.marathon("/ekiden/v1/secrets/shop/word"), &json!("sesame"))
+    let secret = cluster.marathon("/ekiden/v1/secrets/shop/word");
+    curl(&["-X", "PUT", "-H", "Content-Type: application/octet-stream", "-d", "sesame", &secret])
         .await?
         .expect(200)?;
 
