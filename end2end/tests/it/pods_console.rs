@@ -22,6 +22,7 @@ async fn a_pod_is_an_app_with_several_containers() -> Result<()> {
         axe::install(browser).await?;
         Box::pin(create(&cluster, browser)).await?;
         Box::pin(look_into_the_containers(&cluster, browser)).await?;
+        Box::pin(load_the_definition(&cluster, browser)).await?;
         Box::pin(scale_and_destroy(&cluster, browser)).await?;
         let errors = browser.console_errors().await?;
         ensure!(errors.is_empty(), "the browser's console has errors: {errors:?}");
@@ -87,6 +88,14 @@ async fn look_into_the_containers(cluster: &Cluster, browser: &Browser) -> Resul
         .await?;
     browser.click(&format!("{} [data-key='{}']", hook("log-tasks"), task(0)?)).await?;
     browser.text(&hook("log-lines"), |text| text.contains("I am left")).await.map(drop)
+}
+
+/// The browser's program can take over these pages only if it writes a pod's JSON just as the server has.
+async fn load_the_definition(cluster: &Cluster, browser: &Browser) -> Result<()> {
+    for page in ["?modal=edit", "/-/strategy", "/-/configuration"] {
+        browser.go(&cluster.marathon(&format!("/ui/apps/pair{page}"))).await?;
+    }
+    browser.text(&hook("definition"), |text| text.contains("executorResources")).await.map(drop)
 }
 
 async fn scale_and_destroy(cluster: &Cluster, browser: &Browser) -> Result<()> {

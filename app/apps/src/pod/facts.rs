@@ -131,20 +131,24 @@ fn mount(lang: Lang, pod: &Value, mount: &Value) -> String {
         }
         (None, None, None) => PodWords::of(lang).ephemeral.to_owned(),
     });
-    let mode = if mount["readOnly"] == true { "RO" } else { "RW" };
+    let is_secret = volume.is_some_and(|it| it.get("secret").is_some());
+    let mode = if mount["readOnly"] == true || is_secret { "RO" } else { "RW" };
     let source = join([text(&mount["name"])].into_iter().chain(source), ": ");
     format!("{} ← {source} {mode}", text(&mount["mountPath"]))
 }
 
-/// JSON on one line, with what names a thing before what describes it. A [`Value`] has its members by the alphabet.
+/// JSON on one line, with what names a thing before what describes it, and the rest by the alphabet.
+///
+/// A [`Value`] keeps the order of its members on the server but not in the browser, and both must render the same.
 pub(crate) fn ordered(value: &Value) -> String {
     match value {
         Value::Array(items) => format!("[{}]", join(items.iter().map(ordered), ",")),
         Value::Object(members) => {
-            let first = FIRST.iter().filter_map(|name| members.get_key_value(*name));
-            let all =
-                first.chain(members.iter().filter(|(name, _)| !FIRST.contains(&name.as_str())));
+            let rank = |name: &str| FIRST.iter().position(|it| *it == name).unwrap_or(FIRST.len());
+            let mut all = Vec::from_iter(members);
+            all.sort_by_key(|(name, _)| (rank(name), *name));
             let all = all
+                .into_iter()
                 .map(|(name, value)| format!("{}:{}", Value::from(name.as_str()), ordered(value)));
             format!("{{{}}}", join(all, ","))
         }
@@ -165,10 +169,10 @@ mod tests {
             "resources": {"cpus": 0.5, "mem": 32, "disk": 0, "gpus": 1},
             "endpoints": [{"name": "http", "containerPort": 80, "protocol": ["tcp"]}],
             "healthCheck": {"http": {"endpoint": "http", "path": "/up"}},
-            "volumeMounts": [{"name": "a", "mountPath": "/a"}, {"name": "b", "mountPath": "/b", "readOnly": true}],
+            "volumeMounts": [{"name": "a", "mountPath": "/a"}, {"name": "b", "mountPath": "/b", "readOnly": true}, {"name": "c", "mountPath": "/c"}],
             "environment": {"DB": {"secret": "db"}},
         });
-        let pod = json!({"volumes": [{"name": "a"}, {"name": "b", "host": "/srv"}], "secrets": {"db": {"source": "/db"}}});
+        let pod = json!({"volumes": [{"name": "a"}, {"name": "b", "host": "/srv"}, {"name": "c", "secret": "db"}], "secrets": {"db": {"source": "/db"}}});
         let values: Vec<_> =
             of_container(Lang::En, &pod, &container, true).into_iter().map(|it| it.1).collect();
         assert_eq!(
@@ -178,7 +182,7 @@ mod tests {
                 "0.5 CPUs · 32 MiB of memory · 1 GPU",
                 "http: containerPort 80, tcp",
                 "HTTP http /up",
-                "/a ← a: Shared folder RW\n/b ← b: /srv RO",
+                "/a ← a: Shared folder RW\n/b ← b: /srv RO\n/c ← c: /db RO",
                 "$DB ← /db"
             ]
         );
@@ -190,10 +194,10 @@ mod tests {
 
     #[test]
     fn names_come_first_in_the_text() {
-        let pod = json!({"containers": [{"endpoints": [], "name": "a\""}], "id": "/p", "labels": {"": ""}});
+        let pod = json!({"containers": [{"endpoints": [], "name": "a\""}], "id": "/p", "labels": {"z": "", "": ""}});
         assert_eq!(
             ordered(&pod),
-            r#"{"id":"/p","containers":[{"name":"a\"","endpoints":[]}],"labels":{"":""}}"#
+            r#"{"id":"/p","containers":[{"name":"a\"","endpoints":[]}],"labels":{"":"","z":""}}"#
         );
     }
 }
