@@ -20,7 +20,7 @@ use wire::volumes::{self, Key, Move, Protection, Snapshots};
 
 use super::change::caller;
 use super::error::ApiError;
-use super::member::{change_id, find};
+use super::member::{change_id, find_app_or_pod};
 use super::volumes::{perform, require};
 use super::{Api, body};
 use crate::secrets::password_of;
@@ -114,9 +114,10 @@ pub(super) async fn protection(api: Api, Path(id): Path<String>, request: Reques
     let protection = match *request.method() {
         Method::GET | Method::HEAD => {
             let state = api.snapshot().await?;
-            return Ok(
-                Json(state.protection_of(find(&state, &id)?.definition.spec.id())).into_response()
-            );
+            return Ok(Json(
+                state.protection_of(find_app_or_pod(&state, &id)?.definition.spec.id()),
+            )
+            .into_response());
         }
         Method::PUT => body::object(request).await?,
         Method::DELETE => Protection::default(),

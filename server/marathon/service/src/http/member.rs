@@ -115,8 +115,17 @@ pub(super) fn find<'a>(
     snapshot: &'a Snapshot,
     id: &str,
 ) -> Result<&'a marathon_core::snapshot::App, ApiError> {
+    let found = find_app_or_pod(snapshot, id)?;
+    refuse_pod(snapshot, found.definition.spec.id())?;
+    Ok(found)
+}
+
+/// The app or the pod with this id, or 404.
+pub(super) fn find_app_or_pod<'a>(
+    snapshot: &'a Snapshot,
+    id: &str,
+) -> Result<&'a marathon_core::snapshot::App, ApiError> {
     let parsed = AppId::parse(id).map_err(|_| ApiError::missing_app(id))?;
-    refuse_pod(snapshot, &parsed)?;
     snapshot.apps.get(&parsed).map(AsRef::as_ref).ok_or_else(|| ApiError::missing_app(&parsed))
 }
 

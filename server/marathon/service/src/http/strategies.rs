@@ -9,7 +9,7 @@ use marathon_core::run_spec::InvalidDefinition;
 use marathon_core::strategy::Strategy;
 
 use super::error::ApiError;
-use super::member::{change_id, find};
+use super::member::{change_id, find_app_or_pod};
 use super::{Api, body};
 
 /// Handles requests for one app's strategy. For every HTTP method, the response holds the strategy that is in effect
@@ -22,7 +22,8 @@ pub(super) async fn member(
     let strategy = match *request.method() {
         Method::GET | Method::HEAD => {
             let snapshot = api.snapshot().await?;
-            let strategy = snapshot.strategy_of(find(&snapshot, &id)?.definition.spec.id());
+            let strategy =
+                snapshot.strategy_of(find_app_or_pod(&snapshot, &id)?.definition.spec.id());
             return Ok(Json(strategy.json()).into_response());
         }
         Method::PUT => Strategy::parse(body::json(request).await?)
