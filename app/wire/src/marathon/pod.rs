@@ -218,8 +218,10 @@ pub struct PodVolumeMount {
 }
 
 /// A volume of a pod. With only a name, it is an empty folder that lasts as long as one run of an instance.
+///
+/// Compat: Marathon ignores unknown members here too, so that a misspelt `persistent` loses the data.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
+#[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub struct PodVolume {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,

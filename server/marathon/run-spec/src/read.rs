@@ -32,7 +32,12 @@ pub fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, InvalidDefinition> {
             Ok(read) if violations.is_empty() => return Ok(read),
             Ok(_) => break,
             Err(error) => {
-                violations.add(path_of(error.path()), message_of(&error.inner().to_string()));
+                let text = error.inner().to_string();
+                // The field that is missing may be one that was just removed.
+                if text.starts_with("missing field") && !violations.is_empty() {
+                    break;
+                }
+                violations.add(path_of(error.path()), message_of(&text));
                 if !remove_field(&mut value, error.path()) {
                     break;
                 }
@@ -73,6 +78,7 @@ fn message_of(error: &str) -> Message {
             ("error.expected.int", "a whole number")
         }
         "an integer" | "f64" | "i64" => ("error.expected.jsnumber", "a number"),
+        "u32" => ("error.expected.int", "a whole number that is not negative"),
         "a string" => ("error.expected.jsstring", "text in quotes"),
         "a boolean" => ("error.expected.jsboolean", "true or false"),
         "a sequence" => ("error.expected.jsarray", "a list […]"),

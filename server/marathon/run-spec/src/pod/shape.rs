@@ -105,14 +105,19 @@ fn check_container(errors: &mut Violations, path: &str, container: &PodContainer
 
 fn check_check(errors: &mut Violations, path: &str, check: &PodCheck, container: &PodContainer) {
     let kinds = [check.http.is_some(), check.tcp.is_some(), check.exec.is_some()];
-    errors.forbid(count(kinds) != 1, path, "Only one of http, tcp, or command may be specified");
+    let error = Message::explained(
+        "Only one of http, tcp, or command may be specified",
+        "must have exactly one of `http`, `tcp` and `exec`",
+    );
+    errors.forbid(count(kinds) != 1, path, error);
     let names: Vec<_> =
         container.endpoints.iter().flatten().flat_map(|it| it.name.as_deref()).collect();
+    let known = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
     for (kind, probe) in [("http", &check.http), ("tcp", &check.tcp)] {
         let Some(probe) = probe else { continue };
         let error = Message::explained(
             "contained in the container endpoints",
-            format!("must name an endpoint of this container ({})", names.join(", ")),
+            format!("must name an endpoint of this container, which has {known}"),
         );
         let is_known = probe.endpoint.as_deref().is_some_and(|name| names.contains(&name));
         errors.forbid(!is_known, format!("{path}/{kind}/endpoint"), error);
@@ -150,10 +155,8 @@ pub(super) fn check_names(pod: &Pod, spec: &RunSpec, errors: &mut Violations) {
     let error = "Container names must be unique";
     errors.forbid(repeats(containers().map(|it| &it.name)), "/containers", error);
     errors.forbid(repeats(volumes().map(|it| &it.name)), "/volumes", "volume names are unique");
-    let inner = endpoints(pod).filter_map(|it| it.container_port).filter(|port| *port != 0);
-    errors.forbid(repeats(inner), "/", "container ports are unique");
-    let outer = endpoints(pod).filter_map(|it| it.host_port).filter(|port| *port != 0);
-    errors.forbid(repeats(outer), "/", "host ports are unique");
+    check_unique(errors, "container", endpoints(pod).filter_map(|it| it.container_port));
+    check_unique(errors, "host", endpoints(pod).filter_map(|it| it.host_port));
 
     let mounted: BTreeSet<_> =
         containers().flat_map(|it| it.volume_mounts.iter().flatten()).map(|it| &it.name).collect();
@@ -204,6 +207,14 @@ fn check_ports(errors: &mut Violations, path: &str, container: &PodContainer, mo
             _ => continue,
         };
         errors.add(format!("{path}/endpoints({index})/containerPort"), error);
+    }
+}
+
+fn check_unique(errors: &mut Violations, side: &str, ports: impl Iterator<Item = i64>) {
+    let mut seen = BTreeSet::new();
+    if let Some(port) = ports.filter(|port| *port != 0).find(|port| !seen.insert(*port)) {
+        let problem = format!("two endpoints have the `{side}Port` {port}; give each its own");
+        errors.add("/", Message::explained(format!("{side} ports are unique"), problem));
     }
 }
 

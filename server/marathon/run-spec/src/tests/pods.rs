@@ -126,7 +126,7 @@ fn an_instance_takes_what_its_containers_and_its_executor_take() {
     let both = spec(
         &json!({"id": "/a", "containers": [container("a", json!({})), container("b", json!({}))]}),
     );
-    assert_eq!(both.footprint().map(model::Scalar::to_f64), [0.3, 96.0, 10.0]);
+    assert_eq!(both.footprint().map(model::Scalar::thousandths), [300, 96_000, 10_000]);
 }
 
 #[test]
@@ -202,5 +202,14 @@ fn a_difference_hides_the_passwords_of_the_pod_and_of_its_containers() {
     for before in [json!({}), with_password("hunter1")] {
         let shown = json!(difference::between(&before, &with_password("hunter2"))).to_string();
         assert!(shown.contains("DB_PASSWORD") && !shown.contains("hunter"), "{shown}");
+    }
+}
+
+#[test]
+fn a_misspelt_volume_is_not_taken_for_an_empty_folder() {
+    for member in ["persistant", "hostPath", "external"] {
+        let body = json!({"volumes": [{"name": "data", member: {}}]}).to_string();
+        let refusal = json!(read::<wire::marathon::Pod>(body.as_bytes()).unwrap_err().body());
+        assert_eq!(refusal["details"][0]["path"], format!("/volumes(0)/{member}"));
     }
 }

@@ -35,6 +35,13 @@ async fn a_pod_is_created_read_changed_and_destroyed() {
     assert_eq!(get(&api, "/v2/pods/::status").await.json(), json!([status]));
     assert_eq!(get(&api, "/v2/pods").await.json(), json!([created.json()]));
 
+    for setting in ["protection", "strategies"] {
+        expect(&api, &format!("GET /ekiden/v1/{setting}/shop/site"), Value::Null, 200).await;
+    }
+
+    let negative = json!({"scaling": {"instances": -1}});
+    let refused = send(&api, "PATCH", "/v2/pods/shop/site", Some(negative)).await.json();
+    assert_eq!(column(&refused["details"], "path"), json!(["/scaling/instances"]));
     accepted(&api, "PATCH", "/v2/pods/shop/site", Some(json!({"scaling": {"instances": 2}}))).await;
     expect(&api, "PUT /v2/pods/shop/site", created.json(), 409).await;
     accepted(&api, "PUT", "/v2/pods/shop/site?force=true", Some(created.json())).await;
