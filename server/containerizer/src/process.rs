@@ -114,7 +114,8 @@ impl Process {
     /// The process and cgroups from which to read a command's usage; `None` unless the command is running. May block.
     pub(crate) fn locate(&self, name: &str) -> Option<Location> {
         let State::Running(root) = self.0.folder(name).state().ok()? else { return None };
-        Some(Location { root, cgroups: self.0.cgroups.of(name), has_own_network: false })
+        let network = self.0.folder(name).network_holder().ok().flatten();
+        Some(Location { root, cgroups: self.0.cgroups.of(name), network })
     }
 
     /// Runs file operations on a thread that may block.

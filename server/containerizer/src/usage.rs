@@ -51,7 +51,8 @@ pub(crate) struct Location {
     pub(crate) root: Identity,
     /// The container's cgroup in each hierarchy.
     pub(crate) cgroups: Vec<PathBuf>,
-    pub(crate) has_own_network: bool,
+    /// A process in its network, unless that is the host's.
+    pub(crate) network: Option<u32>,
 }
 
 impl Location {
@@ -64,8 +65,14 @@ impl Location {
         let is_inside = membership.contains(id)
             || procfs::read(pid, "mountinfo").contains(&format!("{id}/hostname"));
         let cgroups = cgroups::folders(&cgroups::MOUNTS, &membership, id);
-        is_inside.then_some(Self { root, cgroups, has_own_network })
+        is_inside.then_some(Self { root, cgroups, network: has_own_network.then_some(pid) })
     }
+}
+
+/// Whether the process has another network namespace than the agent, as in a pod on a bridge.
+pub(crate) fn is_in_another_network(pid: u32) -> bool {
+    let of = |pid: u32| std::fs::read_link(format!("/proc/{pid}/ns/net")).ok();
+    of(pid).is_some_and(|theirs| Some(theirs) != of(std::process::id()))
 }
 
 /// Measures the containers of one agent.
@@ -106,7 +113,7 @@ impl Meter {
                 if procfs::is_needed(&statistics) {
                     processes.fill_in(pid, kind, &mut statistics);
                 }
-                if location.has_own_network {
+                if let Some(pid) = location.network {
                     procfs::add_traffic(&procfs::read(pid, "net/dev"), &mut statistics);
                 }
                 statistics.timestamp = now().as_secs_f64();

@@ -15,7 +15,7 @@ use serde::de::IgnoredAny;
 use super::resize::CurrentLimits;
 use super::{Docker, log};
 use crate::Error;
-use crate::usage::Location;
+use crate::usage::{Location, is_in_another_network};
 
 /// The container state and settings that determine how its output is copied.
 pub(super) struct OutputState {
@@ -148,7 +148,11 @@ impl Docker {
     pub(crate) async fn locate(&self, name: &str) -> Result<Option<Location>, Error> {
         let (_, Described { id, state, host_config, .. }) = self.describe(name).await?;
         let mode = host_config.network_mode;
-        let has_own_network = mode != "host" && !mode.starts_with("container:");
+        let has_own_network = match mode.as_str() {
+            "host" => false,
+            shared if shared.starts_with("container:") => is_in_another_network(state.pid),
+            _ => true,
+        };
         Ok(Location::of_container(&id, state.pid, has_own_network))
     }
 

@@ -108,7 +108,7 @@ async fn known_containers_are_measured_while_the_engine_hangs() {
     let docker = Docker::new(DockerConfig { socket, ..DockerConfig::default() });
     let mut meter = Meter::new(Some(docker), None);
     let root = Identity::of(std::process::id()).unwrap();
-    let known = Location { root, cgroups: Vec::new(), has_own_network: false };
+    let known = Location { root, cgroups: Vec::new(), network: None };
     let name = |number: u32| ContainerName::parse(&format!("mesos-{number}")).unwrap();
     meter.located.insert(name(7), known);
     let names = (0..500).map(name).collect();

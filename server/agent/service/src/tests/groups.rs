@@ -161,6 +161,12 @@ async fn a_mixed_group_shares_its_network_and_a_volume_through_a_restart_and_end
         folder.path().join(format!("work/slaves/S0{EXECUTORS}/sidecar/runs/latest/stdout"));
     until("the sidecar's request", || std::fs::read_to_string(&stdout).unwrap() == "shared\n")
         .await;
+    let measured = agent.json("/monitor/statistics").await;
+    let has_traffic = |it: &Value| it["statistics"]["net_rx_bytes"].is_number();
+    assert!(
+        measured[0].is_object() && measured.as_array().unwrap().iter().all(has_traffic),
+        "{measured}"
+    );
 
     agent.stop().await;
     let agent = Running::start(config(&folder, &master, Engine::Docker)).await;
