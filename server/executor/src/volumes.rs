@@ -95,6 +95,15 @@ fn unshare_mounts() -> io::Result<()> {
     Ok(())
 }
 
+fn open_existing(path: &Path) -> io::Result<OwnedFd> {
+    open(path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty()).map_err(|error| match error {
+        Errno::NOENT => {
+            io::Error::other(format!("{} does not exist on the agent; create it", path.display()))
+        }
+        other => other.into(),
+    })
+}
+
 fn mount_one(
     sandbox: &Path,
     source: &Path,
@@ -103,14 +112,14 @@ fn mount_one(
     account: Option<&Account>,
 ) -> io::Result<()> {
     let source = if source.is_absolute() {
-        open(source, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?
+        open_existing(source)?
     } else {
         open_in_sandbox(sandbox, source, true, account)?
     };
     let is_folder = FileType::from_raw_mode(fstat(&source)?.st_mode) == FileType::Directory;
     let target = if target.is_absolute() {
         // Compat: an absolute mount point must already exist, because the task shares the host's file system.
-        open(target, OFlags::PATH | OFlags::CLOEXEC, Mode::empty())?
+        open_existing(target)?
     } else {
         open_in_sandbox(sandbox, target, is_folder, account)?
     };
