@@ -29,5 +29,5 @@ pub use lists::{Column, List};
 pub use problem::Problem;
 pub use summary::{Summary, summary};
 pub use template::template;
-pub use unknown::{Unknown, unknown};
+pub use unknown::{Unknown, dropped, unknown};
 pub use update::{Update, is_other_app, update};

@@ -5,7 +5,7 @@
 use serde::de::{self, DeserializeOwned, Visitor, value};
 use wire::marathon as m;
 
-use crate::json::{Node, parse};
+use crate::json::{Node, parse, value_at};
 
 /// A member that Marathon would ignore.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -14,6 +14,17 @@ pub struct Unknown {
     pub path: String,
     /// The known name that it resembles.
     pub meant: Option<&'static str>,
+}
+
+/// The settings of Docker that Marathon takes in a container of type MESOS, and drops.
+pub fn dropped(text: &str) -> Vec<&'static str> {
+    let container = value_at(text, &["container"]).unwrap_or_default();
+    let is_mesos = container["type"].as_str().is_some_and(|it| it.eq_ignore_ascii_case("MESOS"));
+    let is_set = |name: &&str| {
+        let value = &container["docker"][name];
+        *value == true || value.get(0).is_some()
+    };
+    ["parameters", "privileged"].into_iter().filter(|name| is_mesos && is_set(name)).collect()
 }
 
 /// The unknown members of the definition in `text`.
@@ -167,6 +178,18 @@ mod tests {
             ("healthChecks.port_index", Some("portIndex")),
         ];
         assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn only_type_mesos_drops_settings_of_docker() {
+        let app = |kind: &str, parameters: &str| {
+            format!(
+                r#"{{"container": {{"type": "{kind}", "docker": {{"privileged": true, "parameters": [{parameters}]}}}}}}"#
+            )
+        };
+        assert_eq!(dropped(&app("MESOS", "{}")), ["parameters", "privileged"]);
+        assert_eq!(dropped(&app("mesos", "")), ["privileged"]);
+        assert!(dropped(&app("DOCKER", "{}")).is_empty());
     }
 
     #[test]

@@ -8,7 +8,7 @@ use wire::json_text::Mistake;
 
 use super::draft::Draft;
 use super::editing::Editing;
-use crate::definition::unknown;
+use crate::definition::{dropped, unknown};
 use crate::form::Issue;
 use crate::i18n::definition::phrases;
 use crate::i18n::phrases::line_column;
@@ -52,11 +52,15 @@ pub(super) fn Problems(editing: Editing, issues: Memo<Vec<Issue>>) -> impl IntoV
 #[component]
 pub(super) fn UnknownMembers(definition: Memo<String>) -> impl IntoView {
     let lang = Boot::here().lang;
-    let found = Memo::new(move |_| definition.with(|text| unknown(text)));
+    let lines = Memo::new(move |_| {
+        definition.with(|text| {
+            let unknown = unknown(text).into_iter().map(|it| phrases::unknown_member(lang, &it));
+            let dropped = dropped(text).into_iter().map(|it| phrases::dropped_member(lang, it));
+            dropped.chain(unknown).take(5).collect::<Vec<_>>()
+        })
+    });
     move || {
-        let lines = found.with(|found| {
-            found.iter().take(5).map(|it| phrases::unknown_member(lang, it)).collect::<Vec<_>>()
-        });
+        let lines = lines.get();
         (!lines.is_empty()).then(|| {
             view! {
                 <div class="alert">

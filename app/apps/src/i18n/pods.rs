@@ -13,7 +13,7 @@ words! {
         pull_secret: "Registry Login", "镜像仓库登录";
         ephemeral: "Shared folder", "共享目录";
         only_json: "A pod is edited as JSON, and has no form.", "Pod 以 JSON 方式编辑，没有表单。";
-        review: "Review Pod", "查看 Pod";
+        review: "Review Pod", "核对 Pod";
         create: "Create Pod", "创建 Pod";
         other_kind: "An application cannot become a pod. Create the pod under another ID.", "应用不能改为 Pod。请使用其他 ID 创建 Pod。";
     }

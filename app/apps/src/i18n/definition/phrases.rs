@@ -27,6 +27,14 @@ pub fn unknown_member(lang: Lang, Unknown { path, meant }: &Unknown) -> String {
     }
 }
 
+/// The warning about a setting of Docker in a container of type MESOS.
+pub fn dropped_member(lang: Lang, name: &str) -> String {
+    match lang {
+        Lang::En => format!("“{name}” needs the container type DOCKER and would be ignored."),
+        Lang::ZhCn => format!("“{name}”仅适用于 DOCKER 类型的容器，将被忽略。"),
+    }
+}
+
 /// The validation message for a problem. The message tells the user how to correct the value.
 pub fn problem(lang: Lang, problem: Problem) -> String {
     match problem {

@@ -56,7 +56,7 @@ async fn a_top_level_group_shows_its_role_and_quota() {
         &page("/ui/apps?group=/shop").await,
         &[
             "Role shop is enforced",
-            "Applications in it: 1.",
+            "Applications with this role: 1.",
             "guarantee 500 MiB of memory, limit 600 MiB",
         ],
     );
