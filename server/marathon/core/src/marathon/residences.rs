@@ -223,7 +223,10 @@ impl Marathon {
     pub(super) fn delete_residence(&mut self, residence: &Residence) {
         tracing::info!("deleting the volumes of {} on {}", residence.instance, residence.host);
         let standing = Standing::Deleting { until: self.wall_after(DELETION_TIMEOUT) };
-        let mut residence = Residence { standing, ..residence.clone() };
+        // A found one was only seen in an offer, which may have shown a volume that its agent never made.
+        let is_found = matches!(residence.standing, Standing::Kept { reason: Reason::Found, .. });
+        let is_confirmed = residence.is_confirmed && !is_found;
+        let mut residence = Residence { standing, is_confirmed, ..residence.clone() };
         self.discard_snapshots(&mut residence);
         self.store_residence(residence);
         self.survey();

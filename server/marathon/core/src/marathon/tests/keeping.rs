@@ -186,6 +186,19 @@ fn a_volume_that_is_newer_than_a_restored_backup_is_found_and_kept() {
 }
 
 #[test]
+fn a_found_volume_that_its_agent_has_never_made_is_forgotten_with_its_deletion() {
+    let mut world = World::with_db(0);
+    let backup = world.records.clone();
+    world.roll_out(db(1, json!({})));
+    world.records = backup;
+    world.restart();
+    world.rest();
+    world.rename_agent("S1", "S0");
+    world.advance(8 * DAY);
+    assert_eq!(world.core.state.residences.len(), 0);
+}
+
+#[test]
 fn an_old_backup_does_not_delete_a_volume_that_was_given_back_since() {
     let (mut world, uuid) = World::with_kept();
     let backup = world.records.clone();
