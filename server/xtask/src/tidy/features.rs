@@ -16,8 +16,15 @@ pub(super) fn check(workspace: &Workspace) -> Result<Vec<Finding>> {
             .args(["tree", "--quiet", "--prefix", "none", "--format", "{p}|{f}", "--edges", edges]);
         capture(cargo.args(packages))
     };
-    let shipped = tree("normal,build", &["--package", "ekiden"])?;
-    Ok(differences(&shipped, &tree("normal,build,dev", &WORKSPACE)?))
+    let compare = |shipped, tested| {
+        Ok(differences(&tree(shipped, &["--package", "ekiden"])?, &tree(tested, &WORKSPACE)?))
+    };
+    // Alone first: a feature that a macro or a build script has would hide that the program lacks it.
+    let linked: Result<_> = compare("normal,no-proc-macro", "normal,dev,no-proc-macro");
+    match linked? {
+        found if found.is_empty() => compare("normal,build", "normal,build,dev"),
+        found => Ok(found),
+    }
 }
 
 fn differences(shipped: &str, tested: &str) -> Vec<Finding> {
