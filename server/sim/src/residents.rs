@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use agent_core::holdings::Folder;
 use marathon_core::Snapshot;
+use marathon_core::residence::Standing;
 use model::identity::instance_of;
 use model::{InstanceId, Instant, Scalar};
 
@@ -98,6 +99,11 @@ impl World {
             reserved.extend(labelled);
         }
         for residence in state.residences.values().flat_map(|it| it.values()) {
+            // After the clock was set back, a new leader keeps one until the clock has caught up.
+            if matches!(residence.standing, Standing::Kept { since, .. } if since > self.wall()) {
+                recorded.insert((residence.label.to_string(), true));
+                continue;
+            }
             if !residence.is_held() || residence.copies.transfer.is_some() {
                 return Err(format!("{} is {:?}", residence.label, residence.standing));
             }
