@@ -242,7 +242,11 @@ impl WorkDir {
         point_latest(&slaves, agent)?;
         let sandboxes = self.path.join("slaves");
         fs::create_dir_all(sandboxes.join(agent)).map_err(failed("create", &sandboxes))?;
-        point_latest(&sandboxes, agent)
+        point_latest(&sandboxes, agent)?;
+        // Otherwise, after a power loss, the journal could refer to an agent whose folders are gone.
+        [slaves, sandboxes]
+            .iter()
+            .try_for_each(|folder| durable::sync_folder(folder).map_err(failed("sync", folder)))
     }
 }
 
@@ -319,9 +323,7 @@ fn point_latest(folder: &Path, name: &str) -> Result<(), Error> {
     let new = folder.join(".latest.new");
     durable::remove_if_exists(&new).map_err(failed("remove", &new))?;
     symlink(name, &new).map_err(failed("create", &new))?;
-    fs::rename(&new, folder.join("latest")).map_err(failed("rename", &new))?;
-    // Sync the folder. Otherwise, after a power loss, the journal could refer to an agent whose folder is gone.
-    durable::sync_folder(folder).map_err(failed("sync", folder))
+    fs::rename(&new, folder.join("latest")).map_err(failed("rename", &new))
 }
 
 fn new_nonce() -> String {
