@@ -49,19 +49,25 @@ impl Engine {
 
     /// Subscribes to container exit events. Earlier exits are not reported.
     pub(crate) async fn exit_events(&self) -> Result<ExitEvents> {
-        let mut stream = UnixStream::connect(&self.socket).await?;
         let filters = "%7B%22type%22%3A%5B%22container%22%5D%2C%22event%22%3A%5B%22die%22%5D%7D";
-        let request =
-            format!("GET {VERSION}/events?filters={filters} HTTP/1.1\r\nHost: docker\r\n\r\n");
+        // The engine sends the response header once the subscription is active.
+        self.open("GET", &format!("/events?filters={filters}")).await.map(ExitEvents)
+    }
+
+    /// Sends a request whose response goes on, and returns the connection once the header has arrived.
+    pub(crate) async fn open(&self, method: &str, path: &str) -> Result<BufReader<UnixStream>> {
+        let mut stream = UnixStream::connect(&self.socket).await?;
+        let request = format!("{method} {VERSION}{path} HTTP/1.1\r\nHost: docker\r\n\r\n");
         stream.write_all(request.as_bytes()).await?;
         let mut lines = BufReader::new(stream);
         let mut line = String::new();
-        // The engine sends the response header once the subscription is active.
+        lines.read_line(&mut line).await?;
+        ensure!(line.contains(" 200 "), "{method} {path} returned {line}");
         while line != "\r\n" {
             line.clear();
-            ensure!(lines.read_line(&mut line).await? > 0, "the engine closed the event stream");
+            ensure!(lines.read_line(&mut line).await? > 0, "the engine closed the connection");
         }
-        Ok(ExitEvents(lines))
+        Ok(lines)
     }
 }
 

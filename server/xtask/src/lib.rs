@@ -51,9 +51,8 @@ usage: cargo xtask <command>
   test [CRATE] [NAME]                      only the tests of a crate (by name or folder), or those with NAME in their names
   test --clients                           the tests with other people's programs that are too heavy for CI
   check                                    format, tidy, and every test that needs neither Docker nor a browser
-  bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables: no-op, docker, agent,
-                                           log-tail, losses, swarm, commands, master, groups, failover, bundle, zookeeper, commits, allocator,
-                                           state, reregister, executors, spark; all by default
+  bench [JOURNEY ...]                      measure the journeys and their lower bounds and print the tables; all by default.
+                                           end2end/bench/README.md has their names
   upgrade-test REV|PROGRAM                 upgrade three masters and an agent under load, from that commit or program to this checkout
   pictures                                 take the README's screenshots again, from a running cluster
   data-folder NAME                         create the data folder of a whole cluster, for the test that starts later builds with it
