@@ -99,9 +99,7 @@ impl Endpoint {
 
     /// Connects to `HOST:PORT`. The server's certificate must match the host name and grant at least `role`.
     pub(super) async fn dial(&self, address: &str, role: Role) -> io::Result<Stream> {
-        let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-        let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
-        let name = name.map_err(io::Error::other)?;
+        let name = name_in(address)?;
         let (socket, peer) = stream::open(address).await?;
         let connector = TlsConnector::from(Arc::clone(&self.loaded.load().client));
         let handshake = Box::pin(async {
@@ -123,6 +121,14 @@ impl Endpoint {
                 Err(io::Error::other(message))
             }
         }
+    }
+
+    /// The certificates that the server at `HOST:PORT` sends.
+    pub(super) async fn chain_of(&self, address: &str) -> io::Result<Vec<CertificateDer<'static>>> {
+        let (socket, _) = stream::open(address).await?;
+        let connector = TlsConnector::from(Arc::clone(&self.loaded.load().client));
+        let stream = connector.connect(name_in(address)?, socket).await.map_err(explained)?;
+        Ok(stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec())
     }
 
     /// Performs the TLS handshake if the client starts one; otherwise returns a plain stream. Call [`Self::admit`]
@@ -217,6 +223,11 @@ impl fmt::Debug for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Endpoint").field("role", &self.settings.role).finish_non_exhaustive()
     }
+}
+
+fn name_in(address: &str) -> io::Result<ServerName<'static>> {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(io::Error::other)
 }
 
 /// Whether the error suggests a non-TLS server, which answers a handshake in its own protocol or disconnects.

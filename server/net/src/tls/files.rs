@@ -49,6 +49,7 @@ impl Loaded {
         let identity = settings.identity.as_ref().map(read).transpose()?;
         let keystore = settings.keystore.as_ref().map(read).transpose()?;
         let mut roots = roots(&settings.authorities)?;
+        roots.add_parsable_certificates(settings.pinned_authority.clone());
         let served = keystore.as_ref().or(identity.as_ref());
         let server = served.map(|own| server(settings, own, roots.clone())).transpose()?;
 
@@ -113,6 +114,17 @@ impl Own {
     fn resolver(&self) -> Arc<SingleCertAndKey> {
         Arc::new(SingleCertAndKey::from(Arc::clone(&self.certified)))
     }
+
+    /// What a server sends. The cluster's own authority is appended, so that a newcomer can learn it.
+    fn served(&self, settings: &Settings) -> Arc<SingleCertAndKey> {
+        let mut served = CertifiedKey::clone(&self.certified);
+        if self.role.is_some() && served.cert.len() == 1 && settings.max_issuers > 0 {
+            let files = settings.authorities.iter().filter_map(|path| certificates(path).ok());
+            let issuer = files.flatten().find(|it| has_issued(it, &served.cert[0]));
+            served.cert.extend(issuer);
+        }
+        Arc::new(SingleCertAndKey::from(Arc::new(served)))
+    }
 }
 
 fn server(settings: &Settings, own: &Own, roots: RootCertStore) -> Result<Arc<ServerConfig>> {
@@ -134,12 +146,20 @@ fn server(settings: &Settings, own: &Own, roots: RootCertStore) -> Result<Arc<Se
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&settings.versions)?
         .with_client_cert_verifier(verifier)
-        .with_cert_resolver(own.resolver());
+        .with_cert_resolver(own.served(settings));
     // Disable session resumption. A resumed session skips certificate verification, so it would accept a certificate
     // that has expired in the meantime.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     Ok(Arc::new(config))
+}
+
+fn has_issued(issuer: &[u8], certificate: &[u8]) -> bool {
+    use x509_parser::parse_x509_certificate as parse;
+    let (Ok((_, issuer)), Ok((_, certificate))) = (parse(issuer), parse(certificate)) else {
+        return false;
+    };
+    issuer.subject().as_raw() == certificate.issuer().as_raw()
 }
 
 fn validity(certificate: &[u8]) -> Option<(Timestamp, Timestamp)> {

@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use rustls::SupportedProtocolVersion;
 use rustls::crypto::CryptoProvider;
 use rustls::crypto::ring::{self, cipher_suite, kx_group};
+use rustls::pki_types::CertificateDer;
 
 use super::Role;
 
@@ -53,6 +54,8 @@ pub struct Settings {
     pub keystore: Option<Identity>,
     /// The trusted CA certificates, as PEM files or directories of PEM files.
     pub authorities: Vec<PathBuf>,
+    /// One more, which is not in a file.
+    pub pinned_authority: Option<CertificateDer<'static>>,
     pub servers: ServerCheck,
     pub clients: ClientCheck,
     /// Maximum number of issuer certificates that the peer may send in addition to its own certificate.
@@ -71,6 +74,7 @@ impl Settings {
             identity: None,
             keystore: None,
             authorities: Vec::new(),
+            pinned_authority: None,
             servers: ServerCheck::IssuerAndName,
             clients: ClientCheck::Nobody,
             max_issuers: 4,
