@@ -7,6 +7,7 @@ use console_data::forms::Accepted;
 use leptos::prelude::*;
 use serde::{Deserialize, Serialize};
 use wire::accounts::Role;
+pub use wording::Lang;
 
 use crate::viewer::User;
 
@@ -18,62 +19,6 @@ pub enum ConsoleKind {
     Cluster,
     /// The Marathon console on port 8080.
     Apps,
-}
-
-/// A supported UI language.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Lang {
-    /// English.
-    #[default]
-    #[serde(rename = "en")]
-    En,
-    /// Simplified Chinese.
-    #[serde(rename = "zh-CN")]
-    ZhCn,
-}
-
-impl Lang {
-    /// The language tag, as used in `<html lang>` and in the language cookie.
-    pub fn tag(self) -> &'static str {
-        match self {
-            Self::En => "en",
-            Self::ZhCn => "zh-CN",
-        }
-    }
-
-    /// The language that the language toggle switches to.
-    pub fn other(self) -> Self {
-        match self {
-            Self::En => Self::ZhCn,
-            Self::ZhCn => Self::En,
-        }
-    }
-
-    /// Parses a language tag. Every variant of Chinese is [`Lang::ZhCn`].
-    pub fn from_tag(tag: &str) -> Option<Self> {
-        let primary = tag.trim().split(['-', '_']).next().unwrap_or_default().to_ascii_lowercase();
-        match primary.as_str() {
-            "en" => Some(Self::En),
-            "zh" => Some(Self::ZhCn),
-            _ => None,
-        }
-    }
-
-    /// The supported language with the highest weight in an `Accept-Language` header.
-    pub fn from_accept_language(header: &str) -> Self {
-        let mut best: Option<(f32, Self)> = None;
-        for part in header.split(',') {
-            let mut fields = part.split(';');
-            let Some(lang) = fields.next().and_then(Self::from_tag) else { continue };
-            let weight = fields
-                .find_map(|field| field.trim().strip_prefix("q=")?.parse::<f32>().ok())
-                .unwrap_or(1.0);
-            if weight > 0.0 && best.is_none_or(|(best_weight, _)| weight > best_weight) {
-                best = Some((weight, lang));
-            }
-        }
-        best.map_or(Self::En, |(_, lang)| lang)
-    }
 }
 
 /// Light, dark, or the system's setting.

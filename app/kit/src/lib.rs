@@ -16,10 +16,11 @@ pub mod api;
 pub mod backend;
 pub mod boot;
 pub mod components;
-pub mod format;
 pub mod i18n;
 pub mod link;
 pub mod live;
 pub mod on_demand;
 pub mod session;
 pub mod viewer;
+
+pub use wording::{format, say};

@@ -6,6 +6,7 @@ use wire::attention::{Leader, Shortage};
 use super::attention::{amount, lacking, shortage};
 use crate::boot::Lang;
 use crate::format;
+use crate::say;
 
 /// How many agents a sentence names.
 const NAMED_AGENTS: usize = 3;

@@ -1,6 +1,7 @@
 //! Strings of the palette. Its commands and pages are found by their names in both languages, whichever is shown.
 
 use crate::boot::Lang;
+use crate::say;
 use crate::{format, words};
 
 words! {

@@ -5,6 +5,7 @@ use wire::attention::{Fix, Resource};
 
 use super::attention::{amount, brief, roughly};
 use crate::boot::Lang;
+use crate::say;
 
 crate::words! {
     /// Strings for the charts of use.

@@ -4,13 +4,14 @@ use super::{File, Finding, layout};
 use crate::crates::Crate;
 
 /// Each of our crates, with those that it may use. It may also use whatever they may.
-const MAY_USE: [(&str, &[&str]); 42] = [
+const MAY_USE: [(&str, &[&str]); 43] = [
     // What crosses a process boundary.
     ("proto", &[]),
     ("wire", &[]),
     ("console-data", &["wire"]),
+    ("wording", &["wire"]),
     // The pages. They know nothing of the server.
-    ("kit", &["console-data"]),
+    ("kit", &["console-data", "wording"]),
     ("account-pages", &["kit"]),
     ("sandbox-pages", &["kit"]),
     ("apps-pages", &["account-pages", "sandbox-pages"]),
@@ -44,7 +45,7 @@ const MAY_USE: [(&str, &[&str]); 42] = [
     ("master-service", &["driver", "master-core"]),
     ("dns", &["web"]),
     ("lb", &["web"]),
-    ("cli", &["marathon-core", "web"]),
+    ("cli", &["marathon-core", "web", "wording"]),
     ("console", &["app", "dns", "lb", "marathon-service", "master-service"]),
     ("program", &["agent-service", "cli", "console"]),
     ("ekiden", &["program"]),

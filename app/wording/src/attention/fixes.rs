@@ -3,7 +3,7 @@
 use wire::attention::Fix;
 
 use super::amount;
-use crate::boot::Lang;
+use crate::Lang;
 use crate::format::mebibytes;
 
 /// The label of a fix's button. It ends in an ellipsis if a dialog follows.

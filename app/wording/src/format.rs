@@ -3,7 +3,7 @@
 mod time;
 
 pub use time::{ago, from_iso, iso, local_iso};
-pub(crate) use time::{clock_time, day};
+pub use time::{clock_time, day};
 
 /// A number with thousands separators, at most 3 decimals and no trailing zeros: "1,234.5".
 pub fn number(value: f64) -> String {

@@ -3,7 +3,7 @@
 use wire::attention::{Resource, Shortage};
 
 use super::{amount, volumes};
-use crate::boot::Lang;
+use crate::Lang;
 use crate::format;
 
 /// An amount of the resource that Mesos calls `name`: "2 CPUs", "64 MiB of memory", "1 GPU".
@@ -121,11 +121,7 @@ pub fn shortage(lang: Lang, why: &Shortage) -> String {
 }
 
 /// What follows the amount that is needed, and the sentences about `others` that are short too.
-pub(in crate::i18n) fn lacking(
-    lang: Lang,
-    resource: Resource,
-    others: &[Resource],
-) -> (String, String) {
+pub fn lacking(lang: Lang, resource: Resource, others: &[Resource]) -> (String, String) {
     let of = match resource {
         Resource::Cpus => String::new(),
         Resource::Mem => say!(lang, " of memory", " 内存"),

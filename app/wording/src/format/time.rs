@@ -1,7 +1,7 @@
 //! Formats times given in milliseconds since the Unix epoch.
 
-use crate::boot::Lang;
-use crate::i18n::phrases::{self, Ago};
+use crate::Lang;
+use crate::phrases::{self, Ago};
 
 const SECOND: u64 = 1000;
 const MINUTE: u64 = 60 * SECOND;
@@ -112,14 +112,14 @@ pub fn local_iso(ms: u64, offset_minutes: i64) -> String {
 }
 
 /// The time of day: "14:02:11".
-pub(crate) fn clock_time(ms: u64, has_seconds: bool) -> String {
+pub fn clock_time(ms: u64, has_seconds: bool) -> String {
     let t = civil(ms);
     let seconds = if has_seconds { format!(":{:02}", t.second) } else { String::new() };
     format!("{:02}:{:02}{seconds}", t.hour, t.minute)
 }
 
 /// A day without its year: "Nov 22".
-pub(crate) fn day(lang: Lang, ms: u64) -> String {
+pub fn day(lang: Lang, ms: u64) -> String {
     const MONTHS: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let t = civil(ms);

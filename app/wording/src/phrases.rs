@@ -1,6 +1,6 @@
 //! Strings that contain numbers or names. Each string has its own function.
 
-use crate::boot::Lang;
+use crate::Lang;
 
 /// "1-50 of 120".
 pub fn range_of(lang: Lang, first: u64, last: u64, total: u64) -> String {

@@ -4,7 +4,7 @@ use wire::attention::Shortage;
 use wire::volumes::Activity;
 
 use super::{amount, lacking, roughly, shortage};
-use crate::boot::Lang;
+use crate::Lang;
 use crate::format::mebibytes;
 
 pub(super) fn nearly_full(lang: Lang, host: &str, size: f64) -> String {

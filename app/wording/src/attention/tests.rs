@@ -65,7 +65,7 @@ fn each_cause_is_one_sentence_with_its_evidence() {
         assert_eq!(read(Lang::En, &concern), expected);
         let chinese =
             format!("{} {}", read(Lang::ZhCn, &concern), brief(Lang::ZhCn, &concern.cause));
-        assert_eq!(crate::i18n::flaw("", expected, &chinese), None, "{chinese}");
+        assert_eq!(crate::flaw("", expected, &chinese), None, "{chinese}");
         assert!(![" the ", " is ", " of "].iter().any(|it| chinese.contains(it)), "{chinese}");
     }
 }
