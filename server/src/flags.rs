@@ -57,7 +57,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
-use cli::flags::{CaFlags, ClusterCommand, ZkFlags};
+use cli::flags::{CaFlags, ClusterCommand, DailyCommand, ZkFlags};
 use host::address::MasterAddress;
 use tracing::{info, warn};
 
@@ -90,6 +90,8 @@ pub(crate) enum Command {
     Lb(RawArgs),
     /// Runs a whole cluster on this machine, with one loopback address for each node.
     Local(LocalFlags),
+    #[command(flatten)]
+    Daily(DailyCommand),
     #[command(flatten)]
     Cluster(ClusterCommand),
     /// Creates the cluster's certificate authority, and issues or renews certificates for TLS.

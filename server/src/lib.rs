@@ -18,7 +18,7 @@ use std::process::ExitCode;
 
 use agent_service::JavaLibrary;
 use anyhow::Context as _;
-use clap::Parser as _;
+use clap::{CommandFactory as _, FromArgMatches as _};
 use web::build_info::Build;
 
 use crate::flags::{Cli, Command, Sources, Stop};
@@ -57,7 +57,8 @@ pub fn main(embedded: Embedded) -> ExitCode {
         Err(stop) => return finish(stop),
     };
     let library = (!embedded.libmesos.is_empty()).then_some(JavaLibrary(embedded.libmesos));
-    let service = match Cli::parse_from(args).command {
+    let matches = cli::flags::with_examples(Cli::command()).get_matches_from(args);
+    let service = match Cli::from_arg_matches(&matches).unwrap_or_else(|it| it.exit()).command {
         Command::Master(args) => {
             flags::master(&Sources::of_process(args.words)).map(Service::Master)
         }
@@ -68,6 +69,7 @@ pub fn main(embedded: Embedded) -> ExitCode {
         }
         Command::Lb(args) => flags::lb(&Sources::of_process(args.words)).map(Service::Lb),
         Command::Local(flags) => Ok(Service::Local(flags)),
+        Command::Daily(command) => return cli::daily::main(command),
         Command::Cluster(command) => return manage(command),
         Command::Ca(flags) => Err(match cli::ca::run(flags, host::clock::Clock.wall()) {
             Ok(text) => Stop::Answer(text),

@@ -1,33 +1,48 @@
 //! The HTTP client used by all commands that manage a running cluster.
 //!
-//! Invariant: a request goes to a second server only if the first server redirects it. A failed request is never
-//! retried, so no change is made twice.
+//! Invariant: a change goes to a second server only if the first server redirects it. Only [`Client::read`] repeats a
+//! request, so no change is made twice.
 
-use std::path::PathBuf;
+mod failure;
+
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow, bail};
+use anyhow::{Context as _, Result, bail};
 use bytes::Bytes;
 use host::address::MasterAddress;
 use http::header::{ACCEPT, CONTENT_TYPE, LOCATION};
 use http::{Method, Request, Response, StatusCode};
-use http_body_util::BodyExt as _;
-use net::{client, tls};
+use http_body_util::{BodyExt as _, Full};
+use net::client::{self, Body, Upload};
+use net::tls;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 use web::auth::Login;
+
+pub(crate) use self::failure::Failure;
+use crate::cluster::credentials;
 
 /// How long to wait for one server before asking the next.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time limit for a response; long enough to download the backup of a large cluster.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
+/// Time limit for a response that another master could give too.
+const READ_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long the masters may take to find a new leader.
+const FAILOVER: Duration = Duration::from_secs(20);
+pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(250);
 const MAX_REDIRECTS: usize = 3;
 
 /// Sends requests to the first available server in a list.
 #[derive(Debug)]
 pub struct Client {
     addresses: Vec<String>,
+    /// The position of the server that was available last time. It is asked first, so a dead one delays only once.
+    preferred: AtomicUsize,
+    /// Whether any server has ever answered. Until then, a wrong address is likelier than a failover.
+    had_contact: AtomicBool,
     /// The path that is requested to check whether a server is available. The request fails if the server cannot reach
     /// a leader.
     probe: &'static str,
@@ -35,31 +50,29 @@ pub struct Client {
 }
 
 impl Client {
-    /// A client for the Mesos master's port, with the user's credentials.
+    /// A client for the Mesos master's port, with the credentials in the user's variables or file.
     pub fn masters(masters: &MasterAddress) -> Result<Self> {
-        Ok(Self::masters_with(masters, user_login()?))
+        Ok(Self::masters_with(masters, credentials::of_user()?.unwrap_or_default()))
     }
 
     /// A client for the Mesos master's port.
     pub fn masters_with(masters: &MasterAddress, login: Login) -> Self {
-        Self { addresses: masters.addresses(), probe: wire::members::PATH, login }
+        Self::new(masters.addresses(), wire::members::PATH, login)
     }
 
-    /// A client for Marathon at any of these `HOST:PORT` addresses, with the user's credentials.
-    pub fn marathon(addresses: Vec<String>) -> Result<Self> {
-        Ok(Self { addresses, probe: "/v2/leader", login: user_login()? })
+    pub(crate) fn new(addresses: Vec<String>, probe: &'static str, login: Login) -> Self {
+        Self { addresses, preferred: 0.into(), had_contact: false.into(), probe, login }
     }
 
-    /// A client of the masters with the same login, which is not asked for again.
-    pub(crate) fn for_masters(&self, masters: &MasterAddress) -> Self {
-        Self::masters_with(masters, self.login.clone())
+    /// Adds those of `addresses` that are new.
+    pub(crate) fn add(&mut self, mut addresses: Vec<String>) {
+        addresses.retain(|it| !self.addresses.contains(it));
+        self.addresses.extend(addresses);
     }
 
     /// Reads JSON.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
-        let body = self.call(Method::GET, path, Vec::new()).await?;
-        serde_json::from_slice(&body)
-            .with_context(|| format!("cannot parse the response to {path}"))
+        parse(path, &self.call(Method::GET, path, Vec::new()).await?)
     }
 
     /// Sends `body` as JSON.
@@ -70,100 +83,135 @@ impl Client {
     /// Returns the body of a successful response. Any other response becomes an error that contains the server's
     /// message.
     pub async fn call(&self, method: Method, path: &str, json: Vec<u8>) -> Result<Bytes> {
-        let request = self.request(method, path, json)?;
+        Ok(self.respond(request(method, path, json)?, RESPONSE_TIMEOUT).await?.into_body())
+    }
+
+    /// Sends a request that changes nothing, and repeats it during a failover.
+    pub(crate) async fn read<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        json: Vec<u8>,
+    ) -> Result<T> {
+        let (request, start) = (request(method, path, json)?, Instant::now());
+        loop {
+            let response = self.respond(request.clone(), READ_TIMEOUT).await;
+            let is_patient = self.had_contact.load(Relaxed) && start.elapsed() < FAILOVER;
+            match response {
+                Err(error) if is_patient && Failure::is_passing(&error) => sleep(RETRY_PAUSE).await,
+                response => return parse(path, response?.body()),
+            }
+        }
+    }
+
+    /// Like [`Self::call`], with the headers.
+    pub(crate) async fn respond(
+        &self,
+        request: Request<Full<Bytes>>,
+        limit: Duration,
+    ) -> Result<Response<Bytes>> {
         let mut address = self.available().await?.to_owned();
         for _ in 0..=MAX_REDIRECTS {
-            let response = exchange(&address, request.clone(), RESPONSE_TIMEOUT).await;
+            let response = self.exchange(&address, request.clone(), limit).await;
             let response = response.with_context(|| format!("the request to {address} failed"))?;
             if response.status().is_success() {
-                return Ok(response.into_body());
+                return Ok(response);
             }
-            address = leader(&response).ok_or_else(|| failure(&response))?;
+            address = leader(&response).ok_or_else(|| Failure::of(&response))?;
         }
-        bail!("the masters do not agree on a leader; try again")
+        let message = "the masters do not agree on a leader; try again".to_owned();
+        bail!(Failure { status: None, message })
+    }
+
+    /// Returns a successful response as soon as it begins. `limit` is for that beginning.
+    pub(crate) async fn stream(
+        &self,
+        request: Request<impl Upload>,
+        limit: Duration,
+    ) -> Result<Body> {
+        let response = within(limit, self.begin(self.available().await?, request)).await?;
+        if !response.status().is_success() {
+            bail!(Failure::of(&within(READ_TIMEOUT, whole(response)).await?));
+        }
+        Ok(response.into_body())
     }
 
     async fn available(&self) -> Result<&str> {
-        let probe = self.request(Method::GET, self.probe, Vec::new())?;
-        let mut problems = Vec::new();
-        for address in &self.addresses {
-            let problem = match exchange(address, probe.clone(), PROBE_TIMEOUT).await {
-                Ok(response) if response.status().is_server_error() => failure(&response),
+        let probe = request(Method::GET, self.probe, Vec::new())?;
+        let mut problems = String::new();
+        let turn = self.addresses.iter().enumerate().cycle().skip(self.preferred.load(Relaxed));
+        for (at, address) in turn.take(self.addresses.len()) {
+            let problem = match self.exchange(address, probe.clone(), PROBE_TIMEOUT).await {
+                Ok(response) if response.status().is_server_error() => Failure::of(&response),
                 Ok(response) if response.status() == StatusCode::UNAUTHORIZED => {
-                    return Err(failure(&response));
+                    bail!(Failure::of(&response))
                 }
-                Ok(_) => return Ok(address),
-                Err(error) => error,
+                Ok(_) => {
+                    self.preferred.store(at, Relaxed);
+                    return Ok(address);
+                }
+                Err(failure) => failure,
             };
-            problems.push(format!("{address}: {problem}"));
+            problems += &format!("\n  {address}: {problem}");
         }
-        bail!("no master is available; use --master to try others\n  {}", problems.join("\n  "))
+        let message = format!(
+            "no master is available; use --master or `ekiden login URL` to try others{problems}"
+        );
+        bail!(Failure { status: None, message })
     }
 
-    fn request(&self, method: Method, path: &str, json: Vec<u8>) -> Result<Request<Bytes>> {
-        let request = Request::builder().method(method).uri(path);
-        let request =
-            request.header(CONTENT_TYPE, "application/json").header(ACCEPT, "application/json");
-        Ok(self.login.sign(request.body(json.into())?))
+    async fn exchange(
+        &self,
+        address: &str,
+        request: Request<Full<Bytes>>,
+        limit: Duration,
+    ) -> Result<Response<Bytes>, Failure> {
+        within(limit, async { whole(self.begin(address, request).await?).await }).await
     }
-}
 
-/// Reads the user's credentials from environment variables, falling back to the credentials file.
-fn user_login() -> Result<Login> {
-    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-    if let Some(token) = variable("EKIDEN_TOKEN") {
-        return Login::token(&token).context("EKIDEN_TOKEN is not a valid token");
-    }
-    if let Some(name) = variable("EKIDEN_USER") {
-        let password = match variable("EKIDEN_PASSWORD") {
-            Some(password) => password,
-            None => rpassword::prompt_password(format!("Password for {name}: "))
-                .context("cannot ask for the password; set EKIDEN_PASSWORD")?,
-        };
-        return Ok(Login::password(&name, &password));
-    }
-    let default =
-        variable("HOME").map(|home| PathBuf::from(home).join(".config/ekiden/credentials"));
-    let given = variable("EKIDEN_CREDENTIALS_FILE").map(PathBuf::from);
-    given
-        .or(default.filter(|path| path.exists()))
-        .map_or(Ok(Login::None), |path| Login::read(&path))
-}
-
-async fn exchange(
-    address: &str,
-    request: Request<Bytes>,
-    limit: Duration,
-) -> Result<Response<Bytes>> {
-    let response = async {
+    async fn begin(&self, address: &str, request: Request<impl Upload>) -> Result<Response<Body>> {
         let stream = tls::connect(address).await?;
-        let (head, body) = client::send(stream, request).await?.into_parts();
-        anyhow::Ok(Response::from_parts(head, body.collect().await?.to_bytes()))
-    };
-    let response = timeout(limit, Box::pin(response)).await;
-    response.map_err(|_| anyhow!("no answer within {} s", limit.as_secs()))?
+        let response = client::send_streamed(stream, self.login.sign(request)).await?;
+        self.had_contact.store(true, Relaxed);
+        Ok(response)
+    }
+}
+
+/// A request whose body is JSON or empty.
+pub(crate) fn request(method: Method, path: &str, json: Vec<u8>) -> Result<Request<Full<Bytes>>> {
+    let request = Request::builder().method(method).uri(path);
+    let request =
+        request.header(CONTENT_TYPE, "application/json").header(ACCEPT, "application/json");
+    Ok(request.body(json.into())?)
+}
+
+fn parse<T: DeserializeOwned>(path: &str, body: &[u8]) -> Result<T> {
+    serde_json::from_slice(body).with_context(|| format!("cannot parse the response to {path}"))
+}
+
+async fn whole(response: Response<Body>) -> Result<Response<Bytes>> {
+    let (head, body) = response.into_parts();
+    Ok(Response::from_parts(head, body.collect().await?.to_bytes()))
+}
+
+/// Boxes `work` at once, since a connection would make the future of every caller large.
+fn within<T>(
+    limit: Duration,
+    work: impl Future<Output = Result<T>>,
+) -> impl Future<Output = Result<T, Failure>> {
+    let work = Box::pin(timeout(limit, work));
+    async move {
+        let message = match work.await {
+            Ok(Ok(value)) => return Ok(value),
+            Ok(Err(error)) => error.to_string(),
+            Err(_) => format!("no answer within {} s", limit.as_secs()),
+        };
+        Err(Failure { status: None, message })
+    }
 }
 
 /// The `HOST:PORT` that a follower redirects to.
 fn leader(response: &Response<Bytes>) -> Option<String> {
     let location = response.headers().get(LOCATION)?.to_str().ok()?;
     Some(location.split_once("//")?.1.split('/').next()?.to_owned())
-}
-
-fn failure(response: &Response<Bytes>) -> anyhow::Error {
-    let text = String::from_utf8_lossy(response.body());
-    let json: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
-    match (response.status(), json["message"].as_str().unwrap_or(text.trim())) {
-        (StatusCode::UNAUTHORIZED, message) => {
-            anyhow!("{message}; set EKIDEN_USER, EKIDEN_TOKEN or EKIDEN_CREDENTIALS_FILE")
-        }
-        (status, "") => anyhow!("the server returned {status}"),
-        (_, message) => {
-            let details = json["details"].as_array().into_iter().flatten();
-            let reasons = details.filter_map(|it| {
-                Some(format!("\n  {}: {}", it["path"].as_str()?, it["errors"][0].as_str()?))
-            });
-            anyhow!("{message}{}", reasons.collect::<String>())
-        }
-    }
 }

@@ -2,6 +2,9 @@
 
 mod ca;
 mod cluster;
+mod daily;
+mod examples;
+mod login;
 mod secret;
 mod switches;
 mod user;
@@ -14,7 +17,11 @@ use std::str::FromStr;
 
 pub use self::ca::CaFlags;
 pub(crate) use self::ca::ClientTls;
-pub use self::cluster::{ClusterCommand, MemberCommand};
+pub use self::cluster::{ClusterCommand, MarathonTarget, MemberCommand, Target};
+pub use self::daily::DailyCommand;
+pub(crate) use self::daily::{AppCommand, Changing, DeployFlags, ExecFlags, LogsFlags, Waiting};
+pub use self::examples::with_examples;
+pub(crate) use self::login::{ContextCommand, LoginFlags};
 pub(crate) use self::secret::{SecretCommand, SecretFlags};
 pub(crate) use self::switches::{
     AgentsCommand, ConsumersCommand, MaintenanceCommand, RolesCommand, SwitchCommand,
@@ -23,6 +30,25 @@ pub(crate) use self::user::UserCommand;
 pub(crate) use self::volume::{Lasting, Protect, VolumeCommand, VolumeFlags};
 pub use self::zk::ZkFlags;
 pub(crate) use self::zk::{ZkCommand, ZkCreate, ZkEnsemble};
+
+// The flag of every command that reads. Not a doc comment, because clap would show it as the command's help.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub struct Format {
+    /// Prints JSON.
+    #[arg(long)]
+    pub json: bool,
+}
+
+impl Format {
+    /// `value` as JSON, or as `text` renders it.
+    pub fn show<T: serde::Serialize + ?Sized>(
+        self,
+        value: &T,
+        text: impl FnOnce(&T) -> String,
+    ) -> anyhow::Result<String> {
+        if self.json { crate::output::json(&value) } else { Ok(text(value)) }
+    }
+}
 
 /// Parses a whole number in a subcommand's arguments. This is used instead of clap's own parsers, whose error messages
 /// do not say what was expected.

@@ -1,19 +1,26 @@
-//! The commands that people type to manage a running cluster, its certificates and any ZooKeeper.
+//! The commands that people type to work with apps, and to manage a running cluster, its certificates and any ZooKeeper.
 //!
 //! Invariant: a command reaches a running cluster only through its public ports.
 #![forbid(unsafe_code)]
 
+mod apps;
 pub mod ca;
 mod client;
+mod cluster;
+mod context;
+pub mod daily;
 pub mod flags;
+mod login;
 pub mod members;
+mod output;
+mod progress;
 mod secrets;
 mod switches;
-mod table;
+pub mod table;
 mod users;
 mod volumes;
 pub mod zk;
 
 pub use self::client::Client;
 pub use self::members::run as manage;
-use self::table::table;
+pub use self::table::table;

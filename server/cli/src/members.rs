@@ -10,17 +10,15 @@ use crate::flags::{ClusterCommand, MemberCommand};
 
 pub async fn run(command: ClusterCommand) -> anyhow::Result<String> {
     match command {
-        ClusterCommand::Member { command, target } => {
-            member(&Client::masters(&target.masters()?)?, command).await
-        }
+        ClusterCommand::Member { command, target } => member(&target.client()?, command).await,
         ClusterCommand::Switch(command) => crate::switches::run(command).await,
         ClusterCommand::User { command, target } => {
-            crate::users::run(&Client::masters(&target.masters()?)?, command).await
+            crate::users::run(&target.client()?, command).await
         }
         ClusterCommand::Secret(flags) => crate::secrets::run(flags).await,
         ClusterCommand::Volume(flags) => Box::pin(crate::volumes::run(flags)).await,
         ClusterCommand::Backup { file, work_dir: None, target } => {
-            let masters = Client::masters(&target.masters()?)?;
+            let masters = target.client()?;
             backups::save(&file, &masters.call(Method::GET, BACKUP_PATH, Vec::new()).await?)
         }
         ClusterCommand::Backup { file, work_dir: Some(work_dir), .. } => {
@@ -37,7 +35,7 @@ pub async fn run(command: ClusterCommand) -> anyhow::Result<String> {
 
 pub async fn member(masters: &Client, command: MemberCommand) -> anyhow::Result<String> {
     match command {
-        MemberCommand::List => Ok(table(&list(masters).await?)),
+        MemberCommand::List(format) => format.show(list(masters).await?.as_slice(), table),
         MemberCommand::Add { id, address } => {
             masters
                 .call(

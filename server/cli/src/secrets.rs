@@ -5,19 +5,15 @@ use std::io::{IsTerminal as _, Read, stdin};
 use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
-use host::address::authority;
 use http::Method;
 use wire::secrets::{List, MAX_BYTES, PATH, Summary};
 
-use crate::Client;
+use crate::cluster::Prefer;
 use crate::flags::{SecretCommand, SecretFlags};
 
 /// Runs the command and returns what to print.
-pub(crate) async fn run(SecretFlags { command, target, http_port }: SecretFlags) -> Result<String> {
-    let masters = target.masters()?;
-    let client = Client::marathon(
-        masters.servers().iter().map(|it| authority(&it.host, http_port)).collect(),
-    )?;
+pub(crate) async fn run(SecretFlags { command, target }: SecretFlags) -> Result<String> {
+    let client = target.target.cluster(Prefer::Settings, target.http_port)?.marathon();
     match command {
         SecretCommand::Set { path, file, restart, force } => {
             let url = format!("{PATH}{path}?restart={restart}&force={force}");
@@ -32,7 +28,9 @@ pub(crate) async fn run(SecretFlags { command, target, http_port }: SecretFlags)
                 ),
             })
         }
-        SecretCommand::List => Ok(table(&client.get::<List>(PATH).await?.secrets)),
+        SecretCommand::List(format) => {
+            format.show(client.get::<List>(PATH).await?.secrets.as_slice(), table)
+        }
         SecretCommand::Remove { path } => {
             client.call(Method::DELETE, &format!("{PATH}{path}"), Vec::new()).await?;
             Ok(format!("Removed {path}.\n"))

@@ -8,21 +8,21 @@ mod roles;
 use anyhow::Result;
 
 use crate::flags::SwitchCommand;
-use crate::{Client, table};
+use crate::table;
 
 pub(crate) async fn run(command: SwitchCommand) -> Result<String> {
     match command {
         SwitchCommand::Agents { command, target } => {
-            Box::pin(agents::run(&Client::masters(&target.masters()?)?, command)).await
+            Box::pin(agents::run(&target.client()?, command)).await
         }
         SwitchCommand::Consumers { command, target } => {
-            Box::pin(consumers::run(&Client::masters(&target.masters()?)?, command)).await
+            Box::pin(consumers::run(&target.client()?, command)).await
         }
         SwitchCommand::Maintenance { command, target } => {
-            Box::pin(maintenance::run(&Client::masters(&target.masters()?)?, command)).await
+            Box::pin(maintenance::run(&target.client()?, command)).await
         }
         SwitchCommand::Roles { command, target } => {
-            Box::pin(roles::run(&Client::masters(&target.masters()?)?, command)).await
+            Box::pin(roles::run(&target.client()?, command)).await
         }
     }
 }

@@ -1,31 +1,59 @@
 //! Prints rows in columns.
 
-use host::text::inert;
+use std::io::Write as _;
+
+use anstyle::Style;
+use tabwriter::TabWriter;
+
+use crate::output::{BOLD, PLAIN, paint};
+
+/// A longer cell does not widen its column.
+const MAX_WIDTH: usize = 200;
 
 /// Aligns rows under a heading. Empty cells become `-`, so that scripts can split lines at spaces.
-pub(crate) fn table<const N: usize>(
+pub fn table<const N: usize>(
     heading: [&str; N],
     rows: impl Iterator<Item = [String; N]>,
 ) -> String {
-    let shown =
-        |cell: String| if cell.is_empty() { "-".to_owned() } else { inert(&cell).into_owned() };
-    let rows: Vec<_> =
-        std::iter::once(heading.map(str::to_owned)).chain(rows.map(|row| row.map(shown))).collect();
-    let widths: [usize; N] =
-        std::array::from_fn(|at| rows.iter().map(|row| row[at].chars().count()).max().unwrap_or(0));
-    let line = |row: &[String; N]| {
-        let cells = row
-            .iter()
-            .zip(widths)
-            .map(|(cell, width)| format!("{cell:width$}", width = width.min(200)));
-        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned() + "\n"
+    aligned(
+        std::iter::once(heading.map(str::to_owned))
+            .chain(rows)
+            .map(|row| row.map(|it| (PLAIN, it))),
+    )
+}
+
+/// The same with a style for each cell.
+pub(crate) fn styled<const N: usize>(
+    heading: [&str; N],
+    rows: impl Iterator<Item = [(Style, String); N]>,
+) -> String {
+    aligned(std::iter::once(heading.map(|it| (BOLD, it.to_owned()))).chain(rows))
+}
+
+fn aligned<const N: usize>(rows: impl Iterator<Item = [(Style, String); N]>) -> String {
+    let cell = |(style, text): (Style, String)| match text.chars().count() {
+        0 => "-\t".to_owned(),
+        1..=MAX_WIDTH => paint(style, &text) + "\t",
+        _ => paint(style, &text) + "  ",
     };
-    rows.iter().map(line).collect()
+    let mut writer = TabWriter::new(Vec::new()).minwidth(0).ansi(true);
+    for row in rows {
+        // Writing to memory cannot fail.
+        let _ = writeln!(writer, "{}", row.map(cell).concat().trim_end());
+    }
+    String::from_utf8_lossy(&writer.into_inner().unwrap_or_default()).into_owned()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn wide_characters_and_styles_keep_the_columns() {
+        let text =
+            styled(["A", "B"], [[(PLAIN, "日志".to_owned()), (BOLD, "x".to_owned())]].into_iter());
+        assert_eq!(anstream::adapter::strip_str(&text).to_string(), "A     B\n日志  x\n");
+    }
 
     #[test]
     fn users_text_stays_in_its_cell() {

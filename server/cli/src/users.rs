@@ -18,9 +18,12 @@ use crate::switches::consumers;
 /// Runs a command, and returns what to print.
 pub(crate) async fn run(client: &Client, command: UserCommand) -> Result<String> {
     match command {
-        UserCommand::List => Ok(table(&client.get::<Users>(PATH).await?.users)),
-        UserCommand::Show { name } => {
-            Ok(table(&[client.get::<User>(&format!("{PATH}/{}", escape(&name))).await?]))
+        UserCommand::List(format) => {
+            format.show(client.get::<Users>(PATH).await?.users.as_slice(), table)
+        }
+        UserCommand::Show { name, format } => {
+            let user: User = client.get(&format!("{PATH}/{}", escape(&name))).await?;
+            format.show(&user, |it| table(std::slice::from_ref(it)))
         }
         UserCommand::Role { name, role, groups } => {
             let path = format!("{PATH}/{}/role", escape(&name));
@@ -84,7 +87,7 @@ fn locked_out(consumers: &[Consumer]) -> String {
     )
 }
 
-fn read_password(prompt: &str) -> Result<Redacted> {
+pub(crate) fn read_password(prompt: &str) -> Result<Redacted> {
     if !stdin().is_terminal() {
         return Ok(Redacted(stdin().lines().next().transpose()?.unwrap_or_default()));
     }

@@ -5,7 +5,6 @@ mod tables;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use host::address::{MasterAddress, authority};
 use host::text::inert;
 use http::Method;
 use marathon_core::copies::check_protection;
@@ -15,6 +14,7 @@ use wire::volumes::{
 };
 
 use crate::Client;
+use crate::cluster::Prefer;
 use crate::flags::{Lasting, Protect, VolumeCommand, VolumeFlags};
 
 const POLL: Duration = Duration::from_millis(500);
@@ -22,36 +22,34 @@ const POLL: Duration = Duration::from_millis(500);
 const MAX_FAILED_POLLS: u32 = 60;
 
 /// Runs the command and returns what to print.
-pub(crate) async fn run(VolumeFlags { command, target, http_port }: VolumeFlags) -> Result<String> {
-    let servers = target.masters()?;
-    let client = &Client::marathon(
-        servers.servers().iter().map(|it| authority(&it.host, http_port)).collect(),
-    )?;
+pub(crate) async fn run(VolumeFlags { command, target }: VolumeFlags) -> Result<String> {
+    let cluster = target.target.cluster(Prefer::Settings, target.http_port)?;
+    let client = &cluster.marathon();
     let call = async |method, which: &str, action: &str| {
         let volume = find(client, which).await?;
         client.call(method, &format!("{PATH}/{}{action}", volume.id), Vec::new()).await
     };
     match command {
-        VolumeCommand::List { which: Some(id) } if !id.starts_with('/') => {
+        VolumeCommand::List { which: Some(id), format } if !id.starts_with('/') => {
             let volume = find(client, &id).await?;
             let Snapshots { snapshots } =
                 client.get(&format!("{PATH}/{}/snapshots", volume.id)).await?;
-            Ok(tables::snapshots(&snapshots) + &tables::problems(&volume))
+            format.show(&snapshots, |it| tables::snapshots(it) + &tables::problems(&volume))
         }
-        VolumeCommand::List { which } => {
-            Ok(tables::volumes(&list(client, which.as_deref()).await?))
+        VolumeCommand::List { which, format } => {
+            format.show(list(client, which.as_deref()).await?.as_slice(), tables::volumes)
         }
         VolumeCommand::Snapshot(of) => {
             begin(client, &of, Activity::Snapshot, &Restore::default()).await
         }
         VolumeCommand::Restore { of, snapshot, app, host, machine_is_off } => {
-            check_host(client, &servers, host.as_deref()).await?;
+            check_host(&cluster.masters(), host.as_deref()).await?;
             let restore =
                 Restore { snapshot, app: app.map(|it| it.to_string()), host, machine_is_off };
             begin(client, &of, Activity::Restore, &restore).await
         }
         VolumeCommand::Move { of, host } => {
-            check_host(client, &servers, host.as_deref()).await?;
+            check_host(&cluster.masters(), host.as_deref()).await?;
             begin(client, &of, Activity::Move, &Restore { host, ..Restore::default() }).await
         }
         VolumeCommand::Cancel(it) => {
@@ -62,18 +60,19 @@ pub(crate) async fn run(VolumeFlags { command, target, http_port }: VolumeFlags)
             Ok("The volume is deleted as soon as its agent offers it.\n".to_owned())
         }
         VolumeCommand::Protect(change) => protect(client, change).await,
-        VolumeCommand::Key(it) => {
-            let Key { repository, password } =
-                serde_json::from_slice(&call(Method::POST, &it.volume, "/key").await?)?;
-            Ok(format!("repository  {repository}\npassword    {password}\n"))
+        VolumeCommand::Key { of, format } => {
+            let key = serde_json::from_slice(&call(Method::POST, &of.volume, "/key").await?)?;
+            format.show(&key, |Key { repository, password }| {
+                format!("repository  {repository}\npassword    {password}\n")
+            })
         }
     }
 }
 
 /// Marathon knows agents only by their offers, and would search for a misspelt one. Not every caller may list them.
-async fn check_host(client: &Client, masters: &MasterAddress, host: Option<&str>) -> Result<()> {
+async fn check_host(masters: &Client, host: Option<&str>) -> Result<()> {
     let Some(host) = host else { return Ok(()) };
-    let listed = client.for_masters(masters).get::<serde_json::Value>("/slaves").await;
+    let listed = masters.get::<serde_json::Value>("/slaves").await;
     let agents = listed.as_ref().ok().and_then(|it| it["slaves"].as_array());
     ensure!(
         agents.is_none_or(|all| all.iter().any(|it| it["hostname"] == host)),
@@ -200,7 +199,7 @@ async fn protect(client: &Client, change: Protect) -> Result<String> {
         check_protection(&new)?;
         client.send(Method::PUT, &path, &new).await?;
     }
-    Ok(tables::protection(&new))
+    change.format.show(&new, tables::protection)
 }
 
 #[cfg(test)]

@@ -56,9 +56,11 @@ async fn perform(flags: &ZkFlags, sessions: &mut Sessions) -> Result<()> {
     let mut ensemble = flags.ensemble()?;
     let mut open = async || sessions.open(&ensemble).await;
     match &flags.command {
-        ZkCommand::Ls { path, recursive } => reads::list(&open().await?, path, *recursive).await,
-        ZkCommand::Get { path } => reads::get(&open().await?, path).await,
-        ZkCommand::Stat { path } => reads::stat(&open().await?, path).await,
+        ZkCommand::Ls { path, recursive, format } => {
+            reads::list(&open().await?, path, *recursive, *format).await
+        }
+        ZkCommand::Get { path, format } => reads::get(&open().await?, path, *format).await,
+        ZkCommand::Stat { path, format } => reads::stat(&open().await?, path, *format).await,
         ZkCommand::Set { path, data, if_version } => {
             let data = stdio::data(data).await?;
             writes::set(&open().await?, path, &data, *if_version).await
@@ -74,7 +76,9 @@ async fn perform(flags: &ZkFlags, sessions: &mut Sessions) -> Result<()> {
         ZkCommand::Delete { path, if_version, .. } => {
             writes::delete(&open().await?, path, *if_version).await
         }
-        ZkCommand::Watch { path, recursive } => watch::run(open, path, *recursive).await,
+        ZkCommand::Watch { path, recursive, format } => {
+            watch::run(open, path, *recursive, *format).await
+        }
         ZkCommand::Import { source, overwrite } => {
             let (source, path) = flags.source(source)?;
             let from = sessions.open(&source).await.context("the source")?;

@@ -30,11 +30,38 @@ in /etc/mesos/zk, /etc/mesos-master, /etc/marathon/conf, /etc/mesos-slave, /etc/
 The units ekiden-lb and ekiden-dns run a load balancer and a name server, with settings in /etc/ekiden-lb and \
 /etc/ekiden-dns.";
 
+// These ask the program for the ids of apps, and offer them without their first slash once a letter has been typed.
+// Bash's own list of words is split at colons, which would break addresses.
+const BASH_IDS: &str = r#"
+    local typed ids line=${COMP_LINE:0:COMP_POINT}
+    read -ra typed <<< "${line% *}"
+    if [[ ${line##* } != -* ]] && ids=$("$1" __ids -- "${typed[@]}" 2>/dev/null) && [[ $ids ]]; then
+        [[ $2 == [!/]* ]] && ids=$(cut -c2- <<< "$ids")
+        COMPREPLY=($(compgen -W "$ids" -- "$2"))
+        return 0
+    fi
+"#;
+const ZSH_IDS: &str = r#"
+    local -a ids
+    [[ $PREFIX == -* ]] || ids=($($words[1] __ids -- "${(@Q)words[1,CURRENT-1]}" 2>/dev/null))
+    [[ $PREFIX == [^/]* ]] && ids=(${ids#/})
+    (( $#ids )) && { compadd -a ids; return }
+"#;
+const FISH_IDS: &str = "complete -c ekiden -n '__fish_seen_subcommand_from app logs exec top' -f \
+-a '(ekiden __ids -- (commandline -opc) 2>/dev/null)'\n";
+
 /// The completion script for a shell.
 pub(crate) fn completions(shell: Shell) -> String {
     let mut text = Vec::new();
     clap_complete::generate(shell, &mut command_line(), "ekiden", &mut text);
-    String::from_utf8_lossy(&text).into_owned()
+    let text = String::from_utf8_lossy(&text).into_owned();
+    let beginning_with = |lines| text.replacen("_ekiden() {\n", &format!("_ekiden() {{{lines}"), 1);
+    match shell {
+        Shell::Bash => beginning_with(BASH_IDS),
+        Shell::Zsh => beginning_with(ZSH_IDS),
+        Shell::Fish => text + FISH_IDS,
+        _ => text,
+    }
 }
 
 /// Writes one manual page for each command into an existing directory.
@@ -56,7 +83,7 @@ fn write_pages(command: &Command, folder: &Path) -> io::Result<()> {
 /// Builds the definition of the whole command-line interface. It includes every supported flag, and leaves out hidden
 /// subcommands.
 fn command_line() -> Command {
-    let cli = Cli::command();
+    let cli = cli::flags::with_examples(Cli::command());
     let visible = cli.get_subcommands().filter(|subcommand| !subcommand.is_hide_set());
     let subcommands: Vec<_> = visible
         .map(|subcommand| match subcommand.get_name() {
@@ -163,6 +190,7 @@ mod tests {
     fn shells_complete_every_supported_flag() {
         for shell in [Shell::Bash, Shell::Zsh, Shell::Fish] {
             let text = completions(shell);
+            assert!(text.contains("__ids --"), "{shell} does not complete the ids of apps");
             for flag in supported() {
                 let flag = if shell == Shell::Fish { &flag[2..] } else { &flag };
                 assert!(text.contains(flag), "{shell} does not complete {flag}");

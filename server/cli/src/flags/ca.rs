@@ -7,6 +7,8 @@ use host::duration::FlagDuration;
 use net::tls::authority::Holder;
 use net::tls::{self, Role, Settings};
 
+use crate::cluster::Place;
+
 /// Flags of the cluster's certificate authority.
 #[derive(Debug, Args)]
 #[command(rename_all = "snake_case", group(ArgGroup::new("work").required(true).multiple(true)))]
@@ -36,27 +38,34 @@ pub struct CaFlags {
 
 // The TLS options that a CLI command uses to connect. This is not a doc comment, because clap would show it as the
 // command's help.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct ClientTls {
     /// Connects with TLS, using this folder, which `ekiden ca` has created.
-    #[arg(long = "ssl_dir", global = true, env = "EKIDEN_SSL_DIR")]
-    ssl_dir: Option<PathBuf>,
+    #[arg(long = "ssl_dir", global = true, help_heading = "Cluster", env = "EKIDEN_SSL_DIR")]
+    pub(crate) ssl_dir: Option<PathBuf>,
     /// Connects with TLS, trusting the authority in this PEM file.
-    #[arg(long = "ssl_ca_file", global = true, env = "EKIDEN_SSL_CA_FILE")]
-    ssl_ca_file: Option<PathBuf>,
+    #[arg(
+        long = "ssl_ca_file",
+        global = true,
+        help_heading = "Cluster",
+        env = "EKIDEN_SSL_CA_FILE"
+    )]
+    pub(crate) ssl_ca_file: Option<PathBuf>,
 }
 
 impl ClientTls {
-    /// Turns TLS on if a flag asks for it, or if an address starts with `https://`. Without any of them, the folder
-    /// `otherwise` is used.
-    pub(crate) fn install(&self, is_https: bool, otherwise: Option<PathBuf>) -> anyhow::Result<()> {
-        let otherwise = otherwise.filter(|_| !is_https && self.ssl_ca_file.is_none());
-        let mut settings = match self.ssl_dir.as_ref().or(otherwise.as_ref()) {
-            Some(folder) => Settings::of_folder(Role::Client, folder),
-            None if is_https || self.ssl_ca_file.is_some() => Settings::new(Role::Client),
-            None => return Ok(()),
+    /// Turns TLS on if a flag or the place asks for it. The flags replace the place's own files.
+    pub(crate) fn install(&self, place: &Place) -> anyhow::Result<()> {
+        let (folder, authority) = match (&self.ssl_dir, &self.ssl_ca_file) {
+            (None, None) if !place.is_https => return Ok(()),
+            (None, None) => (&place.ssl_dir, &place.authority),
+            given => given,
         };
-        settings.authorities.extend(self.ssl_ca_file.clone());
+        let mut settings = match folder {
+            Some(folder) => Settings::of_folder(Role::Client, folder),
+            None => Settings::new(Role::Client),
+        };
+        settings.authorities.extend(authority.clone());
         tls::install(settings.or_system_authorities())
     }
 }

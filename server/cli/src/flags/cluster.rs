@@ -1,12 +1,11 @@
 //! Flags of the commands that manage the cluster of masters.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use host::address::MasterAddress;
-use host::settings_file;
 
-use super::ClientTls;
+use super::{ClientTls, Format};
 use crate::flags::whole_number;
 
 /// Commands that manage the cluster of masters.
@@ -69,7 +68,7 @@ pub enum ClusterCommand {
 #[derive(Debug, Subcommand)]
 pub enum MemberCommand {
     /// Shows each master with its role, lag and version.
-    List,
+    List(Format),
     /// Allows a new master to join. It becomes a voter once it has copied the data.
     Add {
         /// Its number: `myid`, or its position in `--zk`.
@@ -109,53 +108,24 @@ fn master_number(text: &str) -> Result<u8, String> {
 // The cluster that a command is for. Not a doc comment, because clap would show it as the command's help.
 #[derive(Debug, Args)]
 pub struct Target {
-    /// Masters to ask: `HOST:PORT,…` or `zk://…`. Defaults to the masters in /etc/mesos/zk, or else to 127.0.0.1:5050;
-    /// those are asked with the certificates of this machine's master or agent, if it has any.
-    #[arg(long, global = true, env = "MESOS_MASTER", hide_env_values = true, value_parser = MasterAddress::parse)]
-    master: Option<MasterAddress>,
+    /// Masters to ask: `HOST:PORT,…` or `zk://…`. Otherwise EKIDEN_URL, MESOS_MASTER, `ekiden login` or /etc/mesos/zk
+    /// names the cluster, or else it is 127.0.0.1.
+    #[arg(long, global = true, help_heading = "Cluster", value_parser = MasterAddress::parse)]
+    pub(crate) master: Option<MasterAddress>,
+    /// Asks this cluster of `ekiden context`.
+    #[arg(long, global = true, help_heading = "Cluster", conflicts_with = "master")]
+    pub(crate) context: Option<String>,
     #[command(flatten)]
-    tls: ClientTls,
+    pub(crate) tls: ClientTls,
 }
 
-impl Target {
-    /// The masters to ask. Also turns TLS on, if the flags call for it.
-    pub fn masters(self) -> anyhow::Result<MasterAddress> {
-        if let Some(masters) = self.master {
-            return self.tls.install(masters.is_https(), None).map(|()| masters);
-        }
-        let root = PathBuf::from(std::env::var_os("EKIDEN_CONFIG_ROOT").unwrap_or_default());
-        let root = Path::new("/").join(root);
-        self.tls.install(false, own_ssl_dir(&root))?;
-        MasterAddress::parse(setting(&root, "etc/mesos/zk").as_deref().unwrap_or("127.0.0.1"))
-            .map_err(|problem| anyhow::anyhow!("/etc/mesos/zk: {problem}"))
-    }
-}
-
-/// The certificates of the master or agent on this machine, if this user may use them.
-fn own_ssl_dir(root: &Path) -> Option<PathBuf> {
-    let files = ["master", "slave", "agent"].map(|node| format!("etc/mesos-{node}/ssl_dir"));
-    let mut folders = files.iter().filter_map(|file| setting(root, file)).map(PathBuf::from);
-    folders.find(|folder| std::fs::File::open(folder.join("key.pem")).is_ok())
-}
-
-fn setting(root: &Path, file: &str) -> Option<String> {
-    let text = settings_file::text(&root.join(file)).ok()?;
-    settings_file::settings(&text).next().map(str::to_owned)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn commands_on_a_master_use_its_certificates() {
-        let root = tempfile::tempdir().unwrap();
-        let folder = root.path().join("etc/mesos-master");
-        std::fs::create_dir_all(&folder).unwrap();
-        std::fs::write(folder.join("ssl_dir"), format!("{}  # ours\n", root.path().display()))
-            .unwrap();
-        assert_eq!(own_ssl_dir(root.path()), None);
-        std::fs::write(root.path().join("key.pem"), "").unwrap();
-        assert_eq!(own_ssl_dir(root.path()).as_deref(), Some(root.path()));
-    }
+// The same for a command that asks Marathon.
+#[derive(Debug, Args)]
+pub struct MarathonTarget {
+    #[command(flatten)]
+    pub(crate) target: Target,
+    /// Marathon's port on the masters, if it is not 8080.
+    #[arg(long = "http_port", global = true, help_heading = "Cluster")]
+    #[arg(value_parser = |text: &str| whole_number(text, 1..=u16::MAX))]
+    pub(crate) http_port: Option<u16>,
 }

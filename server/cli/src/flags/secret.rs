@@ -6,8 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use marathon_core::secret::SecretPath;
 
-use super::cluster::Target;
-use crate::flags::whole_number;
+use super::{Format, MarathonTarget};
 
 // Not a doc comment, because clap would show it as the command's help.
 #[derive(Debug, Args)]
@@ -16,11 +15,7 @@ pub struct SecretFlags {
     #[command(subcommand)]
     pub command: SecretCommand,
     #[command(flatten)]
-    pub target: Target,
-    /// Marathon's port on the masters.
-    #[arg(long, global = true, default_value_t = 8080)]
-    #[arg(value_parser = |text: &str| whole_number(text, 1..=u16::MAX))]
-    pub http_port: u16,
+    pub target: MarathonTarget,
 }
 
 /// What to do with the secrets.
@@ -42,7 +37,7 @@ pub enum SecretCommand {
         force: bool,
     },
     /// Shows when each secret was changed and which apps use it.
-    List,
+    List(Format),
     /// Deletes a secret that no app uses.
     Remove {
         /// Its path.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use clap::{Args, Subcommand};
 use host::duration::FlagDuration;
 
-use super::cluster::Target;
+use super::{Format, Target};
 
 // This enum and the `Args` structs below have no doc comments, because clap would show such comments as the help text
 // of the parent command.
@@ -45,7 +45,7 @@ pub enum SwitchCommand {
 #[derive(Debug, Subcommand)]
 pub enum ConsumersCommand {
     /// Shows each with its problem, if it has one.
-    List,
+    List(Format),
     /// Takes a balancer or name server off the list, after its machine has gone for good.
     Forget {
         /// Its name in the list.
@@ -57,7 +57,7 @@ pub enum ConsumersCommand {
 #[derive(Debug, Subcommand)]
 pub enum AgentsCommand {
     /// Shows every agent with its state.
-    List,
+    List(Format),
     /// Stops offering an agent's resources, moves Marathon's instances off the agent, and kills its other tasks.
     Drain {
         #[command(flatten)]
@@ -98,7 +98,7 @@ pub struct AgentName {
 #[derive(Debug, Subcommand)]
 pub enum MaintenanceCommand {
     /// Shows every machine that has a maintenance window.
-    List,
+    List(Format),
     /// Adds a maintenance window, and asks frameworks to vacate the machines before the window starts.
     Add {
         #[command(flatten)]
@@ -129,7 +129,7 @@ pub struct MachineNames {
 #[derive(Debug, Subcommand)]
 pub enum RolesCommand {
     /// Shows every role, its weight, the resources that it uses or is offered, and its quota.
-    List,
+    List(Format),
     /// Sets a role's share of the cluster relative to other roles.
     Weight {
         /// The role's name.

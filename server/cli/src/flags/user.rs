@@ -2,11 +2,13 @@
 
 use clap::Subcommand;
 
+use super::Format;
+
 /// What to do with the accounts.
 #[derive(Debug, Subcommand)]
 pub enum UserCommand {
     /// Shows each user with their role and the labels of their tokens.
-    List,
+    List(Format),
     /// Adds a user; asks for the password, or reads it from standard input.
     Add {
         /// The user's name.
@@ -22,6 +24,8 @@ pub enum UserCommand {
     Show {
         /// The user's name.
         name: String,
+        #[command(flatten)]
+        format: Format,
     },
     /// Changes a user's role. The change also applies to their existing sessions and tokens.
     Role {

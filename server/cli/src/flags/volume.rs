@@ -7,7 +7,7 @@ use host::duration::FlagDuration;
 use model::AppId;
 use wire::volumes::Protection;
 
-use super::cluster::Target;
+use super::{Format, MarathonTarget};
 use crate::flags::whole_number;
 
 // Not a doc comment, because clap would show it as the command's help.
@@ -17,11 +17,7 @@ pub struct VolumeFlags {
     #[command(subcommand)]
     pub command: VolumeCommand,
     #[command(flatten)]
-    pub target: Target,
-    /// Marathon's port on the masters.
-    #[arg(long, global = true, default_value_t = 8080)]
-    #[arg(value_parser = |text: &str| whole_number(text, 1..=u16::MAX))]
-    pub http_port: u16,
+    pub target: MarathonTarget,
 }
 
 /// What to do with the volumes.
@@ -32,6 +28,8 @@ pub enum VolumeCommand {
         /// An app or a group, to list only its volumes; or a volume, to list its snapshots.
         #[arg(value_name = "/APP|VOLUME")]
         which: Option<String>,
+        #[command(flatten)]
+        format: Format,
     },
     /// Takes a snapshot of all volumes of an instance.
     Snapshot(Lasting),
@@ -68,7 +66,12 @@ pub enum VolumeCommand {
     /// Shows how the data of an app is protected, and changes what the flags name.
     Protect(Protect),
     /// Prints the name and the password of the repository with a volume's snapshots, for use with restic.
-    Key(Chosen),
+    Key {
+        #[command(flatten)]
+        of: Chosen,
+        #[command(flatten)]
+        format: Format,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -113,6 +116,8 @@ pub struct Protect {
     /// agent has lost the masters, so a lost quorum stops it too.
     #[arg(long, action = ArgAction::Set, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub restore_on_loss: Option<bool>,
+    #[command(flatten)]
+    pub format: Format,
 }
 
 /// Seconds; `None` for never.

@@ -11,7 +11,7 @@ use host::address::{Server, split_credentials};
 use host::duration::FlagDuration;
 use host::settings_file;
 
-use crate::flags::whole_number;
+use crate::flags::{Format, whole_number};
 
 const CLIENT_PORT: u16 = 2181;
 const ZK_FILE: &str = "/etc/mesos/zk";
@@ -43,18 +43,24 @@ pub enum ZkCommand {
         /// Lists the full paths of all nodes below it.
         #[arg(long, short, short_alias = 'R')]
         recursive: bool,
+        #[command(flatten)]
+        format: Format,
     },
     /// Prints the data of a node.
     Get {
         /// The node.
         #[arg(value_parser = node_path)]
         path: String,
+        #[command(flatten)]
+        format: Format,
     },
     /// Shows the versions, times, owner and ACL of a node.
     Stat {
         /// The node.
         #[arg(value_parser = node_path)]
         path: String,
+        #[command(flatten)]
+        format: Format,
     },
     /// Replaces the data of a node.
     Set {
@@ -90,6 +96,8 @@ pub enum ZkCommand {
         /// Also watches all nodes below it.
         #[arg(long, short, short_alias = 'R')]
         recursive: bool,
+        #[command(flatten)]
+        format: Format,
     },
     /// Copies a tree from another ZooKeeper, including its data and ACLs.
     Import {

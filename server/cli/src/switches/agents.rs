@@ -22,11 +22,10 @@ const MAX_FAILED_POLLS: u32 = 120;
 pub(super) async fn run(client: &Client, command: AgentsCommand) -> Result<String> {
     let agents = list(client).await?;
     let (agent, state) = match command {
-        AgentsCommand::List => {
-            return Ok(table(
-                ["ID", "HOST", "IP", "STATE", "CONNECTED", "TASKS"],
-                agents.iter().map(row),
-            ));
+        AgentsCommand::List(format) => {
+            return format.show(&agents, |agents| {
+                table(["ID", "HOST", "IP", "STATE", "CONNECTED", "TASKS"], agents.iter().map(row))
+            });
         }
         AgentsCommand::Drain { name, max_grace_period, mark_gone, wait } => {
             let agent = find(&agents, &resolved(&agents, &name.agent).await)?;

@@ -10,7 +10,7 @@ use crate::{Client, table};
 pub(super) async fn run(client: &Client, command: ConsumersCommand) -> Result<String> {
     let all = list(client).await?;
     match command {
-        ConsumersCommand::List => {
+        ConsumersCommand::List(format) => {
             let row = |it: Consumer| {
                 let state = if it.problem.is_some() { "failing" } else { "ok" };
                 [
@@ -21,7 +21,9 @@ pub(super) async fn run(client: &Client, command: ConsumersCommand) -> Result<St
                     it.problem.unwrap_or_default(),
                 ]
             };
-            Ok(table(["KIND", "NAME", "STATE", "SINCE", "PROBLEM"], all.into_iter().map(row)))
+            format.show(&all, |all| {
+                table(["KIND", "NAME", "STATE", "SINCE", "PROBLEM"], all.iter().cloned().map(row))
+            })
         }
         ConsumersCommand::Forget { name } => {
             let found = all.iter().find(|it| it.name == name && it.kind != Kind::Webhook);

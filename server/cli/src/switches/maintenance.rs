@@ -18,7 +18,7 @@ use proto::mesos::v1::{DurationInfo, MachineId, TimeInfo, Unavailability};
 use super::agents::{self, is_named};
 use super::table;
 use crate::Client;
-use crate::flags::MaintenanceCommand;
+use crate::flags::{Format, MaintenanceCommand};
 
 const NANOS_PER_MILLI: i64 = 1_000_000;
 const OUT_OF_RANGE: &str = "the window must lie between the years 1678 and 2262";
@@ -26,7 +26,7 @@ const OUT_OF_RANGE: &str = "the window must lie between the years 1678 and 2262"
 pub(super) async fn run(client: &Client, command: MaintenanceCommand) -> Result<String> {
     let agents = agents::list(client).await?;
     let (names, path, outcome) = match command {
-        MaintenanceCommand::List => return list(client, &agents).await,
+        MaintenanceCommand::List(format) => return list(client, &agents, format).await,
         MaintenanceCommand::Add { names, start, duration } => {
             let unavailability = unavailability(&start, duration, Clock.wall())?;
             let known: Vec<_> = agents.iter().map(|agent| agent.machine.clone()).collect();
@@ -53,28 +53,37 @@ pub(super) async fn run(client: &Client, command: MaintenanceCommand) -> Result<
     Ok(report(&machines, outcome))
 }
 
-async fn list(client: &Client, agents: &[ListedAgent]) -> Result<String> {
+async fn list(client: &Client, agents: &[ListedAgent], format: Format) -> Result<String> {
     let mut schedule: Schedule = client.get("/maintenance/schedule").await?;
     let status: ClusterStatus = client.get("/maintenance/status").await?;
     schedule.windows.sort_by_key(|window| window.unavailability.start.nanoseconds);
-    let mut rows = Vec::new();
+    let (mut rows, mut machines) = (Vec::new(), Vec::new());
     for Window { machine_ids, unavailability } in schedule.windows {
         let length =
             unavailability.duration.map(|it| Duration::from_nanos(it.nanoseconds.unsigned_abs()));
         for machine in &machine_ids {
             let is_down = status.down_machines.iter().any(|down| is_same(down, machine));
             let here = agents.iter().filter(|agent| is_same(&agent.machine, machine));
+            let (count, tasks) =
+                (here.clone().count(), here.filter_map(|agent| agent.tasks).sum::<usize>());
+            let state = if is_down { "down" } else { "scheduled" };
+            let start = start_of(unavailability).to_string();
+            machines.push(serde_json::json!({"machine": machine, "state": state, "start": start,
+                "duration_seconds": length.map(|it| it.as_secs()), "agents": count, "tasks": tasks}));
+            let length = length.map(|length| FlagDuration(length).to_string()).unwrap_or_default();
             rows.push([
                 label(machine),
-                String::from(if is_down { "down" } else { "scheduled" }),
-                start_of(unavailability).to_string(),
-                length.map(|length| FlagDuration(length).to_string()).unwrap_or_default(),
-                here.clone().count().to_string(),
-                here.filter_map(|agent| agent.tasks).sum::<usize>().to_string(),
+                state.to_owned(),
+                start,
+                length,
+                count.to_string(),
+                tasks.to_string(),
             ]);
         }
     }
-    Ok(table(["MACHINE", "STATE", "START", "DURATION", "AGENTS", "TASKS"], rows.into_iter()))
+    format.show(&machines, |_| {
+        table(["MACHINE", "STATE", "START", "DURATION", "AGENTS", "TASKS"], rows.into_iter())
+    })
 }
 
 /// Finds the machine for each name. If a name matches no machine, the error message is that name followed by the text

@@ -10,13 +10,24 @@ use crate::flags::RolesCommand;
 
 pub(super) async fn run(client: &Client, command: RolesCommand) -> Result<String> {
     match command {
-        RolesCommand::List => {
+        RolesCommand::List(format) => {
             let answer: Value = client.get("/roles").await?;
             let rows = answer["roles"].as_array().into_iter().flatten().map(row);
-            Ok(table(
-                ["ROLE", "WEIGHT", "FRAMEWORKS", "CPUS", "MEM", "GUARANTEE", "LIMIT", "CONSUMED"],
-                rows,
-            ))
+            format.show(&answer["roles"], |_| {
+                table(
+                    [
+                        "ROLE",
+                        "WEIGHT",
+                        "FRAMEWORKS",
+                        "CPUS",
+                        "MEM",
+                        "GUARANTEE",
+                        "LIMIT",
+                        "CONSUMED",
+                    ],
+                    rows,
+                )
+            })
         }
         RolesCommand::Weight { role, weight } => {
             client

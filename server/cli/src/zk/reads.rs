@@ -3,12 +3,16 @@
 use std::io::IsTerminal as _;
 
 use anyhow::Result;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use futures_util::{StreamExt as _, stream};
 use model::Timestamp;
+use serde_json::{Value, json};
 use zookeeper_client::{Client, Error};
 
 use super::failure::failure;
 use super::{IN_FLIGHT, acl, stdio};
+use crate::flags::Format;
+use crate::output;
 
 /// The nodes below one node.
 #[derive(Default)]
@@ -69,7 +73,12 @@ pub(super) fn child(parent: &str, name: &str) -> String {
     format!("{}/{name}", parent.trim_end_matches('/'))
 }
 
-pub(super) async fn list(client: &Client, path: &str, recursive: bool) -> Result<()> {
+pub(super) async fn list(
+    client: &Client,
+    path: &str,
+    recursive: bool,
+    format: Format,
+) -> Result<()> {
     let (mut lines, outcome) = if recursive {
         let found = Descendants::of(client, path).await?;
         (found.levels.concat(), found.ensure_complete())
@@ -77,13 +86,19 @@ pub(super) async fn list(client: &Client, path: &str, recursive: bool) -> Result
         (client.list_children(path).await.map_err(|error| failure("list", path, &error))?, Ok(()))
     };
     lines.sort_unstable_by(|a, b| a.split('/').cmp(b.split('/')));
-    stdio::print(lines.into_iter().map(|line| line + "\n").collect::<String>()).await?;
+    stdio::print(format.show(&lines, |all| all.iter().flat_map(|line| [line, "\n"]).collect())?)
+        .await?;
     outcome
 }
 
-pub(super) async fn get(client: &Client, path: &str) -> Result<()> {
+pub(super) async fn get(client: &Client, path: &str, format: Format) -> Result<()> {
     let (mut data, _) =
         client.get_data(path).await.map_err(|error| failure("read", path, &error))?;
+    if format.json {
+        let json =
+            json!({"text": str::from_utf8(&data).ok(), "base64": BASE64_STANDARD.encode(&data)});
+        return stdio::print(output::json(&json)?).await;
+    }
     if std::io::stdout().is_terminal() && data.last().is_some_and(|byte| *byte != b'\n') {
         data.push(b'\n');
     }
@@ -91,7 +106,7 @@ pub(super) async fn get(client: &Client, path: &str) -> Result<()> {
 }
 
 /// Prints the fields with the names that `zkCli.sh` gives them.
-pub(super) async fn stat(client: &Client, path: &str) -> Result<()> {
+pub(super) async fn stat(client: &Client, path: &str, format: Format) -> Result<()> {
     let failed = |error| failure("read", path, &error);
     let (acl, stat) = match client.get_acl(path).await {
         Ok((entries, stat)) => (acl::show(&entries), stat),
@@ -116,5 +131,11 @@ pub(super) async fn stat(client: &Client, path: &str) -> Result<()> {
         ("numChildren", stat.num_children.to_string()),
         ("acl", acl),
     ];
-    stdio::print(fields.map(|(name, value)| format!("{name} = {value}\n")).concat()).await
+    let typed = |text: &str| text.parse::<i32>().map_or_else(|_| text.into(), Value::from);
+    let json: Value = fields.iter().map(|(name, value)| (*name, typed(value))).collect();
+    stdio::print(
+        format
+            .show(&json, |_| fields.map(|(name, value)| format!("{name} = {value}\n")).concat())?,
+    )
+    .await
 }

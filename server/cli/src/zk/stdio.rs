@@ -2,18 +2,14 @@
 //! handling.
 
 use std::ffi::OsStr;
-use std::io::{ErrorKind, Write as _};
 
 use anyhow::{Context as _, Result, ensure};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
+pub(super) use crate::output::{PipeClosed, note};
+
 /// Input size limit, far above what servers accept. Its only purpose is to keep endless input from exhausting memory.
 const MAX_INPUT_MIB: u64 = 256;
-
-/// The reader closed the pipe, as `head` does. This ends the command, but is not a failure.
-#[derive(Debug, thiserror::Error)]
-#[error("standard output is closed")]
-pub(super) struct PipeClosed;
 
 /// The bytes of an argument, or the content of standard input if the argument is `-`.
 pub(super) async fn data(argument: &OsStr) -> Result<Vec<u8>> {
@@ -30,13 +26,5 @@ pub(super) async fn data(argument: &OsStr) -> Result<Vec<u8>> {
 pub(super) async fn print(bytes: impl AsRef<[u8]>) -> Result<()> {
     let mut output = tokio::io::stdout();
     let written = output.write_all(bytes.as_ref()).await;
-    match written.and(output.flush().await) {
-        Err(error) if error.kind() == ErrorKind::BrokenPipe => Err(PipeClosed.into()),
-        result => result.context("could not write to standard output"),
-    }
-}
-
-/// Writes a line to standard error, unless that is closed.
-pub(super) fn note(line: &str) {
-    let _ = writeln!(std::io::stderr(), "{line}");
+    crate::output::written(written.and(output.flush().await))
 }

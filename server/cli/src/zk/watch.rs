@@ -11,6 +11,8 @@ use zookeeper_client::{AddWatchMode, Client, Error, EventType, PersistentWatcher
 
 use super::failure::failure;
 use super::stdio;
+use crate::flags::Format;
+use crate::output::json_line;
 
 /// Pause before each attempt to reconnect.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -19,6 +21,7 @@ pub(super) async fn run(
     mut open: impl AsyncFnMut() -> Result<Client>,
     path: &str,
     recursive: bool,
+    format: Format,
 ) -> Result<()> {
     let mode = if recursive { AddWatchMode::PersistentRecursive } else { AddWatchMode::Persistent };
     let mut subscribe = async || {
@@ -37,7 +40,7 @@ pub(super) async fn run(
     };
     let (mut client, mut watcher) = subscribe().await?;
     loop {
-        print_changes(watcher).await?;
+        print_changes(watcher, format).await?;
         drop(client);
         stdio::note("the connection was lost; changes are not shown until it is restored");
         (client, watcher) = loop {
@@ -46,12 +49,12 @@ pub(super) async fn run(
                 break subscription;
             }
         };
-        stdio::print(format!("reconnected {path}\n")).await?;
+        print("reconnected", path, format).await?;
     }
 }
 
 /// Prints changes until the connection is lost.
-async fn print_changes(mut watcher: PersistentWatcher) -> Result<()> {
+async fn print_changes(mut watcher: PersistentWatcher, format: Format) -> Result<()> {
     loop {
         let event = watcher.changed().await;
         let word = match event.event_type {
@@ -61,6 +64,11 @@ async fn print_changes(mut watcher: PersistentWatcher) -> Result<()> {
             EventType::NodeChildrenChanged => "children",
             EventType::Session => return Ok(()),
         };
-        stdio::print(format!("{word} {}\n", event.path)).await?;
+        print(word, &event.path, format).await?;
     }
+}
+
+async fn print(event: &str, path: &str, format: Format) -> Result<()> {
+    let json = serde_json::json!({"event": event, "path": path});
+    stdio::print(if format.json { json_line(&json)? } else { format!("{event} {path}\n") }).await
 }

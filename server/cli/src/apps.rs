@@ -1,0 +1,63 @@
+//! The commands for apps, pods and groups. They read what the console reads, and change things through Marathon's API.
+
+mod api;
+mod causes;
+mod changes;
+pub(crate) mod completion;
+mod definition;
+pub(crate) mod deploy;
+mod diff;
+pub(crate) mod exec;
+pub(crate) mod logs;
+mod order;
+pub(crate) mod reads;
+mod tables;
+mod wait;
+
+use anyhow::Result;
+use model::PathId;
+
+pub(crate) use self::api::Api;
+pub(crate) use self::wait::Interrupted;
+use crate::flags::AppCommand;
+
+/// What an id can name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    App,
+    Pod,
+    Group,
+}
+
+impl Kind {
+    fn name(self) -> &'static str {
+        match self {
+            Self::App => "app",
+            Self::Pod => "pod",
+            Self::Group => "group",
+        }
+    }
+
+    fn path(self, id: &PathId) -> String {
+        format!("/v2/{}s{id}", self.name())
+    }
+}
+
+/// Runs `ekiden app`.
+pub(crate) async fn run(api: &Api, command: AppCommand) -> Result<()> {
+    match command {
+        AppCommand::List { id, quiet, format } => reads::list(api, &id, quiet, format).await,
+        AppCommand::Status(it) => reads::status(api, &it.of.id, it.format).await,
+        AppCommand::Get(it) => reads::get(api, &it.of.id).await,
+        AppCommand::History(it) => reads::history(api, &it.of.id, it.format).await,
+        AppCommand::Scale { change, instances } => changes::scale(api, &change, instances).await,
+        AppCommand::Restart(change) => changes::restart(api, &change).await,
+        AppCommand::Rollback { change, to } => changes::roll_back(api, &change, to).await,
+        AppCommand::Promote(it) => {
+            changes::steer(api, &it.of.id, "promote", Some(it.waiting)).await
+        }
+        AppCommand::Pause(it) => changes::steer(api, &it.id, "pause", None).await,
+        AppCommand::Resume(it) => changes::steer(api, &it.of.id, "resume", Some(it.waiting)).await,
+        AppCommand::Destroy { change, yes } => changes::destroy(api, &change, yes).await,
+    }
+}

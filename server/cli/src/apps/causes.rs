@@ -1,0 +1,60 @@
+//! What needs attention, in the sentences of the consoles, with commands in place of their buttons.
+
+use host::clock::Clock;
+use host::text::inert;
+use wire::attention::{Attention, Concern, Fix, Severity, Subject};
+use wording::Lang::En;
+use wording::attention::{evidence, label, predicate, subject, unanswered};
+
+use crate::output::{DIM, RED, YELLOW, paint, visible};
+
+pub(super) fn now_ms() -> u64 {
+    Clock.wall().as_millis().unsigned_abs()
+}
+
+pub(super) fn all(attention: &Attention, now_ms: u64) -> String {
+    let mut text: String =
+        attention.concerns.iter().map(|it| one(it, now_ms) + &cure(it)).collect();
+    text.extend(attention.unanswered.map(|it| paint(YELLOW, &unanswered(En, it)) + "\n"));
+    if text.is_empty() { "Nothing needs attention.\n".to_owned() } else { text }
+}
+
+/// The sentence, its evidence, and the task's last lines.
+pub(super) fn one(concern: &Concern, now_ms: u64) -> String {
+    let severity = match concern.severity {
+        Severity::Critical => paint(RED, "critical:"),
+        Severity::Warning => paint(YELLOW, "warning:"),
+        Severity::Notice => paint(DIM, "notice:"),
+    };
+    let sentence =
+        format!("{} {}", subject(En, &concern.subject), predicate(En, &concern.cause, now_ms));
+    let mut text = format!("{severity} {}\n", inert(&sentence));
+    text.extend(evidence(En, concern, now_ms).lines().map(|it| format!("  {}\n", inert(it))));
+    let output = concern.task.iter().filter_map(|it| it.output.as_deref()).flat_map(str::lines);
+    text.extend(output.map(|it| format!("  {} {}\n", paint(DIM, "|"), visible(it))));
+    text
+}
+
+fn cure(concern: &Concern) -> String {
+    let id = match &concern.subject {
+        Subject::App { id, .. } | Subject::Agent { id, .. } => id.as_str(),
+        _ => "",
+    };
+    let step = concern.fixes.iter().find_map(|fix| {
+        Some(match fix {
+            Fix::Scale { to } => format!("ekiden app scale {id} {to} --force"),
+            Fix::RollBack { .. } => format!("ekiden app rollback {id}"),
+            Fix::SeeChange { .. } => format!("ekiden app history {id}"),
+            Fix::SeeVolumes { .. } | Fix::SeeKeptVolumes { .. } | Fix::Move { .. } => {
+                "ekiden volume list".to_owned()
+            }
+            Fix::Restore { volume } => format!("ekiden volume restore {volume}"),
+            Fix::SeeQuota { .. } => "ekiden roles list".to_owned(),
+            Fix::MarkGone => format!("ekiden agents gone {id}, if it will never return"),
+            Fix::CancelDrain => format!("ekiden agents cancel-drain {id}"),
+            Fix::Edit | Fix::AddAgent => return None,
+            _ => label(En, fix).trim_end_matches('…').to_owned(),
+        })
+    });
+    step.map(|it| format!("  Try: {}\n", inert(&it))).unwrap_or_default()
+}

@@ -1,0 +1,144 @@
+//! `ekiden app scale`, `restart`, `rollback`, `promote`, `pause`, `resume` and `destroy`.
+
+use anyhow::{Context as _, Result, bail, ensure};
+use http::Method;
+use model::{PathId, Timestamp};
+use serde_json::json;
+use wire::changes::{self, Change, Outcome, Preview};
+
+use super::order::Order;
+use super::wait::Wait;
+use super::{Api, Kind, diff};
+use crate::flags::{Changing, Waiting};
+use crate::output::{confirm, note};
+
+pub(super) async fn scale(
+    api: &Api,
+    Changing { of, waiting, force }: &Changing,
+    instances: u32,
+) -> Result<()> {
+    let kind = api.find_app(&of.id).await?;
+    let count = json!({"instances": instances});
+    let body = if kind == Kind::Pod { json!({"scaling": count}) } else { count };
+    let order =
+        Order::new(Method::PATCH, format!("{}?force={force}", kind.path(&of.id))).with(&body);
+    Wait::new(api, &of.id, *waiting).carry_out(&order).await
+}
+
+pub(super) async fn restart(api: &Api, Changing { of, waiting, force }: &Changing) -> Result<()> {
+    let kind = api.find_app(&of.id).await?;
+    let separator = if kind == Kind::Pod { "::" } else { "/" };
+    let order =
+        Order::new(Method::POST, format!("{}{separator}restart?force={force}", kind.path(&of.id)));
+    Wait::new(api, &of.id, *waiting).carry_out(&order).await
+}
+
+pub(super) async fn destroy(
+    api: &Api,
+    Changing { of, waiting, force }: &Changing,
+    is_confirmed: bool,
+) -> Result<()> {
+    let id = &of.id;
+    ensure!(!id.is_root(), "/ is every app of the cluster; name an app or a group");
+    let (kind, rows) = api.find(id).await?;
+    if !is_confirmed {
+        rows.iter().for_each(|it| note(&format!("{}: {} running", it.id, it.tally.running)));
+        let question = format!("Destroy the {} {id} at {}?", kind.name(), api.cluster.place.url());
+        confirm(
+            &question,
+            &format!("there is no terminal to ask on; confirm with --yes to destroy {id}"),
+        )?;
+    }
+    let order = Order::new(Method::DELETE, format!("{}?force={force}", kind.path(id)));
+    Wait::new(api, id, *waiting).carry_out(&order).await
+}
+
+pub(super) async fn roll_back(
+    api: &Api,
+    Changing { of, waiting, force }: &Changing,
+    to: Option<Timestamp>,
+) -> Result<()> {
+    let (id, all) = (&of.id, api.changes(&of.id).await?);
+    if all.is_empty() {
+        api.find(id).await?;
+    }
+    let (version, side, undone) = match to {
+        Some(version) => (version.to_rfc3339_millis(), "after", None),
+        None => {
+            let last = last_update(&all).with_context(|| {
+                format!("{id} has no update to take back; give --to a version of `ekiden app history {id}`")
+            })?;
+            (last.version.clone(), "before", Some(&last.deployment_id))
+        }
+    };
+    let path = format!("/ekiden/v1/changes/{version}/rollback?scope={id}&to={side}");
+    let Preview { apps, locked_by, .. } = api.get(&path).await?;
+    apps.iter().for_each(|it| note(&diff::render(&it.id, it.kind, &it.diff)));
+    // The update that is taken back does not stand in the way of that.
+    let force = *force || matches!(&locked_by[..], [only] if Some(only) == undone);
+    let mut wait = Wait::new(api, id, *waiting);
+    wait.apps.extend(apps.into_iter().map(|it| it.id));
+    wait.carry_out(&Order::new(Method::POST, format!("{path}&force={force}"))).await
+}
+
+/// The newest change of a definition that is still in effect. A cancelled deployment and its rollback undo each other.
+fn last_update(all: &[Change]) -> Option<&Change> {
+    let in_effect =
+        all.iter().filter(|it| !matches!(it.outcome, Outcome::Failed | Outcome::RolledBack));
+    in_effect.take_while(|it| it.kind != changes::Kind::Create).find(|it| match it.kind {
+        changes::Kind::Update | changes::Kind::Delete => true,
+        changes::Kind::Rollback => {
+            it.uri.as_ref().is_some_and(|it| !it.starts_with("/v2/deployments"))
+        }
+        _ => false,
+    })
+}
+
+/// Pauses, resumes or promotes. There is nothing to wait for after a pause.
+pub(super) async fn steer(
+    api: &Api,
+    id: &PathId,
+    action: &str,
+    waiting: Option<Waiting>,
+) -> Result<()> {
+    let (_, rows) = api.find(id).await?;
+    let running = api.deployments(id).await?;
+    let deployment = match &running[..] {
+        [only] => only,
+        [] => bail!("{id} has no running deployment to {action}; see `ekiden app history {id}`"),
+        all => bail!("{id} has {} running deployments; name one of its apps", all.len()),
+    };
+    api.client
+        .call(Method::POST, &format!("/ekiden/v1/deployments/{deployment}/{action}"), Vec::new())
+        .await?;
+    let Some(waiting) = waiting else {
+        note(&format!("Paused; `ekiden app resume {id}` goes on."));
+        return Ok(());
+    };
+    let mut wait = Wait::new(api, id, waiting);
+    wait.apps.extend(rows.into_iter().filter(|it| it.step.is_some()).map(|it| it.id));
+    wait.join(Some(deployment)).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::apps::order::tests::change;
+
+    #[test]
+    fn a_rollback_skips_scalings_and_cancelled_updates() {
+        let all = [
+            "8 scale succeeded /a",
+            "7 rollback succeeded",
+            "6 update failed /a",
+            "5 rollback succeeded /v2/deployments/4",
+            "4 update rolled_back /a",
+            "3 update succeeded /a",
+            "2 create succeeded /a",
+            "1 delete succeeded /a",
+        ]
+        .map(change);
+        assert_eq!(last_update(&all).unwrap().version, "3");
+        assert!(last_update(&all[6..]).is_none());
+    }
+}

@@ -1,0 +1,223 @@
+//! The definition of an app, a pod or a group on its way to a cluster. It stays JSON: only the cluster validates it.
+
+mod file;
+
+use std::path::Path;
+
+use anyhow::{Context as _, Result, bail, ensure};
+use model::PathId;
+use serde_json::Value;
+use wording::unknown::{dropped, unknown, unknown_in_group};
+
+use super::Kind;
+
+const LISTS: [(&str, Kind); 3] =
+    [("apps", Kind::App), ("pods", Kind::Pod), ("groups", Kind::Group)];
+
+#[derive(Debug)]
+pub(super) struct Definition {
+    /// With absolute ids throughout.
+    pub(super) json: Value,
+    /// The whole first, and then all that is in it.
+    pub(super) parts: Vec<Part>,
+}
+
+#[derive(Debug)]
+pub(super) struct Part {
+    pub(super) id: PathId,
+    pub(super) kind: Kind,
+    /// Its place in the JSON.
+    pointer: String,
+}
+
+impl Definition {
+    pub(super) fn read(path: &Path) -> Result<Self> {
+        let name = if path == "-" { "standard input".into() } else { path.to_string_lossy() };
+        file::read(path).and_then(Self::new).with_context(|| format!("cannot read {name}"))
+    }
+
+    pub(super) fn new(mut json: Value) -> Result<Self> {
+        ensure!(
+            json.is_object(),
+            "it must be one object with an `id`; several apps go into the `apps` of a group"
+        );
+        let kind = if LISTS.iter().any(|(list, _)| json.get(list).is_some()) {
+            Kind::Group
+        } else if console_data::is_pod(&json) {
+            Kind::Pod
+        } else {
+            Kind::App
+        };
+        let mut parts = Vec::new();
+        collect(&mut json, kind, &PathId::root(), "", &mut parts)?;
+        Ok(Self { json, parts })
+    }
+
+    pub(super) fn json_of(&self, part: &Part) -> &Value {
+        self.json.pointer(&part.pointer).unwrap_or(&Value::Null)
+    }
+
+    /// The apps and pods.
+    pub(super) fn apps(&self) -> impl Iterator<Item = &Part> {
+        self.parts.iter().filter(|it| it.kind != Kind::Group)
+    }
+
+    /// A sentence for each member that Marathon would ignore.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let mut all = Vec::new();
+        for part @ Part { id, kind, .. } in &self.parts {
+            let json = self.json_of(part);
+            let found = if *kind == Kind::Group {
+                unknown_in_group(json, members)
+            } else {
+                unknown(json, members)
+            };
+            all.extend(found.iter().map(|it| {
+                let meant =
+                    it.meant.map(|it| format!("; did you mean `{it}`?")).unwrap_or_default();
+                format!("{id}: `{}` is unknown and has no effect{meant}", it.path)
+            }));
+            all.extend(
+                dropped(&json["container"])
+                    .iter()
+                    .map(|it| format!("{id}: `{it}` has no effect in a container of type MESOS")),
+            );
+        }
+        all
+    }
+
+    /// Applies `IMAGE` or `NAME=IMAGE`, where the name is the end of an app's id, or of a pod's id with a container.
+    pub(super) fn set_image(&mut self, choice: &str) -> Result<()> {
+        let (name, image) = choice.split_once('=').unwrap_or(("", choice));
+        ensure!(!image.is_empty(), "--image is empty; give one such as nginx:1.27");
+        let all = self.images();
+        ensure!(!all.is_empty(), "--image replaces an image, but the definition has none; add one");
+        let fits = |it: &str| name.is_empty() || it == name || it.ends_with(&format!("/{name}"));
+        let found: Vec<_> = all.iter().filter(|it| fits(&it.0)).collect();
+        let [(_, pointer)] = found[..] else {
+            let names: Vec<_> = all.iter().map(|it| it.0.as_str()).collect();
+            bail!(
+                "--image {choice} must fit one image, but fits {}; write NAME={image} with one of {}",
+                found.len(),
+                names.join(", ")
+            );
+        };
+        if let Some(place) = self.json.pointer_mut(pointer) {
+            *place = image.into();
+        }
+        Ok(())
+    }
+
+    /// The name and the place of each image.
+    fn images(&self) -> Vec<(String, String)> {
+        let mut all = Vec::new();
+        for part @ Part { id, pointer, .. } in self.apps() {
+            all.push((id.to_string(), format!("{pointer}/container/docker/image")));
+            for (at, it) in
+                self.json_of(part)["containers"].as_array().into_iter().flatten().enumerate()
+            {
+                let name = it["name"].as_str().unwrap_or_default();
+                all.push((format!("{id}/{name}"), format!("{pointer}/containers/{at}/image/id")));
+            }
+        }
+        all.retain(|(_, pointer)| self.json.pointer(pointer).is_some());
+        all
+    }
+}
+
+fn collect(
+    json: &mut Value,
+    kind: Kind,
+    base: &PathId,
+    pointer: &str,
+    parts: &mut Vec<Part>,
+) -> Result<()> {
+    unwrap_status(json);
+    // Marathon takes a group without an id for the root, and would destroy every app that is not in it.
+    let id = json["id"].as_str().filter(|it| !it.trim().is_empty());
+    let id = id.with_context(|| {
+        format!("{pointer}/id must be the id of the {}, such as \"/shop\"", kind.name())
+    })?;
+    let id = PathId::resolve(id, base).with_context(|| format!("{pointer}/id"))?;
+    json["id"] = id.as_str().into();
+    parts.push(Part { id: id.clone(), kind, pointer: pointer.to_owned() });
+    for (list, inner) in LISTS.into_iter().filter(|_| kind == Kind::Group) {
+        for (at, item) in items(json, list).enumerate() {
+            collect(item, inner, &id, &format!("{pointer}/{list}/{at}"), parts)?;
+        }
+    }
+    Ok(())
+}
+
+/// A group that was read from the API has the status of each pod, with the definition inside.
+fn unwrap_status(json: &mut Value) {
+    if console_data::is_pod(&json["spec"]) {
+        *json = json["spec"].take();
+    }
+}
+
+fn items<'a>(json: &'a mut Value, list: &str) -> impl Iterator<Item = &'a mut Value> {
+    json.get_mut(list).and_then(Value::as_array_mut).into_iter().flatten()
+}
+
+fn members(json: &Value) -> Vec<(&str, &Value)> {
+    let objects = json.as_array().into_iter().flatten().chain([json]).filter_map(Value::as_object);
+    objects.flatten().map(|(name, value)| (name.as_str(), value)).collect()
+}
+
+/// Removes what ties a definition to the moment at which it was read.
+pub(super) fn drop_state(json: &mut Value) {
+    unwrap_status(json);
+    if let Some(members) = json.as_object_mut() {
+        members.retain(|name, _| !matches!(name.as_str(), "version" | "versionInfo"));
+    }
+    for (list, _) in LISTS {
+        items(json, list).for_each(drop_state);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn shop() -> Definition {
+        let app = json!({"id": "web", "cpu": 1, "container": {"docker": {"image": "a"}}});
+        let pod = json!({"id": "site", "containers": [{"name": "web", "image": {"id": "b"}}]});
+        Definition::new(json!({"id": "shop", "apps": [app], "groups": [{"id": "eu", "app": [], "pods": [pod]}]})).unwrap()
+    }
+
+    #[test]
+    fn an_image_replaces_exactly_one() {
+        let mut shop = shop();
+        for (choice, problem) in
+            [("new", "fits 2"), ("web=new", "fits 2"), ("eb=new", "fits 0"), ("", "empty")]
+        {
+            assert!(shop.set_image(choice).unwrap_err().to_string().contains(problem), "{choice}");
+        }
+        shop.set_image("site/web=new").unwrap();
+        assert_eq!(shop.json["groups"][0]["pods"][0]["containers"][0]["image"]["id"], "new");
+        let mut app = Definition::new(shop.json["apps"][0].take()).unwrap();
+        app.set_image("c:1").unwrap();
+        assert_eq!(app.json["container"]["docker"]["image"], "c:1");
+    }
+
+    #[test]
+    fn misspelt_members_are_named_at_any_depth() {
+        let expected = [
+            "/shop/web: `cpu` is unknown and has no effect; did you mean `cpus`?",
+            "/shop/eu: `app` is unknown and has no effect; did you mean `apps`?",
+        ];
+        assert_eq!(shop().warnings(), expected);
+    }
+
+    #[test]
+    fn a_group_without_an_id_is_not_the_root() {
+        for json in
+            [json!({"apps": []}), json!({"id": "", "apps": []}), json!({"id": "a", "apps": [1]})]
+        {
+            assert!(Definition::new(json).unwrap_err().to_string().contains("/id must be"));
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Reads JSON or YAML as people save it.
+
+use std::fs::File;
+use std::io::{Read, stdin};
+use std::path::Path;
+
+use anyhow::{Result, anyhow, bail, ensure};
+use serde_json::Value;
+
+/// Marathon takes no larger request.
+const MAX_MIB: u64 = 40;
+
+/// Reads a file, or standard input for `-`.
+pub(super) fn read(path: &Path) -> Result<Value> {
+    let source: Box<dyn Read> =
+        if path == "-" { Box::new(stdin()) } else { Box::new(File::open(path)?) };
+    let (mut source, mut bytes) = (source.take(MAX_MIB << 20), Vec::new());
+    source.read_to_end(&mut bytes)?;
+    ensure!(
+        source.limit() > 0,
+        "it must be smaller than {MAX_MIB} MiB; deploy its groups one by one"
+    );
+    parse(&bytes, &path.extension().unwrap_or_default().to_string_lossy().to_lowercase())
+}
+
+fn parse(bytes: &[u8], extension: &str) -> Result<Value> {
+    let (text, _, is_malformed) = encoding_rs::UTF_8.decode(bytes);
+    ensure!(
+        !is_malformed && !text.contains('\0'),
+        "it is neither UTF-8 nor UTF-16 with a byte-order mark; save it as UTF-8"
+    );
+    ensure!(!text.trim().is_empty(), "it is empty, but must define an app, a pod or a group");
+    // Damaged JSON is often valid YAML with another meaning, so one is never tried after the other.
+    if extension == "json"
+        || (!matches!(extension, "yaml" | "yml") && text.trim_start().starts_with(['{', '[']))
+    {
+        return wire::json_text::read(text.as_bytes()).map_err(|mistake| anyhow!("{mistake}"));
+    }
+    // `NO` is a country, and the lines around a mistake may hold a password.
+    let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
+    let documents: Vec<Value> = serde_saphyr::from_str_multiple_with_options(&text, options)
+        .map_err(|error| {
+            anyhow!("{}", error.render_with_formatter(&serde_saphyr::UserMessageFormatter))
+        })?;
+    match <[Value; 1]>::try_from(documents) {
+        Ok([only]) => Ok(only),
+        Err(all) => bail!(
+            "it has {} documents, but must have one; several apps go into the `apps` of a group",
+            all.len()
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn files_are_read_as_people_save_them() {
+        let expected = json!({"id": "NO", "cmd": "日\nb\n", "mem": 8});
+        for text in
+            [format!("{expected:#}"), "---\n# Ours\nid: NO\nmem: 8\ncmd: |\n  日\n  b\n".to_owned()]
+        {
+            let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+            let utf16 = |order: fn(u16) -> [u8; 2]| {
+                windows.encode_utf16().flat_map(order).collect::<Vec<_>>()
+            };
+            for bytes in [
+                text.as_bytes(),
+                windows.as_bytes(),
+                &utf16(u16::to_le_bytes),
+                &utf16(u16::to_be_bytes),
+            ] {
+                assert_eq!(parse(bytes, "").unwrap(), expected);
+            }
+        }
+    }
+
+    #[test]
+    fn what_cannot_be_read_is_named_without_quoting_the_file() {
+        for (bytes, problem) in [
+            (&b"id: caf\xe9"[..], "UTF-8"),
+            (b" \n", "empty"),
+            (b"{\"id\": 1,}", "comma"),
+            (b"id: a\n---\nid: b", "2 documents"),
+            (b"id: a\nkey: hunter2\nid: b", "line 3"),
+        ] {
+            let error = parse(bytes, "").unwrap_err().to_string();
+            assert!(error.contains(problem) && !error.contains("hunter2"), "{error}");
+        }
+    }
+}

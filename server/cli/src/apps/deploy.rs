@@ -1,0 +1,110 @@
+//! `ekiden deploy`: has the cluster check a definition, shows what changes, and sends it.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, Result, bail};
+use console_data::{AppRow, Review};
+use http::Method;
+use marathon_core::difference::between;
+use serde_json::{Value, json};
+use wire::changes::Kind::{Create, Delete, Update};
+
+use super::definition::{Definition, Part};
+use super::order::Order;
+use super::wait::Wait;
+use super::{Api, Kind, diff};
+use crate::flags::{DeployFlags, MarathonTarget};
+use crate::output::{note, print, warn};
+
+const REVIEW: &str = "/ui/api/v1/app/review";
+
+pub(crate) async fn run(target: MarathonTarget, flags: DeployFlags) -> Result<()> {
+    let mut definition = Definition::read(&flags.file)?;
+    flags.image.iter().try_for_each(|it| definition.set_image(it))?;
+    definition.warnings().iter().for_each(|it| warn(it));
+    deploy(&Api::connect(target).await?, &definition, &flags).await
+}
+
+async fn deploy(api: &Api, definition: &Definition, flags: &DeployFlags) -> Result<()> {
+    let Part { id, kind, .. } = &definition.parts[0];
+    let diffs =
+        Box::pin(plan(api, definition)).await.with_context(|| format!("cannot deploy {id}"))?;
+    let text: String = diffs.values().map(String::as_str).collect();
+    if diffs.is_empty() {
+        note(&if *kind == Kind::Group {
+            format!("No app of {id} changes.")
+        } else {
+            format!("{id} is unchanged.")
+        });
+    } else if !flags.dry_run {
+        note(&text);
+    }
+    if flags.dry_run {
+        return print(&text);
+    }
+    let whole = if *kind == Kind::App { "&partialUpdate=false" } else { "" };
+    let order = Order::new(Method::PUT, format!("{}?force={}{whole}", kind.path(id), flags.force))
+        .with(&definition.json);
+    let mut wait = Wait::new(api, id, flags.waiting);
+    wait.apps = definition.apps().map(|it| it.id.to_string()).collect();
+    if !diffs.is_empty() {
+        (wait.apps, wait.rolls_back) = (diffs.into_keys().collect(), flags.rollback);
+        return wait.carry_out(&order).await;
+    }
+    if flags.force {
+        return wait.carry_out(&order).await;
+    }
+    let running = api.deployments(id).await?.into_iter().next();
+    // The dry run does not tell whether the settings of a group change.
+    if *kind == Kind::Group {
+        order.send(api, id).await?;
+    }
+    wait.join(running.as_deref()).await
+}
+
+/// The diff of each app that would change.
+async fn plan(api: &Api, definition: &Definition) -> Result<BTreeMap<String, String>> {
+    let Part { id, kind, .. } = &definition.parts[0];
+    let present: BTreeMap<_, _> =
+        api.rows(id).await?.into_iter().map(|it| (it.id.clone(), it)).collect();
+    let body = serde_json::to_vec(&definition.json)?;
+    let mut diffs = BTreeMap::new();
+    if *kind == Kind::Group {
+        let plan: Value =
+            api.client.read(Method::PUT, &format!("{}?dryRun=true", kind.path(id)), body).await?;
+        let steps = plan["steps"].as_array().into_iter().flatten();
+        let actions = steps.filter_map(|it| it["actions"].as_array()).flatten();
+        let touched = actions.filter_map(|it| it["app"].as_str().or(it["pod"].as_str()));
+        // Whatever the plan touches is destroyed, unless the file has it.
+        diffs.extend(touched.map(|id| (id.to_owned(), diff::render(id, Delete, &[]))));
+    } else if !present.contains_key(id.as_str()) {
+        api.client.read::<Value>(Method::POST, REVIEW, body).await?;
+    }
+    for part in definition.apps() {
+        let (id, json) = (part.id.as_str(), definition.json_of(part));
+        let is_touched = diffs.remove(id).is_some() || *kind != Kind::Group;
+        let diff = match present.get(id) {
+            None => Some(diff::render(id, Create, &between(&json!({}), json))),
+            Some(row) if is_touched => update(api, row, part.kind, json).await?,
+            Some(_) => None,
+        };
+        diffs.extend(diff.map(|it| (id.to_owned(), it)));
+    }
+    Ok(diffs)
+}
+
+async fn update(
+    api: &Api,
+    AppRow { id, is_pod, .. }: &AppRow,
+    kind: Kind,
+    json: &Value,
+) -> Result<Option<String>> {
+    if *is_pod != (kind == Kind::Pod) {
+        bail!("{id} exists, but is no {}; destroy it first, or choose another id", kind.name());
+    }
+    let path = format!("{REVIEW}?id={id}&whole=true");
+    let Review { before, after, .. } =
+        api.client.read(Method::POST, &path, serde_json::to_vec(json)?).await?;
+    let differences = between(&json!(before), &after.json());
+    Ok((!differences.is_empty()).then(|| diff::render(id, Update, &differences)))
+}

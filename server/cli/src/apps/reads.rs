@@ -1,0 +1,88 @@
+//! `ekiden app list`, `status`, `get` and `history`, `ekiden top` and `ekiden status`.
+
+use anyhow::Result;
+use model::PathId;
+use serde_json::{Value, json};
+use wire::attention::{self, Attention};
+use wire::changes::Changes;
+use wording::format::task_tag;
+
+use super::causes::{self, now_ms};
+use super::tables::{self, Use};
+use super::{Api, Kind, definition};
+use crate::flags::Format;
+use crate::output::{self, print, warn};
+
+pub(super) async fn list(api: &Api, id: &PathId, is_quiet: bool, format: Format) -> Result<()> {
+    let (_, rows) = api.find(id).await?;
+    if is_quiet {
+        return print(&rows.into_iter().map(|it| it.id + "\n").collect::<String>());
+    }
+    print(&format.show(rows.as_slice(), tables::apps)?)
+}
+
+pub(super) async fn status(api: &Api, id: &PathId, format: Format) -> Result<()> {
+    let (detail, attention) = (api.detail(id).await?, api.attention(id).await?);
+    let json = json!({"app": detail.row, "instances": detail.instances, "addresses": detail.addresses, "attention": attention});
+    print(
+        &format
+            .show(&json, |_| tables::app(&detail, now_ms()) + &causes::all(&attention, now_ms()))?,
+    )
+}
+
+pub(super) async fn get(api: &Api, id: &PathId) -> Result<()> {
+    let (kind, _) = api.find(id).await?;
+    // Below `/v2/apps`, the id of an app named `tasks` or `versions` would mean something else.
+    let mut json = match kind {
+        Kind::Group => api.get(&kind.path(id)).await?,
+        Kind::App | Kind::Pod => {
+            let detail: Value =
+                api.get(&format!("/ui/api/v1/app?id={id}&show=configuration")).await?;
+            detail["versions"][0]["definition"].clone()
+        }
+    };
+    definition::drop_state(&mut json);
+    print(&output::json(&json)?)
+}
+
+pub(super) async fn history(api: &Api, id: &PathId, format: Format) -> Result<()> {
+    let Changes { changes, .. } = api.get(&format!("/ekiden/v1/changes?scope={id}")).await?;
+    // A destroyed app still has a history.
+    if changes.is_empty() {
+        api.find(id).await?;
+    }
+    print(&format.show(changes.as_slice(), tables::history)?)
+}
+
+pub(crate) async fn top(api: &Api, id: &PathId, format: Format) -> Result<()> {
+    let (kind, rows) = api.find(id).await?;
+    let mut all: Vec<_> = if kind == Kind::Group {
+        let running = rows.into_iter().filter(|it| it.tally.running > 0);
+        running.map(|it| Use::new(it.id, it.used.as_ref(), Some((it.cpus, it.mem)))).collect()
+    } else {
+        let detail = api.detail(id).await?;
+        // The rows of a pod are containers, but the amounts are those of a whole instance.
+        let asked = (kind == Kind::App).then_some((detail.each.cpus, detail.each.mem));
+        detail
+            .instances
+            .iter()
+            .map(|it| Use::new(task_tag(&it.task), it.used.as_ref(), asked))
+            .collect()
+    };
+    all.sort_by(|a, b| b.cpus_used.unwrap_or(-1.0).total_cmp(&a.cpus_used.unwrap_or(-1.0)));
+    print(&format.show(all.as_slice(), tables::uses)?)
+}
+
+pub(crate) async fn cluster(api: &Api, format: Format) -> Result<()> {
+    let (url, overview) = (api.cluster.place.url(), &api.overview);
+    let attention: Attention = api.get(attention::PATH).await?;
+    if let Some(problem) = &overview.log_problem {
+        warn(&format!("the leader cannot store changes: {problem}"));
+    }
+    let json = json!({"url": url, "masters": overview.masters, "totals": overview.totals, "attention": attention});
+    print(
+        &format.show(&json, |_| {
+            tables::cluster(&url, overview) + &causes::all(&attention, now_ms())
+        })?,
+    )
+}

@@ -1,0 +1,168 @@
+//! What the commands that read apps print.
+
+use anstyle::Style;
+use console_data::{AppDetail, AppList, AppRow, AppStatus, InstanceRow, Used};
+use host::address::authority;
+use serde_json::json;
+use wire::changes::{Change, Outcome};
+use wording::Lang::En;
+use wording::attention::brief;
+use wording::format::{ago, clipped, mebibytes, number, short_state, task_tag};
+use wording::phrases::duration;
+
+use super::wait::summary;
+use crate::output::{BOLD, DIM, GREEN, PLAIN, RED, YELLOW, paint};
+use crate::table::styled;
+
+fn plain(text: impl ToString) -> (Style, String) {
+    (PLAIN, text.to_string())
+}
+
+/// Without a space, so that scripts can split lines.
+fn size(mib: f64) -> String {
+    mebibytes(mib).replace([' ', ','], "")
+}
+
+fn tone(status: AppStatus) -> Style {
+    match status {
+        AppStatus::Running => GREEN,
+        AppStatus::Deploying | AppStatus::Waiting => YELLOW,
+        AppStatus::Delayed => RED,
+        AppStatus::Suspended | AppStatus::Unscheduled => DIM,
+    }
+}
+
+pub(super) fn apps(rows: &[AppRow]) -> String {
+    let row = |it: &AppRow| {
+        let is_checked = it.tally.healthy + it.tally.unhealthy > 0;
+        [
+            plain(&it.id),
+            (tone(it.status), it.status.name().to_owned()),
+            plain(format!("{}/{}", it.tally.running, it.tally.wanted)),
+            plain(if is_checked { it.tally.healthy.to_string() } else { String::new() }),
+            plain(number(it.cpus)),
+            plain(size(it.mem)),
+            plain(if it.is_pod { "(pod)" } else { it.image.as_deref().unwrap_or_default() }),
+            it.concern.as_ref().map_or_else(|| plain(""), |it| (RED, brief(En, &it.cause))),
+        ]
+    };
+    styled(
+        ["ID", "STATUS", "RUNNING", "HEALTHY", "CPUS", "MEM", "IMAGE", "CAUSE"],
+        rows.iter().map(row),
+    )
+}
+
+pub(super) fn app(detail: &AppDetail, now_ms: u64) -> String {
+    let row = &detail.row;
+    let mut text = fact("App", BOLD, &row.id)
+        + &fact("Status", tone(row.status), row.status.name())
+        + &fact("Instances", PLAIN, &summary(std::slice::from_ref(row)))
+        + &fact("Version", PLAIN, &row.version);
+    text.extend(
+        row.image.as_ref().or(row.cmd.as_ref()).map(|it| fact("Runs", PLAIN, &clipped(it, 100))),
+    );
+    let ports = detail.addresses.iter().flat_map(|it| &it.ports);
+    text.extend(
+        ports
+            .flat_map(|it| it.served_hosts.iter().chain(&it.served_ports))
+            .map(|it| fact("Address", PLAIN, it)),
+    );
+    let instance = |it: &InstanceRow| {
+        [
+            plain(task_tag(&it.task)),
+            plain(short_state(&it.state).to_lowercase()),
+            match it.healthy {
+                Some(true) => (GREEN, "healthy".to_owned()),
+                Some(false) => (RED, "unhealthy".to_owned()),
+                None => plain(""),
+            },
+            plain(
+                it.ports.first().map_or_else(|| it.host.clone(), |port| authority(&it.host, port)),
+            ),
+            plain(&it.version),
+            plain(it.started_ms.map(|at| ago(En, now_ms, at)).unwrap_or_default()),
+        ]
+    };
+    if !detail.instances.is_empty() {
+        text += "\n";
+        text += &styled(
+            ["INSTANCE", "STATE", "HEALTH", "ADDRESS", "VERSION", "STARTED"],
+            detail.instances.iter().map(instance),
+        );
+    }
+    text + "\n"
+}
+
+pub(super) fn cluster(url: &str, AppList { totals, masters, .. }: &AppList) -> String {
+    let mut text = fact("Cluster", BOLD, url);
+    if !masters.is_empty() {
+        let in_service = masters.iter().filter(|it| it.is_in_service()).count();
+        text += &fact("Masters", PLAIN, &format!("{in_service} of {} in service", masters.len()));
+    }
+    text + &fact("Apps", PLAIN, &totals.apps.to_string())
+        + &fact("Instances", PLAIN, &format!("{} of {} running", totals.running, totals.wanted))
+        + &fact("Deployments", PLAIN, &totals.deployments.to_string())
+        + "\n"
+}
+
+fn fact(name: &str, style: Style, value: &str) -> String {
+    format!("{DIM}{name:13}{DIM:#}{}\n", paint(style, value))
+}
+
+pub(super) fn history(changes: &[Change]) -> String {
+    let row = |it: &Change| {
+        let style = match it.outcome {
+            Outcome::Succeeded => GREEN,
+            Outcome::Failed | Outcome::RolledBack => RED,
+            _ => YELLOW,
+        };
+        let [kind, outcome] = [json!(it.kind), json!(it.outcome)]
+            .map(|it| it.as_str().unwrap_or_default().to_owned());
+        [
+            plain(&it.version),
+            plain(kind),
+            (style, outcome),
+            plain(it.user.as_deref().or(it.client_ip.as_deref()).unwrap_or_default()),
+            plain(it.duration_ms.map(|ms| duration(En, ms).replace(' ', "")).unwrap_or_default()),
+            plain(it.reason.as_deref().unwrap_or_default()),
+        ]
+    };
+    styled(["VERSION", "KIND", "OUTCOME", "BY", "TOOK", "REASON"], changes.iter().map(row))
+}
+
+/// What an app or an instance uses, and what it has asked for, in cores and MiB.
+#[derive(Debug, serde::Serialize)]
+pub(super) struct Use {
+    id: String,
+    pub(super) cpus_used: Option<f64>,
+    cpus: Option<f64>,
+    mem_used: Option<f64>,
+    mem: Option<f64>,
+}
+
+impl Use {
+    pub(super) fn new(id: String, used: Option<&Used>, asked: Option<(f64, f64)>) -> Self {
+        let (cpus, mem) = asked.unzip();
+        Self {
+            id,
+            cpus_used: used.and_then(|it| it.cpus.now),
+            cpus,
+            mem_used: used.and_then(|it| it.mem.now),
+            mem,
+        }
+    }
+}
+
+pub(super) fn uses(all: &[Use]) -> String {
+    let row = |it: &Use| {
+        [
+            Some(it.id.clone()),
+            it.cpus_used.map(number),
+            it.cpus.map(number),
+            it.mem_used.map(size),
+            it.mem.map(size),
+        ]
+        .map(|it| plain(it.unwrap_or_default()))
+    };
+    styled(["ID", "CPUS_USED", "CPUS", "MEM_USED", "MEM"], all.iter().map(row))
+}

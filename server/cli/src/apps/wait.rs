@@ -1,0 +1,205 @@
+//! Waits for a deployment, shows its progress, and explains its failure.
+//!
+//! It polls, so it has no state in a master, and goes on with any other.
+
+mod judge;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, bail};
+use console_data::{AppRow, escape};
+use http::Method;
+use model::PathId;
+use tokio::time::{Instant, sleep, timeout};
+use wire::attention::Subject;
+use wire::changes::{Change, Outcome};
+use wire::logs::{self, Page};
+use wording::Lang::En;
+use wording::attention::brief;
+
+pub(super) use self::judge::summary;
+use self::judge::{Judge, Verdict};
+use super::order::Order;
+use super::{Api, causes};
+use crate::client::Failure;
+use crate::flags::Waiting;
+use crate::output::{GREEN, note, paint, print};
+use crate::progress::Progress;
+
+const POLL: Duration = Duration::from_millis(250);
+/// The most causes that a failure is explained with.
+const MAX_CAUSES: usize = 10;
+
+/// A signal has ended the command. Says what goes on without it.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct Interrupted(pub(super) String);
+
+pub(super) struct Wait<'a> {
+    api: &'a Api,
+    scope: &'a PathId,
+    flags: Waiting,
+    /// The apps that must run. Trouble elsewhere in a group is not this change's.
+    pub(super) apps: BTreeSet<String>,
+    pub(super) rolls_back: bool,
+}
+
+impl<'a> Wait<'a> {
+    pub(super) fn new(api: &'a Api, scope: &'a PathId, flags: Waiting) -> Self {
+        Self { api, scope, flags, apps: [scope.to_string()].into(), rolls_back: false }
+    }
+
+    pub(super) async fn carry_out(&self, order: &Order) -> Result<()> {
+        self.join(Some(&order.send(self.api, self.scope).await?)).await
+    }
+
+    /// Waits for a deployment that has begun, or without one for the apps to run.
+    pub(super) async fn join(&self, deployment: Option<&str>) -> Result<()> {
+        if self.flags.detach {
+            return print(&deployment.map(|it| format!("{it}\n")).unwrap_or_default());
+        }
+        tokio::select! {
+            biased;
+            Ok(_) = host::shutdown::requested(false) => bail!(Interrupted(format!(
+                "Stopped waiting. The deployment goes on; `ekiden app list {}` shows it.", self.scope
+            ))),
+            outcome = Box::pin(self.conclude(deployment)) => outcome,
+        }
+    }
+
+    async fn conclude(&self, deployment: Option<&str>) -> Result<()> {
+        let (scope, verdict) = (self.scope, self.watch(deployment).await?);
+        let problem = match verdict {
+            Verdict::Done => return self.report().await,
+            Verdict::AwaitsPromotion => {
+                note(&format!(
+                    "The new version of {scope} runs, and waits for `ekiden app promote {scope}`."
+                ));
+                return Ok(());
+            }
+            Verdict::KeepsFailing => format!("{scope} keeps failing"),
+            Verdict::TimedOut => {
+                format!("{scope} is not ready after {} s", self.flags.timeout.as_secs_f64())
+            }
+            Verdict::Ended(Outcome::Failed) => format!("the cluster has rolled {scope} back"),
+            Verdict::Ended(_) => bail!(
+                "somebody has stopped or replaced the deployment; see `ekiden app history {scope}`"
+            ),
+        };
+        self.explain().await.with_context(|| problem.clone())?;
+        match self.change(deployment).await? {
+            Some(Change { reason: Some(reason), .. }) => {
+                bail!("the cluster has rolled {scope} back: {reason}")
+            }
+            Some(change) if self.rolls_back => {
+                self.roll_back(&change)
+                    .await
+                    .with_context(|| format!("{problem}, and the rollback has failed"))?;
+                bail!("{problem}, so the change was rolled back")
+            }
+            _ => bail!(
+                "{problem}; the cluster keeps trying until you deploy a fix with --force, roll it back or destroy it"
+            ),
+        }
+    }
+
+    async fn watch(&self, deployment: Option<&str>) -> Result<Verdict> {
+        let (mut judge, mut progress, start) = (Judge::default(), Progress::new(), Instant::now());
+        let mut told = BTreeSet::new();
+        let polls = async {
+            loop {
+                let state = match self.look(deployment).await {
+                    Ok((outcome, rows)) => {
+                        if let Some(verdict) = judge.observe(start.elapsed(), outcome, &rows) {
+                            return Ok(verdict);
+                        }
+                        let causes = rows.iter().filter_map(|it| {
+                            Some(format!("{}: {}", it.id, brief(En, &it.concern.as_ref()?.cause)))
+                        });
+                        causes
+                            .filter(|it| told.insert(it.clone()))
+                            .for_each(|it| progress.remark(&it));
+                        if rows.is_empty() { "stopping".to_owned() } else { summary(&rows) }
+                    }
+                    Err(error) if Failure::is_passing(&error) => "waiting for a master".to_owned(),
+                    Err(error) => {
+                        return Err(error.context("the deployment goes on, but cannot be watched"));
+                    }
+                };
+                progress.show(format!("{}: {state}", self.scope), start.elapsed().as_secs());
+                sleep(POLL).await;
+            }
+        };
+        timeout(self.flags.timeout, polls).await.unwrap_or(Ok(Verdict::TimedOut))
+    }
+
+    async fn look(&self, deployment: Option<&str>) -> Result<(Outcome, Vec<AppRow>)> {
+        let outcome = self.change(deployment).await?.map_or(Outcome::Unknown, |it| it.outcome);
+        let mut rows = self.api.rows(self.scope).await?;
+        rows.retain(|it| self.apps.contains(&it.id));
+        Ok((outcome, rows))
+    }
+
+    async fn change(&self, deployment: Option<&str>) -> Result<Option<Change>> {
+        Ok(self
+            .api
+            .changes(self.scope)
+            .await?
+            .into_iter()
+            .find(|it| Some(it.deployment_id.as_str()) == deployment))
+    }
+
+    async fn report(&self) -> Result<()> {
+        let rows = self.api.rows(self.scope).await?;
+        let state = if rows.is_empty() { "nothing is left".to_owned() } else { summary(&rows) };
+        note(&format!("{} {}: {state}", paint(GREEN, "Done."), self.scope));
+        Ok(())
+    }
+
+    async fn explain(&self) -> Result<()> {
+        let mut concerns = self.api.attention(self.scope).await?.concerns;
+        concerns.retain(
+            |it| !matches!(&it.subject, Subject::App { id, .. } if !self.apps.contains(id)),
+        );
+        for mut concern in concerns.into_iter().take(MAX_CAUSES) {
+            if let (Subject::App { id, .. }, Some(task)) = (&concern.subject, &mut concern.task) {
+                let path = format!(
+                    "{}?app={id}&task={}&stream=stderr&limit=10",
+                    logs::PATH,
+                    escape(&task.id)
+                );
+                // Not everybody may read logs, and the cause is worth telling without them.
+                let lines =
+                    self.api.get::<Page>(&path).await.map(|it| it.lines).unwrap_or_default();
+                if !lines.is_empty() {
+                    task.output = Some(lines.into_iter().map(|it| it.text + "\n").collect());
+                }
+            }
+            note(&causes::one(&concern, causes::now_ms()));
+        }
+        Ok(())
+    }
+
+    async fn roll_back(
+        &self,
+        Change { version, deployment_id, outcome, .. }: &Change,
+    ) -> Result<()> {
+        let scope = self.scope;
+        let order = if *outcome == Outcome::Running {
+            Order::new(Method::DELETE, format!("/v2/deployments/{deployment_id}"))
+        } else if self.api.changes(scope).await?.first().is_some_and(|it| it.version == *version) {
+            Order::new(
+                Method::POST,
+                format!("/ekiden/v1/changes/{version}/rollback?scope={scope}&to=before"),
+            )
+        } else {
+            bail!("it would also undo a later change; see `ekiden app history {scope}`");
+        };
+        note("Rolling back.");
+        match self.watch(Some(&order.send(self.api, scope).await?)).await? {
+            Verdict::Done => Ok(()),
+            _ => bail!("the earlier version does not run yet; see `ekiden app list {scope}`"),
+        }
+    }
+}

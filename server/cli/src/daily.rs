@@ -1,0 +1,63 @@
+//! Runs the commands for daily work, and turns their outcome into an exit status.
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+
+use crate::apps::{self, Api, Interrupted};
+use crate::flags::{ContextCommand, DailyCommand};
+use crate::output::{PipeClosed, RED, inert_lines, note, paint};
+use crate::{context, login};
+
+/// What shells report for a program that Ctrl-C has ended.
+const INTERRUPTED: u8 = 130;
+
+/// Runs the command and returns its exit status.
+pub fn main(command: DailyCommand) -> ExitCode {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let outcome = runtime.map_err(anyhow::Error::from).and_then(|runtime| {
+        let outcome = runtime.block_on(Box::pin(run(command)));
+        // A pending read from standard input may never return.
+        runtime.shutdown_background();
+        outcome
+    });
+    outcome.unwrap_or_else(|error| {
+        let text = inert_lines(&format!("{error:#}"));
+        if error.is::<PipeClosed>() {
+            ExitCode::SUCCESS
+        } else if error.is::<Interrupted>() {
+            note(&text);
+            ExitCode::from(INTERRUPTED)
+        } else {
+            note(&format!("{} {text}", paint(RED.bold(), "error:")));
+            ExitCode::FAILURE
+        }
+    })
+}
+
+async fn run(command: DailyCommand) -> Result<ExitCode> {
+    match command {
+        DailyCommand::Login(flags) => login::run(flags).await,
+        DailyCommand::Context { command, format } => {
+            context::run(command.unwrap_or(ContextCommand::List(format))).await
+        }
+        DailyCommand::Deploy { flags, target } => Box::pin(apps::deploy::run(target, flags)).await,
+        DailyCommand::App { command, target } => {
+            Box::pin(apps::run(&Api::connect(target).await?, command)).await
+        }
+        DailyCommand::Logs { flags, target } => {
+            apps::logs::run(&Api::connect(target).await?, &flags).await
+        }
+        DailyCommand::Exec { flags, target } => {
+            return Box::pin(apps::exec::run(&Api::connect(target).await?, &flags)).await;
+        }
+        DailyCommand::Top { id, format, target } => {
+            apps::reads::top(&Api::connect(target).await?, &id, format).await
+        }
+        DailyCommand::Status { format, target } => {
+            apps::reads::cluster(&Api::connect(target).await?, format).await
+        }
+        DailyCommand::Ids { words } => apps::completion::run(words).await,
+    }?;
+    Ok(ExitCode::SUCCESS)
+}

@@ -1,0 +1,260 @@
+//! Flags of the commands for daily work with apps.
+//!
+//! An argument named `id` is completed with the ids of the cluster's apps. The structs have no doc comments, because
+//! clap would show them as the help of a command.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use host::duration::FlagDuration;
+use model::{PathId, Timestamp};
+
+use super::{ContextCommand, Format, LoginFlags, MarathonTarget, whole_number};
+
+#[derive(Debug, Subcommand)]
+pub enum DailyCommand {
+    /// Signs in to a cluster, and remembers it for later commands.
+    Login(LoginFlags),
+    /// Lists, chooses and removes the clusters that you have logged in to.
+    #[command(args_conflicts_with_subcommands = true)]
+    Context {
+        #[command(subcommand)]
+        command: Option<ContextCommand>,
+        #[command(flatten)]
+        format: Format,
+    },
+    /// Creates or updates an app, a pod or a group, and waits until it runs.
+    Deploy {
+        #[command(flatten)]
+        flags: DeployFlags,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Lists, inspects, scales, restarts, rolls back and destroys apps and pods.
+    App {
+        #[command(subcommand)]
+        command: AppCommand,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Prints the output of all instances of an app, in order of time.
+    Logs {
+        #[command(flatten)]
+        flags: LogsFlags,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Runs a command in an instance of an app, and exits with its status.
+    Exec {
+        #[command(flatten)]
+        flags: ExecFlags,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Shows the CPU and memory that apps really use, the busiest first.
+    Top {
+        /// A group, to show only its apps; or an app, to show its instances.
+        #[arg(default_value = "/", value_parser = PathId::parse)]
+        id: PathId,
+        #[command(flatten)]
+        format: Format,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Shows what needs attention in the cluster.
+    Status {
+        #[command(flatten)]
+        format: Format,
+        #[command(flatten)]
+        target: MarathonTarget,
+    },
+    /// Prints the ids of all apps, if one may follow these words. Used by the completion scripts.
+    #[command(hide = true, name = "__ids")]
+    Ids {
+        #[arg(last = true)]
+        words: Vec<String>,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub enum AppCommand {
+    /// Shows every app and pod with its state.
+    #[command(alias = "ls")]
+    List {
+        /// Shows only what is in this group.
+        #[arg(value_name = "GROUP", default_value = "/", value_parser = PathId::parse)]
+        id: PathId,
+        /// Prints only the ids.
+        #[arg(long, short, conflicts_with = "json")]
+        quiet: bool,
+        #[command(flatten)]
+        format: Format,
+    },
+    /// Shows an app's instances, and what is wrong with it.
+    Status(Reading),
+    /// Prints the definition of an app or a group, always as JSON. It can be deployed again.
+    Get(Reading),
+    /// Shows who has changed an app or a group, and how each change ended.
+    History(Reading),
+    /// Changes the number of instances.
+    Scale {
+        #[command(flatten)]
+        change: Changing,
+        /// The new number; 0 suspends the app.
+        #[arg(value_name = "N", value_parser = |text: &str| whole_number(text, 0..=u32::MAX))]
+        instances: u32,
+    },
+    /// Replaces all instances with new ones.
+    Restart(Changing),
+    /// Returns an app or a group to what it was before its last update.
+    Rollback {
+        #[command(flatten)]
+        change: Changing,
+        /// Returns to this version of `ekiden app history` instead.
+        #[arg(long, value_name = "VERSION", value_parser = Timestamp::parse)]
+        to: Option<Timestamp>,
+    },
+    /// Takes a canary or blue/green upgrade to its next stage.
+    Promote(Steering),
+    /// Holds the running deployment of an app.
+    Pause(Subject),
+    /// Continues a paused deployment.
+    Resume(Steering),
+    /// Stops and deletes an app, or a group with all that is in it.
+    Destroy {
+        #[command(flatten)]
+        change: Changing,
+        /// Does not ask first.
+        #[arg(long, short)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct Subject {
+    /// The id, such as `/shop/web`.
+    #[arg(value_parser = PathId::parse)]
+    pub id: PathId,
+}
+
+#[derive(Debug, Args)]
+pub struct Reading {
+    #[command(flatten)]
+    pub of: Subject,
+    #[command(flatten)]
+    pub format: Format,
+}
+
+#[derive(Debug, Args)]
+pub struct Steering {
+    #[command(flatten)]
+    pub of: Subject,
+    #[command(flatten)]
+    pub waiting: Waiting,
+}
+
+#[derive(Debug, Args)]
+pub struct Changing {
+    #[command(flatten)]
+    pub of: Subject,
+    #[command(flatten)]
+    pub waiting: Waiting,
+    /// Replaces a deployment that is still running.
+    #[arg(long)]
+    pub force: bool,
+}
+
+#[derive(Debug, Clone, Copy, Args)]
+pub struct Waiting {
+    /// Prints the id of the deployment, and does not wait.
+    #[arg(long, short, conflicts_with = "timeout")]
+    pub detach: bool,
+    /// Fails if it takes longer than this, such as `90s`, `10m` or `2h`.
+    #[arg(long, default_value = "10m", value_name = "DURATION", value_parser = duration)]
+    pub timeout: Duration,
+}
+
+#[derive(Debug, Args)]
+pub struct DeployFlags {
+    /// The whole definition as JSON or YAML, or `-` for standard input.
+    pub file: PathBuf,
+    /// Checks the definition and prints what would change.
+    #[arg(long, alias = "dry_run")]
+    pub dry_run: bool,
+    /// Replaces the image in the file. If there are several, name the app or the container. May be repeated.
+    #[arg(long, value_name = "[NAME=]IMAGE")]
+    pub image: Vec<String>,
+    /// Takes the change back if it fails or times out.
+    #[arg(long, conflicts_with = "detach")]
+    pub rollback: bool,
+    /// Replaces a deployment that is still running.
+    #[arg(long)]
+    pub force: bool,
+    #[command(flatten)]
+    pub waiting: Waiting,
+}
+
+#[derive(Debug, Args)]
+pub struct LogsFlags {
+    #[command(flatten)]
+    pub of: Subject,
+    /// Goes on with new lines, also through upgrades and failovers.
+    #[arg(long, short)]
+    pub follow: bool,
+    /// Begins at an age such as `15m`, a time such as `2030-01-12T18:00:00Z`, or the last `deployment`.
+    #[arg(long, value_name = "TIME")]
+    pub since: Option<String>,
+    /// Begins with the last N lines, instead of all.
+    #[arg(long, short = 'n', value_name = "N", value_parser = |text: &str| whole_number(text, 0..=1_000_000_usize))]
+    pub tail: Option<usize>,
+    /// Shows only lines that contain this text, in either case. It is not a pattern.
+    #[arg(long, value_name = "TEXT")]
+    pub grep: Option<String>,
+    #[command(flatten)]
+    pub format: Format,
+}
+
+#[derive(Debug, Args)]
+pub struct ExecFlags {
+    #[command(flatten)]
+    pub of: Subject,
+    /// Passes standard input to the command.
+    #[arg(long, short)]
+    pub interactive: bool,
+    /// Gives the command a terminal.
+    #[arg(long, short)]
+    pub tty: bool,
+    /// The beginning of an instance's name in `ekiden app status`, instead of the first that runs.
+    #[arg(long, value_name = "NAME")]
+    pub instance: Option<String>,
+    /// A container of a pod, instead of the first that runs.
+    #[arg(long, short, value_name = "NAME")]
+    pub container: Option<String>,
+    /// The program and its arguments. No shell reads them.
+    #[arg(required = true, trailing_var_arg = true)]
+    pub command: Vec<String>,
+}
+
+/// Takes the short units of other tools, and those of Mesos.
+fn duration(text: &str) -> Result<Duration, &'static str> {
+    let spellings = ["", "secs", "ecs", "ins", "rs"].map(|rest| format!("{text}{rest}"));
+    let parsed = spellings.iter().find_map(|it| it.parse::<FlagDuration>().ok());
+    parsed
+        .map(|it| it.0)
+        .filter(|it| !it.is_zero())
+        .ok_or("expected a duration such as 90s, 10m or 2h")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timeout_has_short_or_long_units() {
+        for text in ["3600", "3600s", "60m", "1h", "60mins"] {
+            assert_eq!(duration(text), Ok(Duration::from_secs(3_600)), "{text}");
+        }
+        assert!(duration("0").is_err() && duration("soon").is_err());
+    }
+}
