@@ -5,6 +5,7 @@ mod agents;
 mod attention;
 mod browser;
 mod certificates;
+mod command_line;
 mod console_frame;
 mod console_tour;
 mod consoles;

@@ -33,7 +33,7 @@ const HEAVY_PACKAGES: [&str; 5] = [
 ];
 
 /// Debian packages for the other tests.
-pub(crate) const PACKAGES: [&str; 14] = [
+pub(crate) const PACKAGES: [&str; 15] = [
     "python3-venv",
     "golang-go",
     "golang-github-mesos-mesos-go-dev",
@@ -44,6 +44,7 @@ pub(crate) const PACKAGES: [&str; 14] = [
     "zookeeper",
     "python3-kazoo",
     "haproxy",
+    "tmux",
     "restic",
     "pebble",
     "bind9-dnsutils",
