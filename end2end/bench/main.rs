@@ -5,6 +5,7 @@
 //! `swarm=N` runs the comparison with Docker Swarm once, with at most N containers.
 #![forbid(unsafe_code)]
 
+mod app_list;
 mod client;
 mod commands;
 mod consoles;
@@ -71,6 +72,7 @@ enum Journey {
     Terminal,
     Placement,
     Find,
+    AppList,
     Volumes,
     /// This benchmark runs only when it is named on the command line, because it needs an older build to upgrade from.
     Upgrade,
@@ -79,7 +81,7 @@ enum Journey {
 }
 
 impl Journey {
-    const ALL: [Self; 24] = [
+    const ALL: [Self; 25] = [
         Self::NoOp,
         Self::Docker,
         Self::Pods,
@@ -102,6 +104,7 @@ impl Journey {
         Self::Terminal,
         Self::Placement,
         Self::Find,
+        Self::AppList,
         Self::Volumes,
         Self::ZooKeeper,
     ];
@@ -130,6 +133,7 @@ impl Journey {
             Self::Terminal => "terminal",
             Self::Placement => "placement",
             Self::Find => "find",
+            Self::AppList => "app-list",
             Self::Volumes => "volumes",
             Self::Upgrade => "upgrade",
             Self::ZooKeeper => "zookeeper",
@@ -160,6 +164,7 @@ impl Journey {
             Self::Terminal => Box::pin(terminal::rows()).await,
             Self::Placement => Box::pin(placement::rows()).await,
             Self::Find => Box::pin(find::rows()).await,
+            Self::AppList => Box::pin(app_list::rows()).await,
             Self::Volumes => Box::pin(volumes::rows()).await,
             Self::Upgrade => upgrade::rows().await,
             Self::ZooKeeper => zookeeper::print_tables().await.map(|()| Vec::new()),
