@@ -28,7 +28,6 @@ pub mod users;
 
 use http::StatusCode;
 
-pub(crate) use self::accounts::own_fence;
 pub use self::accounts::{Accounts, OPERATOR_TOKEN_FILE, Stored};
 pub use self::agents::{CHECK_PATH, MasterCheck, Notice, Notices, WANTS_NOTICES, check_route};
 pub use self::credentials::{Credential, Credentials, Redacted};

@@ -25,7 +25,8 @@ use wire::consumers::{Balancer, Consumer, Heartbeat, Kind, PATH};
 
 use self::roll::{Key, Roll, SILENCE, Word};
 use crate::ApiError;
-use crate::auth::{Caller, Role, own_fence};
+use crate::auth::{Caller, Role};
+use crate::writer::own_fence;
 
 const PREFIX: &str = "/consumers";
 const MAX_CONSUMERS: usize = 20_000;

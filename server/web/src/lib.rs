@@ -33,6 +33,7 @@ mod tests;
 #[cfg(test)]
 mod tls_tests;
 mod workers;
+mod writer;
 
 pub use body::{BodyError, allow_endless_body, read};
 pub use error::ApiError;

@@ -9,15 +9,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordination::{Election, Fence, Namespace, Session};
+use coordination::{Election, Namespace, Session};
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
 use host::durable;
-use host::tasks::Tasks;
-use http::{HeaderName, StatusCode};
+use http::HeaderName;
 use model::RecordWrite;
-use tokio::sync::{Mutex, watch};
-use tokio::time::{sleep, timeout};
+use tokio::sync::watch;
+use tokio::time::sleep;
 use tracing::warn;
 
 use super::credentials::Presented;
@@ -25,14 +24,14 @@ use super::gate::Denied;
 use super::passwords::Passwords;
 use super::records::{Basis, Checked, PREFIX, Records};
 use super::throttle::Throttle;
-use super::{Credential, Credentials, Identity, Redacted, Refusal, failure};
+use super::{Credential, Credentials, Identity, Redacted, Refusal};
+use crate::writer::Writer;
 
 /// The name of the file that holds a full-access token. The file is in a master's work directory.
 pub const OPERATOR_TOKEN_FILE: &str = "operator_token";
 /// Response header that carries the revision of an account change. Before a master relays such a response, it waits
 /// until its own copy of the accounts has reached that revision.
 pub(super) const REVISION: HeaderName = HeaderName::from_static("ekiden-accounts-revision");
-const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(1);
 
 /// The response header that is returned once a change to the accounts has been stored. It carries the new revision of
@@ -47,10 +46,7 @@ struct Shared {
     session: Session,
     masters_key: Arc<ClusterSecret>,
     records: watch::Sender<Arc<Records>>,
-    /// A change to the accounts holds this lock from when it reads the records until it commits. Account changes are
-    /// rare, so a simple lock is enough.
-    writing: Arc<Mutex<()>>,
-    writes: Tasks,
+    writer: Writer,
     passwords: Passwords,
     throttle: Throttle,
 }
@@ -67,8 +63,7 @@ impl Accounts {
             records: watch::Sender::new(load(&session)),
             session,
             masters_key,
-            writing: Arc::default(),
-            writes: Tasks::default(),
+            writer: Writer::default(),
             passwords: Passwords::new(),
             throttle: Throttle::default(),
         }))
@@ -194,40 +189,11 @@ impl Accounts {
         election: Election,
         plan: impl FnOnce(&Records) -> Result<Vec<RecordWrite>, Refusal>,
     ) -> Result<Stored, Refusal> {
-        let unavailable =
-            |message: &str| Refusal::Other(failure(StatusCode::SERVICE_UNAVAILABLE, message));
-        let writing = timeout(STORE_TIMEOUT, Arc::clone(&self.0.writing).lock_owned()).await;
-        let writing =
-            writing.map_err(|_| unavailable("an earlier change is still pending; try again"))?;
-        let fence = own_fence(&self.0.session, election)
-            .ok_or_else(|| unavailable("there is no leader; try again"))?;
-        let records = load(&self.0.session);
-        let writes = plan(&records)?;
-        if writes.is_empty() {
-            return Ok([(REVISION, self.records().revision.to_string())]);
-        }
-        // Write in a separate task that owns the lock guard. That way, the lock is held until the write finishes, even
-        // if the client disconnects and this request is cancelled.
-        let session = self.0.session.clone();
-        let write = self.0.writes.spawn(async move {
-            let _writing = writing;
-            session.write(&fence, writes).await
-        });
-        match timeout(STORE_TIMEOUT, write).await {
-            Ok(Ok(Ok(zxid))) => Ok([(REVISION, zxid.as_u64().to_string())]),
-            Ok(Ok(Err(error))) => Err(unavailable(&format!("cannot store the change: {error}"))),
-            Ok(Err(_)) | Err(_) => {
-                Err(unavailable("the change was not confirmed; check whether it was stored"))
-            }
-        }
+        let Shared { session, writer, .. } = &*self.0;
+        let stored = writer.change(session, election, async { plan(&load(session)) }).await?;
+        let revision = stored.map_or_else(|| self.records().revision, |zxid| zxid.as_u64());
+        Ok([(REVISION, revision.to_string())])
     }
-}
-
-/// The fence for writes of this process, if it leads `election`.
-pub(crate) fn own_fence(session: &Session, election: Election) -> Option<Fence> {
-    let leader = session.election(election).borrow().clone()?;
-    let session = leader.session.filter(|id| *id == session.id())?;
-    Some(Fence { session, node: leader.node, epoch: leader.epoch })
 }
 
 fn load(session: &Session) -> Arc<Records> {
