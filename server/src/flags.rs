@@ -59,6 +59,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 use cli::flags::{CaFlags, ClusterCommand, DailyCommand, ZkFlags};
 use host::address::MasterAddress;
+use net::joining::NodeFolder;
 use tracing::{info, warn};
 
 /// Mesos, ZooKeeper and Marathon in one program.
@@ -243,10 +244,14 @@ pub(crate) fn master(sources: &Sources) -> Result<Read<MasterNode>, Stop> {
         layers.problems.extend(mesos.iter().flat_map(MasterFlags::problems));
         layers.problems.extend(marathon.iter().flat_map(MarathonFlags::problems));
         layers.warnings.extend(marathon.iter().flat_map(MarathonFlags::warnings));
-        topology::replace_wildcard(mesos.as_ref()?, &mut zookeeper);
-        let topology = Topology::new(mesos.as_ref()?, &zookeeper, &mut layers.problems);
-        layers.warnings.extend(topology.warning());
         let mut mesos = mesos?;
+        topology::replace_wildcard(&mesos, &mut zookeeper);
+        let learnt = Topology::learnt(&mesos);
+        // A joined master that has lost its data must not found a cluster, which would have no accounts.
+        mesos.join |= learnt.is_some();
+        let topology =
+            learnt.unwrap_or_else(|| Topology::new(&mesos, &zookeeper, &mut layers.problems));
+        layers.warnings.extend(topology.warning());
         mesos.quorum.get_or_insert(topology.quorum());
         Some(MasterNode { mesos, marathon: marathon?, topology, zookeeper })
     })
@@ -255,7 +260,14 @@ pub(crate) fn master(sources: &Sources) -> Result<Read<MasterNode>, Stop> {
 /// Reads the flags of `ekiden agent` from all sources.
 pub(crate) fn agent(sources: &Sources) -> Result<Read<AgentFlags>, Stop> {
     read(&AGENT, sources, |layers| {
-        let flags = AgentFlags::read(&mut layers.reader(0))?;
+        let mut flags = AgentFlags::read(&mut layers.reader(0))?;
+        if let Some(node) = flags.node_dir.clone().map(NodeFolder::at) {
+            layers.replace_by_node_dir(
+                "cluster_secret_file",
+                &mut flags.cluster_secret_file,
+                node.secret_file(),
+            );
+        }
         layers.problems.extend(flags.problems());
         layers.warnings.extend(flags.warnings());
         Some(flags)

@@ -3,7 +3,7 @@
 //! Sockets are bound first, so that a port conflict fails without side effects. Shutdown runs in order: stop accepting
 //! connections, close streams, drain services, and finally stop the replicated log.
 
-mod address;
+pub(crate) mod address;
 mod agent;
 mod client_port;
 mod dns;
@@ -14,8 +14,10 @@ mod master;
 mod parts;
 mod peer_discovery;
 mod position;
+pub(crate) mod register;
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
@@ -27,7 +29,9 @@ pub(crate) use self::agent::{agent, check_offsite};
 pub(crate) use self::dns::dns;
 pub(crate) use self::marathon::marathon;
 pub(crate) use self::master::master;
+use host::address::MasterAddress;
 use host::{readiness, shutdown};
+use net::masters::{Known, Lookout};
 use web::auth::Gate;
 use web::{Site, listen};
 
@@ -46,6 +50,15 @@ impl Process {
     /// Runs `work` until it ends or the process stops.
     fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         self.tracker.spawn(self.stop.clone().run_until_cancelled_owned(work));
+    }
+
+    /// The configured masters, and those that they name. `folder` remembers them.
+    fn learn_masters(&self, configured: &MasterAddress, folder: Option<PathBuf>) -> Known {
+        let file = folder.map(|folder| folder.join(net::masters::FILE));
+        let (known, work) =
+            Lookout { configured: configured.addresses(), port: |list| list.port, file }.start();
+        self.spawn(work);
+        known
     }
 
     /// Serves `sites` until the process is told to stop or a service fails. Then shuts down gracefully, giving work in

@@ -6,6 +6,7 @@ use agent_service::JavaLibrary;
 use anyhow::Context as _;
 use host::cluster_secret::ClusterSecret;
 use host::log::LogConfig;
+use net::joining::{NodeFolder, Renewal};
 use net::tls::Role;
 use web::auth::Login;
 
@@ -34,6 +35,7 @@ impl Service {
 
     /// Turns TLS on, and checks the other files with secrets that the flags name.
     pub(crate) async fn open_secrets(&self) -> anyhow::Result<()> {
+        self.node_folder().map(|folder| folder.name()).transpose()?;
         match self {
             Self::Master(Read { flags, tls, .. }) => {
                 check(flags.mesos.cluster_secret_file.as_deref(), None)?;
@@ -63,6 +65,26 @@ impl Service {
         }
     }
 
+    fn node_folder(&self) -> Option<NodeFolder> {
+        let folder = match self {
+            Self::Master(read) => &read.flags.mesos.node_dir,
+            Self::Agent(read) => &read.flags.node_dir,
+            Self::Dns(read) => &read.flags.node_dir,
+            Self::Lb(read) => &read.flags.node_dir,
+            Self::Marathon(_) | Self::Local(_) => &None,
+        };
+        folder.clone().map(NodeFolder::at)
+    }
+
+    fn renewal(&self) -> Option<Renewal> {
+        Some(match self {
+            Self::Master(read) => {
+                Renewal::Own(self.node_folder()?, read.flags.mesos.certificate_lifetime.0)
+            }
+            _ => Renewal::FromMasters(self.node_folder()?),
+        })
+    }
+
     fn close_work_dir(&self) -> anyhow::Result<()> {
         let folder = match self {
             Self::Master(read) => &read.flags.mesos.work_dir,
@@ -75,10 +97,16 @@ impl Service {
     }
 
     pub(crate) async fn run(self, library: Option<JavaLibrary>) -> anyhow::Result<()> {
+        if let Some(renewal) = self.renewal() {
+            renewal.replace_expired().await;
+        }
         self.open_secrets().await?;
+        let _renewing = self.renewal().map(|renewal| host::tasks::owned(renewal.run()));
         self.close_work_dir()?;
         match self {
-            Self::Master(read) => Box::pin(nodes::master(read.logged())).await,
+            Self::Master(read) => {
+                Box::pin(nodes::master(read.tls.ssl_dir.clone(), read.logged())).await
+            }
             Self::Agent(read) => nodes::agent(read.logged(), library).await,
             Self::Dns(read) => Box::pin(nodes::dns(read.logged())).await,
             Self::Marathon(read) => Box::pin(nodes::marathon(read.logged())).await,

@@ -8,6 +8,7 @@
 //! * [`logs`]: the JSON of an app's log lines.
 //! * [`accounts`]: the roles of users.
 //! * [`members`]: the JSON about the masters of a cluster.
+//! * [`machines`]: the JSON with which machines join and leave.
 //! * [`routes`]: the JSON that load balancers exchange with Marathon.
 //! * [`certificates`]: the JSON about the certificates of virtual hosts.
 //! * [`secrets`]: the JSON about stored secrets.
@@ -27,6 +28,7 @@ pub mod hidden;
 pub mod history;
 pub mod json_text;
 pub mod logs;
+pub mod machines;
 pub mod marathon;
 pub mod members;
 pub mod mesos;

@@ -1,5 +1,6 @@
 //! The cluster membership API, which every master serves under `/ekiden/v1` on port 5050.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -11,6 +12,9 @@ pub const PATH: &str = "/ekiden/v1/members";
 pub const BACKUP_PATH: &str = "/ekiden/v1/backup";
 /// `GET` with `?after=EPOCH` waits until the leadership epoch is higher than `EPOCH`, then returns the [`Leader`].
 pub const LEADER_PATH: &str = "/ekiden/v1/leader";
+/// `GET`, also on port 8080, returns the [`MasterList`]. With `?known=TAG` it waits until the list has another tag, or for
+/// [`LEADER_WAIT`].
+pub const LIST_PATH: &str = "/ekiden/v1/masters";
 /// The header in which a master that accepts an agent's link names its [generation](Leader::generation).
 pub const GENERATION_HEADER: &str = "ekiden-generation";
 /// How long a request to [`LEADER_PATH`] waits before returning 204.
@@ -116,4 +120,25 @@ pub struct Leader {
     pub address: String,
     /// Whether the responding master is itself the leader.
     pub is_here: bool,
+}
+
+/// Where the masters are.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MasterList {
+    /// Changes with the rest.
+    pub tag: String,
+    /// `HOST:PORT` of each master's peer port, by its number.
+    pub peers: BTreeMap<u8, String>,
+    /// The port of Mesos on those hosts.
+    pub port: u16,
+    /// The port of Marathon.
+    pub http_port: u16,
+}
+
+impl MasterList {
+    /// `HOST:port` for each master.
+    pub fn on_port(&self, port: u16) -> Vec<String> {
+        let hosts = self.peers.values().filter_map(|peer| peer.rsplit_once(':'));
+        hosts.map(|(host, _)| format!("{host}:{port}")).collect()
+    }
 }

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use zookeeper_core::{Election, NodeId, StateMachine, Zxid};
 
 use crate::features;
-use crate::membership::MemberChange;
+use crate::membership::{MemberChange, Roster};
 use crate::peer::{Handler, Message};
 use crate::raft::{Published, node_of};
 use crate::replica::{Replica, Unavailable};
@@ -58,6 +58,17 @@ pub struct Progress {
     pub newest_format: u16,
     /// Whether the master has no disk space to extend its raft log.
     pub is_disk_full: bool,
+}
+
+/// A master that has been removed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FormerMember {
+    /// The number that it had.
+    pub node: NodeId,
+    /// `HOST:PORT` of its peer port.
+    pub address: String,
+    /// Whether raft may still need its vote, to commit that very removal.
+    pub is_needed: bool,
 }
 
 /// Identifies an entry of the log.
@@ -161,6 +172,23 @@ impl Cluster {
             }
         });
         query.await.unwrap_or_else(|_| self.members.borrow().clone())
+    }
+
+    /// The masters that have been removed, unless another has their number or address now.
+    pub fn former_members(&self) -> Vec<FormerMember> {
+        let Some(replica) = self.replica.upgrade() else { return Vec::new() };
+        let (roster, retired) = (replica.roster(), replica.retired());
+        let former = roster.removed().map(|(id, seat)| FormerMember {
+            node: node_of(id),
+            address: seat.address.clone(),
+            is_needed: !retired.contains(&id),
+        });
+        former.collect()
+    }
+
+    /// Whether a present or a former master has its peer port at `address`.
+    pub fn has_heard_of(&self, address: &str) -> bool {
+        Roster::read(&self.state()).addresses().values().any(|known| known == address)
     }
 
     /// The newest state on this master.

@@ -44,7 +44,7 @@ mod subscription;
 
 pub use backup::{RestoreError, restore};
 pub use clients::Clients;
-pub use cluster::{Cluster, ClusterError, EntryId, Member, Progress, Role};
+pub use cluster::{Cluster, ClusterError, EntryId, FormerMember, Member, Progress, Role};
 pub use config::{Config, Masters, SEGMENT_BYTES, SNAPSHOT_LOG_BYTES};
 pub use data_dir::{DataDirError, stored_node};
 pub use execution::{Execution, Stepped};
@@ -63,5 +63,6 @@ pub use subscription::{Event, QUEUE as EVENT_QUEUE, Subscription};
 pub use zookeeper_core::lease::Timing;
 pub use zookeeper_core::{
     Change, ChangeKind, CreateMode, Election, ErrorCode, Fence, Leader, MAX_RECORD_BYTES,
-    Namespace, NodeId, OperationResult, RecordError, Refusal, SessionId, Stat, Znode, Zxid,
+    Namespace, NodeId, OperationResult, RecordError, Refusal, SessionId, Stat, StateMachine, Znode,
+    Zxid,
 };

@@ -199,6 +199,16 @@ impl ClusterSecret {
         )
     }
 
+    /// A secret for one purpose, from which this one cannot be computed.
+    pub fn derive(&self, parts: &[&[u8]]) -> Self {
+        Self(self.sign(parts).0)
+    }
+
+    /// The secret with these [`Self::bytes`].
+    pub fn from_bytes(bytes: [u8; SECRET_BYTES]) -> Self {
+        Self(bytes)
+    }
+
     /// The raw secret, used to authenticate masters to each other on the peer port.
     pub fn bytes(&self) -> [u8; SECRET_BYTES] {
         self.0

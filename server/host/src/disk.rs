@@ -17,7 +17,8 @@ pub async fn watch(folder: PathBuf, used: watch::Sender<Option<u32>>) {
     }
 }
 
-fn used_percent(folder: &Path) -> Option<u32> {
+/// How much of the disk that holds `folder` is in use.
+pub fn used_percent(folder: &Path) -> Option<u32> {
     let space = rustix::fs::statvfs(folder).ok()?;
     percent(space.f_blocks.saturating_sub(space.f_bfree), space.f_bavail)
 }

@@ -6,7 +6,7 @@
 use std::fs::{self, DirBuilder, Permissions};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rustix::fs::Mode;
 
@@ -65,12 +65,6 @@ fn work_dir(folder: &Path, own: &[&str], mode: u32) -> io::Result<()> {
         set_mode(above, 0o755)?;
     }
     DirBuilder::new().recursive(true).mode(mode).create(folder)?;
-    let is_named = |name: &str, known: &[&str]| {
-        known.iter().any(|start| {
-            name.strip_prefix(start)
-                .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '-']))
-        })
-    };
     let (mut is_shared, mut mode) = (false, mode);
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
@@ -94,6 +88,27 @@ fn work_dir(folder: &Path, own: &[&str], mode: u32) -> io::Result<()> {
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
         outcome => outcome,
     }
+}
+
+fn is_named(name: &str, known: &[&str]) -> bool {
+    known.iter().any(|start| {
+        name.strip_prefix(start).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '-']))
+    })
+}
+
+/// What a master has made in a work directory.
+pub fn of_master(folder: &Path) -> Vec<PathBuf> {
+    entries(folder, &OF_MASTERS)
+}
+
+/// What an agent has made in a work directory.
+pub fn of_agent(folder: &Path) -> Vec<PathBuf> {
+    entries(folder, &OF_AGENTS)
+}
+
+fn entries(folder: &Path, own: &[&str]) -> Vec<PathBuf> {
+    let all = fs::read_dir(folder).into_iter().flatten().flatten();
+    all.filter(|it| is_named(&it.file_name().to_string_lossy(), own)).map(|it| it.path()).collect()
 }
 
 /// Sets the permissions of `path`, unless it has them already.

@@ -1,6 +1,7 @@
 //! Sends requests to Marathon through any of several masters, starting with the master that responded most recently.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -11,6 +12,7 @@ use host::address::Server;
 use http::header::{CONTENT_TYPE, HeaderValue};
 use http::{HeaderMap, Method, Request, StatusCode};
 use http_body_util::BodyExt as _;
+use net::masters::{Known, Lookout};
 use net::tls::{self, Role, Stream};
 use tokio::net::{UdpSocket, lookup_host};
 use tokio::time::timeout;
@@ -32,8 +34,7 @@ pub(crate) struct Unauthorized;
 /// Marathon's API; cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Client {
-    /// `HOST:PORT` of each master.
-    masters: Arc<[String]>,
+    masters: Known,
     preferred: Arc<AtomicUsize>,
     login: Login,
 }
@@ -54,7 +55,7 @@ impl Client {
             })
         });
         Ok(Self {
-            masters: masters.collect::<Result<_>>()?,
+            masters: Known::fixed(masters.collect::<Result<_>>()?),
             preferred: Arc::default(),
             login: Login::None,
         })
@@ -65,9 +66,17 @@ impl Client {
         Self { login, ..self }
     }
 
+    /// Also uses the masters that the cluster names, for as long as the returned work runs. `file` remembers them.
+    pub(crate) fn learning(self, file: PathBuf) -> (Self, impl Future<Output = ()>) {
+        let (configured, file) = (self.masters.addresses(), Some(file));
+        let (masters, work) = Lookout { configured, port: |list| list.http_port, file }.start();
+        (Self { masters, ..self }, work)
+    }
+
     /// The address from which this machine reaches Marathon; `None` if that is a loopback address.
     pub(crate) async fn own_ip(&self) -> Option<IpAddr> {
-        let master = &self.masters[self.preferred.load(Ordering::Relaxed)];
+        let masters = self.masters.addresses();
+        let master = &masters[self.preferred.load(Ordering::Relaxed) % masters.len()];
         let master = timeout(CONNECT_TIMEOUT, lookup_host(master)).await.ok()?.ok()?.next()?;
         let any: IpAddr = if master.is_ipv4() {
             Ipv4Addr::UNSPECIFIED.into()
@@ -97,10 +106,11 @@ impl Client {
             Request::builder().method(method).uri(path).body(json.unwrap_or_default())?;
         *request.headers_mut() = headers;
         let request = self.login.sign(request);
-        let first = self.preferred.load(Ordering::Relaxed);
+        let masters = self.masters.addresses();
+        let first = self.preferred.load(Ordering::Relaxed) % masters.len();
         let mut outcome = Err(anyhow!("no master is known"));
-        for index in (first..self.masters.len()).chain(0..first) {
-            let master = &self.masters[index];
+        for index in (first..masters.len()).chain(0..first) {
+            let master = &masters[index];
             let stream = match connect(master).await {
                 Ok(stream) => stream,
                 Err(error) => {

@@ -58,6 +58,8 @@ use web::{Access, Site, listen};
 pub struct Config {
     /// URLs of Marathon.
     pub marathon: Vec<String>,
+    /// Where the masters that the cluster names are remembered.
+    pub masters_file: PathBuf,
     pub credentials_file: Option<PathBuf>,
     /// An absolute path.
     pub work_dir: PathBuf,
@@ -77,7 +79,9 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let folder = config.work_dir;
     let control = Control::open(&folder)?;
     let login = Login::following(config.credentials_file.as_deref());
-    let client = Client::new(&config.marathon)?.with_login(login);
+    let (client, lookout) =
+        Client::new(&config.marathon)?.with_login(login).learning(config.masters_file);
+    tracker.spawn(stop.clone().run_until_cancelled_owned(lookout));
     let uses_acme = config.certificates.acme_directory.is_some();
     let certificates =
         Box::pin(Certificates::start(config.certificates, client.clone(), &tracker, stop.clone()))

@@ -78,9 +78,24 @@ pub const COPIES: Format = Format {
 pub const PODS: Format =
     Format { level: 9, since: "0.16.0", feature: "a pod", data_folder: "0.16.0" };
 
+/// Machines that have joined with a token. Masters of earlier versions would refuse their agents, and accept the
+/// certificates of removed ones.
+pub const MACHINES: Format =
+    Format { level: 10, since: "0.17.0", feature: "joining with a token", data_folder: "0.17.0" };
+
 /// Every format of the replicated state, in order.
-pub const ALL: [Format; 9] =
-    [RECORDS, CHUNKS, ZNODES, OPERATION, EXECUTORS, RESERVATIONS, RESIDENTS, COPIES, PODS];
+pub const ALL: [Format; 10] = [
+    RECORDS,
+    CHUNKS,
+    ZNODES,
+    OPERATION,
+    EXECUTORS,
+    RESERVATIONS,
+    RESIDENTS,
+    COPIES,
+    PODS,
+    MACHINES,
+];
 /// The newest one that this version knows.
 pub const NEWEST: Format = ALL[ALL.len() - 1];
 

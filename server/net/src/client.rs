@@ -108,6 +108,15 @@ pub async fn send_streamed(
     start(stream, request).await.map_err(|error| io::Error::other(with_causes(&error)))
 }
 
+/// The sentence in an error of our own API, safe to print.
+pub fn message(status: StatusCode, body: &[u8]) -> String {
+    let json: serde_json::Value = serde_json::from_slice(body).unwrap_or_default();
+    json["message"].as_str().map_or_else(
+        || format!("the answer was {status}"),
+        |message| host::text::inert(message).into_owned(),
+    )
+}
+
 /// Sends a request whose body is JSON or empty, and returns the whole response.
 pub async fn call(
     stream: Stream,

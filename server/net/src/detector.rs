@@ -23,6 +23,7 @@ use tokio_util::task::TaskTracker;
 use wire::members::{LEADER_PATH, LEADER_WAIT, Leader};
 
 use crate::discovery::ZooKeeper;
+use crate::masters::Known;
 use crate::{client, tls};
 
 /// Time limit for the master to accept a connection and upgrade it.
@@ -36,7 +37,9 @@ const RECHECK: Duration = Duration::from_secs(5);
 /// Chooses the master to connect to.
 #[derive(Debug)]
 pub struct Detector {
-    masters: std::iter::Cycle<std::vec::IntoIter<String>>,
+    masters: Known,
+    /// How many of them have been tried.
+    turn: usize,
     /// The newest leader that any master has reported.
     newest: watch::Receiver<Option<Leader>>,
     redirect: Option<String>,
@@ -48,26 +51,24 @@ pub struct Detector {
 
 impl Detector {
     pub fn start(
-        masters: Vec<String>,
+        masters: Known,
         zk: Option<ZkUrl>,
         tracker: &TaskTracker,
         stop: &CancellationToken,
     ) -> Self {
         let (report, newest) = watch::channel(None);
-        for master in masters.iter().filter(|_| masters.len() > 1) {
-            tracker.spawn(
-                stop.clone().run_until_cancelled_owned(follow(master.clone(), report.clone())),
-            );
-        }
+        tracker.spawn(
+            stop.clone().run_until_cancelled_owned(follow_all(masters.clone(), report.clone())),
+        );
         let failed = Arc::new(Notify::new());
         if let Some(url) = zk {
             let zookeeper = ZooKeeper::new(url, tracker);
             let fallback = fall_back(zookeeper, masters.clone(), Arc::clone(&failed), report);
             tracker.spawn(stop.clone().run_until_cancelled_owned(fallback));
         }
-        let masters = masters.into_iter().cycle();
         Self {
             masters,
+            turn: 0,
             newest,
             redirect: None,
             is_following_redirect: false,
@@ -85,7 +86,11 @@ impl Detector {
         (self.is_following_redirect, self.has_tried_leader) =
             (redirect.is_some(), leader.is_some());
         let known = redirect.or_else(|| leader.map(|leader| leader.address.clone()));
-        known.or_else(|| self.masters.next()).unwrap_or_default()
+        known.unwrap_or_else(|| {
+            let mut masters = self.masters.addresses();
+            self.turn += 1;
+            masters.swap_remove((self.turn - 1) % masters.len())
+        })
     }
 
     /// Directs the next connection attempt to `leader`. Refuses a second consecutive redirect, because masters may
@@ -136,12 +141,12 @@ async fn next_leader(
 /// failover would flood ZooKeeper with agent sessions.
 async fn fall_back(
     zookeeper: ZooKeeper,
-    listed: Vec<String>,
+    listed: Known,
     failed: Arc<Notify>,
     report: watch::Sender<Option<Leader>>,
 ) {
     loop {
-        if !any_answers(&listed).await {
+        if !any_answers(&listed.addresses()).await {
             let (publish, announced) = watch::channel(Vec::new());
             let publish = |masters: Vec<Bytes>| {
                 publish.send_replace(
@@ -152,7 +157,7 @@ async fn fall_back(
                 );
             };
             let answered = async {
-                while !any_answers(&listed).await {
+                while !any_answers(&listed.addresses()).await {
                     sleep(RECHECK).await;
                 }
             };
@@ -197,6 +202,19 @@ async fn follow_announced(
             _ = following, if has_masters => {}
             Ok(()) = announced.changed() => {}
             else => return,
+        }
+    }
+}
+
+/// Polls each of the masters, while there are several.
+async fn follow_all(mut known: Known, report: watch::Sender<Option<Leader>>) {
+    loop {
+        let masters = known.addresses();
+        let has_several = masters.len() > 1;
+        let following = join_all(masters.into_iter().map(|master| follow(master, report.clone())));
+        tokio::select! {
+            _ = following, if has_several => {}
+            () = known.changed() => {}
         }
     }
 }

@@ -11,6 +11,7 @@ mod files;
 mod fingerprint;
 pub mod first_contact;
 mod peers;
+pub mod request;
 mod role;
 mod settings;
 mod stream;
@@ -24,7 +25,10 @@ pub use self::endpoint::{Caller, Endpoint};
 pub use self::explain::with_causes;
 pub use self::fingerprint::Fingerprint;
 pub use self::role::Role;
-pub use self::settings::{AUTHORITY_FILE, ClientCheck, Identity, ServerCheck, Settings, provider};
+pub use self::settings::{
+    AUTHORITY_FILE, CERTIFICATE_FILE, ClientCheck, Identity, KEY_FILE, ServerCheck, Settings,
+    provider,
+};
 pub use self::stream::Stream;
 
 static CLUSTER: OnceLock<Arc<Endpoint>> = OnceLock::new();

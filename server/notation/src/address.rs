@@ -4,7 +4,7 @@ use std::fmt;
 use std::net::Ipv6Addr;
 
 /// Port of a Mesos master, unless another one is given.
-const MASTER_PORT: u16 = 5050;
+pub const MASTER_PORT: u16 = 5050;
 const ZOOKEEPER_PORT: u16 = 2181;
 /// Port on which masters talk to each other, unless another one is given.
 pub const PEER_PORT: u16 = 2888;

@@ -139,6 +139,9 @@ sandbox_group: Option<String>;
         /// File with the cluster secret, the same 32 bytes as on the master; required if the master is on another
         /// machine.
         cluster_secret_file: Option<PathBuf> => guard(), variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
+        /// Folder in which `ekiden init` or `ekiden join` has put this node's identity. The node renews its certificate
+        /// there, and needs no cluster secret.
+        node_dir: Option<PathBuf> => guard();
         /// Limits the CPU time of each task to its `cpus`, even if the machine has idle CPUs.
         cgroups_enable_cfs: bool = "false";
         /// How long the data of a destroyed persistent volume is kept.

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use dns::{Domain, Resolver};
 use host::address::MasterAddress;
 use host::duration::FlagDuration;
+use net::joining::NodeFolder;
 use web::AllowedHost;
 
 use super::declare::flags;
@@ -54,6 +55,9 @@ flags! {
         /// A file that contains a token or `NAME:PASSWORD`, used to log in to the masters. It can be replaced without a
         /// restart.
         credentials_file: Option<PathBuf> => guard();
+        /// Folder in which `ekiden init` or `ekiden join` has put this node's identity. The node renews its certificate
+        /// there, and needs no credentials.
+        node_dir: Option<PathBuf> => guard();
         /// Stops when standard input closes.
         follow_stdin: bool = "false" => hidden();
     }
@@ -62,7 +66,14 @@ flags! {
 /// Reads the flags of `ekiden dns` from all sources.
 pub(crate) fn dns(sources: &Sources) -> Result<Read<DnsFlags>, Stop> {
     super::read(&DNS, sources, |layers| {
-        let flags = DnsFlags::read(&mut layers.reader(0))?;
+        let mut flags = DnsFlags::read(&mut layers.reader(0))?;
+        if let Some(node) = flags.node_dir.clone().map(NodeFolder::at) {
+            layers.replace_by_node_dir(
+                "credentials_file",
+                &mut flags.credentials_file,
+                node.token_file(),
+            );
+        }
         layers.problems.extend(flags.resolvers.0.iter().filter_map(|it| flags.problem_of(it)));
         if flags.timeout.0.is_zero() {
             layers.problems.push("`--timeout` must be more than zero, such as 2secs".to_owned());

@@ -243,6 +243,18 @@ impl Layers {
         Reader { at: group, group: flags, given: &self.given, problems, warnings }
     }
 
+    /// Gives the flag `name` a file of `--node_dir` as its value.
+    pub(super) fn replace_by_node_dir(
+        &mut self,
+        name: &str,
+        flag: &mut Option<PathBuf>,
+        file: PathBuf,
+    ) {
+        if flag.replace(file).is_some() {
+            self.warnings.push(format!("`--{name}` has no effect beside `--node_dir`; remove it"));
+        }
+    }
+
     /// Log lines that list the flags' effective values. There is one line for each source (files, environment, command
     /// line) and one line for the defaults.
     pub(crate) fn effective_values(&self) -> Vec<String> {

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use host::address::ZkUrl;
 use lb::client::Client;
 use lb::{CertificateConfig, Config, Settings};
+use net::joining::NodeFolder;
 use web::AllowedHost;
 
 use super::declare::flags;
@@ -69,6 +70,9 @@ trusted_proxies: CommaSeparated<String> = "";
         acme_ca_file: Option<PathBuf> => guard();
         /// File with the cluster secret, which gives access to the certificates that the masters store.
         cluster_secret_file: Option<PathBuf> => guard(), variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
+        /// Folder in which `ekiden init` or `ekiden join` has put this node's identity. The node renews its certificate
+        /// there, and needs neither the cluster secret nor credentials.
+        node_dir: Option<PathBuf> => guard();
         /// Additional names under which the admin port is reached, separated by commas; `*` accepts any name.
         allowed_hosts: List<AllowedHost> = "";
         /// Directory to use in place of `/` when looking for configuration files.
@@ -127,6 +131,7 @@ impl LbFlags {
                 folder: work_dir.join("certificates"),
                 ..self.certificates()
             },
+            masters_file: self.node_dir.as_ref().unwrap_or(&work_dir).join(net::masters::FILE),
             marathon: self.marathon.0,
             credentials_file: self.credentials_file,
             haproxy: self.haproxy,
@@ -186,7 +191,19 @@ impl LbFlags {
 /// Reads the flags of `ekiden lb` from all sources.
 pub(crate) fn lb(sources: &Sources) -> Result<Read<LbFlags>, Stop> {
     super::read(&LB, sources, |layers| {
-        let flags = LbFlags::read(&mut layers.reader(0))?;
+        let mut flags = LbFlags::read(&mut layers.reader(0))?;
+        if let Some(node) = flags.node_dir.clone().map(NodeFolder::at) {
+            layers.replace_by_node_dir(
+                "cluster_secret_file",
+                &mut flags.cluster_secret_file,
+                node.secret_file(),
+            );
+            layers.replace_by_node_dir(
+                "credentials_file",
+                &mut flags.credentials_file,
+                node.token_file(),
+            );
+        }
         layers.problems.extend(flags.problems());
         Some(flags)
     })

@@ -63,6 +63,8 @@ flags! {
         /// Port for ZooKeeper clients, or 0 for none. Defaults to the first of these that is available: `clientPort` in
         /// `zoo.cfg`, this machine's port in `--zk`, 2181.
         client_port: Option<u16>;
+        /// Address on which that port listens. Defaults to `clientPortAddress` in `zoo.cfg`, or else to that of the other ports.
+        client_ip: Option<IpAddr>;
         /// Memory limit for the ZooKeeper tree. A client whose write would exceed it is disconnected.
         tree_max_bytes: FlagBytes = "1GB";
         /// If the work directory is empty, waits to join an existing cluster instead of creating a new one.
@@ -112,6 +114,11 @@ flags! {
         /// they are on one machine. Defaults to the file `cluster_secret` in the work directory; the first master
         /// creates that file.
         cluster_secret_file: Option<PathBuf> => guard(), variables(&["EKIDEN_CLUSTER_SECRET_FILE"]);
+        /// Folder in which `ekiden init` or `ekiden join` has put this node's identity. The node renews its certificate
+        /// there, and keeps a list of the masters that takes the place of the one in `--zk`.
+        node_dir: Option<PathBuf> => guard();
+        /// How long the certificates of joined nodes are valid, from 10secs to 365days. They are renewed after a third of that.
+        certificate_lifetime: FlagDuration = "90days";
         /// Interval between pings of an agent, from 1secs to 15mins.
         // Compat: the Mesos default is 15 s, so with five missed pings Mesos takes 75 s to notice a lost machine.
         agent_ping_timeout: FlagDuration = "3secs" => aliases(&["slave_ping_timeout"]);
@@ -204,6 +211,11 @@ impl MasterFlags {
                 "`--backup_interval={}`: must be at least 1secs; `--max_backups=0` turns backups off",
                 self.backup_interval
             ));
+        }
+        if !(Duration::from_secs(10)..=web::machines::MAX_LIFETIME)
+            .contains(&self.certificate_lifetime.0)
+        {
+            problems.push("`--certificate_lifetime` must be from 10secs to 365days".to_owned());
         }
         if self.offer_timeout.is_some_and(|timeout| timeout.0.is_zero()) {
             problems.push("`--offer_timeout` must be greater than zero".to_owned());

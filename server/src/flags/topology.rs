@@ -1,9 +1,10 @@
-//! The list of masters, taken from `zoo.cfg` or else from `--zk`.
+//! The list of masters, taken from `--node_dir`, from `zoo.cfg` or else from `--zk`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use host::address::Server;
+use net::joining::NodeFolder;
 
 use super::MasterFlags;
 use super::zookeeper::ZooKeeperFiles;
@@ -81,6 +82,14 @@ impl Topology {
                 .push("`--join` needs the list of all masters, in `--zk` or zoo.cfg".to_owned());
         }
         topology
+    }
+
+    /// The masters that a joined master knew when it last ran.
+    pub(super) fn learnt(flags: &MasterFlags) -> Option<Self> {
+        let peers = NodeFolder::at(flags.node_dir.clone()?).masters()?.peers.into_iter();
+        let masters =
+            peers.map(|(number, peer)| Some((number, Server::parse(&peer, flags.peer_port).ok()?)));
+        Some(Self { masters: masters.collect::<Option<_>>()?, myid: flags.myid, ..Self::default() })
     }
 
     pub(crate) fn voters(&self) -> impl Iterator<Item = (&u8, &Server)> {

@@ -40,7 +40,7 @@ pub(super) struct Address {
 }
 
 /// Host name and address lookups provided by the operating system.
-pub(super) trait System {
+pub(crate) trait System {
     /// The addresses that a name resolves to; empty if it is unknown.
     fn addresses(&self, name: &str) -> Vec<IpAddr>;
     /// Whether this machine has the address.
@@ -157,7 +157,7 @@ pub(super) fn discovered(command: Option<&str>) -> anyhow::Result<Option<IpAddr>
 
 /// The system that this process runs on.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct ThisMachine;
+pub(crate) struct ThisMachine;
 
 impl System for ThisMachine {
     fn addresses(&self, name: &str) -> Vec<IpAddr> {

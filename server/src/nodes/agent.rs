@@ -10,6 +10,8 @@ use containerizer::CredentialFiles;
 use host::clock::Clock;
 use host::cluster_secret::ClusterSecret;
 use host::trouble::Trouble;
+use net::joining::NodeFolder;
+use net::masters::Known;
 use tracing::warn;
 use web::auth::{Gate, Login, MasterCheck, Source};
 use web::{Access, Site, listen};
@@ -129,6 +131,7 @@ async fn route(flags: &AgentFlags, admitted: Option<IpAddr>) -> Option<IpAddr> {
 fn agent_config(
     flags: &AgentFlags,
     address: &Address,
+    masters: Known,
     cluster_secret: Option<Arc<ClusterSecret>>,
     sandbox_group: Option<u32>,
     java_library: Option<JavaLibrary>,
@@ -138,7 +141,8 @@ fn agent_config(
         advertised_ip: address.ip,
         port: flags.advertise_port.unwrap_or(flags.port),
         hostname: address.hostname.clone(),
-        masters: flags.master.addresses(),
+        masters,
+        node: flags.node_dir.clone().and_then(|folder| NodeFolder::at(folder).name().ok()),
         zk: flags.master.url().cloned(),
         cluster_secret,
         login: flags.credential.as_ref().map(Login::from).unwrap_or_default(),
@@ -206,10 +210,12 @@ fn agent_config(
 pub(crate) async fn agent(flags: AgentFlags, library: Option<JavaLibrary>) -> anyhow::Result<()> {
     let address = agent_address(&flags).await?;
     let (secret, group) = (agent_secret(&flags).await?, sandbox_group(&flags).await?);
-    let config = agent_config(&flags, &address, secret, group, library);
+    let process = Process::new(flags.follow_stdin);
+    let memory = flags.node_dir.clone().unwrap_or_else(|| flags.work_dir.join("meta"));
+    let masters = process.learn_masters(&flags.master, Some(memory));
+    let config = agent_config(&flags, &address, masters, secret, group, library);
     let address = SocketAddr::new(address.listen, flags.port);
     let listener = listen::bind(address).await?;
-    let process = Process::new(flags.follow_stdin);
     let callers = config.callers.clone();
     let gate = Arc::new(Gate { rules: flags.rules(), source: Source::Master(callers.clone()) });
     let warning = warn_when_open(address, Arc::clone(&gate));
@@ -224,10 +230,12 @@ pub(crate) async fn agent(flags: AgentFlags, library: Option<JavaLibrary>) -> an
         .behind(gate);
     // Trust only the master hosts that are named in the configuration, not those discovered through ZooKeeper. Anyone
     // with write access to ZooKeeper can announce an arbitrary host name.
-    let access = config.masters.iter().fold(access, |access, master| access.with_member(master));
+    let access =
+        flags.master.addresses().iter().fold(access, |access, master| access.with_member(master));
     let service =
         agent_service::start(config, Clock, process.tracker.clone(), process.stop.clone()).await?;
-    let outcome = process.serve(vec![(listener, Site::new(service.router, access))]).await;
+    let router = service.router.layer(web::build_info::server_header());
+    let outcome = process.serve(vec![(listener, Site::new(router, access))]).await;
     service
         .shutdown_reason
         .get()

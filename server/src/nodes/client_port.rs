@@ -3,12 +3,13 @@
 use std::net::SocketAddr;
 
 use anyhow::Context as _;
+use host::address::ZkUrl;
 use tracing::warn;
 use zookeeper_core::sessions::Settings;
 
 use super::address::{Address, System as _, ThisMachine};
 use super::position::{Position, is_own};
-use crate::flags::MasterNode;
+use crate::flags::{MasterFlags, MasterNode};
 use crate::zookeeper::Process;
 
 const DEFAULT_PORT: u16 = 2181;
@@ -28,11 +29,12 @@ pub(super) fn choose(
     if port == 0 || !flags.services.has_zookeeper() {
         return Ok(None);
     }
-    let ip = match options.host {
-        None => address.listen,
-        Some(host) => ThisMachine.addresses(&host).into_iter().next().with_context(|| format!("cannot resolve `{host}`, the client address in zoo.cfg; give an address of this machine"))?,
+    let ip = match (flags.client_ip, options.host) {
+        (Some(ip), _) => ip,
+        (None, None) => address.listen,
+        (None, Some(host)) => ThisMachine.addresses(&host).into_iter().next().with_context(|| format!("cannot resolve `{host}`, the client address in zoo.cfg; give an address of this machine"))?,
     };
-    if ip != address.listen && !ip.is_loopback() {
+    if flags.client_ip.is_none() && ip != address.listen && !ip.is_loopback() {
         warn!(
             "zoo.cfg opens port {port} to other machines: anybody who can connect can change nodes that have no ACL"
         );
@@ -44,4 +46,11 @@ pub(super) fn choose(
         work_dir: flags.work_dir.clone(),
     };
     Ok(Some((Settings { tree_max_bytes: flags.tree_max_bytes.0, ..options.settings }, process)))
+}
+
+/// The ZooKeeper in which the leaders announce themselves. The masters' own needs no announcement, and could not even be
+/// reached under its URL while it listens on loopback.
+pub(super) fn announced_in(flags: &MasterFlags) -> Option<&ZkUrl> {
+    let is_closed = flags.client_ip.is_some_and(|ip| ip.is_loopback());
+    flags.zk.as_ref().filter(|_| !is_closed || super::register::has_other_zookeeper(flags))
 }

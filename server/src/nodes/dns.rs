@@ -39,7 +39,8 @@ pub(crate) async fn dns(flags: DnsFlags) -> anyhow::Result<()> {
         timeout: flags.timeout.0,
     }));
     let process = Process::new(flags.follow_stdin);
-    let (masters, zk) = (flags.master.addresses(), flags.master.url().cloned());
+    let masters = process.learn_masters(&flags.master, flags.node_dir.clone());
+    let zk = flags.master.url().cloned();
     let detector = Detector::start(masters, zk, &process.tracker, &process.stop);
     let login = Login::following(flags.credentials_file.as_deref());
     let listed_at =

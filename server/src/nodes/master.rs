@@ -3,6 +3,7 @@
 
 use std::iter;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
 use host::address::{Server, ZkUrl, authority};
 use marathon_service::MarathonConfig;
@@ -15,12 +16,15 @@ use web::{Access, listen};
 use super::address::{self, Address, AddressFlags, System as _, ThisMachine};
 use super::parts::{self, ConsolePorts, Parts};
 use super::position::Position;
-use super::{Process, client_port, joining, peer_discovery, warn_if_loopback_only};
+use super::{Process, client_port, joining, peer_discovery, register, warn_if_loopback_only};
 use crate::flags::MasterNode;
 use crate::zookeeper;
 
 /// Runs a master node until it is told to stop.
-pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
+pub(crate) async fn master(
+    ssl_dir: Option<PathBuf>,
+    mut settings: MasterNode,
+) -> anyhow::Result<()> {
     let (address, follow_stdin) = (choose_address(&settings)?, settings.mesos.follow_stdin);
     let config = settings.marathon.config(settings.mesos.zk.as_ref(), &address.hostname);
     let mut ports = bind(&settings, &address, &config).await?;
@@ -64,11 +68,13 @@ pub(crate) async fn master(mut settings: MasterNode) -> anyhow::Result<()> {
     // The application console on Marathon's port shows task sandboxes, so that port needs the Mesos ACLs too.
     let marathon_rules = Rules { acls: rules.acls.clone(), ..marathon.rules() };
     let parts = Parts::start(&node, &process, &flags.work_dir, bounds, secret.as_deref(), consoles)
+        .with_machines(register::config(&settings, address.ip, secret.clone(), ssl_dir), flags)
         .guarding(&ports, iter::once(rules.clone()).chain(iter::repeat(marathon_rules)))?;
     let trusts_deployers = config.core.trusts_deployers;
     let mut routers = vec![parts.mesos_router(flags, &address, secret, rules, trusts_deployers)];
     if flags.services.has_marathon() {
-        let router = parts.marathon_router(config, marathon.announced_in(flags.zk.as_ref()));
+        let router =
+            parts.marathon_router(config, marathon.announced_in(client_port::announced_in(flags)));
         routers.resize(ports.len(), router);
     } else {
         process.spawn(node.session().free_marathons_latch());

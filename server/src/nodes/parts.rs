@@ -24,6 +24,7 @@ use host::cluster_secret::ClusterSecret;
 use marathon_service::MarathonConfig;
 use master_service::MasterConfig;
 use net::discovery::ZooKeeper;
+use net::joining::NodeFolder;
 use store::History;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -32,11 +33,12 @@ use web::auth::task_sessions::Admission;
 use web::auth::{self, Accounts, Exposure, Gate, Login, Rules, SchedulerCheck, Source};
 use web::build_info::{Build, MESOS_VERSION};
 use web::consumers::Consumers;
+use web::machines::Machines;
 use web::{Access, Site};
 use wire::attention::Leader;
 
 use super::address::Address;
-use super::{Process, warn_when_open};
+use super::{Process, client_port, register, warn_when_open};
 use crate::flags::{self, MasterFlags};
 
 /// How long to wait for a page's data before sending the page anyway.
@@ -62,6 +64,8 @@ pub(super) struct Parts<'a> {
     /// The key that only masters know.
     key: Arc<ClusterSecret>,
     accounts: Accounts,
+    /// `None` for a Marathon that runs alone.
+    machines: Option<Machines>,
     consumers: Consumers,
     masters: Masters,
     /// The authentication gate for each port, in port order.
@@ -105,6 +109,7 @@ impl<'a> Parts<'a> {
             work_dir,
             ports,
             accounts,
+            machines: None,
             consumers,
             masters,
             node,
@@ -115,6 +120,28 @@ impl<'a> Parts<'a> {
             gates,
             exposure,
         }
+    }
+
+    /// Lets machines join with tokens.
+    pub(super) fn with_machines(self, config: web::machines::Config, flags: &MasterFlags) -> Self {
+        let machines = Machines::new(self.node, config);
+        self.process.spawn(machines.clone().run());
+        if let Some(folder) = flags.node_dir.clone() {
+            self.process
+                .spawn(register::remember_masters(machines.clone(), NodeFolder::at(folder)));
+        }
+        Self {
+            accounts: self.accounts.with_machines(machines.clone()),
+            machines: Some(machines),
+            ..self
+        }
+    }
+
+    fn manage_machines(&self, master: &master_service::MasterHandle) -> Router {
+        let routes = |it: &Machines| {
+            it.routes().merge(master_service::node_routes(it.clone(), master.clone()))
+        };
+        self.machines.as_ref().map(routes).unwrap_or_default()
     }
 
     /// Creates an authentication gate for each port, using the matching entry in `rules`. The service on the first port
@@ -164,6 +191,9 @@ impl<'a> Parts<'a> {
         ports
             .map(|(((listener, access), router), gate)| {
                 let access = access.behind(gate).trusting(Arc::clone(&self.key));
+                let masters =
+                    self.machines.iter().map(|it| it.masters_route(self.process.stop.clone()));
+                let router = masters.fold(router, Router::merge);
                 (listener, Site::new(router, access).audited(Arc::clone(&trail)))
             })
             .collect()
@@ -185,6 +215,7 @@ impl<'a> Parts<'a> {
             MasterConfig::new(address.ip, port, address.hostname.clone(), build.clone());
         config.cluster = flags.cluster.clone();
         config.cluster_secret = secret;
+        config.machines = self.machines.clone();
         config.accounts = Some(self.accounts.clone());
         config.schedulers = Arc::new(SchedulerCheck::new(rules.clone(), config.accounts.clone()));
         config.consumers = self.consumers.clone();
@@ -241,11 +272,12 @@ impl<'a> Parts<'a> {
         };
         let console = console::cluster_router(backend, changes, pages);
         let is_ready = move || published.borrow().is_some();
-        self.announce(Election::Mesos, flags.zk.clone(), is_ready.clone());
+        self.announce(Election::Mesos, client_port::announced_in(flags).cloned(), is_ready.clone());
         let forwarder = self.forwarder(Election::Mesos, server, is_ready);
         let accounts = self
             .manage_accounts(Election::Mesos)
             .merge(self.manage_consumers(Election::Mesos))
+            .merge(self.manage_machines(&service.handle))
             .merge(auth::session_routes(self.accounts.clone(), Election::Mesos));
         service
             .router

@@ -30,6 +30,7 @@ use http::StatusCode;
 
 pub use self::accounts::{Accounts, OPERATOR_TOKEN_FILE, Stored};
 pub use self::agents::{CHECK_PATH, MasterCheck, Notice, Notices, WANTS_NOTICES, check_route};
+pub(crate) use self::credentials::Presented;
 pub use self::credentials::{Credential, Credentials, Redacted};
 pub use self::exposure::Exposure;
 pub(crate) use self::gate::identify;

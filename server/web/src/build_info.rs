@@ -2,8 +2,10 @@
 
 use std::sync::OnceLock;
 
+use http::{HeaderValue, header};
 use model::Timestamp;
 use proto::mesos::v1::VersionInfo;
+use tower_http::set_header::SetResponseHeaderLayer;
 use wire::mesos::v0::Version;
 
 /// The Mesos version that is reported to clients, which they use in version checks. Ekiden's own version is in the
@@ -77,6 +79,12 @@ impl Build {
             build_user: self.by.clone().unwrap_or_default(),
         }
     }
+}
+
+/// Names Ekiden's own version in each response.
+pub fn server_header() -> SetResponseHeaderLayer<HeaderValue> {
+    let server = HeaderValue::from_static(concat!("ekiden/", env!("CARGO_PKG_VERSION")));
+    SetResponseHeaderLayer::if_not_present(header::SERVER, server)
 }
 
 #[cfg(test)]

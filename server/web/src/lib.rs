@@ -20,6 +20,7 @@ pub mod history;
 mod jsonp;
 pub mod libprocess;
 pub mod listen;
+pub mod machines;
 mod names;
 pub mod operator;
 mod origin;

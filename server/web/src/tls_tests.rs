@@ -100,6 +100,35 @@ fn assert_contains(text: &str, part: &str) {
 }
 
 #[tokio::test]
+async fn a_newcomer_learns_the_authority_and_then_trusts_only_its_masters() {
+    let (ca, other) = (Ca::new(), Ca::new());
+    let master = serve(ca.member(Role::Master)).await;
+    let presented = first_contact::authority(&master).await.unwrap();
+    let authority = Authority::open(ca.0.path(), LONG_AGO).unwrap();
+    assert_eq!(
+        (&presented.fingerprint, &*presented.pem),
+        (&authority.fingerprint(), authority.certificates())
+    );
+    let trusted = presented.trusted().ok();
+    assert_eq!(get(trusted.clone(), &master).await, ENCRYPTED);
+    assert_contains(
+        &get(trusted.clone(), &serve(ca.member(Role::Agent)).await).await,
+        "`master` is needed",
+    );
+
+    // Anybody can append the authority's certificate to their own.
+    let impostor = other.settings(Role::Master);
+    let file = &impostor.identity.as_ref().unwrap().certificate;
+    std::fs::write(file, std::fs::read_to_string(file).unwrap() + &presented.pem).unwrap();
+    let impostor = serve(endpoint(impostor)).await;
+    assert_eq!(
+        first_contact::authority(&impostor).await.unwrap().fingerprint,
+        presented.fingerprint
+    );
+    assert_contains(&get(trusted, &impostor).await, "unknown authority");
+}
+
+#[tokio::test]
 async fn agents_and_frameworks_need_a_certificate_but_browsers_do_not() {
     let ca = Ca::new();
     let master = serve(ca.member(Role::Master)).await;

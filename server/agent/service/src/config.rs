@@ -28,11 +28,13 @@ pub struct AgentConfig {
     /// Name of the machine in offers and consoles.
     pub hostname: String,
     /// `HOST:PORT` of each master; never empty.
-    pub masters: Vec<String>,
+    pub masters: net::masters::Known,
     /// The ZooKeeper ensemble used to discover masters when no address in `masters` responds.
     pub zk: Option<ZkUrl>,
     /// Shared secret for mutual authentication with the master. Without a secret, the master must be on loopback.
     pub cluster_secret: Option<Arc<ClusterSecret>>,
+    /// Set if this agent has joined with a token. The secret is then its own.
+    pub node: Option<wire::machines::NodeName>,
     /// Credentials for the master.
     pub login: Login,
     /// Authenticates callers by asking the master, and receives account updates from the master.

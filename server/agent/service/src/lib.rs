@@ -163,7 +163,10 @@ async fn recover_and_start(
         None => info!(
             "started a new agent in {}; registering with {}",
             work_dir.path().display(),
-            config.zk.as_ref().map_or_else(|| config.masters.join(", "), ToString::to_string)
+            config
+                .zk
+                .as_ref()
+                .map_or_else(|| config.masters.addresses().join(", "), ToString::to_string)
         ),
     }
 

@@ -30,6 +30,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
 use web::auth::{Login, MasterCheck, Notice, WANTS_NOTICES};
+use wire::machines::{NODE_HEADER, NodeName};
 use wire::members::GENERATION_HEADER;
 
 use super::AgentConfig;
@@ -108,6 +109,7 @@ impl Link {
         let mut client = Client {
             detector: Detector::start(config.masters.clone(), config.zk.clone(), tracker, &stop),
             secret: config.cluster_secret.clone(),
+            node: config.node,
             login: config.login.clone(),
             callers: config.callers.clone(),
             inbox,
@@ -165,6 +167,7 @@ struct Opened {
 struct Client {
     detector: Detector,
     secret: Option<Arc<ClusterSecret>>,
+    node: Option<NodeName>,
     login: Login,
     callers: MasterCheck,
     inbox: mpsc::Sender<Command>,
@@ -265,6 +268,9 @@ impl Client {
             .header(header::UPGRADE, PROTOCOL);
         if let Some((_, nonce)) = nonce {
             request = request.header(NONCE, nonce.to_string());
+        }
+        if let Some(node) = self.node {
+            request = request.header(NODE_HEADER, node.to_string());
         }
         let request = request
             .body(Bytes::new())

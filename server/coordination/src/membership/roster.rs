@@ -133,6 +133,14 @@ impl Roster {
         })
     }
 
+    /// The masters that were removed, unless another has their address now.
+    pub(crate) fn removed(&self) -> impl Iterator<Item = (RaftId, &Seat)> {
+        let removed = self.0.iter().filter(|(node, seat)| {
+            seat.stage == Stage::Removed && self.check_free(**node, &seat.address).is_ok()
+        });
+        removed.map(|(node, seat)| (raft_id(*node, seat.incarnation), seat))
+    }
+
     /// The addresses of all masters. Removed masters are included, because raft may need a master's vote to commit the
     /// removal of that same master.
     pub(crate) fn addresses(&self) -> Masters {

@@ -61,6 +61,11 @@ impl Schedule {
         Ok(())
     }
 
+    /// When the newest of these backups was taken.
+    pub fn latest(&self) -> io::Result<Option<Timestamp>> {
+        Ok(self.taken()?.pop())
+    }
+
     fn is_due(&self, now: Timestamp) -> io::Result<bool> {
         let age = |at: &Timestamp| Duration::from_millis(now.as_millis().abs_diff(at.as_millis()));
         Ok(self.taken()?.iter().all(|at| age(at) >= self.interval))

@@ -32,6 +32,8 @@ pub struct MasterConfig {
     pub cluster_secret: Option<Arc<ClusterSecret>>,
     /// The user accounts. The master tells its agents whether any exist.
     pub accounts: Option<Accounts>,
+    /// Knows the agents that have joined with a token.
+    pub machines: Option<web::machines::Machines>,
     /// Checks the logins of schedulers that speak libprocess.
     pub schedulers: Arc<SchedulerCheck>,
     /// For the metrics of the name servers.
@@ -57,6 +59,7 @@ impl MasterConfig {
             build,
             cluster_secret: None,
             accounts: None,
+            machines: None,
             schedulers: Arc::default(),
             consumers: web::consumers::Consumers::default(),
             backups_fail: Arc::default(),

@@ -28,7 +28,6 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::header::{self, HeaderValue};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::middleware::{from_fn, from_fn_with_state};
@@ -36,7 +35,6 @@ use axum::response::Response;
 use axum::routing::{any, get};
 use bytes::Bytes;
 use coordination::NoSpace;
-use tower_http::set_header::SetResponseHeaderLayer;
 
 pub(super) use self::agent_calls::route as agent_calls_route;
 pub(super) use self::leader::route as leader_route;
@@ -56,7 +54,6 @@ type Server = State<Arc<Shared>>;
 
 /// Routes everything on the master's port except the console; `extra_routes` are served as well.
 pub(crate) fn router(shared: Arc<Shared>, extra_routes: Router) -> Router {
-    let server = HeaderValue::from_static(concat!("ekiden/", env!("CARGO_PKG_VERSION")));
     Router::new()
         .route(MESOS_PATHS, any(dispatch))
         .route_layer(from_fn_with_state(Arc::clone(&shared), full_disk::refuse::<Shared>))
@@ -65,7 +62,7 @@ pub(crate) fn router(shared: Arc<Shared>, extra_routes: Router) -> Router {
         .route(proto::link::PATH, get(link::open))
         .merge(extra_routes.with_state(()))
         .route_layer(from_fn(access::admit))
-        .layer(SetResponseHeaderLayer::if_not_present(header::SERVER, server))
+        .layer(web::build_info::server_header())
         .with_state(shared)
 }
 

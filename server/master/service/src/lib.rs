@@ -12,6 +12,7 @@ mod effects;
 mod election;
 mod first_events;
 mod http;
+mod joined_nodes;
 mod leading;
 mod libprocess;
 mod links;
@@ -37,6 +38,7 @@ use tokio_util::task::TaskTracker;
 
 pub use self::config::MasterConfig;
 pub use self::http::{Relay, terminal_route, visible};
+pub use self::joined_nodes::node_routes;
 use self::leading::Leading;
 pub use self::use_reports::UseByLink;
 

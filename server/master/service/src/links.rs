@@ -22,7 +22,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 use tracing::{debug, warn};
-use web::auth::Notices;
+use web::auth::{Notices, Revocation};
 
 use super::leading::Leading;
 use super::streams::Sent;
@@ -182,14 +182,19 @@ impl<R: AsyncRead + Unpin> Incoming<R> {
 }
 
 /// Serves one connection until either side closes it or the leadership is over.
-pub(crate) async fn serve<C>(leading: Arc<Leading>, connection: C, notices: Notices)
-where
+pub(crate) async fn serve<C>(
+    leading: Arc<Leading>,
+    connection: C,
+    notices: Notices,
+    removal: Revocation,
+) where
     C: AsyncRead + AsyncWrite + Send + Unpin,
 {
     let (link, frames) = leading.links.open();
     let (reader, writer) = tokio::io::split(connection);
     let ended = tokio::select! {
         () = leading.ended.cancelled() => Ok(()),
+        () = removal.happened() => Ok(()),
         ended = write(leading.handle.lease(), writer, frames, notices) => ended,
         ended = read(&leading, link, reader) => ended,
     };

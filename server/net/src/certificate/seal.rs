@@ -26,6 +26,10 @@ pub enum Purpose<'a> {
     Write,
     /// The stored secret at this path.
     Secret(&'a str),
+    /// A newcomer's request to this path.
+    Joining(&'a str),
+    /// The answer to the newcomer's request with this ciphertext.
+    Answer(&'a str),
 }
 
 impl Purpose<'_> {
@@ -35,6 +39,8 @@ impl Purpose<'_> {
             Self::State => "state".to_owned(),
             Self::Write => "write".to_owned(),
             Self::Secret(path) => format!("secret {path}"),
+            Self::Joining(path) => format!("joining {path}"),
+            Self::Answer(request) => format!("answer {request}"),
         })
     }
 }

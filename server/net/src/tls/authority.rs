@@ -12,17 +12,18 @@ use host::durable::{self, PRIVATE, SHARED};
 use model::Timestamp;
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
-    KeyUsagePurpose,
+    KeyUsagePurpose, PublicKeyData,
 };
 use rustls::pki_types::ServerName;
 use serde::{Deserialize, Serialize};
 
+use super::request::ProvenKey;
 use super::settings::{AUTHORITY_FILE, CERTIFICATE_FILE, KEY_FILE};
-use super::{Role, files};
+use super::{Fingerprint, Role, files};
 
 pub const AUTHORITY_KEY_FILE: &str = "ca-key.pem";
 /// File that describes the certificate's holder, so that the certificate can be renewed.
-const HOLDER_FILE: &str = "holder.json";
+pub const HOLDER_FILE: &str = "holder.json";
 pub const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 /// Certificates are backdated by this much, so that machines whose clocks are behind accept them.
 const CLOCK_SKEW: Duration = Duration::from_secs(60 * 60);
@@ -31,11 +32,14 @@ const CLOCK_SKEW: Duration = Duration::from_secs(60 * 60);
 pub fn other_holders(dir: &Path, known: &[Holder]) -> Result<Vec<Holder>> {
     let is_other = |folder: &PathBuf| known.iter().all(|holder| holder.folder(dir) != *folder);
     let paths = files::entries(dir).into_iter().filter(is_other).map(|it| it.join(HOLDER_FILE));
-    let holder = |path: PathBuf| {
-        serde_json::from_str(&read(&path)?)
-            .with_context(|| format!("{} is damaged", path.display()))
-    };
-    paths.filter(|path| path.exists()).map(holder).collect()
+    paths.filter(|path| path.exists()).map(|path| Holder::read(&path)).collect()
+}
+
+/// When the certificate in a file was issued, and when it expires.
+pub fn term_of(path: &Path) -> Result<(Timestamp, Timestamp)> {
+    let (start, end) = files::validity(&files::certificates(path)?[0])
+        .with_context(|| format!("{} is not valid X.509", path.display()))?;
+    Ok((Timestamp::from_millis(start.as_millis() + i64::try_from(CLOCK_SKEW.as_millis())?), end))
 }
 
 /// A machine or client that gets a certificate.
@@ -77,6 +81,10 @@ impl Holder {
 
     pub fn machine(role: Role, ip: IpAddr) -> Self {
         Self { role, name: ip.to_string(), hosts: vec![ip.to_string()] }
+    }
+
+    fn read(path: &Path) -> Result<Self> {
+        serde_json::from_str(&read(path)?).with_context(|| format!("{} is damaged", path.display()))
     }
 
     /// The holder's folder inside the CA directory `dir`.
@@ -129,6 +137,52 @@ impl Authority {
     /// a key, the key is reused. A renewal therefore changes only one file, the certificate, which makes the renewal
     /// atomic.
     pub fn issue(&self, holder: &Holder, now: Timestamp, lifetime: Duration) -> Result<PathBuf> {
+        let folder = holder.folder(&self.dir);
+        let certificate = self.sign(holder, &key_in(&folder, KEY_FILE)?, now, lifetime)?;
+        write(&folder.join(HOLDER_FILE), &serde_json::to_string(holder)?, SHARED)?;
+        write(&folder.join(AUTHORITY_FILE), &self.certificate, SHARED)?;
+        write(&folder.join(CERTIFICATE_FILE), &certificate, SHARED)?;
+        Ok(folder)
+    }
+
+    /// A certificate for a key that is on another machine, as PEM.
+    pub fn certify(
+        &self,
+        holder: &Holder,
+        key: &ProvenKey,
+        now: Timestamp,
+        lifetime: Duration,
+    ) -> Result<String> {
+        self.sign(holder, &key.0, now, lifetime)
+    }
+
+    /// A new certificate for the master whose files are in the authority's own folder, as PEM.
+    pub fn certify_own(&self, now: Timestamp, lifetime: Duration) -> Result<String> {
+        let holder = Holder::read(&self.dir.join(HOLDER_FILE))?;
+        self.sign(&holder, &key_in(&self.dir, KEY_FILE)?, now, lifetime)
+    }
+
+    pub fn fingerprint(&self) -> Fingerprint {
+        Fingerprint::of_key(self.issuer.key().public_key_raw())
+    }
+
+    /// The content of `ca.pem`.
+    pub fn certificates(&self) -> &str {
+        &self.certificate
+    }
+
+    /// The private key, as PEM.
+    pub fn key(&self) -> String {
+        self.issuer.key().serialize_pem()
+    }
+
+    fn sign(
+        &self,
+        holder: &Holder,
+        key: &impl PublicKeyData,
+        now: Timestamp,
+        lifetime: Duration,
+    ) -> Result<String> {
         let mut hosts = holder.hosts.clone();
         if holder.role == Role::Master {
             // Include loopback, because CLI commands connect to the local master by default.
@@ -145,12 +199,7 @@ impl Authority {
         if holder.role != Role::Client {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
         }
-        let folder = holder.folder(&self.dir);
-        let certificate = params.signed_by(&key_in(&folder, KEY_FILE)?, &self.issuer)?;
-        write(&folder.join(HOLDER_FILE), &serde_json::to_string(holder)?, SHARED)?;
-        write(&folder.join(AUTHORITY_FILE), &self.certificate, SHARED)?;
-        write(&folder.join(CERTIFICATE_FILE), &certificate.pem(), SHARED)?;
-        Ok(folder)
+        Ok(params.signed_by(key, &self.issuer)?.pem())
     }
 }
 

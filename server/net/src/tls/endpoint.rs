@@ -17,7 +17,7 @@ use tracing::{info, warn};
 
 use super::explain::{cause, explained};
 use super::files::Loaded;
-use super::{ClientCheck, Role, Settings, Stream, stream};
+use super::{ClientCheck, Fingerprint, Role, Settings, Stream, stream};
 
 /// The first byte that a TLS client sends.
 const HANDSHAKE_RECORD: u8 = 0x16;
@@ -30,11 +30,13 @@ const MAX_WARNINGS: usize = 100;
 const EXPIRY_NOTICE_MS: i64 = 14 * 24 * 60 * 60 * 1_000;
 /// How long a rejected client is given to read the TLS alert before the connection is closed.
 const LINGER: Duration = Duration::from_secs(1);
+const REVOKED: &str = "the certificate belongs to a machine that was removed from the cluster; run `ekiden leave` there, and join again with a new token";
 
 /// TLS certificates and rules for a listening port, and for outgoing connections to the same service on other nodes.
 pub struct Endpoint {
     settings: Settings,
     loaded: ArcSwap<Loaded>,
+    revoked: ArcSwap<BTreeSet<Fingerprint>>,
     warnings: Mutex<BTreeSet<String>>,
 }
 
@@ -46,12 +48,19 @@ pub enum Caller {
     Anonymous,
     /// The client has a valid certificate. The role is `None` if the cluster's certificates do not use roles.
     Certified(Option<Role>),
+    /// The client's certificate would be valid, but its node has been removed.
+    Revoked,
 }
 
 impl Endpoint {
     pub fn new(settings: Settings, now: Timestamp) -> anyhow::Result<Arc<Self>> {
         let loaded = ArcSwap::from_pointee(Loaded::read(&settings, now)?);
-        Ok(Arc::new(Self { settings, loaded, warnings: Mutex::default() }))
+        Ok(Arc::new(Self {
+            settings,
+            loaded,
+            revoked: ArcSwap::default(),
+            warnings: Mutex::default(),
+        }))
     }
 
     /// Creates an endpoint that watches its files for changes until the current runtime shuts down.
@@ -104,8 +113,11 @@ impl Endpoint {
         let connector = TlsConnector::from(Arc::clone(&self.loaded.load().client));
         let handshake = Box::pin(async {
             let stream = connector.connect(name, socket).await?;
-            let found = self.role_in(stream.get_ref().1.peer_certificates().unwrap_or_default())?;
-            role.check(found).map_err(io::Error::other)?;
+            let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+            if self.is_revoked(chain) {
+                return Err(io::Error::other(REVOKED));
+            }
+            role.check(self.role_in(chain)?).map_err(io::Error::other)?;
             io::Result::Ok(Stream::new(stream, peer))
         });
         match self.with_timeout(handshake).await {
@@ -154,6 +166,7 @@ impl Endpoint {
             match TlsAcceptor::from(config).accept(socket).into_fallible().await {
                 Ok(stream) => {
                     let caller = match stream.get_ref().1.peer_certificates() {
+                        Some(chain) if self.is_revoked(chain) => Caller::Revoked,
                         Some(chain) => Caller::Certified(self.role_in(chain).inspect_err(report)?),
                         None => Caller::Anonymous,
                     };
@@ -179,9 +192,21 @@ impl Endpoint {
             (Caller::Anonymous, Some(role)) if self.settings.clients != ClientCheck::Nobody => {
                 Err(format!("a client certificate is required; issue one with `ekiden ca --{role}`"))
             }
+            (Caller::Revoked, _) => Err(REVOKED.to_owned()),
             (Caller::Certified(found), Some(role)) => role.check(found),
             _ => Ok(()),
         }
+    }
+
+    /// Refuses the certificates of these keys in all later handshakes.
+    pub fn set_revoked(&self, keys: Arc<BTreeSet<Fingerprint>>) {
+        self.revoked.store(keys);
+    }
+
+    fn is_revoked(&self, chain: &[CertificateDer<'_>]) -> bool {
+        let revoked = self.revoked.load();
+        let own = chain.first().filter(|_| !revoked.is_empty());
+        own.and_then(|it| Fingerprint::of_certificate(it)).is_some_and(|it| revoked.contains(&it))
     }
 
     /// Logs a problem with a connection, unless it was logged recently.

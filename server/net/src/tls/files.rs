@@ -162,7 +162,7 @@ fn has_issued(issuer: &[u8], certificate: &[u8]) -> bool {
     issuer.subject().as_raw() == certificate.issuer().as_raw()
 }
 
-fn validity(certificate: &[u8]) -> Option<(Timestamp, Timestamp)> {
+pub(super) fn validity(certificate: &[u8]) -> Option<(Timestamp, Timestamp)> {
     let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
     let times = [parsed.validity().not_before, parsed.validity().not_after];
     Some(times.map(|time| Timestamp::from_millis(time.timestamp() * 1_000)).into())

@@ -13,8 +13,8 @@ use rustls::pki_types::CertificateDer;
 use super::Role;
 
 pub const AUTHORITY_FILE: &str = "ca.pem";
-pub(super) const CERTIFICATE_FILE: &str = "cert.pem";
-pub(super) const KEY_FILE: &str = "key.pem";
+pub const CERTIFICATE_FILE: &str = "cert.pem";
+pub const KEY_FILE: &str = "key.pem";
 /// Paths of the system CA certificates on Debian and Red Hat.
 const SYSTEM_AUTHORITIES: [&str; 2] =
     ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"];

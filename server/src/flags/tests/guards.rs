@@ -29,7 +29,7 @@ const USELESS: [(&str, Option<&[u8]>); 9] = [
 /// Guards whose value is the path of a file or folder.
 const PATHS: &str =
     "acme_ca_file cluster_secret_file credentials_file mesos_authentication_secret_file ssl_ca_dir
-    ssl_ca_file ssl_cert_file ssl_certs ssl_dir ssl_key_file ssl_keystore_path snapshot_environment";
+    ssl_ca_file ssl_cert_file ssl_certs ssl_dir ssl_key_file ssl_keystore_path snapshot_environment node_dir";
 
 /// Does what `program` does before it opens a socket.
 async fn open(program: &Program, start: &Start) -> Result<(), String> {
@@ -94,7 +94,7 @@ fn starts(group: &Group, flag: &Flag, content: Option<&[u8]>) -> Vec<Start> {
         let root = tempfile::tempdir().unwrap();
         let path = root.path().join(name);
         if flag.name.ends_with("_dir") && arg.is_some() {
-            ["ca.pem", "cert.pem", "key.pem"]
+            ["ca.pem", "cert.pem", "key.pem", "token"]
                 .iter()
                 .for_each(|name| write(&path.join(name), content));
         } else {

@@ -44,6 +44,8 @@ const SAMPLES: &[(&str, &str)] = &[
     ("master", "zk://127.0.0.1:2181/mesos"),
     ("myid", "1"),
     ("client_port", "2182"),
+    ("client_ip", "127.0.0.1"),
+    ("node_dir", "/nowhere"),
     ("nvidia_gpu_devices", "0,2"),
     ("offer_timeout", "5mins"),
     ("quorum", "1"),

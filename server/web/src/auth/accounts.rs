@@ -25,6 +25,7 @@ use super::passwords::Passwords;
 use super::records::{Basis, Checked, PREFIX, Records};
 use super::throttle::Throttle;
 use super::{Credential, Credentials, Identity, Redacted, Refusal};
+use crate::machines::Machines;
 use crate::writer::Writer;
 
 /// The name of the file that holds a full-access token. The file is in a master's work directory.
@@ -40,7 +41,7 @@ pub type Stored = [(HeaderName, String); 1];
 
 /// Checks credentials and stores changes; cheap to clone.
 #[derive(Clone)]
-pub struct Accounts(Arc<Shared>);
+pub struct Accounts(Arc<Shared>, Option<Machines>);
 
 struct Shared {
     session: Session,
@@ -59,14 +60,24 @@ impl fmt::Debug for Accounts {
 
 impl Accounts {
     pub fn new(session: Session, masters_key: Arc<ClusterSecret>) -> Self {
-        Self(Arc::new(Shared {
+        let shared = Shared {
             records: watch::Sender::new(load(&session)),
             session,
             masters_key,
             writer: Writer::default(),
             passwords: Passwords::new(),
             throttle: Throttle::default(),
-        }))
+        };
+        Self(Arc::new(shared), None)
+    }
+
+    /// Also admits the balancers and name servers of this register, which need no accounts.
+    pub fn with_machines(self, machines: Machines) -> Self {
+        Self(self.0, Some(machines))
+    }
+
+    pub(super) fn machines(&self) -> Option<&Machines> {
+        self.1.as_ref()
     }
 
     /// Keeps this node's copy of the account records up to date. If this process is the leader of `election`, it also

@@ -95,7 +95,7 @@ impl Credentials {
 
 /// The credentials that a request presents.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) enum Presented {
+pub(crate) enum Presented {
     Password(Credential),
     Token(Redacted),
     Session(Redacted),
@@ -103,7 +103,7 @@ pub(super) enum Presented {
 
 impl Presented {
     /// Reads the `Authorization` header.
-    pub(super) fn of(headers: &HeaderMap) -> Option<Self> {
+    pub(crate) fn of(headers: &HeaderMap) -> Option<Self> {
         let (scheme, value) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once([' ', '='])?;
         match scheme.to_ascii_lowercase().as_str() {
             // Compat: clients of DC/OS send `token=…`.

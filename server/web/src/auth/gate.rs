@@ -17,6 +17,7 @@ use host::clock::Clock;
 use http::header::{ACCEPT, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
 use http::{HeaderValue, StatusCode};
+use net::certificate::seal::Seal;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use wire::audit::Outcome;
@@ -27,11 +28,12 @@ use super::delegation::Delegation;
 use super::realms::Realm;
 use super::records::{Basis, Records};
 use super::{
-    Accounts, Caller, HeedsRevocation, Identity, MasterCheck, Revocation, Rules, Service, failure,
-    sessions, throttle,
+    Accounts, Caller, HeedsRevocation, Identity, MasterCheck, Revocation, Role, Rules, Service,
+    failure, sessions, throttle,
 };
 use crate::ApiError;
 use crate::audit::{self, Note};
+use crate::machines::{BalancerSeal, Machines};
 
 /// How long the response to an account change may be delayed while this master's replica catches up.
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
@@ -110,6 +112,9 @@ impl Gate {
         let principals = &self.rules.principals;
         let outcome = match &self.source {
             Source::Replica(accounts) => {
+                if let Some(admitted) = accounts.machines().and_then(|it| admit_node(it, head)) {
+                    return Ok(admitted);
+                }
                 // Compat: as in Mesos, ignore the password if the request does not need one. Some clients send a
                 // password with every request.
                 let presented = presented
@@ -182,6 +187,19 @@ impl Gate {
             .await;
         }
     }
+}
+
+/// Gives the role `balancer` to a balancer or name server that has joined with a token. An agent's token opens nothing here.
+fn admit_node(machines: &Machines, head: &mut Parts) -> Option<Admitted> {
+    use wire::machines::Service::{Agent, Dns, Lb, Master};
+    let node = machines.sender(&head.headers).ok()?;
+    match node.name.service {
+        Master | Agent => return None,
+        Lb => drop(head.extensions.insert(BalancerSeal(Seal::new(&node.secret)))),
+        Dns => {}
+    }
+    let identity = Identity::User { name: node.name.to_string(), role: Role::Balancer };
+    Some((identity, machines.removed(&node).boxed()))
 }
 
 /// Whether a browser asks for a page of a console.

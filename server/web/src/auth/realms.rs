@@ -4,14 +4,17 @@ use std::sync::Arc;
 
 use http::Method;
 use percent_encoding::percent_decode_str;
-use wire::members::{self, BACKUP_PATH, LEADER_PATH};
-use wire::{accounts, audit};
+use wire::members::{self, BACKUP_PATH, LEADER_PATH, LIST_PATH};
+use wire::{accounts, audit, machines};
 
 use super::{Acls, Credentials, agents, sessions, task_sessions, users};
 use crate::libprocess;
 
 /// Where an agent serves its executors, which have tokens instead of accounts.
 const EXECUTOR_API: [&str; 2] = ["/api/v1/executor", "/slave(1)/api/v1/executor"];
+
+/// Where a master serves newcomers and nodes, which have tokens of their own.
+const OF_NODES: [&str; 3] = [machines::TERMS_PATH, machines::JOIN_PATH, machines::NODE_PATH];
 
 /// Below this, an agent serves the repositories that it holds. Each has a token of its own.
 pub const REPOSITORIES: &str = "/ekiden/v1/repositories/";
@@ -82,6 +85,9 @@ impl Rules {
         if !has_console && path.starts_with(REPOSITORIES) {
             return true;
         }
+        if self.service == Service::Master && OF_NODES.contains(&path) {
+            return true;
+        }
         if !method.is_safe() {
             // These handlers check credentials themselves.
             let paths: &[&str] = match has_console {
@@ -110,9 +116,10 @@ impl Rules {
                 "/redirect",
                 "/master/redirect",
                 LEADER_PATH,
+                LIST_PATH,
             ],
             Service::Agent => &["/health", "/slave(1)/health", "/version"],
-            Service::Marathon { .. } => &["/ping", "/v2/leader"],
+            Service::Marathon { .. } => &["/ping", "/v2/leader", LIST_PATH],
         };
         let is_asset = path
             .strip_prefix("/ui/assets/")
@@ -157,7 +164,8 @@ impl Rules {
 pub fn is_administration(method: &Method, path: &str) -> bool {
     let of_accounts =
         [users::PATH, accounts::USERS_PAGE, accounts::CONSOLE_PATH, accounts::FORMS_PREFIX];
-    of_accounts.iter().any(|prefix| path.starts_with(prefix))
+    let of_machines = [machines::PATH, machines::TOKENS_PATH, machines::FORM_PATH];
+    of_accounts.iter().chain(&of_machines).any(|prefix| path.starts_with(prefix))
         || (path.starts_with(members::PATH) && !method.is_safe())
         || [BACKUP_PATH, audit::PATH, audit::PAGE_PATH, audit::CONSOLE_PATH]
             .contains(&path.trim_end_matches('/'))

@@ -13,6 +13,13 @@ pub struct Revocation(Shared<BoxFuture<'static, ()>>);
 #[derive(Debug, Clone, Copy)]
 pub struct HeedsRevocation;
 
+/// One that never happens.
+impl Default for Revocation {
+    fn default() -> Self {
+        Self::new(pending().boxed())
+    }
+}
+
 impl Revocation {
     pub fn new(happens: BoxFuture<'static, ()>) -> Self {
         Self(happens.shared())
@@ -20,7 +27,7 @@ impl Revocation {
 
     /// The revocation of a request's credentials. It never happens on a port without a gate.
     pub fn of(extensions: &Extensions) -> Self {
-        extensions.get::<Self>().cloned().unwrap_or_else(|| Self::new(pending().boxed()))
+        extensions.get::<Self>().cloned().unwrap_or_default()
     }
 
     /// Waits until the credentials are no longer valid, or their user has another role.

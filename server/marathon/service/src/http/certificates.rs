@@ -1,6 +1,6 @@
 //! Certificates of virtual hosts: the list, uploads, and the store that the balancers share.
 //!
-//! Invariant: private keys are always encrypted with the cluster secret, both in storage and in responses.
+//! Invariant: private keys are always encrypted with the cluster secret or a balancer's own, both in storage and in responses.
 
 use std::collections::BTreeSet;
 
@@ -60,7 +60,11 @@ pub(super) async fn member(api: Api, request: Request) -> Result<Response, ApiEr
 
 /// `/ekiden/v1/certificate_store`.
 pub(super) async fn store(api: Api, request: Request) -> Result<Response, ApiError> {
-    let seal = api.seal()?;
+    // A balancer that has joined with a token lacks the cluster's key, which would also open the apps' secrets.
+    let seal = match request.extensions().get::<web::machines::BalancerSeal>() {
+        Some(own) => own.0.clone(),
+        None => api.seal()?.clone(),
+    };
     match *request.method() {
         Method::GET | Method::HEAD => {
             let snapshot = api.snapshot().await?;

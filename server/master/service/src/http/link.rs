@@ -1,7 +1,8 @@
 //! `GET /ekiden/v1/agent-link`: upgrades a connection to an agent link.
 //!
 //! An agent on another machine must prove that it knows the cluster secret. For a local agent the proof is optional. If
-//! that agent does send a nonce, both it and the master must prove that they know the secret.
+//! that agent does send a nonce, both it and the master must prove that they know the secret. An agent that has joined
+//! with a token has a secret of its own, and loses its link when it is removed.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -16,7 +17,8 @@ use host::cluster_secret::{ClusterSecret, Nonce, Nonces, PROOF_BYTES, Proof, Sid
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tracing::{debug, warn};
-use web::auth::{Notices, WANTS_NOTICES};
+use web::auth::{Notices, Revocation, WANTS_NOTICES};
+use wire::machines::{NODE_HEADER, NodeName, Service};
 
 use super::super::{Shared, links};
 use super::responses;
@@ -37,9 +39,11 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
         return response;
     }
     let peer = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|peer| peer.0);
-    let challenge = match challenge(shared.config.cluster_secret.as_ref(), peer, request.headers())
-    {
-        Ok(challenge) => challenge,
+    let admitted = secret_for(&shared, request.headers()).and_then(|(secret, removal)| {
+        Ok((challenge(secret.as_ref(), peer, request.headers())?, removal))
+    });
+    let (challenge, removal) = match admitted {
+        Ok(admitted) => admitted,
         Err(reason) => {
             warn!("refused an agent link from {peer:?}: {reason}");
             return responses::text(StatusCode::FORBIDDEN, reason);
@@ -71,9 +75,28 @@ pub(super) async fn open(State(shared): State<Arc<Shared>>, mut request: Request
             warn!("an agent at {peer:?} did not prove that it knows the cluster's secret");
             return;
         }
-        links::serve(leading, connection, notices).await;
+        links::serve(leading, connection, notices, removal).await;
     });
     response
+}
+
+/// The secret that the calling agent must know, and the end of its membership.
+fn secret_for(
+    shared: &Shared,
+    headers: &HeaderMap,
+) -> Result<(Option<Arc<ClusterSecret>>, Revocation), &'static str> {
+    let Some(name) = headers.get(NODE_HEADER) else {
+        return Ok((shared.config.cluster_secret.clone(), Revocation::default()));
+    };
+    let own = || {
+        let name =
+            NodeName::parse(name.to_str().ok()?).filter(|it| it.service == Service::Agent)?;
+        let machines = shared.config.machines.as_ref()?;
+        let node = machines.node(name)?;
+        let removal = Revocation::new(Box::pin(machines.removed(&node)));
+        Some((Some(node.secret), removal))
+    };
+    own().ok_or("this agent does not belong to the cluster any more; run `ekiden leave`, and join again with a new token")
 }
 
 /// The challenge that an agent must answer before it sends its first frame.

@@ -221,7 +221,12 @@ impl TestService {
     fn connect(&self) -> Agent {
         let (agent_end, master_end) = tokio::io::duplex(1 << 16);
         let leading = self.shared.leading().unwrap();
-        self.shared.tracker.spawn(links::serve(leading, master_end, Default::default()));
+        self.shared.tracker.spawn(links::serve(
+            leading,
+            master_end,
+            Default::default(),
+            Default::default(),
+        ));
         Agent { connection: agent_end, decoder: Decoder::new(1 << 20), epoch: 0, link: 0 }
     }
 

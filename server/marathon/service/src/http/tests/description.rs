@@ -37,6 +37,7 @@ pub(super) async fn document() -> Value {
             "/ekiden/v1/whoami",
             wire::attention::PATH,
             wire::logs::PATH,
+            wire::members::LIST_PATH,
             wire::terminal::PATH,
             wire::volumes::PATH,
         ]
