@@ -31,7 +31,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 /// Time limit for a response that another master could give too.
 const READ_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long the masters may take to find a new leader.
-const FAILOVER: Duration = Duration::from_secs(20);
+pub(crate) const FAILOVER: Duration = Duration::from_secs(20);
 pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(250);
 const MAX_REDIRECTS: usize = 3;
 
@@ -68,6 +68,16 @@ impl Client {
     pub(crate) fn add(&mut self, mut addresses: Vec<String>) {
         addresses.retain(|it| !self.addresses.contains(it));
         self.addresses.extend(addresses);
+    }
+
+    /// `HOST:PORT` of each server.
+    pub fn addresses(&self) -> &[String] {
+        &self.addresses
+    }
+
+    /// A client for one server of the same cluster.
+    pub fn only(&self, address: &str) -> Self {
+        Self::new(vec![address.to_owned()], self.probe, self.login.clone())
     }
 
     /// Reads JSON.

@@ -5,6 +5,7 @@ mod cluster;
 mod daily;
 mod examples;
 mod login;
+mod machine;
 mod secret;
 mod switches;
 mod user;
@@ -22,6 +23,7 @@ pub use self::daily::DailyCommand;
 pub(crate) use self::daily::{AppCommand, Changing, DeployFlags, ExecFlags, LogsFlags, Waiting};
 pub use self::examples::with_examples;
 pub(crate) use self::login::{ContextCommand, LoginFlags};
+pub(crate) use self::machine::{MachineCommand, TokenCommand};
 pub(crate) use self::secret::{SecretCommand, SecretFlags};
 pub(crate) use self::switches::{
     AgentsCommand, ConsumersCommand, MaintenanceCommand, RolesCommand, SwitchCommand,

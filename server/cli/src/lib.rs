@@ -11,6 +11,7 @@ mod context;
 pub mod daily;
 pub mod flags;
 mod login;
+mod machines;
 pub mod members;
 mod output;
 mod progress;

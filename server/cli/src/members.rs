@@ -11,6 +11,12 @@ use crate::flags::{ClusterCommand, MemberCommand};
 pub async fn run(command: ClusterCommand) -> anyhow::Result<String> {
     match command {
         ClusterCommand::Member { command, target } => member(&target.client()?, command).await,
+        ClusterCommand::Token { command, target } => {
+            crate::machines::token(&target.client()?, command).await
+        }
+        ClusterCommand::Machine { command, target } => {
+            crate::machines::machine(&target.client()?, command).await
+        }
         ClusterCommand::Switch(command) => crate::switches::run(command).await,
         ClusterCommand::User { command, target } => {
             crate::users::run(&target.client()?, command).await

@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, anyhow};
 use host::address::MasterAddress;
 use host::settings_file;
+use net::joining::NodeFolder;
 use web::auth::Redacted;
+use wire::members::MasterList;
 
 use super::{Place, credentials};
 
@@ -41,13 +43,24 @@ impl Machine {
         let authority =
             Some(root.join("etc/ekiden/ca.pem")).filter(|it| ssl_dir.is_none() && it.exists());
         let is_https = ssl_dir.is_some() || authority.is_some();
+        let mut place = Place::of_masters(&masters);
+        if let Some(list) = learnt_masters(root) {
+            (place.masters, place.marathon) =
+                (list.on_port(list.port), list.on_port(list.http_port));
+        }
         Ok(Self {
-            place: Place { is_https, authority, ssl_dir, ..Place::of_masters(&masters) },
+            place: Place { is_https, authority, ssl_dir, ..place },
             is_configured,
             operator_token: token.filter(|_| is_configured).map(Redacted),
             has_credentials_file: credentials::default_file().is_some(),
         })
     }
+}
+
+/// The masters that a joined node knows by now, if this user may read its folder.
+fn learnt_masters(root: &Path) -> Option<MasterList> {
+    let files = ["master", "slave"].map(|node| format!("etc/mesos-{node}/node_dir"));
+    files.iter().find_map(|file| NodeFolder::at(setting(root, file)?).masters())
 }
 
 /// The certificates of the master or agent on this machine, if this user may use them.

@@ -12,6 +12,20 @@ use crate::flags::whole_number;
 #[derive(Debug, Subcommand)]
 #[command(rename_all = "snake_case")]
 pub enum ClusterCommand {
+    /// Creates, lists and revokes the tokens with which machines join.
+    Token {
+        #[command(subcommand)]
+        command: super::TokenCommand,
+        #[command(flatten)]
+        target: Target,
+    },
+    /// Lists and removes the machines that have joined.
+    Machine {
+        #[command(subcommand)]
+        command: super::MachineCommand,
+        #[command(flatten)]
+        target: Target,
+    },
     /// Lists, adds, moves, replaces and removes masters.
     Member {
         #[command(subcommand)]

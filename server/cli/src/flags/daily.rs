@@ -237,8 +237,8 @@ pub struct ExecFlags {
 }
 
 /// Takes the short units of other tools, and those of Mesos.
-fn duration(text: &str) -> Result<Duration, &'static str> {
-    let spellings = ["", "secs", "ecs", "ins", "rs"].map(|rest| format!("{text}{rest}"));
+pub(super) fn duration(text: &str) -> Result<Duration, &'static str> {
+    let spellings = ["", "secs", "ecs", "ins", "rs", "ays"].map(|rest| format!("{text}{rest}"));
     let parsed = spellings.iter().find_map(|it| it.parse::<FlagDuration>().ok());
     parsed
         .map(|it| it.0)
